@@ -36,8 +36,10 @@ static bool line_write(struct json_writer *writer, struct reader *reader, uint64
     if (line_shown_read(reader, &line) != STATUS_OK) {
         return false;
     }
-    const struct payment payment = {
-        .has_refund = line.refund, .has_capture = line.capture, .original = line.original};
+    const struct payment payment = {.kind = line.refund    ? KIND_REFUND
+                                            : line.capture ? KIND_CAPTURE
+                                                           : KIND_PLAIN,
+                                    .original = line.original};
     uuid_format(&line.payment, id);
     json_object_open(writer);
     json_field_unsigned(writer, "seq", line.seq);

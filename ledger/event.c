@@ -42,11 +42,11 @@ uint32_t event_type_of(const struct decision *decision, const struct payment *pa
     if (decision->kind != COMMAND_PAYMENT) {
         return decision->kind;
     }
-    return decision->code != CODE_OK   ? EVENT_REFUSED
-           : payment->has_hold_seconds ? EVENT_HELD
-           : payment->is_end           ? EVENT_EXPIRED
-           : payment->has_release      ? EVENT_RELEASED
-                                       : COMMAND_PAYMENT;
+    return decision->code != CODE_OK    ? EVENT_REFUSED
+           : payment->kind == KIND_HOLD ? EVENT_HELD
+           : payment->kind == KIND_END  ? EVENT_EXPIRED
+           : payment_releases(payment)  ? EVENT_RELEASED
+                                        : COMMAND_PAYMENT;
 }
 
 /* ---- cursors -------------------------------------------------------------------------------- */

@@ -338,10 +338,16 @@ struct text field_text(const struct field_spec *field, const void *object)
     return *text;
 }
 
+static uint8_t given_mark(const struct field_spec *field)
+{
+    return field->is != 0 ? field->is : 1;
+}
+
 bool field_given(const struct field_spec *field, const void *object)
 {
-    const bool *has = (const void *)((const char *)object + field->has);
-    return field->has != 0 ? *has : !is_none(type_of(field), field_value(field, object));
+    const uint8_t *has = (const uint8_t *)object + field->has;
+    return field->has != 0 ? *has == given_mark(field)
+                           : !is_none(type_of(field), field_value(field, object));
 }
 
 bool field_same(const struct field_spec *field, const void *a, const void *b)
@@ -355,9 +361,9 @@ bool field_same(const struct field_spec *field, const void *a, const void *b)
 
 void field_give(const struct field_spec *field, void *object, bool given)
 {
-    bool *has = (void *)((char *)object + field->has);
-    if (field->has != 0) {
-        *has = given;
+    uint8_t *has = (uint8_t *)object + field->has;
+    if (field->has != 0 && (given || field->is == 0)) {
+        *has = given ? given_mark(field) : 0;
     }
     if (field->has == 0 || given) {
         memset(field_at(field, object), 0, type_of(field)->size);

@@ -62,6 +62,9 @@ struct field_spec {
     /* Of the bool that says whether it is given. 0: a value of zero, or an empty text, is the same
      * as none. */
     uint16_t has;
+    /* Fields that exclude each other share that byte, which begins as 0: its value where this one
+     * is given. */
+    uint8_t is;
     bool shorthand;  /* in JSON only: what it says stands in another field */
     bool retry_free; /* a retry may have another value: the first one stands */
     uint8_t level;   /* since which level of the ledger; 0: since the command's */

@@ -14,7 +14,7 @@ static_assert(HOLD_SECONDS_MAX < INT64_MAX / 1000000000 / 100, "an end is a time
 int64_t hold_ends_ns(const struct payment *hold, int64_t time_ns)
 {
     const int64_t span_ns = (int64_t)hold->hold_seconds * SECOND_NS;
-    assert(hold->has_hold_seconds);
+    assert(hold->kind == KIND_HOLD);
     return time_ns < INT64_MAX - span_ns ? time_ns + span_ns : INT64_MAX;
 }
 
@@ -28,12 +28,12 @@ struct change {
 static struct change change_of(const struct payment *payment, const struct plan *plan, uint32_t leg)
 {
     const u128 amount = payment->legs[leg].amount;
-    const bool keeps = payment->has_capture && MUTANT("capture-keeps-the-rest");
-    return (struct change){.posted = payment->has_capture ? amount : 0,
-                           .held = payment->has_hold_seconds ? amount : 0,
-                           .given_back = payment->has_hold_seconds ? 0
-                                         : keeps                   ? amount
-                                                                   : plan->held[leg]};
+    const bool keeps = payment->kind == KIND_CAPTURE && MUTANT("capture-keeps-the-rest");
+    return (struct change){.posted = payment->kind == KIND_CAPTURE ? amount : 0,
+                           .held = payment->kind == KIND_HOLD ? amount : 0,
+                           .given_back = payment->kind == KIND_HOLD ? 0
+                                         : keeps                    ? amount
+                                                                    : plan->held[leg]};
 }
 
 void hold_add_up(const struct payment *payment, struct plan *plan, struct decision *decision)
@@ -49,7 +49,7 @@ void hold_add_up(const struct payment *payment, struct plan *plan, struct decisi
         assert(debit->debits_held + change.held >= change.given_back &&
                credit->credits_held + change.held >= change.given_back);
         debit->debits_held += change.held - change.given_back;
-        if (!(payment->is_end && MUTANT("end-forgets-credits"))) {
+        if (!(payment->kind == KIND_END && MUTANT("end-forgets-credits"))) {
             credit->credits_held += change.held - change.given_back;
         }
         totals->debits_held =

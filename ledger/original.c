@@ -39,8 +39,9 @@ static bool original_find(struct view *view, const struct payment *payment,
 /* Payments and captures are refunded, once and for all; holds are captured and released. */
 static bool is_of_kind(const struct payment *payment, const struct payment *original)
 {
-    return payment->has_refund ? payment_is_plain(original) || original->has_capture
-                               : original->has_hold_seconds;
+    return payment->kind == KIND_REFUND
+               ? payment_is_plain(original) || original->kind == KIND_CAPTURE
+               : original->kind == KIND_HOLD;
 }
 
 /* A refund goes the other way. */
@@ -48,8 +49,8 @@ static struct leg leg_of(const struct payment *payment, const struct payment *or
 {
     const struct ref debit = {.number = original->legs[i].debit.number};
     const struct ref credit = {.number = original->legs[i].credit.number};
-    return (struct leg){.debit = payment->has_refund ? credit : debit,
-                        .credit = payment->has_refund ? debit : credit};
+    return (struct leg){.debit = payment->kind == KIND_REFUND ? credit : debit,
+                        .credit = payment->kind == KIND_REFUND ? debit : credit};
 }
 
 static u128 amount_left(const struct original *original, uint32_t leg)
@@ -77,9 +78,9 @@ void original_resolve(struct view *view, struct payment *payment)
         }
     }
     for (uint32_t i = 0; i < first->legs_count; i++) {
-        const u128 amount = payment->has_amounts  ? payment->legs[i].amount
-                            : payment->has_refund ? amount_left(&original, i)
-                                                  : first->legs[i].amount;
+        const u128 amount = payment->has_amounts           ? payment->legs[i].amount
+                            : payment->kind == KIND_REFUND ? amount_left(&original, i)
+                                                           : first->legs[i].amount;
         payment->legs[i] = leg_of(payment, first, i);
         payment->legs[i].amount = amount;
     }
@@ -145,7 +146,7 @@ static bool is_still_held(struct view *view, const struct payment *payment,
 {
     const int64_t ends_ns = hold_ends_ns(&original->command.payment, original->time_ns);
     const bool past = decision->time_ns >= ends_ns + (MUTANT("ends-late") ? 1 : 0);
-    if (original->followed.status == PAYMENT_PLAIN && past == payment->is_end) {
+    if (original->followed.status == PAYMENT_PLAIN && past == (payment->kind == KIND_END)) {
         return true;
     }
     name_ender(view, &original->followed, decision);
@@ -171,7 +172,7 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
     if (!legs_are_its_own(payment, first)) {
         return refuse(decision, CODE_ORIGINAL_DIFFERS, FIELD_AMOUNTS);
     }
-    if (!payment->has_refund && !is_still_held(view, payment, &original, decision)) {
+    if (payment->kind != KIND_REFUND && !is_still_held(view, payment, &original, decision)) {
         return false;
     }
     for (uint32_t i = 0; i < first->legs_count; i++) {
@@ -206,14 +207,13 @@ void original_follow(struct view *view, const struct payment *payment, struct de
     followed->newest_seq = decision->seq;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         /* Before an atomic batch is judged its refunds may add up to more than there is. */
-        const u128 amount = payment->has_release ? 0 : payment->legs[i].amount;
+        const u128 amount = payment_releases(payment) ? 0 : payment->legs[i].amount;
         const u128 taken = followed->taken[i] + amount;
         followed->taken[i] = taken < AMOUNT_LIMIT ? taken : AMOUNT_LIMIT - 1;
     }
-    if (!payment->has_refund) {
-        followed->status = payment->has_capture ? PAYMENT_CAPTURED
-                           : payment->is_end    ? PAYMENT_EXPIRED
-                                                : PAYMENT_RELEASED;
+    if (payment->kind != KIND_REFUND) {
+        followed->status =
+            payment->kind == KIND_CAPTURE ? PAYMENT_CAPTURED : payment_kinds[payment->kind].status;
         state_due_delete(view, hold_ends_ns(&original.command.payment, original.time_ns),
                          original.seq);
     }
@@ -232,7 +232,7 @@ void original_end(struct view *view, uint64_t seq, struct command *end)
     struct payment *payment = &end->payment;
     end->kind = COMMAND_PAYMENT;
     end->sender = (struct sender){0};
-    *payment = (struct payment){.has_release = true, .is_end = true};
+    *payment = (struct payment){.kind = KIND_END};
     if (state_payment_id(view, seq, &payment->id)) {
         payment->original = payment->id;
         original_resolve(view, payment);

@@ -85,7 +85,7 @@ static enum status due_place(struct run *run, uint64_t seq, struct row_key *plac
     struct command command;
     uint8_t key[DUE_KEY_BYTES];
     const enum status status = posted_read(run, seq, &record, &command);
-    if (status != STATUS_OK || !command.payment.has_hold_seconds) {
+    if (status != STATUS_OK || command.payment.kind != KIND_HOLD) {
         return status == STATUS_OK ? STATUS_NOT_FOUND : status;
     }
     due_key_write(key, hold_ends_ns(&command.payment, record.decision.time_ns), seq);

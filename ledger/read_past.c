@@ -278,8 +278,8 @@ static enum status line_add(struct run *run, const struct account *account, uint
     }
     line.time_ns = record.decision.time_ns;
     line.payment = record.id;
-    line.refund = command.payment.has_refund;
-    line.capture = command.payment.has_capture;
+    line.refund = command.payment.kind == KIND_REFUND;
+    line.capture = command.payment.kind == KIND_CAPTURE;
     line.original = command.payment.original;
     line.reference = command.payment.reference;
     line.posted = *posted;

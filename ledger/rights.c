@@ -6,7 +6,7 @@
 /* Commands that the leader makes itself have no sender, and need none. */
 static bool is_leaders_own(const struct command *command)
 {
-    return command->kind == COMMAND_PAYMENT && command->payment.is_end;
+    return command->kind == COMMAND_PAYMENT && command->payment.kind == KIND_END;
 }
 
 enum code rights_judge(struct view *view, const struct command *command, int64_t time_ns,
@@ -87,16 +87,16 @@ static bool is_payee(struct view *view, const struct user *user, const struct pa
 bool rights_on_legs(struct view *view, const struct user *payer, const struct payment *payment,
                     struct decision *decision)
 {
-    const bool ends_hold = payment->has_capture || payment->has_release;
+    const bool ends_hold = payment->kind == KIND_CAPTURE || payment_releases(payment);
     if (ends_hold && is_payee(view, payer, payment, decision)) {
         return true;
     }
-    if (payment->has_release) {
+    if (payment_releases(payment)) {
         return false;
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const struct leg *leg = &payment->legs[i];
-        if (leg->amount == 0 && payment->has_refund) {
+        if (leg->amount == 0 && payment->kind == KIND_REFUND) {
             continue;
         }
         if (!may_use(view, payer, &leg->debit, false)) {

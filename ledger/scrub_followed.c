@@ -105,10 +105,10 @@ enum status scrub_due(struct scrub *scrub, const struct store_row *row, const vo
         return status;
     }
     const struct payment *payment = &scrub->command.payment;
-    if (payment->has_hold_seconds) {
+    if (payment->kind == KIND_HOLD) {
         due_key_write(key, hold_ends_ns(payment, scrub->record.decision.time_ns), seq);
     }
-    if (!payment->has_hold_seconds || memcmp(key, row->key.data, sizeof(key)) != 0) {
+    if (payment->kind != KIND_HOLD || memcmp(key, row->key.data, sizeof(key)) != 0) {
         return scrub_wrong(scrub, row, "it leads to no such hold");
     }
     for (uint32_t i = 0; i < payment->legs_count && status == STATUS_OK; i++) {

@@ -14,20 +14,20 @@ enum status missing_hold(struct ledger *ledger, uint64_t common, const struct pa
                          enum comes_back *way, uint64_t *hold_seq)
 {
     enum payment_status now = PAYMENT_HELD;
-    assert(!payment->is_end);
+    assert(payment->kind != KIND_END);
     *way = BACK_AS_ASKED;
     *hold_seq = 0;
     if (!payment_holds(payment)) {
         return STATUS_OK;
     }
-    const struct uuid *hold = payment->has_hold_seconds ? &payment->id : &payment->original;
+    const struct uuid *hold = payment->kind == KIND_HOLD ? &payment->id : &payment->original;
     const enum status status = ledger_recall_hold(ledger, hold, hold_seq, &now);
     if (status != STATUS_OK || *hold_seq <= common) {
         return status;
     }
-    if (payment->has_capture) {
+    if (payment->kind == KIND_CAPTURE) {
         *way = BACK_BEHIND_ITS_HOLD;
-    } else if (payment->has_release || now == PAYMENT_CAPTURED) {
+    } else if (payment_releases(payment) || now == PAYMENT_CAPTURED) {
         *way = BACK_NOT;
     } else if (now != PAYMENT_HELD) {
         *way = BACK_REFUSED;

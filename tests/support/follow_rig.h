@@ -8,7 +8,7 @@ static inline struct command make_hold(uint64_t id, const char *debit, const cha
                                        u128 amount, uint64_t seconds)
 {
     struct command command = make_payment(id, debit, credit, amount);
-    command.payment.has_hold_seconds = true;
+    command.payment.kind = KIND_HOLD;
     command.payment.hold_seconds = seconds;
     return command;
 }
@@ -28,21 +28,21 @@ static inline struct command make_follower(uint64_t id, uint64_t original, u128 
 static inline struct command make_refund(uint64_t id, uint64_t original, u128 amount)
 {
     struct command command = make_follower(id, original, amount);
-    command.payment.has_refund = true;
+    command.payment.kind = KIND_REFUND;
     return command;
 }
 
 static inline struct command make_capture(uint64_t id, uint64_t original, u128 amount)
 {
     struct command command = make_follower(id, original, amount);
-    command.payment.has_capture = true;
+    command.payment.kind = KIND_CAPTURE;
     return command;
 }
 
 static inline struct command make_release(uint64_t id, uint64_t original)
 {
     struct command command = make_follower(id, original, 0);
-    command.payment.has_release = true;
+    command.payment.kind = KIND_RELEASE;
     return command;
 }
 

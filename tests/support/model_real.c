@@ -45,13 +45,13 @@ static void real_payment(const struct model_payment *payment, struct command *co
     if (real->has_metadata) {
         real->metadata = text_of(payment->metadata);
     }
-    real->has_hold_seconds = payment->hold_seconds != 0;
+    real->kind = payment->hold_seconds != 0 ? KIND_HOLD : KIND_PLAIN;
     real->hold_seconds = payment->hold_seconds;
     real->legs_count = payment->legs_count;
     if (payment->original != 0) {
-        real->has_refund = payment->follows == FIELD_REFUND;
-        real->has_capture = payment->follows == FIELD_CAPTURE;
-        real->has_release = payment->follows == FIELD_RELEASE;
+        real->kind = payment->follows == FIELD_REFUND    ? KIND_REFUND
+                     : payment->follows == FIELD_CAPTURE ? KIND_CAPTURE
+                                                         : KIND_RELEASE;
         real->force = payment->force;
         real->original = uuid_of(payment->original);
         real->has_amounts = payment->amounts_given;

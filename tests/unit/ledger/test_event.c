@@ -33,13 +33,13 @@ static void the_type_of_a_payment_is_what_its_seq_made_of_it(void **state)
     struct decision decision = {.kind = COMMAND_PAYMENT, .code = CODE_OK};
     struct payment payment = {.legs_count = 1};
     assert_string_equal(event_type_name(event_type_of(&decision, &payment)), "payment.posted");
-    payment.has_capture = true;
+    payment.kind = KIND_CAPTURE;
     assert_string_equal(event_type_name(event_type_of(&decision, &payment)), "payment.posted");
-    payment = (struct payment){.has_hold_seconds = true};
+    payment = (struct payment){.kind = KIND_HOLD};
     assert_string_equal(event_type_name(event_type_of(&decision, &payment)), "payment.held");
-    payment = (struct payment){.has_release = true};
+    payment = (struct payment){.kind = KIND_RELEASE};
     assert_string_equal(event_type_name(event_type_of(&decision, &payment)), "payment.released");
-    payment.is_end = true;
+    payment.kind = KIND_END;
     assert_string_equal(event_type_name(event_type_of(&decision, &payment)), "payment.expired");
     decision.code = CODE_OVERFLOW;
     assert_string_equal(event_type_name(event_type_of(&decision, &payment)), "payment.refused");

@@ -29,7 +29,7 @@ static struct command refund(uint64_t id, uint64_t original, uint32_t count, u12
 {
     struct command command = {.kind = COMMAND_PAYMENT};
     command.payment.id = uuid_of(id);
-    command.payment.has_refund = true;
+    command.payment.kind = KIND_REFUND;
     command.payment.original = uuid_of(original);
     command.payment.has_amounts = count > 0;
     command.payment.short_form = count == 1;

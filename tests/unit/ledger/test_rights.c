@@ -121,20 +121,18 @@ static void a_leg_needs_the_right_where_money_leaves(void **state)
     assert_int_equal(do_by(PAYER, pay("paul:7", "bob", 1)), CODE_ACCOUNT_NOT_FOUND);
 }
 
-static struct command follow(enum field kind, uint64_t original)
+static struct command follow(enum payment_kind kind, uint64_t original)
 {
     return (struct command){.kind = COMMAND_PAYMENT,
                             .payment = {.id = uuid_of(next_id++),
                                         .original = uuid_of(original),
-                                        .has_refund = kind == FIELD_REFUND,
-                                        .has_capture = kind == FIELD_CAPTURE,
-                                        .has_release = kind == FIELD_RELEASE}};
+                                        .kind = (uint8_t)kind}};
 }
 
 static uint64_t hold(void)
 {
     struct command command = pay("alice", "shop", 10);
-    command.payment.has_hold_seconds = true;
+    command.payment.kind = KIND_HOLD;
     command.payment.hold_seconds = 100;
     assert_int_equal(do_by(PAYER, command), CODE_OK);
     return next_id - 1;
@@ -144,20 +142,20 @@ static void a_hold_is_a_promise_to_the_payee(void **state)
 {
     (void)state;
     uint64_t id = hold();
-    assert_int_equal(do_by(PAYER, follow(FIELD_RELEASE, id)), CODE_NOT_ALLOWED);
+    assert_int_equal(do_by(PAYER, follow(KIND_RELEASE, id)), CODE_NOT_ALLOWED);
     assert_int_equal(outcome.field, FIELD_RELEASE);
-    assert_int_equal(do_by(READER, follow(FIELD_CAPTURE, id)), CODE_NOT_ALLOWED);
-    assert_int_equal(do_by(PAYER, follow(FIELD_CAPTURE, id)), CODE_OK);
+    assert_int_equal(do_by(READER, follow(KIND_CAPTURE, id)), CODE_NOT_ALLOWED);
+    assert_int_equal(do_by(PAYER, follow(KIND_CAPTURE, id)), CODE_OK);
     /* What has ended is told before who may end it. */
-    assert_int_equal(do_by(PAYER, follow(FIELD_RELEASE, id)), CODE_HOLD_ENDED);
-    assert_int_equal(do_by(SHOP, follow(FIELD_RELEASE, hold())), CODE_OK);
-    assert_int_equal(do_by(SHOP, follow(FIELD_CAPTURE, hold())), CODE_OK);
+    assert_int_equal(do_by(PAYER, follow(KIND_RELEASE, id)), CODE_HOLD_ENDED);
+    assert_int_equal(do_by(SHOP, follow(KIND_RELEASE, hold())), CODE_OK);
+    assert_int_equal(do_by(SHOP, follow(KIND_CAPTURE, hold())), CODE_OK);
     /* Its end needs nobody's right, in a closed ledger neither. */
     id = hold();
     assert_int_equal(do_by(ADMIN, make_access(true)), CODE_OK);
     driver.now_ns += (int64_t)200 * 1000000000;
     driver_settle(&driver);
-    assert_int_equal(do_by(SHOP, follow(FIELD_RELEASE, id)), CODE_HOLD_ENDED);
+    assert_int_equal(do_by(SHOP, follow(KIND_RELEASE, id)), CODE_HOLD_ENDED);
 }
 
 static void a_refund_is_paid_by_the_payee(void **state)
@@ -165,11 +163,11 @@ static void a_refund_is_paid_by_the_payee(void **state)
     (void)state;
     assert_int_equal(do_by(PAYER, pay("alice", "shop", 10)), CODE_OK);
     const uint64_t paid = next_id - 1;
-    assert_int_equal(do_by(PAYER, follow(FIELD_REFUND, paid)), CODE_NOT_ALLOWED);
+    assert_int_equal(do_by(PAYER, follow(KIND_REFUND, paid)), CODE_NOT_ALLOWED);
     assert_int_equal(outcome.field, FIELD_REFUND);
     assert_int_equal(do_by(ADMIN, pay("shop", "bob", 5)), CODE_OK);
-    assert_int_equal(do_by(SHOP, follow(FIELD_REFUND, paid)), CODE_INSUFFICIENT_FUNDS);
-    struct command force = follow(FIELD_REFUND, paid);
+    assert_int_equal(do_by(SHOP, follow(KIND_REFUND, paid)), CODE_INSUFFICIENT_FUNDS);
+    struct command force = follow(KIND_REFUND, paid);
     force.payment.force = true;
     assert_int_equal(do_by(SHOP, force), CODE_NOT_ALLOWED);
     assert_int_equal(do_by(ADMIN, make_update("shop", ACCOUNT_FROZEN)), CODE_OK);
@@ -177,7 +175,7 @@ static void a_refund_is_paid_by_the_payee(void **state)
     assert_true(driver_posted(&driver, "shop") == -5);
     /* But nothing opens a closed account. */
     assert_int_equal(do_by(ADMIN, pay("alice", "bob", 1)), CODE_OK);
-    force = follow(FIELD_REFUND, next_id - 1);
+    force = follow(KIND_REFUND, next_id - 1);
     force.payment.force = true;
     assert_int_equal(do_by(ADMIN, pay("bob", "shop", 506)), CODE_OK);
     assert_int_equal(do_by(ADMIN, make_update("bob", ACCOUNT_CLOSED)), CODE_OK);

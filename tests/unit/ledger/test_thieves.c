@@ -71,7 +71,7 @@ static void world_make(void)
     assert_int_equal(do_it(make_key_end("gone", 2)), CODE_OK);
     assert_int_equal(do_it(make_frozen("gone", true)), CODE_OK);
     struct command hold = sent_by(make_payment(next_id++, "cheat", "shop", 100), CHEAT, 1);
-    hold.payment.has_hold_seconds = true;
+    hold.payment.kind = KIND_HOLD;
     hold.payment.hold_seconds = 1000;
     assert_int_equal(do_it(hold), CODE_OK);
     deposit = next_id - 1;
@@ -87,14 +87,14 @@ static struct command attack_payment(void)
         add_leg(&command, any_account(), any_account(), 1 + below(100));
     }
     if (below(6) == 0) {
-        payment->has_hold_seconds = true;
+        payment->kind = KIND_HOLD;
         payment->hold_seconds = 1 + below(3);
     } else if (below(3) == 0) {
         const uint64_t kind = below(4);
         *payment = (struct payment){.id = payment->id,
-                                    .has_refund = kind < 2,
-                                    .has_capture = kind == 2,
-                                    .has_release = kind == 3,
+                                    .kind = kind < 2    ? KIND_REFUND
+                                            : kind == 2 ? KIND_CAPTURE
+                                                        : KIND_RELEASE,
                                     .force = kind == 1,
                                     .original = uuid_of(below(4) == 0 ? deposit : below(next_id))};
     }
@@ -166,7 +166,7 @@ static void the_deposit_is_there(void)
     const struct command capture = {
         .kind = COMMAND_PAYMENT,
         .sender = {.user = SHOP, .key = 1},
-        .payment = {.id = uuid_of(next_id++), .has_capture = true, .original = uuid_of(deposit)}};
+        .payment = {.id = uuid_of(next_id++), .kind = KIND_CAPTURE, .original = uuid_of(deposit)}};
     const enum code code = driver_do(&driver, &capture, &outcome);
     /* cheat may pay it by himself, and they may have stopped his account or the shop's user. */
     assert_true(code == CODE_OK || code == CODE_ACCOUNT_FROZEN || code == CODE_KEY_UNKNOWN ||
