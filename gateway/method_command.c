@@ -44,6 +44,7 @@ static const struct field_spec user_results[] = {
     {"role", TYPE_CHOICE, true, "what he may", .choices = role_names},
     {"accounts", TYPE_PATTERNS, true, "from which accounts"},
     {"frozen", TYPE_BOOLEAN, true, "his keys let nobody in"},
+    {"rate", TYPE_INTEGER, true, "requests a second at each node; 0: any number"},
     {"keys", TYPE_ARRAY, true, "keys that were not ended: number, until (null: without an end)"},
     {"changed_seq", TYPE_INTEGER, true, "seq of the newest change of the user or his keys"},
     FIELDS_POSITION,

@@ -31,6 +31,7 @@ void user_write(struct json_writer *writer, const struct user *user)
     }
     json_array_close(writer);
     json_field_boolean(writer, "frozen", user->frozen);
+    json_field_unsigned(writer, "rate", user->rate);
     keys_write(writer, user);
     json_field_unsigned(writer, "changed_seq", user->changed_seq);
 }

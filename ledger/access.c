@@ -32,6 +32,12 @@ bool pattern_takes(struct text pattern, struct text account)
            memcmp(account.data, pattern.data, pattern.size - 1) == 0;
 }
 
+/* No id has a star, so that the inner one's is taken only by a prefix that ends before it. */
+bool pattern_within(struct text inner, struct text outer)
+{
+    return pattern_takes(outer, inner);
+}
+
 struct text user_pattern(const struct user *user, uint32_t index)
 {
     assert(index < user->patterns_count);
@@ -46,4 +52,51 @@ const struct user_key *user_key_find(const struct user *user, uint64_t number)
         }
     }
     return NULL;
+}
+
+bool user_has_pattern(const struct user *user, struct text pattern)
+{
+    for (uint32_t i = 0; i < user->patterns_count; i++) {
+        if (pattern_within(pattern, user_pattern(user, i))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool user_has_account(const struct user *user, struct text id)
+{
+    return user_has_pattern(user, id);
+}
+
+static bool lies_under(struct text id, struct text name)
+{
+    return id.size > name.size && id.data[name.size] == ':' &&
+           memcmp(id.data, name.data, name.size) == 0;
+}
+
+bool user_has_name(const struct user *user, struct text id)
+{
+    for (uint32_t i = 0; i < user->patterns_count; i++) {
+        if (lies_under(id, user_pattern(user, i))) {
+            return true;
+        }
+    }
+    return user_has_account(user, id) ||
+           lies_under(id, (struct text){.data = user->id, .size = user->id_size});
+}
+
+void user_narrow(struct user *user, const struct user *maker)
+{
+    assert(user_is_lent(user) && user->maker == maker->number);
+    const bool is_admin = maker->role == ROLE_ADMIN;
+    user->frozen = user->frozen || maker->frozen || (maker->role != ROLE_PAY && !is_admin);
+    uint8_t kept = 0;
+    for (uint32_t i = 0; i < user->patterns_count; i++) {
+        if (user_has_pattern(maker, user_pattern(user, i))) {
+            memmove(user->patterns[kept], user->patterns[i], user->pattern_sizes[i]);
+            user->pattern_sizes[kept++] = user->pattern_sizes[i];
+        }
+    }
+    user->patterns_count = kept;
 }

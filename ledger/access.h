@@ -48,6 +48,8 @@ extern const char *const role_names[]; /* NULL behind the last */
  */
 bool pattern_valid(struct text pattern);
 bool pattern_takes(struct text pattern, struct text account);
+/* Does `outer` take all that `inner` takes? */
+bool pattern_within(struct text inner, struct text outer);
 
 struct user_key {
     uint32_t number;
@@ -71,6 +73,8 @@ struct user {
     uint64_t term;
     int64_t time_ns;
     uint64_t changed_seq; /* of the newest change of the user or his keys; the creation is one */
+    uint64_t maker; /* number of the `pay` user who made him; 0: an administrator did, or nobody */
+    uint64_t rate;  /* requests a second at each node; 0: any number */
     /* What he pays from and sees. */
     uint8_t patterns_count;
     uint8_t pattern_sizes[USER_PATTERNS_MAX];
@@ -86,10 +90,32 @@ struct text user_pattern(const struct user *user, uint32_t index);
 /* NULL: it has been ended, or there was none. */
 const struct user_key *user_key_find(const struct user *user, uint64_t number);
 
+/* By its name, whether there is such an account or not. */
+bool user_has_account(const struct user *user, struct text id);
+/* Is all his that the pattern takes? */
+bool user_has_pattern(const struct user *user, struct text pattern);
+/* May he give this id to something new? It lies among his accounts, or behind a colon under one of
+ * them or under his own id: nobody takes a name that is another's to give. */
+bool user_has_name(const struct user *user, struct text id);
+
+/* Does he live on his maker's rights? Not once an administrator has given him another role. */
+static inline bool user_is_lent(const struct user *user)
+{
+    return user->maker != 0 && user->role == ROLE_READ;
+}
+
+/*
+ * Makes a lent user what he counts as now: frozen if his maker is, or does not pay any more, and
+ * without the patterns that are not his maker's. The result is for judging, never for his row.
+ */
+void user_narrow(struct user *user, const struct user *maker);
+
 /* What a key logs in as (ledger_login). */
 struct login {
     struct sender sender;
     enum role role;
+    bool limited;     /* he does not see all accounts (ledger/sight.h) */
+    uint64_t rate;    /* the user's */
     int64_t until_ns; /* the key's end by the ledger's clock; INT64_MAX: none */
     char id[ACCOUNT_ID_BYTES_MAX + 1];
 };

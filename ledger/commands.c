@@ -108,6 +108,8 @@ static const struct field_spec user_create_fields[] = {
     {"fingerprint", TYPE_DIGEST, false, "SHA-256 of his first key's text", FIELD_FINGERPRINT,
      offsetof(struct user_create, fingerprint),
      .has = offsetof(struct user_create, has_fingerprint)},
+    {"rate", TYPE_INTEGER, false, "requests a second at each node; 0: any number", FIELD_RATE,
+     offsetof(struct user_create, rate), .has = offsetof(struct user_create, has_rate)},
 };
 
 static const struct field_spec user_update_fields[] = {
@@ -122,6 +124,8 @@ static const struct field_spec user_update_fields[] = {
     {"if_seq", TYPE_INTEGER, false, "only if nobody has changed him after this seq", FIELD_IF_SEQ,
      offsetof(struct user_update, if_seq), .has = offsetof(struct user_update, has_if_seq),
      .retry_free = true},
+    {"rate", TYPE_INTEGER, false, "requests a second at each node; 0: any number", FIELD_RATE,
+     offsetof(struct user_update, rate), .has = offsetof(struct user_update, has_rate)},
 };
 
 static const struct field_spec key_create_fields[] = {
@@ -225,6 +229,8 @@ static const struct command_row rows[] = {
                              .summary = "Makes a user; the same fields again give the same answer",
                              .fields = user_create_fields,
                              .fields_count = ARRAY_COUNT(user_create_fields),
+                             .roles = FOR_PAY,
+                             .allowed = user_create_allowed,
                              .shown = SHOWN_USER,
                              .taken = CODE_ALREADY_EXISTS,
                              .seen = user_create_seen,
@@ -253,6 +259,8 @@ static const struct command_row rows[] = {
                                 "Gives a user a further key; the same key again changes nothing",
                             .fields = key_create_fields,
                             .fields_count = ARRAY_COUNT(key_create_fields),
+                            .roles = FOR_PAY,
+                            .allowed = key_create_allowed,
                             .shown = SHOWN_USER,
                             .taken = CODE_OK,
                             .seen = key_create_seen,
@@ -265,6 +273,8 @@ static const struct command_row rows[] = {
                          .summary = "Ends a key, for ever; one that has ended stays so",
                          .fields = key_end_fields,
                          .fields_count = ARRAY_COUNT(key_end_fields),
+                         .roles = FOR_PAY,
+                         .allowed = key_end_allowed,
                          .shown = SHOWN_USER,
                          .taken = CODE_OK,
                          .seen = key_end_seen,

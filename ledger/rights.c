@@ -9,6 +9,21 @@ static bool is_leaders_own(const struct command *command)
     return command->kind == COMMAND_PAYMENT && command->payment.kind == KIND_END;
 }
 
+bool rights_user(struct view *view, uint64_t number, struct user *user)
+{
+    struct user maker;
+    if (!state_user(view, number, user)) {
+        return false;
+    }
+    if (user_is_lent(user)) {
+        if (!state_user(view, user->maker, &maker)) {
+            return false;
+        }
+        user_narrow(user, &maker);
+    }
+    return !user->frozen;
+}
+
 enum code rights_judge(struct view *view, const struct command *command, int64_t time_ns,
                        struct user *payer)
 {
@@ -23,8 +38,8 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
     }
     struct user user;
     const struct user_key *key =
-        state_user(view, sender->user, &user) ? user_key_find(&user, sender->key) : NULL;
-    if (key == NULL || user.frozen || time_ns >= key->until_ns) {
+        rights_user(view, sender->user, &user) ? user_key_find(&user, sender->key) : NULL;
+    if (key == NULL || time_ns >= key->until_ns) {
         return CODE_KEY_UNKNOWN;
     }
     if (user.role == ROLE_ADMIN) {
@@ -38,16 +53,6 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
     return CODE_OK;
 }
 
-static bool has_account(const struct user *user, struct text id)
-{
-    for (uint32_t i = 0; i < user->patterns_count; i++) {
-        if (pattern_takes(user_pattern(user, i), id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* It goes by names: whether there is such an account is nobody's business who may not pay from it.
  */
 static bool may_use(struct view *view, const struct user *user, const struct ref *ref,
@@ -55,13 +60,13 @@ static bool may_use(struct view *view, const struct user *user, const struct ref
 {
     struct account account;
     if (ref->number == 0) {
-        return only_debit_normal || has_account(user, ref->text);
+        return only_debit_normal || user_has_account(user, ref->text);
     }
     if (!state_account(view, ref->number, &account)) {
         return false;
     }
     const struct text id = {.data = account.id, .size = account.id_size};
-    return (only_debit_normal && !account.debit_normal) || has_account(user, id);
+    return (only_debit_normal && !account.debit_normal) || user_has_account(user, id);
 }
 
 static bool refuse(struct decision *decision, enum field field, uint32_t leg)
@@ -120,7 +125,7 @@ bool account_open_allowed(struct view *view, const struct command *command, cons
     (void)view;
     const struct account_open *open = &command->account_open;
     return !open->debit_normal && open->overdraft.kind == OVERDRAFT_LIMIT &&
-           open->overdraft.limit == 0 && has_account(user, open->id);
+           open->overdraft.limit == 0 && user_has_account(user, open->id);
 }
 
 /* Operators stop; what they stopped, or somebody closed, only an administrator starts again. */
@@ -143,12 +148,45 @@ bool payment_create_allowed(struct view *view, const struct command *command,
     return !command->payment.force;
 }
 
+static bool is_lent_by(struct view *view, uint64_t number, const struct user *maker)
+{
+    struct user user;
+    return state_user(view, number, &user) && user_is_lent(&user) && user.maker == maker->number;
+}
+
+/* Readers under his names who see no more than he does. Of another's user he is told nothing. */
+bool user_create_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    const struct user_create *create = &command->user_create;
+    uint64_t number = 0;
+    for (uint32_t i = 0; i < create->accounts.count; i++) {
+        if (!user_has_pattern(user, create->accounts.list[i])) {
+            return false;
+        }
+    }
+    return create->has_role && create->role == ROLE_READ &&
+           (!create->has_rate || create->rate == LENT_USER_RATE) &&
+           user_has_name(user, create->id) &&
+           (!state_user_number(view, create->id, &number) || is_lent_by(view, number, user));
+}
+
+/* Not for himself: the thief of one key would stay for ever. */
+bool key_create_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    return is_lent_by(view, command->key_create.user.number, user);
+}
+
+bool key_end_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    return is_lent_by(view, command->key_end.user.number, user);
+}
+
 bool user_update_allowed(struct view *view, const struct command *command, const struct user *user)
 {
     (void)user;
     const struct user_update *update = &command->user_update;
     struct user changed;
-    return update->has_frozen && update->frozen && !update->has_role &&
+    return update->has_frozen && update->frozen && !update->has_role && !update->has_rate &&
            update->accounts.count == 0 &&
            (!state_user(view, update->user.number, &changed) || changed.role != ROLE_ADMIN);
 }

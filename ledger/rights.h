@@ -16,6 +16,9 @@ static inline bool rights_matter(const struct view *view, const struct command *
     return command->sender.user != 0 || view->closed;
 }
 
+/* A user as he counts now (user_narrow). False: there is none, or he or his maker was stopped. */
+bool rights_user(struct view *view, uint64_t number, struct user *user);
+
 /*
  * The first check of every command: key, user, role, and what its row says of finer rights. Else
  * CODE_LOGIN_REQUIRED, CODE_KEY_UNKNOWN or CODE_NOT_ALLOWED, which are never recorded. *payer is
@@ -41,6 +44,9 @@ bool account_update_allowed(struct view *view, const struct command *command,
                             const struct user *user);
 bool payment_create_allowed(struct view *view, const struct command *command,
                             const struct user *user);
+bool user_create_allowed(struct view *view, const struct command *command, const struct user *user);
+bool key_create_allowed(struct view *view, const struct command *command, const struct user *user);
+bool key_end_allowed(struct view *view, const struct command *command, const struct user *user);
 bool user_update_allowed(struct view *view, const struct command *command, const struct user *user);
 
 #endif

@@ -69,7 +69,21 @@ static enum status newest(struct store_txn *txn, enum table table, struct text k
     return STATUS_OK;
 }
 
-/* The lock is held for both rows, and for LMDB's: nothing is forgotten that is not written. */
+static enum status user_newest(struct store_txn *txn, uint64_t number, struct user *user)
+{
+    struct user maker;
+    enum status status = newest(txn, TABLE_USERS, key_of_number(&number), user);
+    if (status != STATUS_OK || !user_is_lent(user)) {
+        return status;
+    }
+    status = store_referred(newest(txn, TABLE_USERS, key_of_number(&user->maker), &maker));
+    if (status == STATUS_OK) {
+        user_narrow(user, &maker);
+    }
+    return status;
+}
+
+/* The lock is held for all rows, and for LMDB's: nothing is forgotten that is not written. */
 enum status store_key_user(struct store *store, const struct digest *fingerprint,
                            struct key_owner *owner, struct user *user)
 {
@@ -80,7 +94,7 @@ enum status store_key_user(struct store *store, const struct digest *fingerprint
     if (status == STATUS_OK) {
         status = newest(txn, TABLE_KEYS, key, owner);
         if (status == STATUS_OK) {
-            status = store_referred(newest(txn, TABLE_USERS, key_of_number(&owner->user), user));
+            status = store_referred(user_newest(txn, owner->user, user));
         }
         store_read_end(txn);
     }

@@ -128,6 +128,16 @@ static void admins_follow(struct view *view, const struct user *user, bool was_a
     state_access_put(view, &rules);
 }
 
+/* What an administrator makes outlives him. */
+static uint64_t maker_of(struct view *view, const struct sender *sender)
+{
+    struct user user;
+    return !sender_is_local(sender) && state_user(view, sender->user, &user) &&
+                   user.role == ROLE_PAY
+               ? user.number
+               : 0;
+}
+
 void user_create_effect(struct view *view, const struct command *command, struct decision *decision,
                         struct plan *plan)
 {
@@ -141,6 +151,8 @@ void user_create_effect(struct view *view, const struct command *command, struct
                         .time_ns = decision->time_ns,
                         .changed_seq = decision->seq};
     memcpy(user.id, create->id.data, create->id.size);
+    user.maker = maker_of(view, &command->sender);
+    user.rate = create->has_rate ? create->rate : user.maker != 0 ? LENT_USER_RATE : 0;
     patterns_set(&user, &create->accounts);
     if (create->accounts.count == 0) {
         patterns_own(&user);
@@ -176,6 +188,7 @@ bool user_update_seen(struct view *view, const struct command *command, struct s
     struct user_update *stands = &seen->command.user_update;
     *stands = command->user_update;
     stands->role = stands->has_role ? user.role : 0;
+    stands->rate = stands->has_rate ? user.rate : 0;
     stands->frozen = stands->has_frozen && user.frozen;
     if (stands->accounts.count > 0 && !patterns_same(&user, &stands->accounts)) {
         stands->accounts.count = 0; /* others than those that were asked for */
@@ -188,6 +201,7 @@ bool user_update_seen(struct view *view, const struct command *command, struct s
 static void user_change(struct user *user, const struct user_update *update)
 {
     user->role = update->has_role ? update->role : user->role;
+    user->rate = update->has_rate ? update->rate : user->rate;
     user->frozen = update->has_frozen ? update->frozen : user->frozen;
     if (update->accounts.count > 0) {
         patterns_set(user, &update->accounts);

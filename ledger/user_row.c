@@ -20,6 +20,8 @@ size_t user_row_write(uint8_t row[USER_ROW_BYTES_MAX], const struct user *user)
     put_u64(at + 16, user->term);
     put_u64(at + 24, (uint64_t)user->time_ns);
     put_u64(at + 32, user->changed_seq);
+    put_u64(at + 40, user->rate);
+    put_u32(at + 48, (uint32_t)user->maker);
     at += USER_ROW_FIXED_BYTES;
     for (uint32_t i = 0; i < user->keys_count; i++) {
         put_u32(at, user->keys[i].number);
@@ -78,9 +80,12 @@ enum status user_row_read(struct text row, uint64_t number, struct user *user)
     user->term = read_u64(&reader);
     user->time_ns = (int64_t)read_u64(&reader);
     user->changed_seq = read_u64(&reader);
-    if (reader.failed || flags > ROW_FLAGS_ALL || user->patterns_count > USER_PATTERNS_MAX ||
-        user->keys_count > USER_KEYS_MAX || user->seq == 0 || user->changed_seq < user->seq ||
-        user->changed_seq > SEQ_MAX || !keys_read(&reader, user) || !patterns_read(&reader, user) ||
+    user->rate = read_u64(&reader);
+    user->maker = read_u32(&reader);
+    if (reader.failed || flags > ROW_FLAGS_ALL || user->rate > SEQ_MAX || user->maker >= number ||
+        user->patterns_count > USER_PATTERNS_MAX || user->keys_count > USER_KEYS_MAX ||
+        user->seq == 0 || user->changed_seq < user->seq || user->changed_seq > SEQ_MAX ||
+        !keys_read(&reader, user) || !patterns_read(&reader, user) ||
         reader_left(&reader) != user->id_size) {
         return STATUS_CORRUPT;
     }

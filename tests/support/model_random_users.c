@@ -3,13 +3,34 @@
 
 #include "tests/support/check.h"
 
+/* Chance alone would hardly ever let a payer make a reader, or a key of his. */
+static bool lender_sends(const struct model_users *users, struct model_command *command)
+{
+    struct model_change *change = &command->change;
+    const int above = change->user - MODEL_USERS / 2;
+    const bool creates = command->kind == COMMAND_USER_CREATE;
+    if ((!creates && command->kind != COMMAND_KEY_CREATE && command->kind != COMMAND_KEY_END) ||
+        above < 0 || change->key % 4 == 0 || users->users[above].keys_count == 0) {
+        return false;
+    }
+    command->sender = above + 1;
+    command->sender_key = users->users[above].keys[0].number;
+    if (creates) {
+        change->has_role = true;
+        change->role = ROLE_READ;
+        change->accounts &= users->users[above].accounts;
+        change->has_accounts = change->accounts != 0;
+    }
+    return true;
+}
+
 /* Mostly somebody who may; else any user with any key of his, also one that has ended. */
 void model_random_sender(struct model_world *world, struct model_command *command)
 {
     const struct model_users *users = &world->model.users;
     command->sender = users->closed && !model_one_in(world, 10) ? MODEL_LOCAL : 0;
     command->sender_key = 0;
-    if (users->made_count == 0 || !model_one_in(world, 4)) {
+    if (users->made_count == 0 || lender_sends(users, command) || !model_one_in(world, 4)) {
         return;
     }
     const int user = users->made[model_below(world, (uint64_t)users->made_count)];

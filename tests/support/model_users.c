@@ -8,11 +8,39 @@
 
 #include <stdio.h>
 
+/* The second half have their names under those of the first. */
+enum { HALF = MODEL_USERS / 2 };
+
 const char *model_user_name(int user)
 {
-    static char names[MODEL_USERS + 1][8];
-    (void)snprintf(names[user], sizeof(names[user]), "user%d", user % 100);
+    static char names[MODEL_USERS + 1][16];
+    const bool under = user >= HALF && user < MODEL_USERS;
+    (void)snprintf(names[user], sizeof(names[user]), "user%d%s", (under ? user - HALF : user) % 100,
+                   under ? ":bot" : "");
     return names[user];
+}
+
+static const struct model_user *lender(const struct model_users *users, int index)
+{
+    const struct model_user *user = &users->users[index];
+    return user->maker != 0 && user->role == ROLE_READ ? &users->users[user->maker - 1] : NULL;
+}
+
+bool model_user_live(const struct model_users *users, int index)
+{
+    const struct model_user *maker = lender(users, index);
+    return users->users[index].exists && !users->users[index].frozen &&
+           (maker == NULL ||
+            (!maker->frozen && (maker->role == ROLE_PAY || maker->role == ROLE_ADMIN)));
+}
+
+uint64_t model_user_accounts(const struct model_users *users, int index)
+{
+    const struct model_user *maker = lender(users, index);
+    const uint64_t own = users->users[index].accounts;
+    return maker == NULL || maker->accounts == UINT64_MAX ? own
+           : own == UINT64_MAX                            ? 0
+                                                          : own & maker->accounts;
 }
 
 struct sender model_sender(const struct model_users *users, int sender, uint32_t key)
@@ -57,6 +85,20 @@ static bool payer_may(const struct model_user *user, const struct model_command 
             !command->unlimited && command->limit == 0 && has_account(user, command->account));
 }
 
+/* A payer makes readers of what is his, and looks after their keys. */
+static bool lends(const struct model_users *users, const struct model_command *command)
+{
+    const struct model_user *user = &users->users[command->sender - 1];
+    const struct model_change *change = &command->change;
+    if (command->kind == COMMAND_KEY_CREATE || command->kind == COMMAND_KEY_END) {
+        return change->user < MODEL_USERS && lender(users, change->user) == user;
+    }
+    return command->kind == COMMAND_USER_CREATE && change->has_role && change->role == ROLE_READ &&
+           (!change->has_accounts || (change->accounts & ~user->accounts) == 0) &&
+           (user->accounts == UINT64_MAX || change->user == command->sender - 1 + HALF) &&
+           (!users->users[change->user].exists || lender(users, change->user) == user);
+}
+
 /* Who runs the cluster stops what is wrong, and starts nothing again. */
 static bool operator_may(const struct model *model, const struct model_command *command)
 {
@@ -83,10 +125,12 @@ enum code model_may(struct model *model, const struct model_command *command, in
     }
     struct model_user *user = &model->users.users[command->sender - 1];
     const struct model_user_key *key = key_of(user, command->sender_key);
-    if (key == NULL || user->frozen || time_ns >= key->until_ns) {
+    if (key == NULL || !model_user_live(&model->users, command->sender - 1) ||
+        time_ns >= key->until_ns) {
         return CODE_KEY_UNKNOWN;
     }
     const bool may = user->role == ROLE_ADMIN ||
+                     (user->role == ROLE_PAY && lends(&model->users, command)) ||
                      (user->role == ROLE_OPERATE && operator_may(model, command)) ||
                      (user->role == ROLE_PAY && payer_may(user, command));
     return may ? CODE_OK : CODE_NOT_ALLOWED;
@@ -216,6 +260,7 @@ void model_run_user(struct model *model, const struct model_command *command, ui
         *user = (struct model_user){.exists = true,
                                     .role = change->has_role ? change->role : ROLE_PAY,
                                     .accounts = change->has_accounts ? change->accounts : 0,
+                                    .maker = bound(model, command) != NULL ? command->sender : 0,
                                     .first = *change,
                                     .seq = outcome->seq,
                                     .term = term,

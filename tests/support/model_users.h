@@ -32,6 +32,7 @@ struct model_user {
     bool exists, frozen;
     enum role role;
     uint64_t accounts;
+    int maker; /* 1 + index of the payer who made him; 0: none did */
     uint32_t keys_made, keys_count;
     struct model_user_key keys[USER_KEYS_MAX];
     struct model_change first; /* as he was made */
@@ -49,6 +50,9 @@ struct model_users {
 };
 
 const char *model_user_name(int user);
+/* Of user `index`, with his maker: are his keys good, and which accounts count as his? */
+bool model_user_live(const struct model_users *users, int index);
+uint64_t model_user_accounts(const struct model_users *users, int index);
 /* What the ledger calls a sender: 1 + index of a user, 0: nobody, MODEL_LOCAL. */
 struct sender model_sender(const struct model_users *users, int sender, uint32_t key);
 

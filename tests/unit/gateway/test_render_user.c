@@ -8,6 +8,7 @@
 
 #define USER                                                                                       \
     "\"id\":\"app\",\"role\":\"operate\",\"accounts\":[\"bank\",\"shop:*\"],\"frozen\":true,"      \
+    "\"rate\":0,"                                                                                  \
     "\"keys\":[{\"number\":2,\"until\":" TIME "},{\"number\":5,\"until\":null}],"                  \
     "\"changed_seq\":11"
 

@@ -100,6 +100,50 @@ static void a_payer_opens_ordinary_accounts_under_his_names(void **state)
     assert_int_equal(do_by(PAYER, make_account("paul:2", "EUR", false, -1)), CODE_NOT_ALLOWED);
 }
 
+static void a_payer_lends_what_is_his(void **state)
+{
+    (void)state;
+    struct command fast = make_user("paul:fast", ROLE_READ, NULL);
+    fast.user_create.has_rate = true;
+    assert_int_equal(do_by(ADMIN, make_user("paul:audit", ROLE_READ, "alice")), CODE_OK);
+    const struct command barred[] = {fast,
+                                     make_user("paul:bot", ROLE_PAY, "alice"),
+                                     make_user("paul:bot", ROLE_READ, "alice,bob"),
+                                     make_user("paul:bot", ROLE_READ, "alice:*"),
+                                     make_user("paul:bot", ROLE_READ, "*"),
+                                     make_user("alice2", ROLE_READ, "alice"),
+                                     make_user("paul:audit", ROLE_READ, "alice"),
+                                     make_key("paul:audit", "k"),
+                                     make_key("paul", "k"),
+                                     make_key_end("rita", 1)};
+    for (size_t i = 0; i < ARRAY_COUNT(barred); i++) {
+        assert_int_equal(do_by(PAYER, barred[i]), CODE_NOT_ALLOWED);
+    }
+    assert_int_equal(do_by(READER, make_user("alice:bot", ROLE_READ, "alice")), CODE_NOT_ALLOWED);
+    assert_int_equal(do_by(PAYER, make_user("alice:bot", ROLE_READ, "alice,paul:7:*")), CODE_OK);
+    assert_int_equal(do_by(PAYER, make_key("alice:bot", "k")), CODE_OK);
+    assert_int_equal(do_by(PAYER, make_key_end("alice:bot", 2)), CODE_OK);
+}
+
+static void what_was_lent_stops_with_its_maker(void **state)
+{
+    (void)state;
+    const struct digest key = fingerprint_of("paul:bot");
+    struct login login;
+    struct command demoted = make_frozen("paul", false);
+    demoted.user_update.has_role = true;
+    const struct command steps[] = {make_frozen("paul", true), make_frozen("paul", false), demoted};
+    assert_int_equal(do_by(PAYER, make_user("paul:bot", ROLE_READ, NULL)), CODE_OK);
+    for (size_t i = 0; i < ARRAY_COUNT(steps); i++) {
+        assert_int_equal(do_by(ADMIN, steps[i]), CODE_OK);
+        check_status(ledger_login(driver.ledger, &key, &login),
+                     i == 1 ? STATUS_OK : STATUS_NOT_FOUND);
+        assert_int_equal(do_by(SHOP + 1, pay("alice", "bob", 1)),
+                         i == 1 ? CODE_NOT_ALLOWED : CODE_KEY_UNKNOWN);
+    }
+    assert_int_equal(login.rate, LENT_USER_RATE);
+}
+
 static void a_leg_needs_the_right_where_money_leaves(void **state)
 {
     (void)state;
@@ -251,6 +295,8 @@ static void an_operator_does_not_open_what_is_closed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_payer_lends_what_is_his, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(what_was_lent_stops_with_its_maker, set_up, tear_down),
         cmocka_unit_test_setup_teardown(each_role_may_call_its_commands, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_payer_opens_ordinary_accounts_under_his_names, set_up,
                                         tear_down),

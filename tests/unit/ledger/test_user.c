@@ -43,6 +43,8 @@ static struct user user_of_all(void)
                         .term = 2,
                         .time_ns = 1000,
                         .changed_seq = 9,
+                        .maker = 2,
+                        .rate = 5,
                         .keys_made = 9,
                         .keys_count = 2,
                         .keys = {{2, 50}, {9, INT64_MAX}},
@@ -70,7 +72,8 @@ static void a_row_keeps_all_and_damage_is_seen(void **state)
     static const struct {
         size_t at;
         uint8_t value;
-    } damages[] = {{0, 8}, {1, 9}, {2, 9}, {3, 0}, {4, 8}, {8, 0}, {32, 1}, {40, 9}, {65, '*'}};
+    } damages[] = {{0, 8},  {1, 9},  {2, 9},  {3, 0},  {4, 8},   {8, 0},
+                   {32, 1}, {47, 1}, {48, 7}, {52, 9}, {77, '*'}};
     for (size_t i = 0; i < ARRAY_COUNT(damages); i++) {
         (void)user_row_write(row, &user);
         row[damages[i].at] = damages[i].value;
