@@ -45,6 +45,12 @@ class Link:
             ping_interval=None, close_timeout=0.2, open_timeout=timeout_s), timeout_s + 1)
         return cls(socket)
 
+    async def __aenter__(self):
+        return self
+
+    async def __aexit__(self, *_):
+        await self.close()
+
     @property
     def usable(self):
         return self.socket.open

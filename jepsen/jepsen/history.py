@@ -93,6 +93,10 @@ process "cluster", type info.
                            leader, term, nodes [{id, role, term, seq, digest ...}], counters.
                     A few per second and node; `nodes` may be cut down to the fields named.
     f = digest      value {node, seq, digest}: ledger.digest of that node
+    f = event       value: an event, verbatim, when the first consumer is told of its seq
+    f = feed        value {consumer, node, way, seqs: all that it was told, in order; differing: the
+                           events among them that are not as first told; refused: a code that time
+                           does not mend, if there was one}: a consumer's connection has ended
     f = phase       value "main" | "heal" | "final" | "end": the phase begins
     f = problem     value: text; something in the harness went wrong: makes the run unknown
 """

@@ -133,6 +133,8 @@ class Run:
         self.starts = []  # (time, value)
         self.exits = []  # (time, value)
         self.problems = []  # (time, text)
+        self.events = {}  # seq -> the event, as it was first told
+        self.feeds = []  # (time, value)
         self.phases = {}  # name -> time of its beginning
         self._take_all(records)
         self._commands = None
@@ -163,8 +165,11 @@ class Run:
         if f == "phase":
             self.phases[value] = time
             return
+        if f == "event":
+            self.events[value["seq"]] = value
+            return
         lists = {"status": self.statuses, "digest": self.digests, "node-start": self.starts,
-                 "node-exit": self.exits, "problem": self.problems}
+                 "node-exit": self.exits, "problem": self.problems, "feed": self.feeds}
         lists[f].append((time, value))
 
     @property

@@ -13,6 +13,7 @@ import traceback
 from . import history as histories, nemesis, paths, report, sandbox
 from .client import Ask, Pool
 from .cluster import Cluster
+from .consumers import Consumers
 from .faults import NEEDS_CLOCKS, NEEDS_DISKS, PLANS
 from .workloads import ALL as WORKLOADS
 
@@ -22,6 +23,7 @@ SETUP_S = 30
 HEAL_MIN_S = 4.0  # longer than any request lives in the nodes
 HEAL_MAX_S = 15.0
 FINAL_S = 60
+CONSUMERS_S = 15  # for the last events
 RUNS_LIMIT_S = 180  # beyond the time of the load: a run that takes longer is broken off
 
 
@@ -95,6 +97,7 @@ class _Run:
         self.history = None
         self.cluster = None
         self.pool = None
+        self.consumers = None
         self.offered = 0
         names = [f"n{k}" for k in range(1, options.nodes + 1)]
         self.load = WORKLOADS[options.workload](
@@ -127,7 +130,11 @@ class _Run:
                 self.pool = Pool(self.history, self.cluster.urls(), THREADS_PER_NODE,
                                  CLIENT_TIMEOUT_S)
                 self.pool.start()
-                await self._phases()
+                self.consumers = Consumers(self.history, self.cluster.urls())
+                try:
+                    await self._phases()
+                finally:
+                    await self.consumers.close()
                 await self.pool.close()
                 await self.cluster.stop()
             finally:
@@ -211,12 +218,14 @@ class _Run:
         left = await self.pool.settle(reads, FINAL_S, seen)
         self.say(f"{len(reads) - len(left)} of {len(reads)} payments read in "
                  f"{time.monotonic() - begin:.1f} s")
+        seqs = [0]
         # Who refuses to go on is not asked; vacuity.py says whether that was right.
         for node in self.cluster.lasting:
             for f, params in [("list-accounts", {"limit": 1000}), *self.load.final_pages()]:
                 await self._pages(node, f, params)
-            await self.pool.settle([Ask(f, {}, node=node.name)
-                                    for f in ("totals", "info", "digest")], 10)
+            await self.pool.settle(
+                [Ask(f, {}, node=node.name) for f in ("totals", "info", "digest")], 10,
+                lambda _, record: seqs.append(record["result"]["seq"]))
 
         # What was absent has to stay so, and on every node.
         names = [node.name for node in self.cluster.lasting]
@@ -224,6 +233,7 @@ class _Run:
         await self.pool.settle([Ask("read-payment", {"id": identity},
                                     node=after.get(node, names[0] if names else None))
                                 for identity, node in absent], 20)
+        await self.consumers.reach(max(seqs), names, CONSUMERS_S)
 
     async def _pages(self, node, f, params):
         cursor, pages = None, 0

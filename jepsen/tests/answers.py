@@ -121,6 +121,16 @@ def _listed(ledger, stamps, seq, requests):
             **stamps[seq], "legs": [_leg(leg) for leg in hold.legs]}
 
 
+def payment_events(ledger, stamps, requests):
+    """The events of all payments, and of the ends of holds."""
+    for identity, payment in ledger.payments.items():
+        row = _stored(ledger, stamps, identity, requests)
+        then = "held" if payment.is_hold and payment.code == "posted" else row["status"]
+        yield {**row, "type": f"payment.{then}", "status": then}
+    for seq in ledger.expired:
+        yield {**_listed(ledger, stamps, seq, requests), "type": "payment.expired"}
+
+
 def read(ledger, stamps, f, params, requests):
     """(result, error) of a read of this state. requests: id -> params of the payments."""
     seq = min(params.get("at", params.get("to", ledger.seq)), ledger.seq)

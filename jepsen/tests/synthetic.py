@@ -11,13 +11,16 @@ import json
 import os
 import random
 
-from answers import EPOCH_NS, account_row, digest_at, iso, payment_answer, read
+from answers import EPOCH_NS, account_row, digest_at, iso, payment_answer, payment_events, read
+from jepsen.consumers import WANDERER, WAYS
 from jepsen.fields import payment_fields
 from jepsen.history import classify
 from jepsen.model import Ledger
 
 NODES = ["n1", "n2", "n3"]
 MS = 1_000_000
+TYPES = {"create-currency": "currency.created", "open-account": "account.opened",
+         "update-account": "account.updated", "upgrade": "cluster.upgraded"}
 LATE_MS = 300  # so long after its time the leader comes to the end of a hold
 
 
@@ -40,6 +43,7 @@ class Synthetic:
         self.events, self.ties = [], itertools.count()
         self.ids, self.attempted = itertools.count(1), {}
         self.sessions = {}
+        self.told = {}  # seq -> event
         self.changed = {}  # account -> the seq of its newest change, as far as anybody was told
         self.changing = {}  # account -> params of a change of unknown fate
         self.customers = [f"c{k}" for k in range(accounts)]
@@ -78,6 +82,9 @@ class Synthetic:
 
     def _nemesis(self, f, **value):
         self._record(type="info", process="nemesis", f=f, value=value)
+
+    def _event(self, seq, kind, **fields):
+        self.told[seq] = {"type": kind, **fields, **self.stamps[seq]}
 
     def _at(self, delay_ms, action):
         when = self.now + int(delay_ms * MS)
@@ -172,6 +179,8 @@ class Synthetic:
         results = []
         for item, outcome in zip(params["items"], outcomes):
             result, error = payment_answer(self.leader_ledger, self.stamps, item["id"], outcome)
+            if outcome.code == "batch_aborted" and outcome.seq is not None:
+                self._event(outcome.seq, "payment.refused", id=item["id"], error={"data": error})
             results.append({"result": result} if error is None else
                            {"error": {"code": -32010, "message": "", "data": error}})
         return {"results": results, **self.stamps[self.leader_ledger.seq]}
@@ -216,6 +225,8 @@ class Synthetic:
                     return
                 result, error = self._perform(f, params, node)
                 answered.update(result=result, error=error)
+                if f in TYPES and result and not result["replayed"]:
+                    self._event(result["seq"], TYPES[f], **params)
                 if phase == "main" and fate > 0.992 and f in ("transfer", "batch"):
                     answered.update(result=None, error={"code": "closed"})
             self._at(draw.expovariate(1) + 0.2, finish)
@@ -440,4 +451,18 @@ class Synthetic:
                       ("list-accounts", {"limit": 1000, "cursor": "7"}, node),
                       ("totals", {}, node), ("info", {}, node), ("digest", {}, node)]
         self._sequential(calls, "final")
+        self._consume()
         self._cluster("phase", "end")
+
+    def _consume(self):
+        for event in payment_events(self.leader_ledger, self.stamps, self.attempted):
+            self.told[event["seq"]] = event
+        seqs = sorted(self.told)
+        for seq in seqs:
+            self._cluster("event", self.told[seq])
+        part = len(seqs) // len(WAYS) + 1
+        for name in (*NODES, WANDERER):
+            for k, way in enumerate(WAYS):
+                self._cluster("feed", {
+                    "consumer": name, "node": NODES[k] if name == WANDERER else name, "way": way,
+                    "seqs": seqs[k * part:(k + 1) * part], "differing": []})

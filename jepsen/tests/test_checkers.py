@@ -552,7 +552,8 @@ class Mutated(unittest.TestCase):
             self.assertTrue(first["text"])
 
     def test_every_checker_has_a_falsification(self):
-        self.assertEqual(set(ALL) - {checker for _, checker, _ in MUTATORS}, set())
+        for name in set(ALL) - {checker for _, checker, _ in MUTATORS}:
+            self.assertTrue(os.path.exists(os.path.join(HERE, f"test_{name}.py")), name)
 
 
 if __name__ == "__main__":

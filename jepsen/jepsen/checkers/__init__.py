@@ -14,6 +14,7 @@ import traceback
 from . import (
     availability,
     bank,
+    events,
     fate,
     idempotency,
     leaders,
@@ -40,6 +41,7 @@ ALL = {
     "originals": originals,
     "linearizable": linearizable,
     "session": session,
+    "events": events,
     "replicas": replicas,
     "leaders": leaders,
     "availability": availability,
