@@ -72,10 +72,13 @@ static bool accounts_ready(struct console *console, uint32_t count)
 enum client_exit bench_accounts_open(struct console *console, const struct bench_options *options)
 {
     struct reply reply;
+    if (accounts_ready(console, options->accounts)) {
+        return CLIENT_DONE; /* so it runs with a key that may only pay, too */
+    }
     buffer_clear(&console->params);
     write_format(&console->params, "{\"code\":\"BENCH\",\"scale\":%d}", BENCH_SCALE);
     enum client_exit end = console_call(console, "currency.create", &reply);
-    if (end != CLIENT_DONE || accounts_ready(console, options->accounts)) {
+    if (end != CLIENT_DONE) {
         return end;
     }
     end = accounts_open(console, options->accounts);

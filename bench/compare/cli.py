@@ -35,6 +35,8 @@ def parser():
     made.add_argument("--trace", type=int, help="seconds of the target half_rate's trace")
     made.add_argument("--systems", default=",".join(plan.SYSTEMS), help="which of them")
     made.add_argument("--build", default=os.path.join(payledger.ROOT, "build", "release"))
+    made.add_argument("--against", type=os.path.abspath,
+                      help="another version's build, for the target of this name")
     made.add_argument("--dir", default="/tmp", help="on the disk that is to be measured")
     made.add_argument("--store", default=STORE, help="where results are kept as JSON")
     return made
@@ -68,7 +70,7 @@ def settings_of(options):
     if unknown:
         raise workspace.Failed(f"--systems: there is no {unknown[0]}")
     given = {"rounds": options.rounds, "seconds": options.seconds, "idle": options.idle,
-             "payments": options.payments, "trace_s": options.trace}
+             "payments": options.payments, "trace_s": options.trace, "against": options.against}
     return dataclasses.replace(settings, systems=systems,
                                **{name: value for name, value in given.items() if value})
 
@@ -109,10 +111,10 @@ def targets(options, command):
 
 def run(options, command):
     try:
+        if options.what == "targets" or options.list:
+            return targets(options, command)
         if options.what == "compare":
             return compare(options, command)
-        if options.what == "targets":
-            return targets(options, command)
         found = {kind: load(options, kind) for kind in ("compare", "targets")}
         if not any(found.values()):
             raise workspace.Failed(f"nothing is stored in {options.store} yet")

@@ -88,10 +88,11 @@ class Payledger:
         return ",".join(f"127.0.0.1:{self.cluster.nodes[number].client_port}"
                         for number in self.only or self.cluster.nodes)
 
-    def tool(self, *arguments, timeout_s=600):
+    def tool(self, *arguments, timeout_s=600, env=None):
         tls = ["--ca", os.path.join(self.cluster.pki, "ca.pem")] if self.tls else []
         return self.space.call(os.path.join(self.build, "payledger"), *arguments, *tls,
-                               "--node", self.addresses(), timeout_s=timeout_s, wrong=BENCH_WRONG)
+                               "--node", self.addresses(), timeout_s=timeout_s, env=env,
+                               wrong=BENCH_WRONG)
 
     def metrics(self, number):
         return asyncio.run(self.cluster.metrics(number))
@@ -146,8 +147,8 @@ class Payledger:
             stored = self.stored()
         return stored
 
-    def run(self, load, timeout_s=None):
-        out = self.tool(*self.arguments(load),
+    def run(self, load, timeout_s=None, env=None):
+        out = self.tool(*self.arguments(load), env=env,
                         timeout_s=timeout_s or load.seconds + load.warmup + SECONDS_MORE +
                         load.accounts // 1000)
         self.opened = max(self.opened, load.accounts)

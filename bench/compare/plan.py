@@ -40,6 +40,7 @@ class Settings:
     trace_s: int  # of half_rate
     holds: int  # open ones; a tenth of them end at once
     systems: tuple = SYSTEMS
+    against: str = None  # the folder with another version's programs
 
     def estimate_s(self):
         """About how long the comparison takes."""

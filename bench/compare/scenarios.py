@@ -3,7 +3,7 @@
 import dataclasses
 import time
 
-from . import charts, figures, holds, machine, report, rounds, speed, state
+from . import charts, costs, figures, holds, machine, report, rounds, speed, state
 from .context import Skipped
 from .workspace import Failed, Unsupported, Wrong
 
@@ -41,6 +41,14 @@ ALL = (
              state.connections),
     Scenario("slow_follower", "one follower slow",
              "peak rate and p99 within 20 % of a healthy cluster", state.slow_follower),
+    Scenario("subscribers", "100 subscribers, each of one account", "at least 95 % of the rate",
+             costs.subscribers),
+    Scenario("past", "1,000 readers of all past events", "p99 of payments at most 1.5 x",
+             costs.past),
+    Scenario("key", "payments by the key of a `pay` user", "at most 3 % more of the nodes' time",
+             costs.key),
+    Scenario("against", "another version (`--against`), then this one",
+             "the nodes' time a payment at most 1.05 x", costs.against),
     Scenario("holds", "1,000,000 open holds, of which 100,000 end in one second",
              "p99 of payments meanwhile at most 3 x", holds.holds),
     Scenario("recovery", "restart of a node, and state transfer to one",
