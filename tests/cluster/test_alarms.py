@@ -5,15 +5,19 @@ import asyncio
 import json
 import os
 import re
+import shutil
+import struct
 import subprocess
 
 from book import Book
 from client import RpcError, payment
 from cluster import wait_until
 from harness import TREE, case, require_program
+from preload import preloaded
 
 FOLDER = os.path.join(TREE, "monitoring")
 RULES = os.path.join(FOLDER, "alerts.yml")
+CURRENCY_CODES_TAG = 3
 SAMPLE = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$")
 
 
@@ -149,3 +153,56 @@ async def has_problem(cluster, number, code):
 async def silent(cluster, number):
     await wait_until("silence", 20, lambda: has_problem(cluster, number, "node_silent"))
     return await scrape(cluster)
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return struct.pack("<I", crc ^ 0xFFFFFFFF)
+
+
+def misfile(cluster, number, code):
+    """As a bug would: the row of currency_codes (docs/format.md) leads to a currency that there is
+    not, and its checksum is right."""
+    def row(currency):
+        body = code.encode() + struct.pack("<Q", currency)
+        return body + crc32c(bytes([CURRENCY_CODES_TAG, len(code)]) + body)
+    with open(os.path.join(cluster.data_dir(number), "ledger", "data.mdb"), "r+b") as file:
+        data = file.read()
+        assert row(1) in data
+        file.seek(0)
+        file.write(data.replace(row(1), row(2)))
+
+
+async def above(cluster, name, least):
+    """That metric of a scrape, once a node says more than so much."""
+    async def there():
+        found = {key: value for key, value in (await scrape(cluster)).items()
+                 if "{".join(key).startswith(name)}
+        return any(value > least for value in found.values()) and found
+    return await wait_until(name, 30, there)
+
+
+@case(120)
+async def bugs_ring(run):
+    require_program("promtool", "prometheus")
+    cluster = await run.started(nodes=3)
+    client = await run.client(cluster, await cluster.wait_leader())
+    await client.call("currency.create", {"code": "RING", "scale": 2})
+    await cluster.wait_equal()
+    unowned = 'payledger_memory_bytes{part="other"'
+    well, lean = await scrape(cluster), await above(cluster, unowned, 0)
+    for number in cluster.nodes:
+        await cluster.terminate(number, 8)
+        misfile(cluster, number, "RING")
+    cluster.start(1, env={"LD_PRELOAD": preloaded(run, cluster, "tests/cluster/leak.c")})
+    cluster.start()
+    rings(run, "PayledgerContradiction",
+          [well, await above(cluster, "payledger_contradictions", 0)])
+    rings(run, "PayledgerMemoryGrows", [lean, lean, await above(cluster, unowned, 2e8)], hold=520)
+    cluster.kill(*cluster.nodes)
+    for number in cluster.nodes:
+        shutil.rmtree(cluster.data_dir(number))  # no records make these rows

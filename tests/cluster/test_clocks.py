@@ -2,27 +2,21 @@
 import json
 import os
 import struct
-import subprocess
 import time
 from datetime import datetime, timezone
 
 from book import Book
 from client import payment
 from cluster import wait_until
-from harness import TREE, Skip, case, require_program
+from harness import case
+from preload import preloaded
 
 DAY_S = 86400
-SHIM = os.path.join(TREE, "jepsen", "tools", "clockshim.c")
 
 
 def clocks(run, cluster):
     """Builds the clock that can be set; returns (environment of a node, function that sets it)."""
-    compiler = require_program("gcc", "gcc")
-    with open(run.binary("payledgerd"), "rb") as file:
-        if b"__asan_init" in (image := file.read()) or b"__tsan_init" in image:
-            raise Skip("a sanitizer build takes no preloaded library before its own")
-    shim = os.path.join(cluster.dir, "clockshim.so")
-    subprocess.run([compiler, "-shared", "-fPIC", "-O1", "-o", shim, SHIM], check=True)
+    shim = preloaded(run, cluster, "jepsen/tools/clockshim.c")
 
     def page(number):
         return os.path.join(cluster.dir, f"clock{number}")

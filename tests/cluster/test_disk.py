@@ -9,7 +9,8 @@ import subprocess
 from book import Book, check_cluster
 from client import RpcError, payment
 from cluster import slow, wait_until
-from harness import HERE, Skip, case, require_program
+from harness import Skip, case, require_program
+from preload import preloaded
 
 DISK_STATUS = 74
 DISK_MIB = 420  # above the reserve of 256 MiB, below which a leader refuses payments
@@ -171,13 +172,7 @@ async def where_all_are_short_of_space_payments_are_refused(run):
 
 def faulty_disk(run, cluster):
     """Builds the shim that makes writes fail; returns (environment, path of the switch)."""
-    compiler = require_program("gcc", "gcc")
-    with open(run.binary("payledgerd"), "rb") as file:
-        if b"__asan_init" in (image := file.read()) or b"__tsan_init" in image:
-            raise Skip("a sanitizer build takes no preloaded library before its own")
-    shim = os.path.join(cluster.dir, "faulty_disk.so")
-    subprocess.run([compiler, "-shared", "-fPIC", "-O1", "-o", shim,
-                    os.path.join(HERE, "faulty_disk.c"), "-ldl"], check=True)
+    shim = preloaded(run, cluster, "tests/cluster/faulty_disk.c")
     switch = os.path.join(cluster.dir, "fault")
     return {"LD_PRELOAD": shim, "PAYLEDGER_TEST_FAULT": switch}, switch
 
