@@ -88,7 +88,7 @@ static uint64_t lines_count(const char *bytes, size_t size)
 static void lines_lost(uint64_t count)
 {
     out.lost += count;
-    metric_add(out.metrics, METRIC_LOG_LINES_LOST, (int64_t)count);
+    metric_add(out.metrics, METRIC_LOG_LINES_DROPPED, (int64_t)count);
 }
 
 /* ---- the thread that writes ---------------------------------------------------------------- */

@@ -76,3 +76,9 @@ void metrics_render(const struct metrics *metrics, struct buffer *out)
         before_size = size;
     }
 }
+
+uint64_t metrics_memory_bytes(const uint64_t values[METRIC_COUNT])
+{
+    return values[METRIC_MEMORY_CLIENTS] + values[METRIC_MEMORY_REQUESTS] +
+           values[METRIC_MEMORY_LOG] + values[METRIC_MEMORY_EVENTS] + values[METRIC_MEMORY_OTHER];
+}

@@ -62,7 +62,7 @@
            "Appends to raft's log; several may share one flush")                                   \
     METRIC(LOG_BYTES, "payledger_log_bytes_total", COUNTER, "Bytes of entries appended to it")     \
     METRIC(IO_ERRORS, "payledger_io_errors_total", COUNTER, "Disk errors")                         \
-    METRIC(LOG_LINES_LOST, "payledger_log_lines_lost_total", COUNTER,                              \
+    METRIC(LOG_LINES_DROPPED, "payledger_log_lines_dropped_total", COUNTER,                        \
            "Lines of the log that nobody took from standard error in time")                        \
     METRIC(SCRUB_PASSES, "payledger_scrub_passes_total", COUNTER,                                  \
            "Times the whole ledger was checked and found whole")                                   \
@@ -95,6 +95,7 @@
     METRIC(MEMORY_CLIENTS, "payledger_memory_bytes{part=\"clients\"}", GAUGE, MEMORY_HELP)         \
     METRIC(MEMORY_REQUESTS, "payledger_memory_bytes{part=\"requests\"}", GAUGE, MEMORY_HELP)       \
     METRIC(MEMORY_LOG, "payledger_memory_bytes{part=\"log\"}", GAUGE, MEMORY_HELP)                 \
+    METRIC(MEMORY_EVENTS, "payledger_memory_bytes{part=\"events\"}", GAUGE, MEMORY_HELP)           \
     METRIC(MEMORY_OTHER, "payledger_memory_bytes{part=\"other\"}", GAUGE, MEMORY_HELP)             \
     METRIC(MEMORY_FILE, "payledger_memory_bytes{part=\"file\"}", GAUGE, MEMORY_HELP)               \
     METRIC(OPEN_FDS, "process_open_fds", GAUGE, "Open files and connections")                      \
@@ -108,7 +109,11 @@
     METRIC(REQUESTS_FAILED, "payledger_requests_failed_total", COUNTER,                            \
            "Requests that the cluster could not serve: overloaded, unknown and their like")        \
     METRIC(REQUESTS_WITHOUT_KEY, "payledger_requests_without_key_total", COUNTER,                  \
-           "Requests that a closed cluster would have refused")
+           "Requests that a closed cluster would have refused")                                    \
+    METRIC(FEEDS, "payledger_feeds", GAUGE,                                                        \
+           "Subscriptions, streams and calls that wait for events")                                \
+    METRIC(EVENTS_SENT, "payledger_events_sent_total", COUNTER,                                    \
+           "Events pushed to subscriptions and streams")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,
@@ -128,6 +133,9 @@ uint64_t metric_get(const struct metrics *metrics, enum metric metric);
 /* The Prometheus name with its labels, and whether it is a counter (else a gauge). */
 const char *metric_name(enum metric metric);
 bool metric_is_counter(enum metric metric);
+
+/* The memory that a node with these values has of its own: all parts but the file. */
+uint64_t metrics_memory_bytes(const uint64_t values[METRIC_COUNT]);
 
 /* Appends the whole table as Prometheus text format 0.0.4. */
 void metrics_render(const struct metrics *metrics, struct buffer *out);

@@ -60,6 +60,7 @@ static void feed_end(struct feed *feed)
     list_remove(&feed->turn);
     feed->session->feeds_count--;
     worker->feeds_count--;
+    metric_add(worker->options->metrics, METRIC_FEEDS, -1);
     if (worker->feeds_count == 0) {
         (void)uv_timer_stop(&worker->feeding);
     }
@@ -88,6 +89,7 @@ static struct feed *feed_make(struct session *session)
     list_push(&worker->feeds, &feed->turn);
     session->feeds_count++;
     worker->feeds_count++;
+    metric_add(worker->options->metrics, METRIC_FEEDS, 1);
     if (worker->feeds_count == 1) {
         const int result =
             uv_timer_start(&worker->feeding, on_feeding, FEED_PERIOD_MS, FEED_PERIOD_MS);
@@ -145,7 +147,9 @@ static bool event_tell(struct gateway_worker *worker, struct reader *reader,
     }
     const struct event_cursor cursor = event_cursor_of(event.seq, event.time_ns, event.code);
     const struct text members = feed_event_render(worker, &event);
-    for (uint64_t left = read_varint(reader); left > 0; left--) {
+    const uint64_t takers = read_varint(reader);
+    metric_add(worker->options->metrics, METRIC_EVENTS_SENT, (int64_t)takers);
+    for (uint64_t left = takers; left > 0; left--) {
         const uint64_t place = read_varint(reader);
         if (reader->failed || place >= feeds_count) {
             return false;

@@ -81,9 +81,7 @@ static void node_write(struct json_writer *writer, const struct cluster_node *no
     json_field_unsigned(writer, "behind_seconds", node->behind_s);
     const uint64_t *counters = node->counters;
     json_field_unsigned(writer, "disk_free_bytes", counters[METRIC_DISK_FREE]);
-    json_field_unsigned(writer, "memory_bytes",
-                        counters[METRIC_MEMORY_CLIENTS] + counters[METRIC_MEMORY_REQUESTS] +
-                            counters[METRIC_MEMORY_LOG] + counters[METRIC_MEMORY_OTHER]);
+    json_field_unsigned(writer, "memory_bytes", metrics_memory_bytes(counters));
     json_field_unsigned(writer, "memory_limit_bytes", counters[METRIC_MEMORY_LIMIT]);
     time_write(writer, "certificate_ends",
                (int64_t)counters[METRIC_CERTIFICATE_END_NODE] * NS_PER_SECOND);

@@ -223,6 +223,11 @@ uint64_t ledger_told(const struct ledger *ledger)
     return tail_seq(ledger->tail);
 }
 
+uint64_t ledger_told_bytes(const struct ledger *ledger)
+{
+    return tail_bytes(ledger->tail);
+}
+
 enum status ledger_scan(struct ledger *ledger, const struct query *query, struct buffer *answer)
 {
     struct store_txn *txn = NULL;

@@ -178,6 +178,8 @@ enum status MUST_CHECK ledger_query(struct ledger *ledger, const struct query *q
 
 /* The newest seq that live queries find. Any thread. */
 uint64_t ledger_told(const struct ledger *ledger);
+/* The memory that the newest records take for them. Any thread. */
+uint64_t ledger_told_bytes(const struct ledger *ledger);
 
 /* Any query on the committed state, in a read transaction of its own. Any thread. */
 enum status MUST_CHECK ledger_scan(struct ledger *ledger, const struct query *query,

@@ -152,6 +152,14 @@ uint64_t tail_seq(const struct tail *tail)
     return atomic_load(&tail->seq);
 }
 
+uint64_t tail_bytes(struct tail *tail)
+{
+    pthread_mutex_lock(&tail->lock);
+    const uint64_t told = tail->offset;
+    pthread_mutex_unlock(&tail->lock);
+    return told < TAIL_RING_BYTES ? told : TAIL_RING_BYTES;
+}
+
 uint32_t tail_read(struct tail *tail, uint64_t seq, size_t bytes_max, struct buffer *out)
 {
     const size_t begin = out->size;

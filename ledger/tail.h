@@ -29,6 +29,9 @@ void tail_tell(struct tail *tail, uint64_t seq, uint64_t accounts_count);
 /* The newest seq that was told. */
 uint64_t tail_seq(const struct tail *tail);
 
+/* Of the ring of records, as far as it was ever written to. */
+uint64_t tail_bytes(struct tail *tail);
+
 /*
  * Copies records from this seq on, each as a varint size and its bytes: at most so many bytes, but
  * one at least. Gives their number; 0: the first of them is not there.

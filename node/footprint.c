@@ -28,13 +28,15 @@ static void footprint_tell(uv_work_t *work, int status)
     const uint64_t requests = atomic_load(&node->admission.bytes);
     const uint64_t log =
         consensus_log_bytes(node->consensus) + ledger_thread_apply_bytes(node->ledger_thread);
-    const uint64_t parts = clients + requests + log;
+    const uint64_t events = ledger_told_bytes(node->ledger);
+    const uint64_t parts = clients + requests + log + events;
     const uint64_t own = footprint->memory.resident_bytes - footprint->memory.file_bytes;
     struct metrics *metrics = &node->metrics;
     metric_set(metrics, METRIC_MEMORY_LIMIT, footprint->limit_bytes);
     metric_set(metrics, METRIC_MEMORY_CLIENTS, clients);
     metric_set(metrics, METRIC_MEMORY_REQUESTS, requests);
     metric_set(metrics, METRIC_MEMORY_LOG, log);
+    metric_set(metrics, METRIC_MEMORY_EVENTS, events);
     metric_set(metrics, METRIC_MEMORY_OTHER, own > parts ? own - parts : 0);
     metric_set(metrics, METRIC_MEMORY_FILE, footprint->memory.file_bytes);
     metric_set(metrics, METRIC_OPEN_FDS, footprint->open_files);

@@ -120,16 +120,11 @@ static int64_t map_low(const struct seen *seen, const struct cluster_node *node,
     return used;
 }
 
-static uint64_t memory_used(const struct cluster_node *node)
-{
-    return node->counters[METRIC_MEMORY_CLIENTS] + node->counters[METRIC_MEMORY_REQUESTS] +
-           node->counters[METRIC_MEMORY_LOG] + node->counters[METRIC_MEMORY_OTHER];
-}
-
 static int64_t memory_high(const struct seen *seen, const struct cluster_node *node, char *text)
 {
     (void)seen;
-    const int64_t used = percent(memory_used(node), node->counters[METRIC_MEMORY_LIMIT]);
+    const int64_t used =
+        percent(metrics_memory_bytes(node->counters), node->counters[METRIC_MEMORY_LIMIT]);
     append(text, PROBLEM_TEXT_BYTES, "node %u uses %" PRId64 " %% of the memory that it may have",
            node->id, used);
     return used;

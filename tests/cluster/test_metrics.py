@@ -5,6 +5,7 @@ import subprocess
 
 from book import Book
 from client import payment
+from cluster import wait_until
 from harness import case, require_program
 
 LINE = re.compile(r'^[a-z_]+(\{[a-z_]+="[^"]*"(,[a-z_]+="[^"]*")*\})? -?\d+(\.\d+)?$')
@@ -42,6 +43,22 @@ async def promtool_accepts_it(run):
         done = subprocess.run([promtool, "check", "metrics"], input=text, capture_output=True,
                               timeout=30, check=False)
         assert done.returncode == 0 and not done.stderr.strip(), (done.stdout, done.stderr)
+
+
+@case()
+async def feeds_and_their_events_are_counted(run):
+    cluster = await run.started(nodes=1)
+    await Book.make(await run.client(cluster, 1))
+    _, stream = await asyncio.open_connection("127.0.0.1", cluster.nodes[1].client_port)
+    stream.write(b"GET /v1/events?from=0 HTTP/1.1\r\nHost: localhost\r\n\r\n")
+
+    async def told(feeds):
+        now = await cluster.metrics(1)
+        return (now["payledger_feeds"] == feeds
+                and now["payledger_events_sent_total"] == now["payledger_seq"])
+    await wait_until("one feed that got all", 20, lambda: told(1))
+    stream.close()
+    await wait_until("no feed", 20, lambda: told(0))
 
 
 @case()

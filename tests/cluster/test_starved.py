@@ -209,4 +209,4 @@ async def check_log(cluster, number, pipe):
     await wait_until(f"the log of node {number}", 10, told)
     lines = [line for line in text.split(b"\n")[:-1] if not line.startswith(b"....")]
     assert all(line[4:5] == b"-" and line[23:24] == b"Z" for line in lines), lines
-    assert "payledger_log_lines_lost_total" in await cluster.metrics(number)
+    assert "payledger_log_lines_dropped_total" in await cluster.metrics(number)

@@ -116,7 +116,8 @@ static void many_lines(int mark)
     log_error("part", "important");
     child_mark(mark, 'a');
     log_flush(LONG_MS);
-    log_info("part", "lost=%llu", (unsigned long long)metric_get(&metrics, METRIC_LOG_LINES_LOST));
+    log_info("part", "lost=%llu",
+             (unsigned long long)metric_get(&metrics, METRIC_LOG_LINES_DROPPED));
 }
 
 /* Whole lines, and the count of those that are not there. */
