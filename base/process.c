@@ -11,6 +11,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+uint64_t process_thread_preemptions(void)
+{
+    struct rusage usage;
+    return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_nivcsw : 0;
+}
+
 uint64_t process_cpu_us(void)
 {
     struct rusage usage;

@@ -9,6 +9,9 @@
 /* CPU time of all threads so far, user and system, in microseconds. */
 uint64_t process_cpu_us(void);
 
+/* How often the calling thread has lost its processor to another one while it had work. */
+uint64_t process_thread_preemptions(void);
+
 struct process_memory {
     uint64_t resident_bytes;
     uint64_t file_bytes; /* of them: pages of files, which the kernel can take back */

@@ -10,6 +10,7 @@
 #include "gateway/feed.h"
 
 #include "base/check.h"
+#include "base/process.h"
 #include "gateway/exchange.h"
 #include "gateway/feed_write.h"
 #include "gateway/login.h"
@@ -22,8 +23,13 @@ struct turn {
     struct gateway_worker *worker;
     uint64_t told_seq; /* all are brought up to there, so that they meet */
     uint64_t now_ns;
-    bool past_asked, past_ours; /* whether this worker may read what is behind */
+    bool past; /* it is at those who are far behind */
 };
+
+static struct list *turn_feeds(const struct turn *turn)
+{
+    return turn->past ? &turn->worker->feeds_past : &turn->worker->feeds;
+}
 
 /* ---- an event.list that waits --------------------------------------------------------------- */
 
@@ -86,7 +92,7 @@ static struct feed *feed_make(struct session *session)
     list_init(&feed->node);
     list_init(&feed->turn);
     list_push(&session->feeds, &feed->node);
-    list_push(&worker->feeds, &feed->turn);
+    list_push(&worker->feeds_past, &feed->turn); /* until it is found near */
     session->feeds_count++;
     worker->feeds_count++;
     metric_add(worker->options->metrics, METRIC_FEEDS, 1);
@@ -100,14 +106,18 @@ static struct feed *feed_make(struct session *session)
 
 /* ---- turns ---------------------------------------------------------------------------------- */
 
-static void call_look(const struct turn *turn, struct feed *feed)
+/* The last seq of the next read for this feed. */
+static uint64_t read_end(const struct turn *turn, const struct feed *feed)
+{
+    const uint64_t piece_end = feed->after.seq + FEED_PAST_RECORDS_MAX;
+    return turn->past && piece_end < turn->told_seq ? piece_end : turn->told_seq;
+}
+
+/* A call that waited goes on with the answer of its last scan. */
+static void call_resume(struct feed *feed)
 {
     struct session *session = feed->session;
     struct call *call = feed->call;
-    if (!time_is_up(session, call, turn->now_ns) &&
-        (feed->after.seq >= turn->told_seq || finds_nothing(call, &feed->after))) {
-        return;
-    }
     feed_end(feed);
     if (call->code == CODE_OK) {
         call->code = login_refusal(session); /* the key may have ended meanwhile */
@@ -122,17 +132,22 @@ static bool takes_more(const struct session *session)
 }
 
 /* The subscriptions that stand where this one does, with their filters in the same order. */
-static void companions_find(struct gateway_worker *worker, const struct feed *feed)
+static void companions_find(const struct turn *turn, const struct feed *feed)
 {
+    struct gateway_worker *worker = turn->worker;
+    uint32_t room = turn->past ? FEED_PAST_COMPANIONS_MAX : WORKER_FEEDS_MAX;
     buffer_clear(&worker->companions);
     buffer_clear(&worker->filters);
-    LIST_FOREACH(node, &worker->feeds)
+    LIST_FOREACH(node, turn_feeds(turn))
     {
         struct feed *other = CONTAINER_OF(node, struct feed, turn);
         if (other->call == NULL && other->after.seq == feed->after.seq &&
             takes_more(other->session) && login_refusal(other->session) == CODE_OK) {
             write_bytes(&worker->companions, (const void *)&other, sizeof other);
             write_bytes(&worker->filters, (const void *)&other->filter, sizeof other->filter);
+            if (--room == 0) {
+                return;
+            }
         }
     }
 }
@@ -160,22 +175,22 @@ static bool event_tell(struct gateway_worker *worker, struct reader *reader,
     return !reader->failed;
 }
 
-/* Reads on for all that stand at one seq. */
-static void subscriptions_read(const struct turn *turn, const struct feed *first)
+/* Reads on for all that stand at one seq. Gives the seq that they have come to; 0: none. */
+static uint64_t subscriptions_read(const struct turn *turn, const struct feed *first)
 {
     struct gateway_worker *worker = turn->worker;
-    companions_find(worker, first);
+    companions_find(turn, first);
     struct feed *const *feeds = (struct feed *const *)(const void *)worker->companions.data;
     const size_t count = worker->companions.size / sizeof *feeds;
     if (count == 0 || worker->companions.failed || worker->filters.failed) {
-        return;
+        return 0;
     }
     const struct query query = {
         .kind = QUERY_EVENT_LIST,
-        .limit = LIST_ITEMS_MAX,
+        .limit = turn->past ? FEED_PAST_EVENTS_MAX : LIST_ITEMS_MAX,
         .oldest_first = true,
         .live = true,
-        .until_seq = turn->told_seq,
+        .until_seq = read_end(turn, first),
         .has_after = true,
         .after = first->after,
         .filters = (struct event_filter *const *)(const void *)worker->filters.data,
@@ -184,12 +199,12 @@ static void subscriptions_read(const struct turn *turn, const struct feed *first
     struct event_cursor last = first->after;
     buffer_clear(&worker->told);
     if (worker_scan(worker, &query, &worker->told) != STATUS_OK) {
-        return;
+        return 0;
     }
     struct reader reader = reader_of(worker->told.data, worker->told.size);
     bool whole = answer_head_read(&reader, &head) == STATUS_OK;
     if (whole && head.code != CODE_OK) {
-        return; /* what was told from memory stands in the file in a moment */
+        return 0; /* what was told from memory stands in the file in a moment */
     }
     for (uint32_t i = 0; i < head.count && whole; i++) {
         whole = event_tell(worker, &reader, feeds, count);
@@ -199,47 +214,111 @@ static void subscriptions_read(const struct turn *turn, const struct feed *first
     for (size_t i = 0; i < count; i++) {
         feeds[i]->after = last;
     }
+    return last.seq;
 }
 
-/*
- * One worker at a time reads what is no longer in memory, and rests as long as it read; much longer
- * while requests are refused.
- */
-static bool past_is_ours(struct turn *turn)
+/* Ends a feed that is over, tells a silent one how far it is, and moves it to where it belongs. */
+static void feed_tend(const struct turn *turn, struct feed *feed)
 {
     struct gateway_worker *worker = turn->worker;
-    if (!turn->past_asked && worker->past_ns != NULL) {
-        const struct gateway_backend *backend = &worker->options->backend;
-        const bool busy = backend->busy != NULL && backend->busy(backend->data);
-        const uint64_t pause_us = FEED_PAST_US + (busy ? FEED_PAST_BUSY_US : FEED_PAST_US);
-        uint64_t free_ns = atomic_load(worker->past_ns);
-        turn->past_ours = turn->now_ns >= free_ns &&
-                          atomic_compare_exchange_strong(worker->past_ns, &free_ns,
-                                                         turn->now_ns + pause_us * 1000);
-        turn->past_asked = true;
+    if (turn->past ? feed->after.seq + FEED_PAST_SEQS >= turn->told_seq
+                   : feed->after.seq + TAIL_RECORDS_MAX < turn->told_seq) {
+        list_remove(&feed->turn);
+        list_push(turn->past ? &worker->feeds : &worker->feeds_past, &feed->turn);
     }
-    return worker->past_ns == NULL || turn->past_ours;
-}
-
-static void subscription_look(struct turn *turn, struct feed *feed)
-{
-    struct gateway_worker *worker = turn->worker;
+    if (feed->call != NULL) {
+        if (time_is_up(feed->session, feed->call, turn->now_ns)) {
+            call_resume(feed);
+        }
+        return;
+    }
     const enum code refusal = atomic_load(&worker->draining)     ? CODE_SHUTTING_DOWN
                               : feed->after.seq < turn->told_seq ? login_refusal(feed->session)
                                                                  : CODE_OK;
     if (refusal != CODE_OK) {
         feed_ended_write(feed, refusal);
         feed_end(feed);
-        return;
-    }
-    const bool behind = feed->after.seq + FEED_PAST_SEQS < turn->told_seq;
-    if (feed->after.seq < turn->told_seq && takes_more(feed->session) &&
-        (!behind || past_is_ours(turn))) {
-        subscriptions_read(turn, feed);
-    }
-    if (worker->now_ms - feed->told_ms >= FEED_PROGRESS_MS && takes_more(feed->session)) {
+    } else if (worker->now_ms - feed->told_ms >= FEED_PROGRESS_MS && takes_more(feed->session)) {
         feed->told_ms = worker->now_ms;
         feed_progress_write(feed);
+    }
+}
+
+static void feeds_tend(const struct turn *turn)
+{
+    struct list left;
+    list_init(&left);
+    list_move_all(&left, turn_feeds(turn));
+    for (struct list *node; (node = list_pop(&left)) != NULL;) {
+        list_push(turn_feeds(turn), node);
+        feed_tend(turn, CONTAINER_OF(node, struct feed, turn));
+    }
+}
+
+/* One read for this feed, which may end by it. False: it did not get on. */
+static bool feed_read(const struct turn *turn, struct feed *feed)
+{
+    const uint64_t before = feed->after.seq;
+    if (feed->call == NULL) {
+        return subscriptions_read(turn, feed) > before;
+    }
+    feed->call->query.until_seq = read_end(turn, feed);
+    if (finds_nothing(feed->call, &feed->after)) {
+        return feed->after.seq > before;
+    }
+    call_resume(feed);
+    return true;
+}
+
+/* Round and round, until nobody gets on or the time is over: the next turn goes on from there. */
+static void feeds_read(const struct turn *turn, uint64_t end_ns)
+{
+    struct gateway_worker *worker = turn->worker;
+    struct list *feeds = turn_feeds(turn);
+    uint64_t stuck_seq = SEQ_MAX; /* what is behind it can't be read at the moment */
+    uint32_t left = worker->feeds_count;
+    while (left-- > 0 && !list_empty(feeds)) {
+        struct list *node = list_pop(feeds);
+        struct feed *feed = CONTAINER_OF(node, struct feed, turn);
+        const uint64_t seq = feed->after.seq;
+        list_push(feeds, node);
+        if (seq >= turn->told_seq || seq == stuck_seq ||
+            (feed->call == NULL && !takes_more(feed->session))) {
+            continue;
+        }
+        if (feed_read(turn, feed)) {
+            left = worker->feeds_count;
+        } else {
+            stuck_seq = seq;
+        }
+        if (clock_monotonic_ns(worker->options->clock) >= end_ns) {
+            break;
+        }
+    }
+    worker_flush(worker);
+}
+
+/* Requests are refused; or payments go on, and this thread has had to give its processor up. */
+static bool processors_scarce(const struct turn *turn)
+{
+    struct gateway_worker *worker = turn->worker;
+    const struct gateway_backend *backend = &worker->options->backend;
+    const uint64_t preemptions = process_thread_preemptions();
+    const bool crowded =
+        turn->told_seq != worker->paced_seq && preemptions != worker->paced_preemptions;
+    worker->paced_seq = turn->told_seq;
+    worker->paced_preemptions = preemptions;
+    return crowded || (backend->busy != NULL && backend->busy(backend->data));
+}
+
+static void past_read(const struct turn *turn)
+{
+    struct gateway_worker *worker = turn->worker;
+    struct feed_pace alone = {0};
+    struct feed_pace *pace = worker->pace != NULL ? worker->pace : &alone;
+    if (feed_pace_take(pace, clock_monotonic_ns(worker->options->clock))) {
+        feeds_read(turn, feed_pace_end_ns(pace, processors_scarce(turn)));
+        feed_pace_rest(pace, clock_monotonic_ns(worker->options->clock));
     }
 }
 
@@ -250,25 +329,19 @@ static void on_feeding(uv_timer_t *timer)
     if (backend->doubted != NULL && backend->doubted(backend->data)) {
         return; /* a moment later it is cleared, or the node has ended */
     }
-    struct turn turn = {.worker = worker,
-                        .told_seq = ledger_told(worker->options->ledger),
-                        .now_ns = clock_monotonic_ns(worker->options->clock)};
+    const struct turn present = {.worker = worker,
+                                 .told_seq = ledger_told(worker->options->ledger),
+                                 .now_ns = clock_monotonic_ns(worker->options->clock)};
+    struct turn past = present;
+    past.past = true;
     worker_tick(worker);
     worker->scanned_ns = 0;
-    for (uint32_t left = worker->feeds_count; left > 0 && !list_empty(&worker->feeds); left--) {
-        if (worker->scanned_ns >= FEED_PAST_US * UINT64_C(1000)) {
-            break; /* the others are the first ones next time */
-        }
-        struct list *node = list_pop(&worker->feeds);
-        struct feed *feed = CONTAINER_OF(node, struct feed, turn);
-        list_push(&worker->feeds, node);
-        if (feed->call != NULL) {
-            call_look(&turn, feed);
-        } else {
-            subscription_look(&turn, feed);
-        }
+    feeds_tend(&past);
+    feeds_tend(&present);
+    feeds_read(&present, present.now_ns + FEED_TURN_US * UINT64_C(1000));
+    if (!list_empty(&worker->feeds_past)) {
+        past_read(&past);
     }
-    worker_flush(worker);
 }
 
 /* ---- beginnings and ends -------------------------------------------------------------------- */
@@ -375,6 +448,7 @@ void feeds_open(struct gateway_worker *worker)
     assert(result == 0);
     worker->feeding.data = worker;
     list_init(&worker->feeds);
+    list_init(&worker->feeds_past);
     buffer_init(&worker->companions, WORKER_FEEDS_MAX * sizeof(struct feed *));
     buffer_init(&worker->filters, WORKER_FEEDS_MAX * sizeof(struct event_filter *));
     buffer_init(&worker->told, ANSWER_BYTES_MAX);

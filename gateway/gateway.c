@@ -25,8 +25,8 @@ struct gateway {
     struct tls_context *tls;
     char page_policy[ROUTE_POLICY_BYTES];
     uint16_t port;
-    uint32_t workers_count;   /* opened */
-    _Atomic uint64_t past_ns; /* when one of them may read the past again (feed.c) */
+    uint32_t workers_count; /* opened */
+    struct feed_pace pace;
     struct gateway_worker workers[WORKERS_MAX];
 };
 
@@ -85,7 +85,7 @@ static enum status workers_bind(struct gateway *gateway, struct addrinfo *addres
             (void)snprintf(error, error_size, "cannot make a worker: %s", status_text(status));
             return status;
         }
-        gateway->workers[gateway->workers_count].past_ns = &gateway->past_ns;
+        gateway->workers[gateway->workers_count].pace = &gateway->pace;
         gateway->workers_count++;
     }
     return STATUS_OK;

@@ -9,6 +9,7 @@
 #include "base/acceptor.h"
 #include "base/queue.h"
 #include "base/tls.h"
+#include "gateway/feed_pace.h"
 #include "gateway/gateway.h"
 #include "gateway/message.h"
 #include "gateway/tally.h"
@@ -92,14 +93,16 @@ struct gateway_worker {
     uv_timer_t feeding;  /* runs while there are feeds */
     struct list feeds;   /* the one whose turn is next first */
     uint32_t feeds_count;
-    _Atomic uint64_t *past_ns; /* when a worker may read the past again; NULL: it is the only one */
-    struct buffer companions;  /* feeds that are read for together, */
-    struct buffer filters;     /* their filters, */
-    struct buffer told;        /* the answer, */
-    struct buffer notice;      /* and one notification at a time */
-    uint64_t input_bytes;      /* held in unfinished messages of all sessions */
-    struct list unfinished;    /* sessions that hold much of them, the longest first */
-    uint64_t refused_logged_ms; /* when a refused connection was last logged */
+    struct list feeds_past;                /* those of feeds_count that are far behind */
+    struct feed_pace *pace;                /* of all workers; NULL: it is the only one */
+    uint64_t paced_seq, paced_preemptions; /* as they were at its last turn at the past */
+    struct buffer companions;              /* feeds that are read for together, */
+    struct buffer filters;                 /* their filters, */
+    struct buffer told;                    /* the answer, */
+    struct buffer notice;                  /* and one notification at a time */
+    uint64_t input_bytes;                  /* held in unfinished messages of all sessions */
+    struct list unfinished;                /* sessions that hold much of them, the longest first */
+    uint64_t refused_logged_ms;            /* when a refused connection was last logged */
     struct message_reader *reader;
     struct buffer reply; /* one JSON reply at a time */
 };

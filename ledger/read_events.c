@@ -275,13 +275,21 @@ static bool names_find(const struct run *run, struct happened *happened)
     return others_known(run, &happened->command);
 }
 
-static enum status tail_look(struct run *run, struct reader *records, struct event_cursor *last,
-                             bool *there)
+/* The answer is of the state after this record. */
+static void state_tell(struct run *run, const struct decision *decision)
+{
+    run->head.seq = decision->seq;
+    run->head.term = decision->term;
+    run->head.time_ns = decision->time_ns;
+}
+
+static enum status tail_look(struct run *run, struct reader *records, uint64_t seq,
+                             struct event_cursor *last, bool *there)
 {
     struct happened happened;
     const struct text bytes = read_text(records, RECORD_BYTES_MAX);
     if (records->failed ||
-        record_read_full(bytes, last->seq + 1, &happened.record, &happened.command) != STATUS_OK) {
+        record_read_full(bytes, seq, &happened.record, &happened.command) != STATUS_OK) {
         return STATUS_INVALID;
     }
     parties_collect(&happened);
@@ -290,24 +298,49 @@ static enum status tail_look(struct run *run, struct reader *records, struct eve
         return STATUS_OK;
     }
     happened_take(run, &happened, last);
-    run->head.seq = last->seq;
-    run->head.term = happened.record.decision.term;
-    run->head.time_ns = happened.record.decision.time_ns;
+    state_tell(run, &happened.record.decision);
     return event_tell(run, &happened);
 }
 
-/* What was applied and is not written yet. The state of the answer is then that of the last one. */
+/* The accounts of all filters. False: one of them takes events by more than numbers. */
+static bool marks_of(const struct query *query, struct tail_marks *marks)
+{
+    *marks = (struct tail_marks){0};
+    for (uint32_t i = 0; i < query->filters_count; i++) {
+        const struct event_filter *filter = query->filters[i];
+        if (filter == NULL || filter->accounts_count == 0 || filter->by_name) {
+            return false;
+        }
+        for (uint32_t k = 0; k < filter->accounts_count; k++) {
+            tail_marks_add(marks, filter->accounts[k].number);
+        }
+    }
+    return true;
+}
+
+/*
+ * What was applied and is not written yet. The state of the answer is then that of the last one,
+ * which is looked at in any case: the cursor is made of it.
+ */
 static enum status tail_tell_on(struct run *run, struct event_cursor *last)
 {
     struct buffer records;
+    struct reader reader = reader_of(NULL, 0);
+    struct tail_marks marks;
     enum status status = STATUS_OK;
-    bool there = true;
+    const bool skips = marks_of(run->query, &marks);
+    const uint64_t told = tail_seq(run->tail);
+    const uint64_t to = told < run->query->until_seq ? told : run->query->until_seq;
     buffer_init(&records, TAIL_PIECE_BYTES + 2 * RECORD_BYTES_MAX);
-    uint32_t count = tail_read(run->tail, last->seq + 1, TAIL_PIECE_BYTES, &records);
-    struct reader reader = reader_of(records.data, records.size);
-    const uint64_t to = run->query->until_seq;
-    for (; count > 0 && last->seq < to && status == STATUS_OK && there && !run_full(run); count--) {
-        status = tail_look(run, &reader, last, &there);
+    for (bool there = true; there && last->seq < to && status == STATUS_OK && !run_full(run);) {
+        const uint64_t seq =
+            skips ? tail_skip(run->tail, last->seq + 1, to, &marks) : last->seq + 1;
+        if (reader_left(&reader) == 0) {
+            buffer_clear(&records);
+            there = tail_read(run->tail, seq, skips ? 0 : TAIL_PIECE_BYTES, &records) > 0;
+            reader = reader_of(records.data, records.size);
+        }
+        status = there ? tail_look(run, &reader, seq, last, &there) : STATUS_OK;
     }
     buffer_deinit(&records);
     return status;
@@ -381,11 +414,18 @@ static enum status begin_find(struct run *run, struct event_cursor *begin)
 static enum status oldest_first(struct run *run, struct event_cursor *last)
 {
     enum status status = STATUS_OK;
-    while (status == STATUS_OK && last->seq < run->head.seq && !run_full(run)) {
+    const uint64_t until_seq = run->query->live ? run->query->until_seq : SEQ_MAX;
+    while (status == STATUS_OK && last->seq < run->head.seq && last->seq < until_seq &&
+           !run_full(run)) {
         status = event_look(run, last->seq + 1, last);
     }
     if (status == STATUS_OK && run->query->live && last->seq >= run->head.seq) {
         status = tail_tell_on(run, last);
+        /* A page that is full must not look like all that there is. */
+        struct decision next;
+        if (run_full(run) && tail_decision(run, last->seq + 1, &next)) {
+            state_tell(run, &next);
+        }
     }
     run->head.cursor = last->seq;
     return status;

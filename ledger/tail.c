@@ -16,6 +16,7 @@
 struct place {
     uint64_t offset;
     uint32_t size;
+    uint16_t marks[2]; /* of its accounts; 0: of any */
 };
 
 struct opened {
@@ -31,7 +32,7 @@ struct tail {
     uint64_t first_account; /* the same of accounts */
     uint64_t accounts_count;
     uint64_t offset;               /* behind the newest record */
-    struct buffer staged_records;  /* each behind its u32 size */
+    struct buffer staged_records;  /* each behind its u32 size and two u16 marks */
     struct buffer staged_accounts; /* struct opened */
     struct place places[TAIL_RECORDS_MAX];
     struct opened accounts[TAIL_ACCOUNTS_MAX];
@@ -76,9 +77,27 @@ void tail_begin(struct tail *tail, uint64_t seq, uint64_t accounts_count)
     pthread_mutex_unlock(&tail->lock);
 }
 
-void tail_add(struct tail *tail, struct text record)
+static uint16_t mark_of(uint64_t account)
+{
+    static_assert(TAIL_MARKS <= UINT16_MAX, "a mark has 16 bits");
+    return (uint16_t)(account % TAIL_MARKS);
+}
+
+static bool marks_have(const struct tail_marks *marks, uint16_t mark)
+{
+    return mark == 0 || (marks->bits[mark / 64] >> mark % 64 & 1) != 0;
+}
+
+void tail_marks_add(struct tail_marks *marks, uint64_t account)
+{
+    marks->bits[mark_of(account) / 64] |= UINT64_C(1) << mark_of(account) % 64;
+}
+
+void tail_add(struct tail *tail, struct text record, uint64_t debit, uint64_t credit)
 {
     write_u32(&tail->staged_records, (uint32_t)record.size);
+    write_u16(&tail->staged_records, mark_of(debit));
+    write_u16(&tail->staged_records, mark_of(credit));
     write_bytes(&tail->staged_records, record.data, record.size);
 }
 
@@ -131,8 +150,11 @@ void tail_tell(struct tail *tail, uint64_t newest_seq, uint64_t accounts_count)
     pthread_mutex_lock(&tail->lock);
     while (reader_left(&reader) > 0) {
         const uint32_t size = read_u32(&reader);
+        const uint16_t debit = read_u16(&reader);
+        const uint16_t credit = read_u16(&reader);
         seq++;
-        tail->places[seq % TAIL_RECORDS_MAX] = (struct place){.offset = tail->offset, .size = size};
+        tail->places[seq % TAIL_RECORDS_MAX] =
+            (struct place){.offset = tail->offset, .size = size, .marks = {debit, credit}};
         bytes_put(tail, read_bytes(&reader, size), size);
     }
     for (size_t i = 0; i < accounts->size; i += sizeof(struct opened)) {
@@ -174,6 +196,20 @@ uint32_t tail_read(struct tail *tail, uint64_t seq, size_t bytes_max, struct buf
     }
     pthread_mutex_unlock(&tail->lock);
     return out->failed ? 0 : count;
+}
+
+uint64_t tail_skip(struct tail *tail, uint64_t seq, uint64_t last, const struct tail_marks *marks)
+{
+    pthread_mutex_lock(&tail->lock);
+    for (; seq < last; seq++) {
+        const struct place *place = place_of(tail, seq);
+        if (place == NULL || marks_have(marks, place->marks[0]) ||
+            marks_have(marks, place->marks[1])) {
+            break;
+        }
+    }
+    pthread_mutex_unlock(&tail->lock);
+    return seq;
 }
 
 bool tail_account(struct tail *tail, uint64_t number, char id[ACCOUNT_ID_BYTES_MAX],

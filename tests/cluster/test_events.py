@@ -169,3 +169,32 @@ async def the_command_line_prints_a_line_for_each(run):
         event = json.loads(follower.communicate(timeout=20)[0])
     assert event["legs"][0]["credit_balance"] == "400", event
     assert follower.returncode == 0
+
+
+@case(120)
+async def readers_of_the_past_all_arrive(run):
+    """From further back than FEED_PAST_SEQS, and more of them than share one read."""
+    cluster = await run.started(nodes=1)
+    client = await run.client(cluster, 1)
+    book = await Book.make(client)
+    busy, rare = await book.customer(client), await book.customer(client)
+
+    async def pay():
+        items = [payment(book.bank, rare if number == 4500 else busy, 1) for number in range(5000)]
+        return (await client.call("payment.batch", {"mode": "independent", "results": "refused",
+                                                    "items": items}))["seq"]
+
+    async def seqs(query, count):
+        lines, stream = await asyncio.open_connection("127.0.0.1", cluster.nodes[1].client_port)
+        stream.write(f"GET /v1/events?{query} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+        await lines.readuntil(b"\r\n\r\n")
+        found = [json.loads(await lines.readline())["seq"] for _ in range(count)]
+        stream.close()
+        return found
+
+    last = await pay()
+    sparse = asyncio.ensure_future(seqs(f"from=0&accounts={rare}&types=payment.posted", 2))
+    for found in await asyncio.gather(*(seqs("from=0", last) for _ in range(10))):
+        assert found == list(range(1, last + 1))
+    await pay()
+    assert await sparse == [last - 499, last + 4501]

@@ -269,6 +269,10 @@ static void what_is_not_written_yet_is_told(void **state)
     assert_true(head.seq == 17 && last.seq == 17);
     assert_true(text_equal(event.payment.payment.legs[0].debit.text, TEXT("new")));
     assert_true(text_equal(event.payment.payment.legs[0].currency.text, TEXT("EUR")));
+    struct query one = query;
+    one.limit = 1;
+    EXPECT_PAGE(&one, 15);
+    assert_true(head.cursor < head.seq); /* not the end */
     query.until_seq = 16;
     EXPECT_PAGE(&query, 15, 16);
     const struct event_cursor told = last;

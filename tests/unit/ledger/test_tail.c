@@ -39,7 +39,7 @@ static void tell(uint64_t from, uint64_t to)
 {
     char text[256];
     for (uint64_t seq = from; seq <= to; seq++) {
-        tail_add(tail, record_of(seq, text));
+        tail_add(tail, record_of(seq, text), 0, 0);
     }
     tail_tell(tail, to, 3);
 }
@@ -62,7 +62,7 @@ static void records_are_there_once_they_are_told(void **state)
     (void)state;
     char text[256];
     assert_true(tail_seq(tail) == 10 && expect(10, 1000) == 0 && expect(11, 1000) == 0);
-    tail_add(tail, record_of(11, text));
+    tail_add(tail, record_of(11, text), 0, 0);
     assert_true(tail_seq(tail) == 10 && expect(11, 1000) == 0);
     tail_tell(tail, 11, 3);
     assert_true(tail_seq(tail) == 11 && expect(11, 1000) == 1);
@@ -100,7 +100,7 @@ static void large_records_give_way_earlier(void **state)
     uint32_t there = 0;
     for (uint64_t seq = 11; seq < 11 + COUNT; seq++) {
         (void)snprintf(record, sizeof record, "%llu", (unsigned long long)seq);
-        tail_add(tail, (struct text){record, sizeof record});
+        tail_add(tail, (struct text){record, sizeof record}, 0, 0);
         tail_tell(tail, seq, 3);
     }
     for (uint64_t seq = 11; seq < 11 + COUNT; seq++) {
@@ -130,7 +130,7 @@ static void new_accounts_have_names(void **state)
             (uint8_t)snprintf(account.id, sizeof account.id, "a%llu", (unsigned long long)(3 + i));
         tail_add_account(tail, &account);
     }
-    tail_add(tail, record_of(11, text));
+    tail_add(tail, record_of(11, text), 0, 0);
     assert_false(tail_account(tail, 4 + 100, id, &size, &currency));
     tail_tell(tail, 11, 3 + count);
     assert_false(tail_account(tail, 3, id, &size, &currency));
@@ -149,7 +149,7 @@ static void what_does_not_fit_is_left_out(void **state)
     static char large[TAIL_RING_BYTES / 4];
     tell(11, 20);
     for (int i = 0; i < 5; i++) {
-        tail_add(tail, (struct text){large, sizeof large});
+        tail_add(tail, (struct text){large, sizeof large}, 0, 0);
     }
     tail_tell(tail, 25, 3);
     assert_true(tail_seq(tail) == 25 && expect(20, 0) == 0 && expect(25, 0) == 0);
@@ -195,6 +195,24 @@ static void readers_see_whole_records(void **state)
     assert_null(failed);
 }
 
+static void other_accounts_are_passed_over(void **state)
+{
+    (void)state;
+    static const uint64_t legs[][2] = {{1, 2},  {2, 1}, {1, 70}, {1, 6},
+                                       {70, 1}, {0, 0}, {1, 2},  {1, 2}};
+    struct tail_marks marks = {0};
+    tail_marks_add(&marks, 70);
+    for (size_t i = 0; i < ARRAY_COUNT(legs); i++) {
+        tail_add(tail, TEXT("record"), legs[i][0], legs[i][1]);
+    }
+    tail_tell(tail, 18, 3);
+    assert_int_equal(tail_skip(tail, 9, 18, &marks), 9); /* it is not there */
+    assert_int_equal(tail_skip(tail, 11, 18, &marks), 13);
+    assert_int_equal(tail_skip(tail, 14, 18, &marks), 15);
+    assert_int_equal(tail_skip(tail, 16, 18, &marks), 16);
+    assert_int_equal(tail_skip(tail, 17, 18, &marks), 18);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +222,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(new_accounts_have_names, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_does_not_fit_is_left_out, set_up, tear_down),
         cmocka_unit_test_setup_teardown(readers_see_whole_records, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(other_accounts_are_passed_over, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
