@@ -43,7 +43,7 @@ static void loaded_part(struct raft_entry *entries, size_t count)
     raft_free(shared);
 }
 
-static void loaded_free(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t count)
+void loaded_free(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         raft_free(entries[i].buf.base);

@@ -26,6 +26,9 @@ struct loaded {
 int loaded_take(const struct loaded *loaded, struct consensus_end *end, char *error,
                 size_t error_size);
 
+/* What loaded_take has taken, where raft does not get it. */
+void loaded_free(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t count);
+
 /* After raft could not load its log from `dir`: does a snapshot there lack its end? False also
  * where the disk can not be read. */
 bool loaded_cut_short(const char *dir);

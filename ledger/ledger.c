@@ -26,7 +26,7 @@ static void ledger_init(struct ledger *ledger, const struct ledger_options *opti
     overlay_init(&ledger->trial, &ledger->overlay.view);
 }
 
-static enum status read_position(struct ledger *ledger)
+static enum status read_position(struct ledger *ledger, bool records_only)
 {
     struct store_txn *txn = NULL;
     enum status status = store_read_begin(ledger->store, &txn);
@@ -35,7 +35,7 @@ static enum status read_position(struct ledger *ledger)
     }
     uint64_t holds = 0;
     status = store_position(txn, &ledger->position);
-    if (status == STATUS_OK) {
+    if (status == STATUS_OK && !records_only) {
         status = store_count(txn, TABLE_DUE, &holds);
         metric_set(ledger->metrics, METRIC_HOLDS, holds);
     }
@@ -55,8 +55,10 @@ enum status ledger_open(struct ledger **ledger, const struct ledger_options *opt
         return STATUS_NO_MEMORY;
     }
     ledger_init(opened, options);
-    const struct store_options store_options = {
-        .path = options->path, .map_bytes = options->map_bytes, .read_only = options->read_only};
+    const struct store_options store_options = {.path = options->path,
+                                                .map_bytes = options->map_bytes,
+                                                .read_only = options->read_only,
+                                                .records_only = options->records_only};
     enum status status = store_open(&opened->store, &store_options, error, error_size);
     if (status == STATUS_OK) {
         status = hasher_open(&opened->hasher);
@@ -64,7 +66,7 @@ enum status ledger_open(struct ledger **ledger, const struct ledger_options *opt
             status = tail_open(&opened->tail);
         }
         if (status == STATUS_OK) {
-            status = read_position(opened);
+            status = read_position(opened, options->records_only);
         }
         if (status == STATUS_NEWER) {
             (void)snprintf(error, error_size, "%s: needs level %u, this program knows %u",
@@ -85,6 +87,11 @@ enum status ledger_open(struct ledger **ledger, const struct ledger_options *opt
     metric_set(opened->metrics, METRIC_RAFT_INDEX, opened->position.index);
     *ledger = opened;
     return STATUS_OK;
+}
+
+uint32_t ledger_format(const struct ledger *ledger)
+{
+    return store_format(ledger->store);
 }
 
 static void end_transaction(struct ledger *ledger)

@@ -24,12 +24,14 @@ struct ledger_options {
     struct metrics *metrics;  /* borrowed */
     bool abort_on_difference; /* test builds: an unexpected outcome is an assertion */
     bool read_only;           /* only scans, scrubs and copies may follow */
+    bool records_only;        /* with read_only: of any store format, for archives and replays */
 };
 
 enum status MUST_CHECK ledger_open(struct ledger **ledger, const struct ledger_options *options,
                                    char *error, size_t error_size);
-/* The form of the files that this program reads and writes: a copy of others is of no use to it. */
+/* The form of the files that this program writes; and that of a ledger which is open. */
 uint32_t ledger_store_format(void);
+uint32_t ledger_format(const struct ledger *ledger);
 /* Drops what was not committed (raft replays it). No epoch may be running. */
 void ledger_close(struct ledger *ledger);
 

@@ -1,13 +1,14 @@
 /*
  * The next release, for tests of upgrades (cmake -DPAYLEDGER_NEXT=ON): one more level, with one
- * more command and one more field. In every other build all of this is empty.
+ * more command and one more field; and another store format. In every other build all of this is
+ * empty.
  */
 #ifndef LEDGER_NEXT_H
 #define LEDGER_NEXT_H
 
 #ifdef PAYLEDGER_NEXT
 
-enum { NEXT_LEVELS = 1 };
+enum { NEXT_LEVELS = 1, NEXT_FORMATS = 1 };
 
 #define NEXT_KIND COMMAND_NEXT,
 
@@ -35,7 +36,7 @@ enum { NEXT_LEVELS = 1 };
 
 #else
 
-enum { NEXT_LEVELS = 0 };
+enum { NEXT_LEVELS = 0, NEXT_FORMATS = 0 };
 
 #define NEXT_KIND
 #define NEXT_FIELD

@@ -14,16 +14,27 @@
 /* Written in one transaction, at most: LMDB keeps their pages in memory until then. */
 enum { REPLAY_COMMIT_RECORDS = 100000 };
 
+/* Behind each commit follows a record, or the end. */
+static bool entry_is_open(const struct ledger *ledger)
+{
+    return ledger->position.seq > ledger->written.seq;
+}
+
+/* There is no log: its index does not tell ledger_commit that something is new. */
+static enum status replay_commit(struct ledger *ledger)
+{
+    ledger->written.index = ledger->position.index + 1;
+    return ledger_commit(ledger);
+}
+
 /* The last records were all of their entry. */
 static enum status entry_end_replay(struct ledger *ledger)
 {
-    struct position *position = &ledger->position;
-    enum status status = records_end(ledger);
-    if (status != STATUS_OK || position->seq - position->index < REPLAY_COMMIT_RECORDS) {
+    enum status status = entry_is_open(ledger) ? records_end(ledger) : STATUS_OK;
+    if (status != STATUS_OK || ledger->position.seq - ledger->written.seq < REPLAY_COMMIT_RECORDS) {
         return status;
     }
-    position->index = position->seq; /* there is no log: it only has to grow */
-    status = ledger_commit(ledger);
+    status = replay_commit(ledger);
     return status == STATUS_OK ? ledger_begin(ledger) : status;
 }
 
@@ -43,12 +54,14 @@ enum status ledger_replay(struct ledger *ledger, struct text bytes)
         if (record.decision.together) {
             return STATUS_CORRUPT; /* a batch is in one entry */
         }
-        const enum status status = seq > 1 ? entry_end_replay(ledger) : STATUS_OK;
+        const enum status status = entry_end_replay(ledger);
         if (status != STATUS_OK) {
             return status;
         }
         records_begin(ledger);
         position->time_ns = record.decision.time_ns;
+    } else if (!entry_is_open(ledger)) {
+        return STATUS_CORRUPT;
     }
     ledger_do(view, &command, record.form, &record.decision);
     const struct text written = {.data = (const char *)view->record.data,
@@ -63,32 +76,50 @@ enum status ledger_replay(struct ledger *ledger, struct text bytes)
 
 enum status ledger_replay_begin(struct ledger *ledger)
 {
-    assert(ledger->position.seq == 0 && ledger->position.index == 0);
+    assert(!entry_is_open(ledger));
     return ledger_begin(ledger);
 }
 
 enum status ledger_replay_end(struct ledger *ledger, uint64_t index)
 {
-    const enum status status = ledger->position.seq > 0 ? entry_end_replay(ledger) : STATUS_OK;
+    enum status status = entry_end_replay(ledger);
     if (status != STATUS_OK) {
         return status;
     }
-    assert(index != ledger->written.index);
     ledger->position.index = index;
-    return ledger_flush(ledger);
+    status = replay_commit(ledger);
+    return status == STATUS_OK ? ledger_flush(ledger) : status;
 }
 
-static enum status records_replay(struct ledger *ledger, struct store_txn *from, uint64_t seq_last)
+enum status ledger_replay_place(struct ledger *ledger, uint64_t index, uint64_t term)
 {
-    enum status status = ledger_replay_begin(ledger);
-    for (uint64_t seq = 1; seq <= seq_last && status == STATUS_OK; seq++) {
+    ledger->position.term = term;
+    const enum status status = replay_commit(ledger);
+    return status == STATUS_OK ? ledger_replay_end(ledger, index) : status;
+}
+
+enum status ledger_replay_all(struct ledger *source, struct ledger *rebuilt)
+{
+    assert(rebuilt->position.seq == 0);
+    const struct position *end = &source->written;
+    struct store_txn *from = NULL;
+    enum status status = store_read_begin(source->store, &from);
+    if (status == STATUS_OK) {
+        status = ledger_replay_begin(rebuilt);
+    }
+    for (uint64_t seq = 1; seq <= end->seq && status == STATUS_OK; seq++) {
         struct text bytes = {0};
-        status = store_record_bytes(from, seq, &bytes);
+        status = store_referred(store_record_bytes(from, seq, &bytes));
         if (status == STATUS_OK) {
-            status = ledger_replay(ledger, bytes);
+            status = ledger_replay(rebuilt, bytes);
         }
     }
-    return status == STATUS_OK ? ledger_replay_end(ledger, seq_last + 1) : status;
+    store_read_end(from);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    rebuilt->position.time_ns = end->time_ns; /* entries without commands move it, too */
+    return ledger_replay_end(rebuilt, end->index);
 }
 
 static enum status table_compare(enum table table, struct store_txn *rebuilt,
@@ -156,18 +187,14 @@ enum status ledger_rebuild(struct ledger *source, struct ledger *rebuilt, char *
     assert(rebuilt->position.seq == 0 && error_size > 0);
     error[0] = '\0';
     struct store_txn *from = NULL;
-    struct position position = {0};
     enum status status = store_read_begin(source->store, &from);
     if (status != STATUS_OK) {
         return status;
     }
-    status = store_position(from, &position);
-    if (status == STATUS_OK) {
-        status = records_replay(rebuilt, from, position.seq);
-        if (status == STATUS_CORRUPT) {
-            (void)snprintf(error, error_size, "seq=%llu: the record can not be done again",
-                           (unsigned long long)(rebuilt->position.seq + 1));
-        }
+    status = ledger_replay_all(source, rebuilt);
+    if (status == STATUS_CORRUPT) {
+        (void)snprintf(error, error_size, "seq=%llu: the record can not be done again",
+                       (unsigned long long)(rebuilt->position.seq + 1));
     }
     if (status == STATUS_OK) {
         status = tables_compare(rebuilt, from, error, error_size);

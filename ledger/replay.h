@@ -9,13 +9,24 @@
 #include "ledger/ledger.h"
 
 /*
- * A new and empty ledger gets the records of another one, from the first on. STATUS_CORRUPT: this
- * one can not be done again; then, and after any other error, the ledger is good for nothing. It
- * ends where an entry ends, and then stands at `index` of a log, which is not 0.
+ * A ledger that is empty, or was made in this way, gets the next records of another one.
+ * STATUS_CORRUPT: this one can not be done again; then, and after any other error, it is closed,
+ * and its file ends at some entry before. It ends where an entry ends, and then stands at `index`
+ * of a log.
  */
 enum status MUST_CHECK ledger_replay_begin(struct ledger *ledger);
 enum status MUST_CHECK ledger_replay(struct ledger *ledger, struct text record);
 enum status MUST_CHECK ledger_replay_end(struct ledger *ledger, uint64_t index);
+
+/*
+ * All records that `source` has written, into a new and empty ledger. That then stands at the same
+ * index and time, in the term of its last record. The caller compares the digests.
+ */
+enum status MUST_CHECK ledger_replay_all(struct ledger *source, struct ledger *rebuilt);
+
+/* With all that was applied to it, the ledger stands at this entry of a log from now on; durably.
+ */
+enum status MUST_CHECK ledger_replay_place(struct ledger *ledger, uint64_t index, uint64_t term);
 
 /*
  * Makes the committed state of `source` anew in `rebuilt`, which is new and empty, from nothing but

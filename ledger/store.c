@@ -19,7 +19,7 @@
 static_assert(sizeof(size_t) == 8, "numbers are MDB_INTEGERKEY keys of 8 bytes");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "keys are little-endian on disk");
 
-enum { STORE_FORMAT_VERSION = 8, STORE_FILE_MODE = 0600, NEEDS_BYTES = 80 };
+enum { STORE_FORMAT_VERSION = 8 + NEXT_FORMATS, STORE_FILE_MODE = 0600, NEEDS_BYTES = 80 };
 
 static const char store_format_key[] = "format";
 static const char store_position_key[] = "position";
@@ -153,7 +153,9 @@ static enum status tables_prepare(struct store *store, bool *created, uint32_t *
     if (status == STATUS_OK) {
         status = create ? version_put(txn) : version_check(txn, version);
     }
-    if (status == STATUS_OK) {
+    if (store->records_only && *version != 0) {
+        status = store_status(table_open(store, txn->txn, TABLE_PAYMENTS, 0));
+    } else if (status == STATUS_OK) {
         status = tables_open(store, txn->txn, flags);
     }
     store_cursors_end(txn, !store->read_only);
@@ -193,13 +195,14 @@ enum status store_open(struct store **store, const struct store_options *options
                        size_t error_size)
 {
     assert(store != NULL && options != NULL && options->path != NULL);
-    assert(options->map_bytes > 0);
+    assert(options->map_bytes > 0 && IMPLIES(options->records_only, options->read_only));
     struct store *opened = calloc(1, sizeof(*opened));
     if (opened == NULL) {
         error_set(error, error_size, options->path, "out of memory");
         return STATUS_NO_MEMORY;
     }
     opened->read_only = options->read_only;
+    opened->records_only = options->records_only;
     opened->write.store = opened;
     store_cache_init(opened);
     store_news_init(opened);
@@ -232,8 +235,14 @@ enum status store_open(struct store **store, const struct store_options *options
         store_close(opened);
         return status;
     }
+    opened->format = created ? STORE_FORMAT_VERSION : version;
     *store = opened;
     return STATUS_OK;
+}
+
+uint32_t store_format(const struct store *store)
+{
+    return store->format;
 }
 
 void store_close(struct store *store)
@@ -392,6 +401,9 @@ enum status store_position(struct store_txn *txn, struct position *position)
     }
     if (status == STATUS_OK) {
         status = position_row_read(row, position);
+    }
+    if (txn->store->records_only) {
+        return status;
     }
     if (status == STATUS_OK) {
         status = store_access(txn, &rules);

@@ -43,6 +43,8 @@ struct store {
     struct map users_news;
     struct map keys_news;
     bool read_only;
+    bool records_only;
+    uint32_t format;
 };
 
 /* Every row ends with a CRC32C over its table's tag, the size of its key, key and value. */

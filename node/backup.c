@@ -53,7 +53,8 @@ static enum exit_status source_open(struct backup *backup)
     const struct ledger_options options = {.path = path,
                                            .map_bytes = backup->config->map_bytes,
                                            .metrics = &metrics,
-                                           .read_only = true};
+                                           .read_only = true,
+                                           .records_only = true};
     const enum status status = ledger_open(&backup->ledger, &options, error, sizeof(error));
     if (status != STATUS_OK) {
         return tell(status == STATUS_NEWER ? EXIT_NEWER : EXIT_DATA, "", error);

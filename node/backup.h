@@ -9,7 +9,7 @@
 #include "node/config.h"
 
 /* Adds what the node's ledger has since the last backup to the directory `to`. The node may run.
- * All three print what they did, or why not. */
+ * All print what they did, or why not. */
 enum exit_status backup_run(const struct config *config, const char *to);
 
 /* How much of a backup is taken: whole entries, none of which goes beyond. */
@@ -18,9 +18,13 @@ struct backup_until {
     int64_t time_ns;
 };
 
-/* Makes the data directory of this node, of a new cluster, from a backup. */
+/* Makes the data directory of this node, of a new cluster, from a backup; until the node first
+ * starts, another run goes on where it ends. */
 enum exit_status restore_run(const struct config *config, const char *from,
                              const struct backup_until *until);
+
+/* The same from the data directory of a stopped node, where the majority is lost for good. */
+enum exit_status restore_survivor(const struct config *config, const char *from);
 
 /* Is a backup whole? full: also makes the ledger from it, within the directory, and removes it. */
 enum exit_status restore_check(const char *from, bool full);

@@ -107,6 +107,15 @@ void backup_files_close(struct backup_files *files)
     buffer_deinit(&files->bytes);
 }
 
+uint32_t backup_files_find(const struct backup_files *files, uint64_t seq)
+{
+    uint32_t index = 0;
+    while (index < files->count && file_at(files, index).last < seq) {
+        index++;
+    }
+    return index;
+}
+
 /* The whole file into files->bytes. False with errno. */
 static bool bytes_read(struct backup_files *files, const char *path)
 {

@@ -34,6 +34,9 @@ struct backup_file {
 enum exit_status backup_files_open(struct backup_files *files, const char *path);
 void backup_files_close(struct backup_files *files);
 
+/* The index of the first file that reaches this seq; files->count: none does. */
+uint32_t backup_files_find(const struct backup_files *files, uint64_t seq);
+
 /* Reads a file; the piece borrows from it until the next one. EXIT_DATA, EXIT_NEWER, EXIT_DISK. */
 enum exit_status backup_files_read(struct backup_files *files, uint32_t index,
                                    struct archive_piece *piece);

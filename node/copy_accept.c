@@ -7,7 +7,6 @@
 #include "node/directory.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -42,15 +41,6 @@ bool copy_position(struct node *node, const char *dir, struct position *position
     return true;
 }
 
-static void sync_dir(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || fsync(fd) != 0) {
-        fail_stop(EXIT_DISK, PART, "%s: %s", path, strerror(errno));
-    }
-    (void)close(fd);
-}
-
 static void remove_lock(const char *dir)
 {
     char path[FILE_BYTES_MAX];
@@ -71,12 +61,10 @@ void copy_exchange(struct node *node, const char *dir, uint64_t index, bool read
         kept_look(node, dir);
     }
     remove_lock(dir);
-    sync_dir(dir);
     if (datadir_copy_index_write(node->dir, index) != STATUS_OK ||
-        renameat2(AT_FDCWD, dir, AT_FDCWD, datadir_ledger_path(node->dir), RENAME_EXCHANGE) != 0) {
+        !directory_exchange(datadir_path(node->dir), dir, datadir_ledger_path(node->dir))) {
         fail_stop(EXIT_DISK, PART, "%s can not be put in place: %s", dir, strerror(errno));
     }
-    sync_dir(datadir_path(node->dir));
     if (datadir_needs_state_clear(node->dir) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "the note needs-state can not be removed");
     }

@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "ledger/chain.h"
 #include "ledger/scrub.h"
+#include "node/convert.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -51,7 +52,10 @@ enum exit_status copy_check(const char *dir, uint64_t map_bytes, const struct po
     struct ledger *ledger = NULL;
     const struct ledger_options options = {
         .path = dir, .map_bytes = map_bytes, .metrics = &metrics, .read_only = true};
-    enum status status = ledger_open(&ledger, &options, error, sizeof(error));
+    enum status status = convert_ledger(dir, map_bytes, error, sizeof(error));
+    if (status == STATUS_OK) {
+        status = ledger_open(&ledger, &options, error, sizeof(error));
+    }
     if (status != STATUS_OK) {
         log_warn(PART, "%s", error);
         return exit_of(status);

@@ -35,7 +35,6 @@ enum fetch_state {
     FETCH_IDLE,
     FETCH_CONNECTING,
     FETCH_VERDICT,
-    FETCH_FORMAT,
     FETCH_CHUNK_SIZE,
     FETCH_CHUNK,
     FETCH_TRAILER,
@@ -51,8 +50,7 @@ struct fetch {
     uint32_t next_peer; /* index into node->peers */
     uint32_t peer;
     uint32_t tries;
-    uint32_t newer; /* a bit for each peer, by its index: its ledger has a newer store format */
-    uint32_t slow;  /* the same: it was left once since it is slow */
+    uint32_t slow; /* a bit for each peer, by its index: it was left once since it is slow */
     struct stream *stream;
     uint8_t head[COPY_TRAILER_BYTES]; /* verdict, size or trailer, as far as it has come */
     size_t head_size;
@@ -142,32 +140,8 @@ static uint32_t fetch_place(const struct fetch *fetch)
     return place;
 }
 
-/*
- * The peer's ledger is in files that this program does not read. Another one may have the same
- * program as this; where all have a newer one, only that one helps.
- */
-static void fetch_format(struct fetch *fetch)
-{
-    const uint32_t format = get_u32(fetch->head);
-    const bool newer = format > ledger_store_format();
-    const uint32_t others = fetch->options->peers_count - 1;
-    log_warn(PART, "node %u has the state in store format %u, this program reads %u: %s is too old",
-             fetch->peer, format, ledger_store_format(), newer ? "this one" : "the other one");
-    fetch->newer |= newer ? 1U << fetch_place(fetch) : 0;
-    if ((uint32_t)__builtin_popcount(fetch->newer) == others) {
-        fail_stop(EXIT_NEWER, PART,
-                  "all other nodes have newer programs: start one here, nothing is damaged");
-    }
-    fetch_give_up(fetch, COPY_RETRY_MS);
-}
-
 static void fetch_verdict(struct fetch *fetch)
 {
-    if (fetch->head[0] == COPY_OTHER_FORMAT) {
-        fetch->state = FETCH_FORMAT;
-        return;
-    }
-    fetch->newer &= ~(1U << fetch_place(fetch));
     if (fetch->head[0] == COPY_LEADS) {
         log_info(PART, "node %u leads: the others are asked first", fetch->peer);
         fetch_give_up(fetch, 0);
@@ -277,10 +251,6 @@ static void fetch_on_data(struct stream *stream, void *data, const uint8_t *byte
         } else if (fetch->state == FETCH_TRAILER) {
             if (fetch_gather(fetch, &from, COPY_TRAILER_BYTES)) {
                 fetch_trailer(fetch);
-            }
-        } else if (fetch->state == FETCH_FORMAT) {
-            if (fetch_gather(fetch, &from, 4)) {
-                fetch_format(fetch);
             }
         } else if (fetch_gather(fetch, &from, 1)) {
             fetch_verdict(fetch);

@@ -3,10 +3,9 @@
  *
  *   fetcher -> server   u32 magic, u64 raft index that the copy must reach, u64 term of the
  *                       entry there (0: not known): it is committed; u32 store format that the
- *                       fetcher reads
+ *                       fetcher writes
  *   server -> fetcher   u8 verdict (0: it follows; 1: not reached here, ask another node; 2: this
- *                       node leads, ask another one first; 3: the ledger here has another store
- *                       format, and the one of this node, u32, follows)
+ *                       node leads, ask another one first)
  *                       then chunks: u32 size, bytes; a chunk of size 0 ends them
  *                       then u64 bytes in all, 32 bytes SHA-256 of them
  *   fetcher -> server   its end of the connection, once it has checked the copy
@@ -66,7 +65,6 @@ enum copy_verdict {
     COPY_FOLLOWS = 0,
     COPY_NOT_REACHED = 1,
     COPY_LEADS = 2,
-    COPY_OTHER_FORMAT = 3,
     COPY_CONFIRMED = 4,
     COPY_DENIED = 5,
     COPY_AHEAD = 6

@@ -48,10 +48,8 @@ static void copy_give_up(struct copy_job *copy, const char *why)
 
 static void copy_refuse(struct copy_job *copy, enum copy_verdict verdict)
 {
-    uint8_t bytes[1 + 4] = {(uint8_t)verdict};
-    put_u32(bytes + 1, ledger_store_format());
-    if (stream_write(copy->stream, bytes, verdict == COPY_OTHER_FORMAT ? sizeof(bytes) : 1) !=
-        STATUS_OK) {
+    const uint8_t byte = (uint8_t)verdict;
+    if (stream_write(copy->stream, &byte, 1) != STATUS_OK) {
         log_debug(PART, "verdict not sent");
     }
     stream_close(copy->stream, STATUS_OK, COPY_LINGER_MS);
@@ -117,10 +115,8 @@ static void copy_asked(struct copy_job *copy)
              (unsigned long long)copy->wanted_index);
     const uint32_t format = get_u32(copy->ask.data + 20);
     if (format != ledger_store_format()) {
-        log_warn(PART, "node %u reads ledgers in store format %u, this one has %u", copy->peer,
-                 format, ledger_store_format());
-        copy_refuse(copy, COPY_OTHER_FORMAT);
-        return;
+        log_info(PART, "node %u has store format %u, this one %u: it will make the copy anew",
+                 copy->peer, format, ledger_store_format());
     }
     if (magic == COPY_MAGIC_FOLLOWER && node->role == ROLE_LEADER) {
         copy_refuse(copy, COPY_LEADS);

@@ -1,11 +1,10 @@
 /*
- * Format writes the identity last: a directory without one was never finished. Open reads it first,
- * so that an absent or foreign directory is left as it was found, then takes the lock.
+ * Opens a data directory and keeps its notes. The identity is read first, so that an absent or
+ * foreign directory is left as it was found; then the lock is taken.
  */
 #include "node/datadir.h"
 
 #include "base/check.h"
-#include "base/mutant.h"
 #include "node/directory.h"
 #include "node/note.h"
 
@@ -96,147 +95,6 @@ static enum status identity_check(int fd, const struct config *config, struct id
     return STATUS_OK;
 }
 
-/* ---- format ------------------------------------------------------------------------------- */
-
-/* The ids of restored clusters begin so: their logs do not tell a new node the whole ledger. */
-static const uint8_t RESTORED[] = {'r', 'e', 's', 't'};
-enum { RESTORED_BYTES = sizeof(RESTORED) };
-
-static bool is_restored(const struct digest *cluster_id)
-{
-    return memcmp(cluster_id->bytes, RESTORED, RESTORED_BYTES) == 0;
-}
-
-static enum status format_log(const char *path, const struct config *config,
-                              const struct identity *identity, char *error, size_t error_size)
-{
-    struct consensus_peer peers[NODES_MAX];
-    identity_peers(config, peers);
-    return consensus_format(path, &identity->self, peers, config->nodes_count, error, error_size);
-}
-
-/* A new ledger is empty, or it comes from elsewhere: then this is another cluster than that. */
-static enum status format_ledger(int fd, const struct config *config,
-                                 const struct datadir_origin *origin, struct identity *identity,
-                                 char *error, size_t error_size)
-{
-    char path[PATH_BYTES_MAX + 8];
-    (void)snprintf(path, sizeof(path), "%s/ledger", config->data);
-    if (!directory_make(path)) {
-        return fail(STATUS_IO, error, error_size, "%s: %s", path, strerror(errno));
-    }
-    if (origin->fill == NULL) {
-        return STATUS_OK;
-    }
-    struct position end = {0};
-    const enum status status = origin->fill(origin->data, path, &end, error, error_size);
-    if (status != STATUS_OK) {
-        directory_remove_ledger(path);
-        (void)unlinkat(fd, "lock", 0);
-        return status;
-    }
-    uint8_t parts[DIGEST_BYTES + 8 + DIGEST_BYTES];
-    memcpy(parts, identity->self.cluster_id.bytes, DIGEST_BYTES);
-    put_u64(parts + DIGEST_BYTES, end.seq);
-    memcpy(parts + DIGEST_BYTES + 8, end.digest.bytes, DIGEST_BYTES);
-    identity->self.cluster_id = digest_of(parts, sizeof(parts));
-    memcpy(identity->self.cluster_id.bytes, RESTORED, RESTORED_BYTES);
-    return STATUS_OK;
-}
-
-/* Everything inside the directory, the identity last. */
-static enum status format_contents(int fd, const struct config *config,
-                                   const struct datadir_origin *origin, struct identity *identity,
-                                   char *error, size_t error_size)
-{
-    char path[PATH_BYTES_MAX + 8];
-    enum status status = format_ledger(fd, config, origin, identity, error, error_size);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    (void)snprintf(path, sizeof(path), "%s/raft", config->data);
-    if (!directory_make(path)) {
-        return fail(STATUS_IO, error, error_size, "%s: %s", path, strerror(errno));
-    }
-    if (identity->self.raft_id == consensus_number(identity->self.raft_id)) {
-        status = format_log(path, config, identity, error, error_size);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    status = identity_write(fd, identity);
-    if (status != STATUS_OK) {
-        return fail(status, error, error_size, "%s/identity: %s", config->data, strerror(errno));
-    }
-    return STATUS_OK;
-}
-
-static enum status directory_begin(const struct config *config, const struct datadir_origin *origin,
-                                   struct identity *identity, char *error, size_t error_size)
-{
-    assert(config->data[0] != '\0');
-    assert(error_size > 0);
-    const char *path = config->data;
-    if (!directory_make_all(path)) {
-        return fail(STATUS_IO, error, error_size, "%s: %s", path, strerror(errno));
-    }
-    enum status status = directory_empty(path);
-    if (status == STATUS_EXISTS) {
-        return fail(status, error, error_size,
-                    "%s: is not empty, and nothing is ever overwritten: move it away, and keep it",
-                    path);
-    }
-    if (status != STATUS_OK) {
-        return fail(status, error, error_size, "%s: %s", path, strerror(errno));
-    }
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) {
-        return fail(STATUS_IO, error, error_size, "%s: %s", path, strerror(errno));
-    }
-    int lock_fd = -1;
-    status = directory_lock(fd, path, &lock_fd, error, error_size);
-    if (status == STATUS_OK) {
-        status = format_contents(fd, config, origin, identity, error, error_size);
-        (void)close(lock_fd);
-    }
-    (void)close(fd);
-    return status;
-}
-
-enum status datadir_format(const struct config *config, char *error, size_t error_size)
-{
-    const struct datadir_origin empty = {.fill = NULL};
-    return datadir_restore(config, &empty, error, error_size);
-}
-
-enum status datadir_restore(const struct config *config, const struct datadir_origin *origin,
-                            char *error, size_t error_size)
-{
-    struct identity identity = identity_of(config);
-    return directory_begin(config, origin, &identity, error, error_size);
-}
-
-enum status datadir_join(const struct config *config, const struct digest *cluster_id, char *error,
-                         size_t error_size)
-{
-    const struct datadir_origin empty = {.fill = NULL};
-    struct identity identity = identity_of(config);
-    uint32_t life = 0;
-    if (is_restored(cluster_id)) {
-        return fail(STATUS_EXISTS, error, error_size,
-                    "cluster \"%s\" was restored from a backup, and its log does not hold what was "
-                    "in that: it takes no node in. Back up from a node that runs, and restore all "
-                    "nodes from that (docs/operations.md)",
-                    config->cluster);
-    }
-    random_bytes(&life, sizeof(life));
-    identity.self.cluster_id = *cluster_id;
-    if (!MUTANT("old-life-kept")) {
-        identity.self.raft_id |= (uint64_t)(life >> 1 | 1) << 32; /* 0 is that of format */
-    }
-    return directory_begin(config, &empty, &identity, error, error_size);
-}
-
 /* ---- open --------------------------------------------------------------------------------- */
 
 /* A note that is damaged concerns who needs it; one of a later version every part of the node. */
@@ -262,8 +120,7 @@ static enum status notes_check(const struct datadir *dir, const struct config *c
  * Format made both directories before the identity: one that is missing took raft's votes or the
  * accounts with it, and must not silently begin anew.
  */
-static enum status part_check(const struct datadir *dir, const char *path, const char *what,
-                              char *error, size_t error_size)
+static enum status part_check(const char *path, const char *what, char *error, size_t error_size)
 {
     struct stat entry;
     if (stat(path, &entry) != 0 && errno != ENOENT && errno != ENOTDIR) {
@@ -271,8 +128,7 @@ static enum status part_check(const struct datadir *dir, const char *path, const
     }
     if (stat(path, &entry) != 0 || !S_ISDIR(entry.st_mode)) {
         return fail(STATUS_FOREIGN, error, error_size,
-                    "%s: is missing or no directory: %s is lost. %s", path, what,
-                    datadir_way_out(dir));
+                    "%s: is missing or no directory: %s is lost. %s", path, what, DATADIR_WAY_OUT);
     }
     return STATUS_OK;
 }
@@ -285,10 +141,10 @@ static enum status datadir_check(struct datadir *dir, const struct config *confi
         status = directory_lock(dir->fd, config->data, &dir->lock_fd, error, error_size);
     }
     if (status == STATUS_OK) {
-        status = part_check(dir, dir->raft_path, "raft's log", error, error_size);
+        status = part_check(dir->raft_path, "raft's log", error, error_size);
     }
     if (status == STATUS_OK) {
-        status = part_check(dir, dir->ledger_path, "the ledger", error, error_size);
+        status = part_check(dir->ledger_path, "the ledger", error, error_size);
     }
     if (status != STATUS_OK) {
         return status;
@@ -331,7 +187,9 @@ enum status datadir_open(struct datadir **opened, const struct config *config, c
 
 enum exit_status datadir_exit(enum status status)
 {
-    return status == STATUS_IO ? EXIT_DISK : status == STATUS_NEWER ? EXIT_NEWER : EXIT_DATA;
+    return status == STATUS_IO || status == STATUS_FULL ? EXIT_DISK
+           : status == STATUS_NEWER                     ? EXIT_NEWER
+                                                        : EXIT_DATA;
 }
 
 void datadir_close(struct datadir *dir)
@@ -349,15 +207,6 @@ void datadir_close(struct datadir *dir)
 const struct consensus_identity *datadir_identity(const struct datadir *dir)
 {
     return &dir->identity.self;
-}
-
-const char *datadir_way_out(const struct datadir *dir)
-{
-    return is_restored(&dir->identity.self.cluster_id)
-               ? "Its cluster was restored from a backup and takes no node in: back up from a node "
-                 "that runs, and restore all nodes from that (docs/operations.md)"
-               : "The others go on: move its data directory away, keep it, and let them take the "
-                 "node in anew after `payledgerd join` (docs/operations.md)";
 }
 
 enum identity_place datadir_place(const struct datadir *dir)

@@ -8,6 +8,7 @@
  *     log-index     raft index that the log must reach, said by a ledger that was given up
  *     log-cut       the furthest end of the log that a leader had cut off
  *     damaged       there between a crash over the ledger's file and the next start
+ *     standby       there from a restore until the first start
  *     lock          held by the running process, names it
  *     raft/         raft's log (consensus_format)
  *     ledger/       LMDB
@@ -47,8 +48,10 @@ enum status MUST_CHECK datadir_format(const struct config *config, char *error, 
 
 /* What a new ledger begins with. */
 struct datadir_origin {
-    /* Fills the ledger's directory, and says where the ledger ends. Any status but STATUS_OK: a
-     * sentence is in `error`. */
+    /* Can the ledger in this directory, of an earlier restore, be continued? It changes nothing.
+     * NULL: none can. Of both, any status but STATUS_OK: a sentence is in `error`. */
+    enum status (*fits)(void *data, const char *path, char *error, size_t error_size);
+    /* Fills or continues it, and says where it ends: at LOG_RESTORED_INDEX. */
     enum status (*fill)(void *data, const char *path, struct position *end, char *error,
                         size_t error_size);
     void *data;
@@ -56,7 +59,8 @@ struct datadir_origin {
 
 /*
  * The same with a ledger that is there before. The cluster is then another one than that which the
- * ledger is from, and nodes with different ledgers are not of one cluster. Leaves nothing behind
+ * ledger is from, and nodes with different ledgers are not of one cluster. It goes on in the
+ * directory of an earlier restore where no node has run yet; in a new one it leaves nothing behind
  * where fill fails.
  */
 enum status MUST_CHECK datadir_restore(const struct config *config,
@@ -85,7 +89,12 @@ void datadir_close(struct datadir *dir);
 const struct consensus_identity *datadir_identity(const struct datadir *dir);
 
 /* A sentence: what to do where this node's log is lost, or its votes. */
-const char *datadir_way_out(const struct datadir *dir);
+#define DATADIR_WAY_OUT                                                                            \
+    "The others go on: move its data directory away, keep it, and let them take the node in anew " \
+    "after `payledgerd join` (docs/operations.md)"
+
+/* Before a node first runs there: no restore may go on in it any more. STATUS_IO with errno. */
+enum status MUST_CHECK datadir_standby_end(struct datadir *dir);
 
 /* Is the directory the one that was formatted, or vouched for, or a copy of it? */
 enum identity_place datadir_place(const struct datadir *dir);

@@ -97,6 +97,25 @@ void directory_remove_ledger(const char *path)
     (void)rmdir(path);
 }
 
+void directory_remove(const char *path)
+{
+    DIR *dir = opendir(path);
+    if (dir == NULL) {
+        return;
+    }
+    for (struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        (void)unlinkat(dirfd(dir), entry->d_name, 0);
+    }
+    (void)closedir(dir);
+    (void)rmdir(path);
+}
+
+bool directory_exchange(const char *parent, const char *one, const char *other)
+{
+    return directory_sync(one) && renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0 &&
+           directory_sync(parent);
+}
+
 enum { HOLDER_BYTES = 32 };
 
 static enum status lock_fail(const char *path, int reason, char *error, size_t error_size)

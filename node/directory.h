@@ -22,6 +22,11 @@ enum status MUST_CHECK directory_empty(const char *path);
 
 /* Removes a directory with LMDB's files and nothing else in it; what is not there is fine. */
 void directory_remove_ledger(const char *path);
+/* The same with whatever files are in it. */
+void directory_remove(const char *path);
+
+/* Two directories in `parent` change their names in one step, durably. False with errno. */
+bool directory_exchange(const char *parent, const char *one, const char *other);
 
 /*
  * Locks the open directory through its file "lock" until *lock_fd is closed or the process ends.

@@ -76,6 +76,6 @@ bool node_log_is_whole(struct node *node)
     log_error(PART,
               "raft's log ends at index %llu but the ledger has %llu: the log lost its tail. This "
               "node must not vote any more. %s",
-              (unsigned long long)last, (unsigned long long)committed, datadir_way_out(node->dir));
+              (unsigned long long)last, (unsigned long long)committed, DATADIR_WAY_OUT);
     return false;
 }

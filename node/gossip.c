@@ -215,7 +215,8 @@ static bool payments_accepted(struct node *node, uint64_t now_ns)
 
 static void problems_refresh(struct node *node, uint64_t now_ns, struct cluster_status *status)
 {
-    const struct problems_now now = {.now_ns = now_ns,
+    const struct problems_now now = {.voters = node_voters(node),
+                                     .now_ns = now_ns,
                                      .wall_ns = clock_wall_ns(node->clock),
                                      .disk_reserve_bytes = node->config->disk_reserve_bytes};
     status->payments_accepted = payments_accepted(node, now_ns);

@@ -5,6 +5,8 @@
 #include "node/identity.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
+#include "consensus/offline.h"
 #include "node/datadir.h"
 #include "node/note.h"
 
@@ -43,6 +45,36 @@ struct identity identity_of(const struct config *config)
     return identity;
 }
 
+/* The ids of restored clusters begin so. */
+static const uint8_t RESTORED[] = {'r', 'e', 's', 't'};
+
+void identity_restore(struct identity *identity, uint64_t seq, const struct digest *digest)
+{
+    uint8_t parts[DIGEST_BYTES + 8 + DIGEST_BYTES];
+    memcpy(parts, identity->self.cluster_id.bytes, DIGEST_BYTES);
+    put_u64(parts + DIGEST_BYTES, seq);
+    memcpy(parts + DIGEST_BYTES + 8, digest->bytes, DIGEST_BYTES);
+    identity->self.cluster_id = digest_of(parts, sizeof(parts));
+    memcpy(identity->self.cluster_id.bytes, RESTORED, sizeof(RESTORED));
+}
+
+uint64_t identity_first_index(const struct consensus_identity *self)
+{
+    return memcmp(self->cluster_id.bytes, RESTORED, sizeof(RESTORED)) == 0 ? LOG_RESTORED_INDEX
+                                                                           : LOG_FORMATTED_INDEX;
+}
+
+void identity_new_life(struct identity *identity)
+{
+    uint32_t life = 0;
+    random_bytes(&life, sizeof(life));
+    if (!MUTANT("old-life-kept")) {
+        /* 0 is that of format. */
+        identity->self.raft_id =
+            consensus_number(identity->self.raft_id) | (uint64_t)(life >> 1 | 1) << 32;
+    }
+}
+
 void identity_peers(const struct config *config, struct consensus_peer peers[NODES_MAX])
 {
     for (uint32_t i = 0; i < config->nodes_count; i++) {
@@ -65,6 +97,11 @@ enum status identity_write(int dir_fd, const struct identity *identity)
     }
     buffer_deinit(&bytes);
     return status;
+}
+
+enum status identity_remove(int dir_fd)
+{
+    return note_remove(dir_fd, &note_identity);
 }
 
 static enum status identity_parse(struct text bytes, struct identity *identity)

@@ -19,12 +19,24 @@ struct identity {
 /* Of this node, as `format` makes it; without a place. */
 struct identity identity_of(const struct config *config);
 
+/* It becomes that of a cluster which begins with this ledger: nodes with another one are not of it.
+ */
+void identity_restore(struct identity *identity, uint64_t seq, const struct digest *digest);
+/* Where the logs of this cluster ended before it first ran. */
+uint64_t identity_first_index(const struct consensus_identity *self);
+
+/* The same node becomes another member. */
+void identity_new_life(struct identity *identity);
+
 /* The nodes that cluster.conf names, this one too, as raft is told of them. */
 void identity_peers(const struct config *config, struct consensus_peer peers[NODES_MAX]);
 
 /* Replaces the note in an open directory; it then says where it is itself. STATUS_IO with errno,
  * STATUS_NO_MEMORY. */
 enum status MUST_CHECK identity_write(int dir_fd, const struct identity *identity);
+
+/* No node starts there any more. STATUS_IO with errno. */
+enum status MUST_CHECK identity_remove(int dir_fd);
 
 /* STATUS_NOT_FOUND, STATUS_NEWER, STATUS_CORRUPT, STATUS_IO with errno, STATUS_NO_MEMORY. */
 enum status MUST_CHECK identity_read(int dir_fd, struct identity *identity);

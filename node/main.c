@@ -11,6 +11,7 @@
 #include "node/join.h"
 #include "node/missing.h"
 #include "node/node.h"
+#include "node/survivor.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +29,8 @@ static const char *const USAGE =
     "       payledgerd check  --from DIR [--full]   read a whole backup\n"
     "       payledgerd restore --config FILE --node N --from DIR [--until TIME | --until-seq N]\n"
     "                                                  make a node of a new cluster from a backup\n"
+    "       payledgerd restore --config FILE --node N --from DIR --accept-loss\n"
+    "                                                  the same from a survivor's data directory\n"
     "       payledgerd moved  --config FILE --node N   vouch for a data directory that was copied\n"
     "       payledgerd missing --from DIR --node HOST:PORT   what the cluster lacks, as requests\n"
     "       payledgerd --version\n"
@@ -35,7 +38,8 @@ static const char *const USAGE =
     "format and join never overwrite; start logs to standard error until SIGTERM; check changes "
     "nothing;\n"
     "with --full it also makes the ledger anew from its records, beside it, and compares them.\n"
-    "backup runs beside the node. restore, like format, never overwrites; TIME is as\n"
+    "backup runs beside the node. Until the node first starts, restore adds what is new. TIME is "
+    "as\n"
     "2026-12-22T10:15:30Z. moved says: it was copied while the node was stopped, and the original "
     "never ran again.\n"
     "\n"
@@ -49,6 +53,7 @@ struct arguments {
     const char *to, *from;
     uint32_t node;
     bool full;
+    bool accept_loss;
     struct backup_until until;
 };
 
@@ -84,7 +89,8 @@ static bool option_known(const struct verb *verb, const char *name)
     const uint32_t takes = strcmp(name, "--full") == 0   ? TAKES_FULL
                            : strcmp(name, "--to") == 0   ? TAKES_TO
                            : strcmp(name, "--from") == 0 ? TAKES_FROM
-                           : strcmp(name, "--until") == 0 || strcmp(name, "--until-seq") == 0
+                           : strcmp(name, "--until") == 0 || strcmp(name, "--until-seq") == 0 ||
+                                   strcmp(name, "--accept-loss") == 0
                                ? TAKES_UNTIL
                                : 0;
     return takes != 0 ? (verb->takes & takes) != 0
@@ -121,6 +127,10 @@ static const char *arguments_lack(const struct verb *verb, const struct argument
                    ? NULL
                    : "--from excludes --config and --node";
     }
+    if (arguments->accept_loss &&
+        (arguments->until.seq != SEQ_MAX || arguments->until.time_ns != INT64_MAX)) {
+        return "--accept-loss takes all that is there: it excludes --until and --until-seq";
+    }
     return !has_node ? "--config and --node are required"
            : (verb->takes & TAKES_TO) != 0 && arguments->to == NULL      ? "--to is required"
            : (verb->takes & TAKES_UNTIL) != 0 && arguments->from == NULL ? "--from is required"
@@ -151,6 +161,10 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
         }
         if (strcmp(name, "--full") == 0) {
             arguments->full = true;
+            continue;
+        }
+        if (strcmp(name, "--accept-loss") == 0) {
+            arguments->accept_loss = true;
             continue;
         }
         const char *value = ++i < argc ? argv[i] : NULL;
@@ -217,6 +231,13 @@ static enum exit_status check(const struct config *config, bool full)
                  config->data, (unsigned long long)position.seq, (unsigned long long)position.index,
                  (unsigned long long)position.accounts_count,
                  (unsigned long long)position.payments_count);
+    struct consensus_end end;
+    if (survivor_end(config->data, &position, &end, text, sizeof(text)) == STATUS_OK) {
+        (void)printf("log end: term %llu index %llu\n", (unsigned long long)end.term,
+                     (unsigned long long)end.index);
+    } else {
+        (void)printf("its log can not be read: %s\n", text);
+    }
     return EXIT_DONE;
 }
 
@@ -302,7 +323,9 @@ int main(int argc, char **argv)
         return (int)check(&config, arguments.full);
     }
     if (strcmp(arguments.verb, "restore") == 0) {
-        return (int)restore_run(&config, arguments.from, &arguments.until);
+        return (int)(arguments.accept_loss
+                         ? restore_survivor(&config, arguments.from)
+                         : restore_run(&config, arguments.from, &arguments.until));
     }
     char foreign[DATADIR_ERROR_BYTES];
     if (identity_is_foreign(config.data, foreign, sizeof(foreign))) {

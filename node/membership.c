@@ -96,7 +96,10 @@ void membership_learn(struct node *node)
     const uint64_t own_id = datadir_identity(node->dir)->raft_id;
     node->votes = members.count == 0 && own_id == consensus_number(own_id);
     for (uint32_t i = 0; i < node->peers_count; i++) {
-        node->peers[i].is_guest = members.count > 0;
+        const struct peer_log *log = &node->peers[i].log;
+        const bool joins =
+            log->raft_id != consensus_number(log->raft_id) && log->present.index == 0;
+        node->peers[i].is_guest = members.count > 0 || joins;
     }
     for (uint32_t i = 0; i < members.count; i++) {
         const struct consensus_member *member = &members.list[i];

@@ -7,11 +7,11 @@
 #include "node/node.h"
 
 #include "ledger/level.h"
-#include "node/await.h"
 #include "node/credentials.h"
 #include "node/descriptors.h"
 #include "node/fault.h"
 #include "node/internal.h"
+#include "node/start.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -214,25 +214,6 @@ void node_consensus_options(struct node *node, const struct config *config,
     options->callbacks = node_consensus_callbacks();
 }
 
-static enum exit_status exit_of(enum status status)
-{
-    switch ((int)status) {
-    case STATUS_CORRUPT:
-    case STATUS_FOREIGN:
-    case STATUS_NOT_FOUND:
-        return EXIT_DATA;
-    case STATUS_NEWER:
-        return EXIT_NEWER;
-    case STATUS_NETWORK: /* the addresses were there before */
-        return EXIT_AGAIN;
-    case STATUS_TLS:
-    case STATUS_INVALID:
-        return EXIT_CONFIG;
-    default:
-        return EXIT_DISK;
-    }
-}
-
 static enum exit_status gateway_start(struct node *node)
 {
     const struct config *config = node->config;
@@ -269,7 +250,7 @@ static enum exit_status gateway_start(struct node *node)
     const enum status status = gateway_open(&node->gateway, &options, error, sizeof(error));
     if (status != STATUS_OK) {
         log_error(PART, "%s", error);
-        return exit_of(status);
+        return start_exit(status);
     }
     return EXIT_DONE;
 }
@@ -314,90 +295,6 @@ static void node_init(struct node *node, struct config *config, char **argv)
     if (node_prepare(node, config, clock_system(), wake_node) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "out of memory");
     }
-}
-
-static enum exit_status ledger_start(struct node *node)
-{
-    char error[512];
-    struct ledger_options options = {.path = datadir_ledger_path(node->dir),
-                                     .map_bytes = node->config->map_bytes,
-                                     .metrics = &node->metrics};
-    fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
-    fault_suspect(true);
-    enum status status = ledger_open(&node->ledger, &options, error, sizeof(error));
-    if (status == STATUS_CORRUPT) {
-        node_damaged(node, error);
-    }
-    if (status != STATUS_OK) {
-        log_error(PART, "%s", error);
-        return exit_of(status);
-    }
-    node->opened_index = ledger_written(node->ledger).index;
-    fault_log_index(damage_opened_index(node));
-    damage_check(node);
-    fault_suspect(false);
-    struct ledger_thread_options thread_options = {.ledger = node->ledger,
-                                                   .metrics = &node->metrics,
-                                                   .clock = node->clock,
-                                                   .events = &node->events,
-                                                   .entries_window = ENTRIES_WINDOW,
-                                                   .damaged = node_damaged,
-                                                   .data = node};
-    struct scrubber_options scrubber_options = {.ledger = node->ledger,
-                                                .metrics = &node->metrics,
-                                                .damaged = node_damaged,
-                                                .known = &node->contradiction.known,
-                                                .data = node};
-    if (node->peers_count > 0) {
-        scrubber_options.doubted = contradiction_doubted;
-    }
-    if (ledger_thread_open(&node->ledger_thread, &thread_options) != STATUS_OK) {
-        log_error(PART, "the ledger thread can not be started");
-        return EXIT_DISK;
-    }
-    if (scrubber_open(&node->scrubber, &scrubber_options) != STATUS_OK) {
-        log_error(PART, "the scrub can not be started");
-        return EXIT_DISK;
-    }
-    return EXIT_DONE;
-}
-
-static enum exit_status consensus_start(struct node *node, struct consensus_options *options)
-{
-    options->applied_index = doubt_applied_index(node);
-    char error[512];
-    enum status status = consensus_open(&node->consensus, options, error, sizeof(error));
-    if (status != STATUS_OK) {
-        log_error(PART, "%s%s%s", error, status == STATUS_CORRUPT ? ". " : "",
-                  status == STATUS_CORRUPT ? datadir_way_out(node->dir) : "");
-        return exit_of(status);
-    }
-    if (!node_log_is_whole(node)) {
-        return EXIT_DATA;
-    }
-    told_begin(node);
-    return EXIT_DONE;
-}
-
-static enum exit_status state_fetch(struct node *node, const struct consensus_options *options)
-{
-    struct consensus_manifest manifest;
-    const enum exit_status looked = damage_look(node);
-    if (looked != EXIT_DONE) {
-        return looked;
-    }
-    bool offered = false;
-    enum status status = offer_or_need(node, &manifest, &offered);
-    if (status == STATUS_NOT_FOUND) {
-        copy_left_remove(node);
-        return EXIT_DONE;
-    }
-    if (status != STATUS_OK) {
-        log_error(PART, "the note needs-state is damaged: %s", status_text(status));
-        return EXIT_DATA;
-    }
-    status = copy_fetch(node, options, &manifest, offered);
-    return status == STATUS_OK || status == STATUS_CLOSED || offered ? EXIT_DONE : EXIT_DISK;
 }
 
 /* ---- the end ------------------------------------------------------------------------------- */
@@ -479,19 +376,8 @@ static enum exit_status node_start_and_run(struct node *node)
 {
     struct consensus_options options;
     node_consensus_options(node, node->config, node->addresses, &options);
-    enum exit_status status = await_network(node);
-    if (status == EXIT_DONE && node->stop == STOP_NO) {
-        status = state_fetch(node, &options);
-    }
+    enum exit_status status = start_state(node, &options);
     if (status != EXIT_DONE || node->stop != STOP_NO) {
-        return status;
-    }
-    status = ledger_start(node);
-    if (status != EXIT_DONE) {
-        return status;
-    }
-    status = consensus_start(node, &options);
-    if (status != EXIT_DONE) {
         return status;
     }
     gossip_refresh(node);
@@ -545,6 +431,9 @@ enum exit_status node_run(struct config *config, char **argv)
     if (doubt != EXIT_DONE) {
         datadir_close(node.dir);
         return doubt;
+    }
+    if (datadir_standby_end(node.dir) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "the note standby can not be removed");
     }
     expiry_set(&node.expiry, &ends, &node.metrics);
     loop_start(&node);

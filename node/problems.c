@@ -243,6 +243,16 @@ static bool is_up(const struct cluster_node *node)
     return node->reachable && node->takes_part;
 }
 
+/* A node in a new life has left its vote behind. */
+static uint32_t voters_left(const struct cluster_status *status)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        count += status->nodes[i].votes ? 1 : 0;
+    }
+    return count;
+}
+
 static void stopped_write(const struct seen *seen, char *text)
 {
     const struct cluster_status *status = seen->status;
@@ -252,6 +262,11 @@ static void stopped_write(const struct seen *seen, char *text)
     if (status->up < needed) {
         append(text, SUMMARY_BYTES, "%u of %u nodes %s up, %u are needed.", status->up,
                status->members, status->up == 1 ? "is" : "are", needed);
+        if (voters_left(status) < needed) {
+            append(
+                text, SUMMARY_BYTES,
+                " Too many lost their disks: put one back, or payledgerd restore --accept-loss.");
+        }
     } else if (leader == NULL || !leader->reachable || !leader->refuses) {
         append(text, SUMMARY_BYTES, "The nodes are choosing one that leads.");
     } else {
@@ -266,6 +281,9 @@ static void missing_write(const struct seen *seen, char *text)
     for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
         const struct cluster_node *node = &seen->status->nodes[i];
         if (!node->votes) {
+            if (node->reachable) {
+                append(text, SUMMARY_BYTES, " Node %u has no vote yet.", node->id);
+            }
             continue;
         }
         if (!node->reachable) {
@@ -301,11 +319,11 @@ static void nodes_count_up(struct problems *problems, const struct problems_now 
 {
     const struct cluster_node *leader = leader_of(status);
     status->wall_ns = now->wall_ns;
-    status->members = 0;
+    const uint32_t left = voters_left(status);
+    status->members = now->voters > left ? now->voters : left;
     status->up = 0;
     for (uint32_t i = 0; i < status->nodes_count; i++) {
         struct cluster_node *node = &status->nodes[i];
-        status->members += node->votes ? 1 : 0;
         status->up += node->votes && is_up(node) ? 1 : 0;
         if (leader == NULL || !leader->reachable || node->index >= leader->index) {
             problems->even_ns[i] = now->now_ns;

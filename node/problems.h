@@ -39,6 +39,7 @@ struct problems {
 };
 
 struct problems_now {
+    uint32_t voters; /* as raft counts them: lives that their nodes have left, too */
     uint64_t now_ns; /* monotonic */
     int64_t wall_ns;
     uint64_t disk_reserve_bytes;

@@ -1,13 +1,16 @@
 /* Makes a ledger from a backup: for a new cluster, or to prove that the backup is whole. */
 #include "base/check.h"
 #include "base/clock.h"
+#include "consensus/offline.h"
 #include "gateway/params.h"
 #include "ledger/recall.h"
 #include "ledger/replay.h"
 #include "node/backup.h"
 #include "node/backup_files.h"
+#include "node/convert.h"
 #include "node/datadir.h"
 #include "node/directory.h"
+#include "node/survivor.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -21,6 +24,7 @@ struct restore {
     struct backup_until until;
     struct ledger *ledger; /* NULL: the pieces are only looked at */
     uint64_t map_bytes;
+    struct position begin; /* what the ledger has already */
     struct position end;
     bool stopped; /* before the backup's own end */
     enum exit_status status;
@@ -61,22 +65,48 @@ static enum exit_status piece_replay(struct restore *restore, const struct archi
     return EXIT_DONE;
 }
 
+/* Leaves out the records up to that seq; none may be left. */
+static void piece_behind(struct archive_piece *piece, uint64_t seq)
+{
+    struct reader records = reader_of(piece->records.data, piece->records.size);
+    for (; piece->first <= seq; piece->first++) {
+        (void)read_text(&records, RECORD_BYTES_MAX);
+    }
+    piece->records.data += piece->records.size - reader_left(&records);
+    piece->records.size = reader_left(&records);
+}
+
+/* Reads what is new in a file: it must go on from the digest before it. */
+static enum exit_status piece_read(struct restore *restore, uint32_t index,
+                                   const struct digest *before, struct archive_piece *piece)
+{
+    const enum exit_status status = backup_files_read(&restore->files, index, piece);
+    if (status != EXIT_DONE) {
+        return status;
+    }
+    const bool overlaps = piece->first <= restore->begin.seq;
+    piece_behind(piece, restore->begin.seq);
+    return archive_verify(piece, before) == STATUS_OK
+               ? EXIT_DONE
+               : failed(restore, EXIT_DATA, piece->first,
+                        overlaps
+                            ? "the data directory was restored from another ledger: move it away"
+                            : "the records from there on do not lead to their digest");
+}
+
 /* Looks at each piece, and does its records again where there is a ledger. */
 static enum exit_status pieces_take(struct restore *restore)
 {
     struct archive_piece piece = {0};
-    struct digest before = {0};
+    struct digest before = restore->begin.digest;
     enum exit_status status = EXIT_DONE;
     bool stopped = false;
     if (restore->ledger != NULL && ledger_replay_begin(restore->ledger) != STATUS_OK) {
         return failed(restore, EXIT_DISK, 1, "the ledger can not be written");
     }
-    for (uint32_t i = 0; i < restore->files.count && status == EXIT_DONE && !stopped; i++) {
-        status = backup_files_read(&restore->files, i, &piece);
-        if (status == EXIT_DONE && archive_verify(&piece, &before) != STATUS_OK) {
-            status = failed(restore, EXIT_DATA, piece.first,
-                            "the records from there on do not lead to their digest");
-        }
+    for (uint32_t i = backup_files_find(&restore->files, restore->begin.seq);
+         i < restore->files.count && status == EXIT_DONE && !stopped; i++) {
+        status = piece_read(restore, i, &before, &piece);
         if (status == EXIT_DONE && restore->ledger != NULL) {
             status = piece_replay(restore, &piece, &stopped);
         }
@@ -90,8 +120,7 @@ static enum exit_status pieces_take(struct restore *restore)
     if (restore->ledger == NULL) {
         return EXIT_DONE;
     }
-    /* The new log's first entry says who the members are. */
-    if (ledger_replay_end(restore->ledger, 1) != STATUS_OK) {
+    if (ledger_replay_end(restore->ledger, LOG_RESTORED_INDEX) != STATUS_OK) {
         return failed(restore, EXIT_DISK, piece.last, "the ledger can not be written");
     }
     restore->end = ledger_written(restore->ledger);
@@ -145,16 +174,50 @@ static enum exit_status later_print(struct restore *restore)
     return status;
 }
 
-/* In a directory that is there and empty. */
+static bool target_open(struct restore *restore, const char *path, char *error, size_t error_size)
+{
+    static struct metrics metrics;
+    const struct ledger_options options = {
+        .path = path, .map_bytes = restore->map_bytes, .metrics = &metrics};
+    enum status status = convert_ledger(path, restore->map_bytes, error, error_size);
+    if (status == STATUS_OK) {
+        status = ledger_open(&restore->ledger, &options, error, error_size);
+    }
+    if (status != STATUS_OK) {
+        restore->status = datadir_exit(status);
+        return false;
+    }
+    restore->begin = ledger_written(restore->ledger);
+    return true;
+}
+
+/* All that is new is looked at first: a standby stays ready where the backup is of no use to it. */
+static enum status ledger_fits(void *data, const char *path, char *error, size_t error_size)
+{
+    struct restore *restore = data;
+    if (!target_open(restore, path, error, error_size)) {
+        return STATUS_IO;
+    }
+    ledger_close(restore->ledger);
+    restore->ledger = NULL;
+    const struct position *begin = &restore->begin;
+    const bool is_further = begin->seq > restore->until.seq ||
+                            begin->time_ns > restore->until.time_ns ||
+                            backup_files_find(&restore->files, begin->seq) == restore->files.count;
+    restore->status =
+        !is_further
+            ? pieces_take(restore)
+            : failed(restore, EXIT_DATA, begin->seq,
+                     "the data directory is that far already, and never goes back: move it away");
+    (void)snprintf(error, error_size, "%s", restore->files.error);
+    return restore->status == EXIT_DONE ? STATUS_OK : STATUS_IO;
+}
+
 static enum status ledger_fill(void *data, const char *path, struct position *end, char *error,
                                size_t error_size)
 {
-    static struct metrics metrics;
     struct restore *restore = data;
-    const struct ledger_options options = {
-        .path = path, .map_bytes = restore->map_bytes, .metrics = &metrics};
-    if (ledger_open(&restore->ledger, &options, error, error_size) != STATUS_OK) {
-        restore->status = EXIT_DISK;
+    if (!target_open(restore, path, error, error_size)) {
         return STATUS_IO;
     }
     restore->status = pieces_take(restore);
@@ -173,22 +236,23 @@ static enum exit_status restore_open(struct restore *restore, const char *from)
 {
     restore->status = backup_files_open(&restore->files, from);
     if (restore->status == EXIT_DONE && restore->files.count == 0) {
-        (void)snprintf(restore->files.error, sizeof(restore->files.error), "%s: holds no backup",
-                       from);
+        (void)snprintf(
+            restore->files.error, sizeof(restore->files.error),
+            "%s: holds no backup (a node's data directory is restored with --accept-loss)", from);
         restore->status = EXIT_DATA;
     }
     return restore->status;
 }
 
-static void end_print(const struct restore *restore, const char *what)
+static void end_print(const struct position *end, const char *what)
 {
     char digest[DIGEST_HEX_BYTES];
     char time[TIME_TEXT_BYTES] = "";
-    digest_format(&restore->end.digest, digest);
-    if (restore->end.time_ns != 0) {
-        time_format(restore->end.time_ns, time);
+    digest_format(&end->digest, digest);
+    if (end->time_ns != 0) {
+        time_format(end->time_ns, time);
     }
-    (void)printf("%s: seq %llu%s%s, digest %s\n", what, (unsigned long long)restore->end.seq,
+    (void)printf("%s: seq %llu%s%s, digest %s\n", what, (unsigned long long)end->seq,
                  time[0] != '\0' ? ", time " : "", time, digest);
 }
 
@@ -209,15 +273,33 @@ enum exit_status restore_run(const struct config *config, const char *from,
     if (restore_open(&restore, from) != EXIT_DONE) {
         return restore_end(&restore, restore.files.error);
     }
-    const struct datadir_origin origin = {.fill = ledger_fill, .data = &restore};
+    const struct datadir_origin origin = {
+        .fits = ledger_fits, .fill = ledger_fill, .data = &restore};
     const enum status status = datadir_restore(config, &origin, error, sizeof(error));
     if (status != STATUS_OK && restore.status == EXIT_DONE) {
-        restore.status = status == STATUS_EXISTS ? EXIT_DATA : EXIT_DISK;
+        restore.status = status == STATUS_LOCKED ? EXIT_AGAIN : datadir_exit(status);
     }
     if (status == STATUS_OK) {
-        end_print(&restore, config->data);
+        end_print(&restore.end, config->data);
     }
     return restore_end(&restore, error);
+}
+
+enum exit_status restore_survivor(const struct config *config, const char *from)
+{
+    struct survivor survivor = {.path = from, .config = config};
+    const struct datadir_origin origin = {.fill = survivor_fill, .data = &survivor};
+    char error[DATADIR_ERROR_BYTES];
+    const enum status status = datadir_restore(config, &origin, error, sizeof(error));
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s\n", error);
+        return datadir_exit(status);
+    }
+    end_print(&survivor.end, config->data);
+    (void)printf("%llu of these came from the tail of its log. What only the lost nodes had "
+                 "acknowledged is gone, and nobody can list it\n",
+                 (unsigned long long)survivor.tail_count);
+    return EXIT_DONE;
 }
 
 enum exit_status restore_check(const char *from, bool full)
@@ -244,7 +326,7 @@ enum exit_status restore_check(const char *from, bool full)
         directory_remove_ledger(path);
     }
     if (restore.status == EXIT_DONE) {
-        end_print(&restore, from);
+        end_print(&restore.end, from);
     }
     return restore_end(&restore, error);
 }

@@ -23,11 +23,14 @@
 
 static const char *const PART = "doubt";
 
-/* `format` makes one entry, in term 1. */
-enum { FORMAT_INDEX = 1 };
-
 /* To what an old connection still had to say, and back, are two. */
 enum { RUNS_RETURNS = 4 };
+
+/* Where `format` or `restore` left the logs of this cluster. */
+static uint64_t first_index(const struct node *node)
+{
+    return identity_first_index(datadir_identity(node->dir));
+}
 
 static void farther(struct consensus_end *end, struct consensus_end other)
 {
@@ -62,7 +65,7 @@ static void peers_noted_read(struct node *node)
         if (peer != NULL) {
             peer->log.raft_id = raft_ids[i];
             peer->log.begun = true;
-            farther(&peer->log.before, (struct consensus_end){1, FORMAT_INDEX + 1});
+            farther(&peer->log.before, (struct consensus_end){1, first_index(node) + 1});
         }
     }
 }
@@ -70,7 +73,7 @@ static void peers_noted_read(struct node *node)
 /* Once for each peer. Not how far it says that it is: a thief of its key might have said so. */
 static void peer_note(struct node *node, struct peer_log *log)
 {
-    if (log->begun || log->present.index <= FORMAT_INDEX) {
+    if (log->begun || log->present.index <= first_index(node)) {
         return;
     }
     log->begun = true;
@@ -147,8 +150,7 @@ static void condemn(const struct node *node, const struct consensus_end *told, u
         "index=%llu: its disk was put back to an older moment, formatted anew, or lost what it "
         "had flushed. It must not take part any more. %s",
         (unsigned long long)node->loaded.term, (unsigned long long)node->loaded.index, peer,
-        (unsigned long long)told->term, (unsigned long long)told->index,
-        datadir_way_out(node->dir));
+        (unsigned long long)told->term, (unsigned long long)told->index, DATADIR_WAY_OUT);
 }
 
 /*
@@ -255,7 +257,10 @@ static void judge(struct node *node, struct peer_state *peer, const struct conse
         fail_stop(EXIT_DATA, PART, "the note log-cut is damaged");
     }
     peer->log.attests = !consensus_end_before(told, &node->loaded);
-    if (end.term != 0 && consensus_end_before(&end, told) && consensus_end_before(&cut, told)) {
+    /* That a log has begun is noted without a term, and a restored one begins in a late term. */
+    const bool lacks =
+        end.index == first_index(node) ? end.index < told->index : consensus_end_before(&end, told);
+    if (end.term != 0 && lacks && consensus_end_before(&cut, told)) {
         peer->log.accuses = *told;
         accusers_look(node);
     }

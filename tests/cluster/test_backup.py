@@ -2,6 +2,7 @@
 which has the same ledger and goes on."""
 import asyncio
 import os
+import pathlib
 import re
 import shutil
 
@@ -9,9 +10,12 @@ from book import Book, Stream, check_stream, posted
 from client import payment
 from cluster import wait_until
 from harness import case
+from test_doubt import logged
+from test_members import join, taken_in
 
 DATA_STATUS = 65
 AGAIN_STATUS = 75
+TWO_PEERS_BYTES = 16 + 4 + 2 * 8 + 32  # of the note
 
 
 class Backup:
@@ -111,16 +115,12 @@ async def a_restored_cluster_has_the_same_ledger_and_goes_on(run):
     assert done.returncode == DATA_STATUS and "another cluster" in done.stderr, done
     again = other.daemon("restore", "--config", other.config, "--node", "1", "--from", backup.dir)
     assert again.returncode == DATA_STATUS and "not empty" in again.stderr, again
-    # A new node would get the log alone, and not what was in the backup.
-    await other.terminate(3)
-    for name in ("metadata1", "metadata2"):
-        os.unlink(os.path.join(other.data_dir(3), "raft", name))
-    again = other.daemon("start", "--config", other.config, "--node", "3")
-    assert again.returncode == DATA_STATUS and "restored from a backup" in again.stderr, again
-    assert "payledgerd join" not in again.stderr, again
-    shutil.rmtree(other.data_dir(3))
-    again = other.daemon("join", "--config", other.config, "--node", "3")
-    assert again.returncode == DATA_STATUS and "restored from a backup" in again.stderr, again
+    assert (await other.status(1))["term"] > last["term"]
+    # What was in the backup is in no log: a node that joins must fetch it.
+    other.kill(3)
+    join(other, 3)
+    await taken_in(other, 3)
+    await other.wait_equal()
 
 
 @case(60)
@@ -198,3 +198,98 @@ async def a_backup_that_lacks_something_says_so(run):
     with open(path, "wb") as file:
         file.write(whole)
     assert backup.check("--full").returncode == 0
+
+
+@case(60)
+async def a_standby_goes_on_where_it_ends(run):
+    cluster = await run.started(nodes=1)
+    client = await run.client(cluster, 1)
+    book = await Book.make(client)
+    account = await book.customer(client)
+    backup = Backup(cluster)
+    standby = prepared(run, nodes=1)
+    restore = ("restore", "--config", standby.config, "--node", "1", "--from")
+    for _ in range(2):
+        seqs = [(await client.call("payment.create", payment(book.bank, account, 1)))["seq"]
+                for _ in range(3)]
+        end = await backup.reach(1, seqs[-1])
+        assert backup.restore(standby, "--until-seq", str(seqs[0]))[0] == seqs[0]
+        assert backup.restore(standby) == backup.restore(standby) == end
+    done = standby.daemon(*restore, backup.dir, "--until-seq", str(seqs[0]))
+    assert done.returncode == DATA_STATUS and "never goes back" in done.stderr, done
+
+    foreign = Backup(await run.started(nodes=1))
+    client = await run.client(foreign.cluster, 1)
+    for _ in range(end[0]):
+        await Book.make(client)
+    await foreign.reach(1, end[0])
+    done = standby.daemon(*restore, foreign.dir)
+    assert done.returncode == DATA_STATUS and "another ledger" in done.stderr, done
+
+    standby.start()  # neither refusal has harmed it
+    await standby.wait_leader()
+    assert await posted(await run.client(standby, 1), account) == 6
+    await standby.terminate(1)
+    done = standby.daemon(*restore, backup.dir)
+    assert done.returncode == DATA_STATUS and "not empty" in done.stderr, done
+
+
+@case(90)
+async def two_disks_are_lost_and_the_third_begins_a_new_cluster(run):
+    cluster = await run.started()
+    leader = await cluster.leader()
+    client = await run.client(cluster, leader)
+    book = await Book.make(client)
+    account = await book.customer(client)
+    last = await cluster.follower()
+    lost = [number for number in cluster.nodes if number != last]
+    folder = pathlib.Path(cluster.data_dir(last))
+    await cluster.wait_equal()
+    await cluster.terminate(last)
+    before = (folder / "ledger/data.mdb").read_bytes()
+    cluster.start(last)
+    for _ in range(20):
+        await client.call("payment.create", payment(book.bank, account, 1))
+    end = await cluster.wait_equal()
+    cluster.kill(*lost)
+    for number in lost:
+        join(cluster, number)
+
+    async def names_the_way():
+        status = await cluster.status(last)
+        return not status["leader"] and "--accept-loss" in str(status)
+    await wait_until("the survivor to name the way", 20, names_the_way)
+    other = prepared(run)
+    restore = ("restore", "--config", other.config, "--from", str(folder), "--node")
+    done = other.daemon(*restore, "1", "--accept-loss")
+    assert done.returncode == DATA_STATUS and "its node runs" in done.stderr, done
+    cluster.kill(*cluster.nodes)
+    (folder / "ledger/data.mdb").write_bytes(before)  # the payments are in its log alone
+    log = {path: path.read_bytes() for path in (folder / "raft").iterdir()}
+
+    def log_end(number):
+        said = cluster.daemon("check", "--config", cluster.config, "--node", str(number)).stdout
+        return [int(one) for one in re.search(r"log end: term (\d+) index (\d+)", said).groups()]
+    assert log_end(last)[1] > 20 and log_end(lost[0]) == [0, 0]
+    done = other.daemon(*restore, "1")
+    assert done.returncode == DATA_STATUS and "--accept-loss" in done.stderr, done
+    for number in other.nodes:
+        done = other.daemon(*restore, str(number), "--accept-loss", check=True)
+        assert where(done.stdout) == end and "20 of these" in done.stdout, done
+    assert log == {path: path.read_bytes() for path in (folder / "raft").iterdir()}
+    other.start()
+    client = await run.client(other, await other.wait_leader())
+    await client.call("payment.create", payment(book.bank, account, 1))
+    assert await posted(client, account) == 21
+
+    # Restored once more a node has forgotten that, as the others know even after a power cut.
+    await other.wait_equal()
+
+    async def noted():
+        return os.path.getsize(os.path.join(other.data_dir(1), "peers")) == TWO_PEERS_BYTES
+    await wait_until("node 1 to note its peers", 10, noted)
+    other.kill(*other.nodes)
+    shutil.rmtree(other.data_dir(3))
+    other.daemon(*restore, "3", "--accept-loss", check=True)
+    other.start(1, 3)
+    await logged(other, 3, "this node's log once reached")

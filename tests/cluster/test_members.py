@@ -23,6 +23,15 @@ def join(cluster, number):
     cluster.start(number)
 
 
+async def taken_in(cluster, number):
+    """Waits until a leader has given the node a vote, and all that run know it."""
+    async def voted():
+        logs = "".join(cluster.log_text(one) for one in cluster.nodes)
+        return f"node {number} has the log, and votes" in logs and \
+            all([await votes(cluster, one, *cluster.nodes) for one in cluster.running()])
+    await wait_until(f"node {number} to vote", 40, voted)
+
+
 async def paying(run, **options):
     cluster = await run.started(**options)
     client = await run.client(cluster, await cluster.leader())
@@ -47,16 +56,10 @@ async def a_lost_disk_is_replaced_under_load(run):
     """Followers and the leader, one after the other: in the end no disk is the first one."""
     cluster, _, stream = await paying(run, raft="snapshot_mb = 1")
     for victim in cluster.nodes:
-        other = next(number for number in cluster.nodes if number != victim)
         cluster.kill(victim)
         await stream.flowing(20)
         join(cluster, victim)
-
-        async def voted():
-            return await votes(cluster, other, *cluster.nodes) and \
-                f"node {victim} has the log, and votes" in "".join(
-                    cluster.log_text(number) for number in cluster.nodes)
-        await wait_until(f"node {victim} to vote", 40, voted)
+        await taken_in(cluster, victim)
         await stream.flowing(20)
     # Its vote counts: with one other node down the cluster goes on.
     cluster.kill(1)
@@ -72,11 +75,7 @@ async def an_old_disk_that_comes_back_stays_out(run):
     cluster.kill(3)
     old = cluster.data_dir(3)
     join(cluster, 3)
-
-    async def voted():
-        return await votes(cluster, 1, 1, 2, 3) and \
-            "node 3 has the log, and votes" in cluster.log_text(1) + cluster.log_text(2)
-    await wait_until("node 3 to vote", 30, voted)
+    await taken_in(cluster, 3)
     cluster.kill(3)
     new = old + ".new"
     os.rename(old, new)

@@ -1,5 +1,6 @@
 """A cluster goes to the next release (ledger/next.h) and back, node by node, while clients pay."""
 import os
+import pathlib
 import re
 
 from book import Book, Stream, check_stream
@@ -77,6 +78,7 @@ async def there_and_back(run, cluster, book, stream, new):
     await cluster.terminate(odd, 8)
     cluster.start(odd, build=new)
     await cluster.wait_leader()
+    assert cluster.log_text(odd).count("now, and the same digest") == 3  # another store format
     client = await run.client(cluster, odd)
     await client.refused("account.next", {"id": "half", "currency": book.currency},
                          "not_supported_yet")
@@ -124,3 +126,21 @@ async def a_new_cluster_begins_at_the_newest_level(run):
     async for client, method, params in open_next(run, cluster, book, "new"):
         await client.call(method, params)
     assert (await levels(cluster))[0] == 2
+
+
+@case(90)
+async def a_state_is_copied_between_store_formats(run):
+    new = next_build(run)
+    cluster = await run.started()
+    client = await run.client(cluster, await cluster.leader())
+    await (await Book.make(client)).customer(client, 500)
+    for givers, taker in ((run.build, new), (new, run.build)):
+        end = await cluster.wait_equal()
+        cluster.kill(*cluster.nodes)
+        pathlib.Path(cluster.data_dir(3), "damaged").touch()
+        begin = len(cluster.log_text(3))
+        cluster.start(1, 2, build=givers)
+        cluster.start(3, build=taker)
+        await cluster.wait_leader(30)
+        assert "ledger.new has store format" in cluster.log_text(3)[begin:]
+        assert await cluster.wait_equal() == end

@@ -123,25 +123,6 @@ static void the_next_question_ends_a_nodes_last_one(void **state)
     assert_int_equal(close(other), 0);
 }
 
-static void a_ledger_that_the_peer_can_not_read_is_not_sent(void **state)
-{
-    struct node_rig *rig = *state;
-    const int peer = ask(rig, 2);
-    uint8_t question[COPY_ASK_BYTES] = {0};
-    put_u32(question, COPY_MAGIC);
-    put_u32(question + 20, ledger_store_format() + 1);
-    assert_int_equal(send(peer, question, sizeof(question), 0), sizeof(question));
-    uint8_t answer[5];
-    struct pollfd wanted = {.fd = peer, .events = POLLIN};
-    while (poll(&wanted, 1, 1) == 0) {
-        (void)uv_run(&loop, UV_RUN_NOWAIT);
-    }
-    assert_int_equal(recv(peer, answer, sizeof(answer), MSG_WAITALL), sizeof(answer));
-    assert_int_equal(answer[0], COPY_OTHER_FORMAT);
-    assert_int_equal(get_u32(answer + 1), ledger_store_format());
-    assert_int_equal(close(peer), 0);
-}
-
 static void a_copy_that_was_sent_is_ended_too(void **state)
 {
     struct node_rig *rig = *state;
@@ -167,8 +148,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_next_question_ends_a_nodes_last_one, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_ledger_that_the_peer_can_not_read_is_not_sent, set_up,
-                                        tear_down),
         cmocka_unit_test_setup_teardown(a_copy_that_was_sent_is_ended_too, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -96,39 +96,6 @@ static void test_lost_parts_are_refused_by_name(void **state)
     datadir_close(dir);
 }
 
-static enum status fill_nothing(void *data, const char *path, struct position *end, char *error,
-                                size_t error_size)
-{
-    (void)data;
-    (void)path;
-    (void)error;
-    (void)error_size;
-    *end = (struct position){.seq = 7};
-    return STATUS_OK;
-}
-
-/* Nobody is sent to `join` where that is refused. */
-static void test_the_way_out_is_one(void **state)
-{
-    static const char *const told[] = {"payledgerd join", "restore all nodes"};
-    static const struct datadir_origin origins[] = {{.fill = NULL}, {.fill = fill_nothing}};
-    struct fixture *fixture = *state;
-    for (size_t i = 0; i < ARRAY_COUNT(told); i++) {
-        fixture->config.data[strlen(fixture->config.data) - 1] = (char)('a' + i);
-        check_ok(
-            datadir_restore(&fixture->config, &origins[i], fixture->error, sizeof(fixture->error)));
-        char path[1200];
-        char aside[1200];
-        path_in(fixture, "raft", path);
-        path_in(fixture, "aside", aside);
-        assert_int_equal(rename(path, aside), 0);
-        struct datadir *dir = NULL;
-        assert_int_equal(open_dir(fixture, &dir), STATUS_FOREIGN);
-        assert_non_null(strstr(fixture->error, told[i]));
-        assert_null(strstr(fixture->error, told[1 - i]));
-    }
-}
-
 static void test_formatted_directory_opens_again(void **state)
 {
     struct fixture *fixture = *state;
@@ -392,7 +359,6 @@ static void test_notes_survive(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_the_way_out_is_one, setup, teardown),
         cmocka_unit_test_setup_teardown(test_lost_parts_are_refused_by_name, setup, teardown),
         cmocka_unit_test_setup_teardown(test_formatted_directory_opens_again, setup, teardown),
         cmocka_unit_test_setup_teardown(test_format_never_overwrites, setup, teardown),

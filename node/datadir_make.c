@@ -1,0 +1,184 @@
+/*
+ * Makes a data directory: for a new cluster, for a restored one, or for a node that joins. The
+ * identity is written last: a directory without one was never finished, and no node starts there.
+ */
+#include "node/datadir.h"
+
+#include "base/check.h"
+#include "consensus/offline.h"
+#include "node/directory.h"
+#include "node/note.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static const struct note_kind note_standby = {.name = "standby", .magic = "paylSTBY", .version = 1};
+
+struct making {
+    const struct config *config;
+    const struct datadir_origin *origin; /* NULL: the ledger is empty */
+    struct identity identity;
+    int fd;
+    char ledger_path[PATH_BYTES_MAX + 8];
+    char raft_path[PATH_BYTES_MAX + 8];
+    char *error;
+    size_t error_size;
+};
+
+static enum status disk_failed(const struct making *making, const char *path)
+{
+    (void)snprintf(making->error, making->error_size, "%s: %s", path, strerror(errno));
+    return STATUS_IO;
+}
+
+static enum status not_empty(const struct making *making)
+{
+    (void)snprintf(making->error, making->error_size,
+                   "%s: is not empty, and nothing is ever overwritten: move it away, and keep it",
+                   making->config->data);
+    return STATUS_EXISTS;
+}
+
+static bool may_stand_by(const struct making *making)
+{
+    return making->origin != NULL && making->origin->fits != NULL;
+}
+
+static bool stands_by(const struct making *making)
+{
+    return may_stand_by(making) && faccessat(making->fd, note_standby.name, F_OK, 0) == 0;
+}
+
+static enum status ledger_make(struct making *making, struct position *end)
+{
+    const struct datadir_origin *origin = making->origin;
+    if (!directory_make(making->ledger_path) ||
+        (may_stand_by(making) && note_write(making->fd, &note_standby, "", 0) != STATUS_OK)) {
+        return disk_failed(making, making->ledger_path);
+    }
+    if (origin == NULL) {
+        return STATUS_OK;
+    }
+    const enum status status =
+        origin->fill(origin->data, making->ledger_path, end, making->error, making->error_size);
+    if (status != STATUS_OK) {
+        (void)unlinkat(making->fd, note_standby.name, 0);
+        directory_remove_ledger(making->ledger_path);
+        (void)unlinkat(making->fd, "lock", 0);
+    }
+    return status;
+}
+
+/* Identity and log belong to the ledger's end: they go before that moves. */
+static enum status ledger_continue(struct making *making, struct position *end)
+{
+    const struct datadir_origin *origin = making->origin;
+    if (!stands_by(making)) {
+        return not_empty(making); /* a node ran there before the lock was taken */
+    }
+    const enum status status =
+        origin->fits(origin->data, making->ledger_path, making->error, making->error_size);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (identity_remove(making->fd) != STATUS_OK) {
+        return disk_failed(making, making->config->data);
+    }
+    directory_remove(making->raft_path);
+    return origin->fill(origin->data, making->ledger_path, end, making->error, making->error_size);
+}
+
+/* A node that joins has none before a leader sends it. */
+static enum status log_make(struct making *making, const struct position *end)
+{
+    const struct consensus_identity *self = &making->identity.self;
+    const uint32_t count = making->config->nodes_count;
+    struct consensus_peer peers[NODES_MAX];
+    identity_peers(making->config, peers);
+    if (!directory_make(making->raft_path)) {
+        return disk_failed(making, making->raft_path);
+    }
+    if (making->origin != NULL) {
+        const struct consensus_manifest state = {
+            .index = end->index, .term = end->term, .seq = end->seq, .digest = end->digest};
+        return consensus_format_behind(making->raft_path, &state, peers, count, making->error,
+                                       making->error_size);
+    }
+    return self->raft_id != consensus_number(self->raft_id)
+               ? STATUS_OK
+               : consensus_format(making->raft_path, self, peers, count, making->error,
+                                  making->error_size);
+}
+
+static enum status contents_make(struct making *making, bool is_empty)
+{
+    struct position end = {0};
+    enum status status = is_empty ? ledger_make(making, &end) : ledger_continue(making, &end);
+    if (status == STATUS_OK) {
+        status = log_make(making, &end);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (making->origin != NULL) {
+        identity_restore(&making->identity, end.seq, &end.digest);
+    }
+    return identity_write(making->fd, &making->identity) == STATUS_OK
+               ? STATUS_OK
+               : disk_failed(making, making->config->data);
+}
+
+static enum status make(struct making *making, char *error, size_t error_size)
+{
+    const char *path = making->config->data;
+    assert(path[0] != '\0' && error_size > 0);
+    making->error = error;
+    making->error_size = error_size;
+    (void)snprintf(making->ledger_path, sizeof(making->ledger_path), "%s/ledger", path);
+    (void)snprintf(making->raft_path, sizeof(making->raft_path), "%s/raft", path);
+    const enum status found = directory_make_all(path) ? directory_empty(path) : STATUS_IO;
+    making->fd = found == STATUS_IO ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (making->fd < 0) {
+        return disk_failed(making, path);
+    }
+    int lock_fd = -1;
+    enum status status = found == STATUS_OK || stands_by(making)
+                             ? directory_lock(making->fd, path, &lock_fd, error, error_size)
+                             : not_empty(making);
+    if (status == STATUS_OK) {
+        status = contents_make(making, found == STATUS_OK);
+        (void)close(lock_fd);
+    }
+    (void)close(making->fd);
+    return status;
+}
+
+enum status datadir_format(const struct config *config, char *error, size_t error_size)
+{
+    struct making making = {.config = config, .identity = identity_of(config)};
+    return make(&making, error, error_size);
+}
+
+enum status datadir_restore(const struct config *config, const struct datadir_origin *origin,
+                            char *error, size_t error_size)
+{
+    struct making making = {.config = config, .origin = origin, .identity = identity_of(config)};
+    return make(&making, error, error_size);
+}
+
+enum status datadir_join(const struct config *config, const struct digest *cluster_id, char *error,
+                         size_t error_size)
+{
+    struct making making = {.config = config, .identity = identity_of(config)};
+    making.identity.self.cluster_id = *cluster_id;
+    identity_new_life(&making.identity);
+    return make(&making, error, error_size);
+}
+
+enum status datadir_standby_end(struct datadir *dir)
+{
+    return note_remove(datadir_fd(dir), &note_standby);
+}

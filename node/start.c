@@ -1,0 +1,146 @@
+/*
+ * Decides with which state a node begins: wait for the network -> bring the ledger into this
+ * program's format -> fetch the state if a note says so -> ledger and its thread -> raft.
+ */
+#include "node/start.h"
+
+#include "node/await.h"
+#include "node/convert.h"
+#include "node/fault.h"
+
+static const char *const PART = "node";
+
+enum exit_status start_exit(enum status status)
+{
+    switch ((int)status) {
+    case STATUS_CORRUPT:
+    case STATUS_FOREIGN:
+    case STATUS_NOT_FOUND:
+        return EXIT_DATA;
+    case STATUS_NEWER:
+        return EXIT_NEWER;
+    case STATUS_NETWORK: /* the addresses were there before */
+        return EXIT_AGAIN;
+    case STATUS_TLS:
+    case STATUS_INVALID:
+        return EXIT_CONFIG;
+    default:
+        return EXIT_DISK;
+    }
+}
+
+static enum exit_status ledger_start(struct node *node)
+{
+    char error[512];
+    struct ledger_options options = {.path = datadir_ledger_path(node->dir),
+                                     .map_bytes = node->config->map_bytes,
+                                     .metrics = &node->metrics};
+    fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
+    fault_suspect(true);
+    enum status status = ledger_open(&node->ledger, &options, error, sizeof(error));
+    if (status == STATUS_CORRUPT) {
+        node_damaged(node, error);
+    }
+    if (status != STATUS_OK) {
+        log_error(PART, "%s", error);
+        return start_exit(status);
+    }
+    node->opened_index = ledger_written(node->ledger).index;
+    fault_log_index(damage_opened_index(node));
+    damage_check(node);
+    fault_suspect(false);
+    struct ledger_thread_options thread_options = {.ledger = node->ledger,
+                                                   .metrics = &node->metrics,
+                                                   .clock = node->clock,
+                                                   .events = &node->events,
+                                                   .entries_window = ENTRIES_WINDOW,
+                                                   .damaged = node_damaged,
+                                                   .data = node};
+    struct scrubber_options scrubber_options = {.ledger = node->ledger,
+                                                .metrics = &node->metrics,
+                                                .damaged = node_damaged,
+                                                .known = &node->contradiction.known,
+                                                .data = node};
+    if (node->peers_count > 0) {
+        scrubber_options.doubted = contradiction_doubted;
+    }
+    if (ledger_thread_open(&node->ledger_thread, &thread_options) != STATUS_OK) {
+        log_error(PART, "the ledger thread can not be started");
+        return EXIT_DISK;
+    }
+    if (scrubber_open(&node->scrubber, &scrubber_options) != STATUS_OK) {
+        log_error(PART, "the scrub can not be started");
+        return EXIT_DISK;
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_status consensus_start(struct node *node, struct consensus_options *options)
+{
+    options->applied_index = doubt_applied_index(node);
+    char error[512];
+    enum status status = consensus_open(&node->consensus, options, error, sizeof(error));
+    if (status != STATUS_OK) {
+        log_error(PART, "%s%s%s", error, status == STATUS_CORRUPT ? ". " : "",
+                  status == STATUS_CORRUPT ? DATADIR_WAY_OUT : "");
+        return start_exit(status);
+    }
+    if (!node_log_is_whole(node)) {
+        return EXIT_DATA;
+    }
+    told_begin(node);
+    return EXIT_DONE;
+}
+
+static enum exit_status format_fit(struct node *node)
+{
+    char error[DATADIR_ERROR_BYTES];
+    fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
+    fault_suspect(true);
+    const enum status status = convert_ledger(datadir_ledger_path(node->dir),
+                                              node->config->map_bytes, error, sizeof(error));
+    fault_suspect(false);
+    if (status != STATUS_OK) {
+        log_error(PART, "%s. Nothing is changed: the program that wrote it goes on with it", error);
+    }
+    return status == STATUS_OK ? EXIT_DONE : start_exit(status);
+}
+
+static enum exit_status state_fetch(struct node *node, const struct consensus_options *options)
+{
+    struct consensus_manifest manifest;
+    const enum exit_status looked = damage_look(node);
+    if (looked != EXIT_DONE) {
+        return looked;
+    }
+    bool offered = false;
+    enum status status = offer_or_need(node, &manifest, &offered);
+    const bool is_damaged = status == STATUS_OK && manifest.index == 0;
+    const enum exit_status fitted = is_damaged ? EXIT_DONE : format_fit(node);
+    if (fitted != EXIT_DONE) {
+        return fitted;
+    }
+    if (status == STATUS_NOT_FOUND) {
+        copy_left_remove(node);
+        return EXIT_DONE;
+    }
+    if (status != STATUS_OK) {
+        log_error(PART, "the note needs-state is damaged: %s", status_text(status));
+        return EXIT_DATA;
+    }
+    status = copy_fetch(node, options, &manifest, offered);
+    return status == STATUS_OK || status == STATUS_CLOSED || offered ? EXIT_DONE : EXIT_DISK;
+}
+
+enum exit_status start_state(struct node *node, struct consensus_options *options)
+{
+    enum exit_status status = await_network(node);
+    if (status == EXIT_DONE && node->stop == STOP_NO) {
+        status = state_fetch(node, options);
+    }
+    if (status != EXIT_DONE || node->stop != STOP_NO) {
+        return status;
+    }
+    status = ledger_start(node);
+    return status == EXIT_DONE ? consensus_start(node, options) : status;
+}
