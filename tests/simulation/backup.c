@@ -1,6 +1,7 @@
 #include "tests/simulation/backup.h"
 
 #include "base/check.h"
+#include "consensus/offline.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -89,4 +90,16 @@ void backup_put_back(struct process *process, struct backup *backup, enum backup
     pages_forget(&process->pages);
     process->rotten = true;
     world_note("back in time", process->id, disk_last(&process->disk));
+}
+
+/* In place of the product's, which would bring raft's real disk into this program. */
+enum status consensus_format_behind(const char *dir, const struct consensus_manifest *state,
+                                    const struct consensus_peer *peers, uint32_t peers_count,
+                                    char *error, size_t error_size)
+{
+    (void)state;
+    (void)peers;
+    (void)peers_count;
+    (void)snprintf(error, error_size, "%s: a virtual disk is never restored", dir);
+    return STATUS_INVALID;
 }
