@@ -13,6 +13,7 @@ enum { SECONDS_PER_DAY = 86400 };
 enum { YEAR_FIRST = 1970, YEAR_LAST = 2261 };
 
 #define NS_PER_SECOND INT64_C(1000000000)
+#define NS_PER_DAY    (SECONDS_PER_DAY * NS_PER_SECOND)
 
 static_assert(TIME_NS_MAX / NS_PER_SECOND / SECONDS_PER_DAY == 106650, "2261-12-31 is day 106650");
 
@@ -96,13 +97,15 @@ static int64_t days_before_year(int year)
     return past * 365 + past / 4 - past / 100 + past / 400 - 719162;
 }
 
-void time_format(int64_t time_ns, char text[TIME_TEXT_BYTES])
+struct date {
+    int year, month, day; /* the last two from 1 */
+};
+
+static struct date date_of(int64_t time_ns)
 {
     assert(time_ns >= 0);
     assert(time_ns <= TIME_NS_MAX);
-    int64_t seconds = time_ns / NS_PER_SECOND;
-    int day = (int)(seconds / SECONDS_PER_DAY);
-    int second = (int)(seconds % SECONDS_PER_DAY);
+    int day = (int)(time_ns / NS_PER_DAY);
     /* The quotient is the year or, late in a December, the next one. */
     int year = YEAR_FIRST + day / 365;
     while (days_before_year(year) > day) {
@@ -114,10 +117,29 @@ void time_format(int64_t time_ns, char text[TIME_TEXT_BYTES])
         left -= month_days(year, month);
         month++;
     }
-    int size = snprintf(text, TIME_TEXT_BYTES, "%04d-%02d-%02dT%02d:%02d:%02d.%09dZ", year, month,
-                        left + 1, second / 3600, second / 60 % 60, second % 60,
+    return (struct date){.year = year, .month = month, .day = left + 1};
+}
+
+void time_format(int64_t time_ns, char text[TIME_TEXT_BYTES])
+{
+    const struct date date = date_of(time_ns);
+    int second = (int)(time_ns / NS_PER_SECOND % SECONDS_PER_DAY);
+    int size = snprintf(text, TIME_TEXT_BYTES, "%04d-%02d-%02dT%02d:%02d:%02d.%09dZ", date.year,
+                        date.month, date.day, second / 3600, second / 60 % 60, second % 60,
                         (int)(time_ns % NS_PER_SECOND));
     assert(size == TIME_TEXT_BYTES - 1);
+}
+
+int64_t time_next_day_ns(int64_t time_ns)
+{
+    assert(time_ns >= 0 && time_ns <= TIME_NS_MAX);
+    return (time_ns / NS_PER_DAY + 1) * NS_PER_DAY;
+}
+
+int64_t time_next_month_ns(int64_t time_ns)
+{
+    const struct date date = date_of(time_ns);
+    return time_next_day_ns(time_ns) + (month_days(date.year, date.month) - date.day) * NS_PER_DAY;
 }
 
 void span_format(int64_t span_ns, char text[SPAN_TEXT_BYTES])

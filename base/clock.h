@@ -42,6 +42,10 @@ void time_format(int64_t time_ns, char text[TIME_TEXT_BYTES]);
  */
 bool time_parse(struct text text, int64_t *time_ns);
 
+/* When the next day or month begins, in UTC; of 0 to TIME_NS_MAX. At most TIME_NS_MAX + 1. */
+int64_t time_next_day_ns(int64_t time_ns);
+int64_t time_next_month_ns(int64_t time_ns);
+
 /* "300 days" and its terminator. */
 enum { SPAN_TEXT_BYTES = 32 };
 

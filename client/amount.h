@@ -6,6 +6,7 @@
 #define CLIENT_AMOUNT_H
 
 #include "base/bytes.h"
+#include "base/decimal.h"
 #include "base/limits.h"
 #include "base/u192.h"
 
@@ -20,13 +21,6 @@ enum amount_error {
 enum amount_error MUST_CHECK amount_parse(struct text text, uint8_t scale, u128 *minor);
 /* A sentence for people, without the amount. */
 const char *amount_error_text(enum amount_error error);
-
-/* Sign, 58 digits, point, leading zero, terminator. */
-enum { AMOUNT_TEXT_BYTES = 64, AMOUNT_SHOWN_DIGITS_MAX = U192_TEXT_BYTES - 1 };
-/* The decimal integer of a JSON string with the point in its place; false where it is none. Takes
- * the counters of totals too, which are longer than any balance. */
-bool amount_point(struct text minor, uint8_t scale, char text[AMOUNT_TEXT_BYTES]);
-void amount_format(i128 minor, uint8_t scale, char text[AMOUNT_TEXT_BYTES]);
 
 /* Splits "19.99 EUR" at its blanks; false where it is not two words. */
 bool money_split(struct text text, struct text *number, struct text *currency);

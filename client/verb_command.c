@@ -303,6 +303,8 @@ enum client_exit command_run(struct console *console)
     case SHOWN_USER:
         user_print(console, reply.result);
         break;
+    case SHOWN_MANDATE:
+    case SHOWN_RULE:
     case SHOWN_ACCESS:
     case SHOWN_CURRENCY:
     case SHOWN_PAYMENT:

@@ -16,8 +16,8 @@
 
 enum {
     HANDSHAKE_BYTES = 64,
-    HANDSHAKE_OLDEST = 4, /* forms that this program speaks */
-    HANDSHAKE_NEWEST = 4,
+    HANDSHAKE_OLDEST = 5, /* forms that this program speaks */
+    HANDSHAKE_NEWEST = 5,
     REFUSAL_TEXT_BYTES = 160
 };
 

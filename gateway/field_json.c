@@ -106,24 +106,49 @@ static void boolean_fill(struct fields *fields, uint32_t index, void *value)
     fields_boolean(fields, index, value);
 }
 
+static bool patterns_take(const struct value *given, struct patterns *patterns)
+{
+    bool valid = value_kind(given) == VALUE_ARRAY && value_count(given) >= 1 &&
+                 value_count(given) <= USER_PATTERNS_MAX;
+    const struct value *item = valid ? value_first(given) : NULL;
+    for (; item != NULL && valid; item = value_next(item)) {
+        valid = pattern_valid(value_text(item));
+        patterns->list[patterns->count++] = value_text(item);
+    }
+    return valid;
+}
+
 static void patterns_fill(struct fields *fields, uint32_t index, void *value)
 {
-    struct patterns *patterns = value;
-    const struct value *given = fields->values[index];
-    const bool is_list = value_kind(given) == VALUE_ARRAY && value_count(given) >= 1 &&
-                         value_count(given) <= USER_PATTERNS_MAX;
-    const struct value *item = is_list ? value_first(given) : NULL;
-    bool valid = is_list;
-    for (; item != NULL && valid; item = value_next(item)) {
-        const struct text pattern = value_text(item);
-        valid = pattern_valid(pattern);
-        patterns->list[patterns->count] = pattern;
-        patterns->count++;
-    }
-    if (!valid) {
-        patterns->count = 0;
+    if (!patterns_take(fields->values[index], value)) {
         fields_fail(fields, index, CODE_FIELD_INVALID,
                     "must be 1 to 8 account ids or beginnings: [\"shop\",\"customer:*\"]");
+    }
+}
+
+static void users_fill(struct fields *fields, uint32_t index, void *value)
+{
+    if (!patterns_take(fields->values[index], value) || !patterns_are_ids(value)) {
+        fields_fail(fields, index, CODE_FIELD_INVALID, "must be 1 to 8 ids of users, each once");
+    }
+}
+
+static void pattern_fill(struct fields *fields, uint32_t index, void *value)
+{
+    struct text *pattern = value;
+    *pattern = value_text(fields->values[index]);
+    if (!pattern_valid(*pattern)) {
+        fields_fail(
+            fields, index, CODE_FIELD_INVALID,
+            "must be one account id, or a beginning with * after one of : . _ - (customer:*)");
+    }
+}
+
+static void max_fill(struct fields *fields, uint32_t index, void *value)
+{
+    const enum code code = amount_read(fields->values[index], value);
+    if (code != CODE_OK && code != CODE_AMOUNT_ZERO) {
+        fields_amount_fail(fields, index, code, NULL);
     }
 }
 
@@ -244,7 +269,7 @@ const struct field_json field_json[TYPE_COUNT] = {
     [TYPE_BALANCE_NULL] =
         {"Available",
          "{\"oneOf\":[{\"$ref\":\"#/components/schemas/Balance\"},{\"type\":\"null\"}],"
-         "\"description\":\"minor units; null where the overdraft is unlimited\"}"},
+         "\"description\":\"minor units; null where there is no limit\"}"},
     [TYPE_TURNOVER] = {"Turnover", "{\"type\":\"string\",\"pattern\":\"^(0|[1-9][0-9]{0,57})$\","
                                    "\"description\":\"minor units, below 2^192\"}"},
     [TYPE_OVERDRAFT] = {"Overdraft",
@@ -258,6 +283,19 @@ const struct field_json field_json[TYPE_COUNT] = {
          "{\"type\":\"array\",\"minItems\":1,\"maxItems\":8,\"items\":{\"type\":\"string\","
          "\"pattern\":\"^([A-Za-z0-9:._-]{1,64}|([A-Za-z0-9:._-]{0,62}[:._-])?[*])$\"}}",
          patterns_fill, patterns_write, "ACCOUNT,..."},
+    [TYPE_PATTERN] =
+        {"Pattern",
+         "{\"type\":\"string\","
+         "\"pattern\":\"^([A-Za-z0-9:._-]{1,64}|([A-Za-z0-9:._-]{0,62}[:._-])?[*])$\"}",
+         pattern_fill, text_write, "PATTERN"},
+    [TYPE_USERS] = {"Users",
+                    "{\"type\":\"array\",\"minItems\":1,\"maxItems\":8,"
+                    "\"items\":{\"$ref\":\"#/components/schemas/AccountId\"}}",
+                    users_fill, patterns_write, "USER,..."},
+    [TYPE_MAX] = {"Max",
+                  "{\"type\":\"string\",\"pattern\":\"^(0|[1-9][0-9]{0,37})$\","
+                  "\"description\":\"minor units, below 2^112\"}",
+                  max_fill, amount_write, "AMOUNT"},
     [TYPE_TIME] = {"Time",
                    "{\"type\":\"string\",\"format\":\"date-time\","
                    "\"description\":\"RFC 3339 in Z, zero to nine decimals\"}",

@@ -3,6 +3,7 @@
  */
 #include "base/check.h"
 #include "gateway/method_table.h"
+#include "ledger/rule.h"
 
 #include <string.h>
 
@@ -54,6 +55,42 @@ static const struct field_spec user_results[] = {
 static const struct field_spec access_results[] = {
     {"closed", TYPE_BOOLEAN, true, "nobody may do anything without a key"},
     {"admins", TYPE_ARRAY, true, "ids of all administrators"},
+    {"mandates", TYPE_ARRAY, true, "ids of live mandates made without a key: the oldest 1000"},
+    {"mandates_count", TYPE_INTEGER, true, "how many of them there are"},
+    FIELDS_POSITION,
+    {"replayed", TYPE_BOOLEAN, true, "it was so already"},
+};
+
+static const struct field_spec mandate_results[] = {
+    {"id", TYPE_ACCOUNT_ID, true, "id of the mandate"},
+    {"holder", TYPE_USER, true, "who may pay by it"},
+    {"debit", TYPE_PATTERN, true, "from which accounts"},
+    {"credit", TYPE_PATTERN, true, "to which"},
+    {"currency", TYPE_CURRENCY_CODE, false, "in which currency"},
+    {"max", TYPE_MAX, false, "at most so much"},
+    {"per", TYPE_CHOICE, false, "what max is for", .choices = period_names},
+    {"giver", TYPE_USER, false, "whose right it lends; left out: an administrator gave it"},
+    {"until", TYPE_TIME_NULL, true, "its end; null: none"},
+    {"available", TYPE_BALANCE_NULL, true, "what its limit has left; null: it has none"},
+    {"resets_at", TYPE_TIME_NULL, true, "when all of max is there again; null: never"},
+    {"ended", TYPE_BOOLEAN, true, "it has ended"},
+    {"created_seq", TYPE_INTEGER, true, "seq of its making"},
+    FIELDS_POSITION,
+    {"replayed", TYPE_BOOLEAN, true, "it was so already"},
+};
+
+static const struct field_spec rule_results[] = {
+    {"id", TYPE_ACCOUNT_ID, true, "id of the rule"},
+    {"debit", TYPE_PATTERN, true, "from which accounts"},
+    {"credit", TYPE_PATTERN, true, "to which"},
+    {"currency", TYPE_CURRENCY_CODE, true, "in which currency"},
+    {"max", TYPE_MAX, true, "at most so much"},
+    {"per", TYPE_CHOICE, true, "what max is for", .choices = period_names},
+    {"approvers", TYPE_USERS, false, "what is beyond max waits for them"},
+    {"need", TYPE_INTEGER, false, "how many of them must agree"},
+    {"within_seconds", TYPE_INTEGER, false, "how long it waits"},
+    {"ended", TYPE_BOOLEAN, true, "it has ended"},
+    {"created_seq", TYPE_INTEGER, true, "seq of its making"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "it was so already"},
 };
@@ -68,6 +105,8 @@ static const struct {
     [SHOWN_LEVEL] = {level_results, ARRAY_COUNT(level_results)},
     [SHOWN_USER] = {user_results, ARRAY_COUNT(user_results)},
     [SHOWN_ACCESS] = {access_results, ARRAY_COUNT(access_results)},
+    [SHOWN_MANDATE] = {mandate_results, ARRAY_COUNT(mandate_results)},
+    [SHOWN_RULE] = {rule_results, ARRAY_COUNT(rule_results)},
 };
 
 /* ---- params --------------------------------------------------------------------------------- */

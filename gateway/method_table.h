@@ -35,6 +35,8 @@ struct method method_of_command(const struct command_row *row);
 /* The rows of all others, in their own files. */
 extern const struct method method_currency_list;
 extern const struct method method_user_list;
+extern const struct method method_mandate_list;
+extern const struct method method_rule_list;
 extern const struct method method_account_get;
 extern const struct method method_account_list;
 extern const struct method method_account_statement;

@@ -118,6 +118,9 @@ void error_write(struct json_writer *writer, const struct error_shown *error)
         json_field_i128(writer, "available", error->available);
         json_field_u128(writer, "needed", error->needed);
     }
+    if (error->limited != NULL) {
+        limited_write(writer, error->limited);
+    }
     if (error->status != NULL) {
         json_field_string(writer, "status", error->status);
     }
@@ -166,6 +169,10 @@ static void about_fill(const struct outcome *outcome, struct error_shown *error)
         error->currency = outcome->currency;
         error->available = outcome->available;
         error->needed = outcome->needed;
+        break;
+    case CODE_LIMIT_EXCEEDED:
+    case CODE_APPROVAL_NEEDED:
+        error->limited = outcome;
         break;
     case CODE_HOLD_ENDED:
         error->status =

@@ -8,6 +8,7 @@
 #include "gateway/render.h"
 #include "ledger/outcome.h"
 #include "ledger/past_shown.h"
+#include "ledger/rule_shown.h"
 #include "ledger/user_shown.h"
 
 /* Where in the ledger's history an answer stands. */
@@ -32,6 +33,7 @@ struct error_shown {
     const char *status;               /* hold_ended: how; NULL: left out */
     const char *method;               /* not_allowed; NULL: left out */
     struct standing original;         /* idempotency_mismatch; seq 0: left out */
+    const struct outcome *limited;    /* a refusal by a mandate or rule; NULL: none */
     bool unrecorded;                  /* nothing was stored, whatever the code's row says */
     bool has_position;
     struct position_shown position;
@@ -63,6 +65,13 @@ void outcome_error_write(struct json_writer *writer, const struct outcome *outco
 /* The same of a user, and of the ledger's access. */
 void user_write(struct json_writer *writer, const struct user *user);
 void access_write(struct json_writer *writer, const struct access_shown *access);
+/* Fields of a mandate or rule, without braces; and a whole one of a list. */
+void rule_write(struct json_writer *writer, const struct rule_shown *shown);
+bool rule_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+/* What an error's data says of the mandate or rule that refused. */
+void limited_write(struct json_writer *writer, const struct outcome *outcome);
+/* A time as a field; null where it never comes. */
+void end_time_write(struct json_writer *writer, const char *key, int64_t time_ns);
 
 /* Fields of an account, without braces: the rest of its object is the caller's. */
 void account_write(struct json_writer *writer, const struct account_shown *view);

@@ -2,6 +2,16 @@
 #include "base/check.h"
 #include "gateway/render_parts.h"
 
+void end_time_write(struct json_writer *writer, const char *key, int64_t time_ns)
+{
+    json_key(writer, key);
+    if (time_ns < 0 || time_ns > TIME_NS_MAX) {
+        json_null(writer);
+    } else {
+        json_time(writer, time_ns);
+    }
+}
+
 static void keys_write(struct json_writer *writer, const struct user *user)
 {
     json_key(writer, "keys");
@@ -9,12 +19,7 @@ static void keys_write(struct json_writer *writer, const struct user *user)
     for (uint32_t i = 0; i < user->keys_count; i++) {
         json_object_open(writer);
         json_field_unsigned(writer, "number", user->keys[i].number);
-        if (user->keys[i].until_ns == INT64_MAX) {
-            json_key(writer, "until");
-            json_null(writer);
-        } else {
-            json_field_time(writer, "until", user->keys[i].until_ns);
-        }
+        end_time_write(writer, "until", user->keys[i].until_ns);
         json_object_close(writer);
     }
     json_array_close(writer);
@@ -45,4 +50,11 @@ void access_write(struct json_writer *writer, const struct access_shown *access)
         json_text(writer, access->admins[i]);
     }
     json_array_close(writer);
+    json_key(writer, "mandates");
+    json_array_open(writer);
+    for (uint32_t i = 0; i < access->mandates_count && i < LIST_ITEMS_MAX; i++) {
+        json_text(writer, access->mandates[i]);
+    }
+    json_array_close(writer);
+    json_field_unsigned(writer, "mandates_count", access->mandates_count);
 }

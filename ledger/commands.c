@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "ledger/level.h"
 #include "ledger/rights.h"
+#include "ledger/rule.h"
 
 #include <stddef.h>
 
@@ -147,6 +148,50 @@ static const struct field_spec access_set_fields[] = {
      offsetof(struct access_set, closed)},
 };
 
+static const struct field_spec mandate_create_fields[] = {
+    {"id", TYPE_ACCOUNT_ID, true, "id of the new mandate", FIELD_ID,
+     offsetof(struct rule_create, id)},
+    {"holder", TYPE_USER, true, "who may pay by it", FIELD_HOLDER,
+     offsetof(struct rule_create, holder)},
+    {"debit", TYPE_PATTERN, true, "from which accounts: an id, or as customer:* how they begin",
+     FIELD_DEBIT, offsetof(struct rule_create, debit)},
+    {"credit", TYPE_PATTERN, false, "to which; default: all that are credit-normal", FIELD_CREDIT,
+     offsetof(struct rule_create, credit)},
+    {"currency", TYPE_CURRENCY, false, "only in this one", FIELD_CURRENCY,
+     offsetof(struct rule_create, currency)},
+    {"max", TYPE_MAX, false, "at most so much, with currency; default: no limit", FIELD_MAX,
+     offsetof(struct rule_create, max), .has = offsetof(struct rule_create, has_max)},
+    {"per", TYPE_CHOICE, false, "what max is for; days and months in UTC; default payment",
+     FIELD_PER, offsetof(struct rule_create, per), .choices = period_names},
+    {"until", TYPE_TIME, false, "it allows nothing from then on", FIELD_UNTIL,
+     offsetof(struct rule_create, until_ns), .has = offsetof(struct rule_create, has_until)},
+};
+
+static const struct field_spec rule_create_fields[] = {
+    {"id", TYPE_ACCOUNT_ID, true, "id of the new rule", FIELD_ID, offsetof(struct rule_create, id)},
+    {"debit", TYPE_PATTERN, true, "the accounts that it binds, each alone", FIELD_DEBIT,
+     offsetof(struct rule_create, debit)},
+    {"credit", TYPE_PATTERN, false, "only what they pay to these; default: to all", FIELD_CREDIT,
+     offsetof(struct rule_create, credit)},
+    {"currency", TYPE_CURRENCY, true, "it binds only payments in this one", FIELD_CURRENCY,
+     offsetof(struct rule_create, currency)},
+    {"max", TYPE_MAX, true, "at most so much", FIELD_MAX, offsetof(struct rule_create, max)},
+    {"per", TYPE_CHOICE, false, "what max is for; days and months in UTC; default payment",
+     FIELD_PER, offsetof(struct rule_create, per), .choices = period_names},
+    {"approvers", TYPE_USERS, false, "what is beyond max waits for them, and is not refused",
+     FIELD_APPROVERS, offsetof(struct rule_create, approvers)},
+    {"need", TYPE_INTEGER, false, "how many of them must agree; default 1", FIELD_NEED,
+     offsetof(struct rule_create, need), .has = offsetof(struct rule_create, has_need)},
+    {"within_seconds", TYPE_INTEGER, false, "how long it waits; default 86400",
+     FIELD_WITHIN_SECONDS, offsetof(struct rule_create, within_seconds),
+     .has = offsetof(struct rule_create, has_within_seconds)},
+};
+
+static const struct field_spec rule_end_fields[] = {
+    {"id", TYPE_ACCOUNT_ID, true, "the id that it was made with", FIELD_ID,
+     offsetof(struct rule_end, id)},
+};
+
 static const struct field_spec level_raise_fields[] = {
     {"to", TYPE_INTEGER, false, "the level; default: the newest that a node runs", FIELD_TO,
      offsetof(struct level_raise, to)},
@@ -188,7 +233,7 @@ static const struct command_row rows[] = {
                          .fields_count = ARRAY_COUNT(payment_fields),
                          .event = "payment.posted",
                          .shown = SHOWN_PAYMENT,
-                         .roles = FOR_PAY,
+                         .roles = FOR_PAY | FOR_READ,
                          .allowed = payment_create_allowed,
                          .taken = CODE_IDEMPOTENCY_MISMATCH,
                          .seen = payment_create_seen,
@@ -294,6 +339,60 @@ static const struct command_row rows[] = {
                             .decide = access_set_decide,
                             .effect = access_set_effect,
                             .scrub = access_set_scrub},
+    [COMMAND_MANDATE_CREATE] = {.method = "mandate.create",
+                                .event = "mandate.created",
+                                .level = 1,
+                                .summary = "Lets a user pay from accounts that are not his; the "
+                                           "same fields again give the same answer",
+                                .fields = mandate_create_fields,
+                                .fields_count = ARRAY_COUNT(mandate_create_fields),
+                                .shown = SHOWN_MANDATE,
+                                .roles = FOR_PAY,
+                                .allowed = mandate_create_allowed,
+                                .taken = CODE_ALREADY_EXISTS,
+                                .seen = rule_create_seen,
+                                .decide = rule_create_decide,
+                                .effect = rule_create_effect,
+                                .scrub = rule_create_scrub},
+    [COMMAND_MANDATE_END] = {.method = "mandate.end",
+                             .event = "mandate.ended",
+                             .level = 1,
+                             .summary = "Ends a mandate, for ever; one that has ended stays so",
+                             .fields = rule_end_fields,
+                             .fields_count = ARRAY_COUNT(rule_end_fields),
+                             .shown = SHOWN_MANDATE,
+                             .roles = FOR_PAY,
+                             .allowed = mandate_end_allowed,
+                             .taken = CODE_OK,
+                             .seen = rule_end_seen,
+                             .decide = rule_end_decide,
+                             .effect = rule_end_effect,
+                             .scrub = rule_end_scrub},
+    [COMMAND_RULE_CREATE] = {.method = "rule.create",
+                             .event = "rule.created",
+                             .level = 1,
+                             .summary = "Limits what anybody may pay from some accounts; the same "
+                                        "fields again give the same answer",
+                             .fields = rule_create_fields,
+                             .fields_count = ARRAY_COUNT(rule_create_fields),
+                             .shown = SHOWN_RULE,
+                             .taken = CODE_ALREADY_EXISTS,
+                             .seen = rule_create_seen,
+                             .decide = rule_create_decide,
+                             .effect = rule_create_effect,
+                             .scrub = rule_create_scrub},
+    [COMMAND_RULE_END] = {.method = "rule.end",
+                          .event = "rule.ended",
+                          .level = 1,
+                          .summary = "Ends a rule, for ever; one that has ended stays so",
+                          .fields = rule_end_fields,
+                          .fields_count = ARRAY_COUNT(rule_end_fields),
+                          .shown = SHOWN_RULE,
+                          .taken = CODE_OK,
+                          .seen = rule_end_seen,
+                          .decide = rule_end_decide,
+                          .effect = rule_end_effect,
+                          .scrub = rule_end_scrub},
     NEXT_ROW /* only where upgrades are tested */
 };
 static_assert(ARRAY_COUNT(rows) == COMMAND_KINDS, "each kind has its row");

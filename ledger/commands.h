@@ -24,7 +24,9 @@ enum shown {
     SHOWN_CURRENCY,
     SHOWN_LEVEL,
     SHOWN_USER,
-    SHOWN_ACCESS
+    SHOWN_ACCESS,
+    SHOWN_MANDATE,
+    SHOWN_RULE
 };
 
 /*
@@ -46,13 +48,19 @@ struct plan {
     u128 held[LEGS_MAX];
     struct account accounts[2 * LEGS_MAX];
     struct currency currencies[LEGS_MAX];
+    struct covers mandates; /* by which the payer pays */
 };
 
 struct scrub;
 struct store_row;
 
 /* Who may call a command, beside administrators: bits of enum role. */
-enum roles { FOR_ADMIN = 0, FOR_OPERATE = 1 << ROLE_OPERATE, FOR_PAY = 1 << ROLE_PAY };
+enum roles {
+    FOR_ADMIN = 0,
+    FOR_OPERATE = 1 << ROLE_OPERATE,
+    FOR_PAY = 1 << ROLE_PAY,
+    FOR_READ = 1 << ROLE_READ
+};
 
 struct command_row {
     const char *method;
@@ -165,6 +173,19 @@ enum code access_set_decide(struct view *view, const struct command *command,
 void access_set_effect(struct view *view, const struct command *command, struct decision *decision,
                        struct plan *plan);
 enum status access_set_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
+/* Of mandates and rules alike. */
+bool rule_create_seen(struct view *view, const struct command *command, struct seen *seen);
+enum code rule_create_decide(struct view *view, const struct command *command,
+                             struct decision *decision, struct plan *plan);
+void rule_create_effect(struct view *view, const struct command *command, struct decision *decision,
+                        struct plan *plan);
+enum status rule_create_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
+bool rule_end_seen(struct view *view, const struct command *command, struct seen *seen);
+enum code rule_end_decide(struct view *view, const struct command *command,
+                          struct decision *decision, struct plan *plan);
+void rule_end_effect(struct view *view, const struct command *command, struct decision *decision,
+                     struct plan *plan);
+enum status rule_end_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
 
 /* Would nobody be left who can come in for good, once this user is changed so? (ledger/user.c) */
 bool user_locks_out(struct view *view, const struct user *before, const struct user *after);

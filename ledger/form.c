@@ -184,6 +184,42 @@ static bool patterns_read(struct reader *reader, void *value)
     return count >= 1 && count <= USER_PATTERNS_MAX;
 }
 
+static bool pattern_read(struct reader *reader, void *value)
+{
+    struct text *pattern = value;
+    *pattern = read_text(reader, ACCOUNT_ID_BYTES_MAX);
+    return !reader->failed && pattern_valid(*pattern);
+}
+
+bool patterns_are_ids(const struct patterns *patterns)
+{
+    bool are = true;
+    for (uint32_t i = 0; are && i < patterns->count; i++) {
+        are = account_id_valid(patterns->list[i]);
+        for (uint32_t k = 0; are && k < i; k++) {
+            are = !text_equal(patterns->list[i], patterns->list[k]);
+        }
+    }
+    return are;
+}
+
+static bool users_read(struct reader *reader, void *value)
+{
+    return patterns_read(reader, value) && patterns_are_ids(value);
+}
+
+static void max_write(struct buffer *out, const void *value)
+{
+    const u128 *max = value;
+    assert(*max < AMOUNT_LIMIT);
+    write_varint128(out, *max);
+}
+
+static bool max_read(struct reader *reader, void *value)
+{
+    return read_limit(reader, value);
+}
+
 static void digest_write(struct buffer *out, const void *value)
 {
     const struct digest *digest = value;
@@ -303,6 +339,10 @@ static const struct type_row types[TYPE_COUNT] = {
     [TYPE_USER] = {sizeof(struct ref), any_ref_write, account_read, ref_same, ref_none},
     [TYPE_PATTERNS] = {sizeof(struct patterns), patterns_write, patterns_read, patterns_same,
                        patterns_none},
+    [TYPE_PATTERN] = {sizeof(struct text), text_write, pattern_read, text_same, text_none},
+    [TYPE_USERS] = {sizeof(struct patterns), patterns_write, users_read, patterns_same,
+                    patterns_none},
+    [TYPE_MAX] = {sizeof(u128), max_write, max_read},
     [TYPE_DIGEST] = {sizeof(struct digest), digest_write, digest_read},
 };
 

@@ -30,6 +30,9 @@ enum field_type {
     TYPE_CHOICE,        /* uint8_t, or bool: which of the field's choices */
     TYPE_USER,          /* struct ref: a user that exists */
     TYPE_PATTERNS,      /* struct patterns */
+    TYPE_PATTERN,       /* struct text */
+    TYPE_USERS,         /* struct patterns: ids of users, each once */
+    TYPE_MAX,           /* u128: an amount, or zero */
     TYPE_DIGEST,        /* struct digest */
     TYPE_LEGS,          /* struct leg[LEGS_MAX]; payments only, which have a codec of their own */
     TYPE_AMOUNTS,       /* the amounts of these legs alone */
@@ -85,6 +88,9 @@ struct patterns {
     uint32_t count;
     struct text list[USER_PATTERNS_MAX];
 };
+
+/* Are all of them ids, and none is there twice? */
+bool patterns_are_ids(const struct patterns *patterns);
 
 struct overdraft {
     enum overdraft_kind kind;

@@ -4,9 +4,76 @@
 #include "ledger/outcome.h"
 
 #include "base/check.h"
+#include "base/clock.h"
+#include "base/decimal.h"
 #include "ledger/commands.h"
+#include "ledger/rule.h"
 
-void outcome_message(const struct outcome *outcome, struct buffer *out)
+/* "bot:daily has 12.00 EUR left until 2026-12-18T00:00:00Z, 20.00 needed" */
+static void limit_message(const struct outcome *outcome, struct buffer *out)
+{
+    const bool each = outcome->limit.per == PERIOD_PAYMENT;
+    const int64_t resets_ns = period_resets_ns(outcome->limit.per, outcome->time_ns);
+    char amount[AMOUNT_TEXT_BYTES];
+    write_bytes(out, outcome->subject.data, outcome->subject.size);
+    amount_format(outcome->available, outcome->limit.scale, amount);
+    write_format(out, " %s %s %.*s %s", each ? "allows" : "has", amount,
+                 (int)outcome->currency.size, outcome->currency.data,
+                 each ? "for each payment" : "left");
+    if (resets_ns != INT64_MAX) {
+        char time[TIME_TEXT_BYTES];
+        time_format(resets_ns, time);
+        write_format(out, " until %.19sZ", time);
+    }
+    amount_format((i128)outcome->needed, outcome->limit.scale, amount);
+    write_format(out, ", %s needed", amount);
+}
+
+/* What only the commands of mandates and rules are told. */
+static const struct {
+    enum code code;
+    enum field field;
+    const char *text;
+} rule_texts[] = {
+    {CODE_MISSING_FIELD, FIELD_CURRENCY, "is needed with max"},
+    {CODE_MISSING_FIELD, FIELD_MAX, "is needed with per"},
+    {CODE_MISSING_FIELD, FIELD_APPROVERS, "are needed with need and within_seconds"},
+    {CODE_FIELD_INVALID, FIELD_NEED, "must be 1 to the number of approvers"},
+    {CODE_FIELD_INVALID, FIELD_WITHIN_SECONDS, "must be 1 to 34560000 (400 days)"},
+    {CODE_TOO_MANY, FIELD_HOLDER, "the holder has 64 mandates: end one first"},
+    {CODE_TOO_MANY, FIELD_ID, "there are 64 rules: end one first"},
+};
+
+/* False: it is none of theirs, or the code's own text says it. */
+static bool rule_message(const struct outcome *outcome, struct buffer *out)
+{
+    const enum shown shown = command_row(outcome->kind)->shown;
+    if (shown != SHOWN_MANDATE && shown != SHOWN_RULE) {
+        return false;
+    }
+    if (outcome->code == CODE_NOT_FOUND) {
+        write_format(out, "there is no such %s: ",
+                     outcome->field != FIELD_ID ? "user"
+                     : shown == SHOWN_RULE      ? "rule"
+                                                : "mandate");
+        write_bytes(out, outcome->subject.data, outcome->subject.size);
+        return true;
+    }
+    if (outcome->code == CODE_NOT_ALLOWED && shown == SHOWN_MANDATE) {
+        write_format(out, "a mandate is given and ended by an administrator, or by who pays from "
+                          "all of `debit`, with an id under his own names (NAME:...)");
+        return true;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(rule_texts); i++) {
+        if (rule_texts[i].code == outcome->code && rule_texts[i].field == outcome->field) {
+            write_format(out, "%s", rule_texts[i].text);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void other_message(const struct outcome *outcome, struct buffer *out)
 {
     assert(outcome != NULL && out != NULL);
     const struct code_info *info = code_info(outcome->code);
@@ -68,6 +135,15 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
     if (outcome->subject.size > 0 && outcome->code != CODE_IDEMPOTENCY_MISMATCH) {
         write_format(out, ": ");
         write_bytes(out, outcome->subject.data, outcome->subject.size);
+    }
+}
+
+void outcome_message(const struct outcome *outcome, struct buffer *out)
+{
+    if (outcome->code == CODE_LIMIT_EXCEEDED) {
+        limit_message(outcome, out);
+    } else if (!rule_message(outcome, out)) {
+        other_message(outcome, out);
     }
 }
 

@@ -37,8 +37,8 @@ void overlay_begin(struct overlay *overlay, uint64_t tag);
 /* Entry `tag` and all before it are in the view below. */
 void overlay_release(struct overlay *overlay, uint64_t tag);
 
-/* Keys of accounts held now: at most OVERLAY_KEYS_MAX, which callers see to. */
-uint32_t overlay_accounts_held(const struct overlay *overlay);
+/* For so many more? It holds at most OVERLAY_KEYS_MAX of each, which callers see to. */
+bool overlay_has_room(const struct overlay *overlay, uint32_t accounts, uint32_t counters);
 bool overlay_empty(const struct overlay *overlay);
 
 #endif

@@ -22,7 +22,9 @@ enum query_kind {
     QUERY_HOLD_LIST,     /* those that have not ended */
     QUERY_ID_LIST,       /* those whose ids lie in a span */
     QUERY_EVENT_LIST,    /* what each seq did */
-    QUERY_USER_LIST
+    QUERY_USER_LIST,
+    QUERY_MANDATE_LIST,
+    QUERY_RULE_LIST
 };
 
 /* A moment in the ledger's history. */
@@ -40,7 +42,8 @@ struct point {
 
 struct query {
     enum query_kind kind;
-    /* ACCOUNT_GET, PAYMENT_LIST, STATEMENT; of ACCOUNT_LIST how ids begin, or nothing */
+    /* ACCOUNT_GET, PAYMENT_LIST, STATEMENT; of ACCOUNT_LIST how ids begin, of MANDATE_LIST the
+     * holder, or nothing */
     char account[ACCOUNT_ID_BYTES_MAX + 1];
     uint8_t account_size;
     uint8_t reference_size; /* PAYMENT_GET: by the reference; 0: by the id */
@@ -55,6 +58,8 @@ struct query {
     /* Lists, TOTALS: 1..LIST_ITEMS_MAX; an answer of many bytes ends earlier. TOTALS, 0: all. */
     uint32_t limit;
     uint64_t cursor; /* the same: 0 from the start; else what an earlier answer gave */
+    /* A log time that has been reached, or 0. The file of an idle ledger may be of yesterday. */
+    int64_t now_ns;
     /* EVENT_LIST */
     bool has_after; /* it goes on at this cursor, whatever `from` says */
     struct event_cursor after;
@@ -78,8 +83,8 @@ bool query_is_scan(const struct query *query);
  *   EVENT_LIST: event_shown, each with a varint count and the places of the filters that took it;
  *   then the event_cursor where it goes on. The head's cursor is the seq that was looked at last;
  *   with the newest first 0 where there are no more;
- *   TOTALS, CURRENCY_LIST: currency_shown; USER_LIST: user_shown; INFO, DIGEST: none (the head says
- * it all).
+ *   TOTALS, CURRENCY_LIST: currency_shown; USER_LIST: user_shown;
+ *   MANDATE_LIST, RULE_LIST: rule_shown; INFO, DIGEST: none (the head says it all).
  */
 struct answer_head {
     enum code code; /* CODE_OK, NOT_FOUND, ACCOUNT_NOT_FOUND -> NOT_FOUND for reads, CURSOR_INVALID;

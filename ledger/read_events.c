@@ -272,7 +272,8 @@ static bool names_find(const struct run *run, struct happened *happened)
             }
         }
     }
-    return others_known(run, &happened->command);
+    return happened->record.decision.rule <= run->position->seq &&
+           others_known(run, &happened->command);
 }
 
 /* The answer is of the state after this record. */

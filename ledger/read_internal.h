@@ -49,5 +49,7 @@ enum status MUST_CHECK run_hold_list(struct run *run);
 enum status MUST_CHECK run_event_list(struct run *run);
 /* Payments whose ids lie in the query's span, refused ones too. */
 enum status MUST_CHECK run_id_list(struct run *run);
+/* The mandates or rules that are live. */
+enum status MUST_CHECK run_rule_list(struct run *run);
 
 #endif

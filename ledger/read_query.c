@@ -326,6 +326,9 @@ static enum status run_kind(struct run *run)
         return run_event_list(run);
     case QUERY_ID_LIST:
         return run_id_list(run);
+    case QUERY_MANDATE_LIST:
+    case QUERY_RULE_LIST:
+        return run_rule_list(run);
     case QUERY_USER_LIST:
         return run_number_list(run, run->query->cursor, run->position->users_count, user_add);
     }

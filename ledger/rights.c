@@ -1,7 +1,8 @@
-/* Who may do what: roles and accounts of users, against each command and each leg. */
+/* Who may do what: roles and accounts of users, against each command. */
 #include "ledger/rights.h"
 
 #include "base/check.h"
+#include "ledger/rule.h"
 
 /* Commands that the leader makes itself have no sender, and need none. */
 static bool is_leaders_own(const struct command *command)
@@ -53,70 +54,6 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
     return CODE_OK;
 }
 
-/* It goes by names: whether there is such an account is nobody's business who may not pay from it.
- */
-static bool may_use(struct view *view, const struct user *user, const struct ref *ref,
-                    bool only_debit_normal)
-{
-    struct account account;
-    if (ref->number == 0) {
-        return only_debit_normal || user_has_account(user, ref->text);
-    }
-    if (!state_account(view, ref->number, &account)) {
-        return false;
-    }
-    const struct text id = {.data = account.id, .size = account.id_size};
-    return (only_debit_normal && !account.debit_normal) || user_has_account(user, id);
-}
-
-static bool refuse(struct decision *decision, enum field field, uint32_t leg)
-{
-    decision->code = CODE_NOT_ALLOWED;
-    decision->field = field;
-    decision->leg = leg;
-    return false;
-}
-
-/* Whoever has all accounts that a hold is promised to. */
-static bool is_payee(struct view *view, const struct user *user, const struct payment *payment,
-                     struct decision *decision)
-{
-    for (uint32_t i = 0; i < payment->legs_count; i++) {
-        if (!may_use(view, user, &payment->legs[i].credit, false)) {
-            return refuse(decision, FIELD_CREDIT, i);
-        }
-    }
-    return true;
-}
-
-bool rights_on_legs(struct view *view, const struct user *payer, const struct payment *payment,
-                    struct decision *decision)
-{
-    const bool ends_hold = payment->kind == KIND_CAPTURE || payment_releases(payment);
-    if (ends_hold && is_payee(view, payer, payment, decision)) {
-        return true;
-    }
-    if (payment_releases(payment)) {
-        return false;
-    }
-    for (uint32_t i = 0; i < payment->legs_count; i++) {
-        const struct leg *leg = &payment->legs[i];
-        if (leg->amount == 0 && payment->kind == KIND_REFUND) {
-            continue;
-        }
-        if (!may_use(view, payer, &leg->debit, false)) {
-            return refuse(decision, FIELD_DEBIT, i);
-        }
-        if (!may_use(view, payer, &leg->credit, true)) {
-            return refuse(decision, FIELD_CREDIT, i);
-        }
-    }
-    decision->code = CODE_OK; /* the payer may capture what the payee has not */
-    decision->field = FIELD_NONE;
-    decision->leg = 0;
-    return true;
-}
-
 /* ---- the finer rights of commands' rows ----------------------------------------------------- */
 
 /* Ordinary ones under his names: another one would make money. */
@@ -140,12 +77,16 @@ bool account_update_allowed(struct view *view, const struct command *command,
             account.state != ACCOUNT_CLOSED);
 }
 
+/*
+ * A reader who has never held a mandate leaves nothing in the log. One whose mandates have ended
+ * still learns what became of his payments.
+ */
 bool payment_create_allowed(struct view *view, const struct command *command,
                             const struct user *user)
 {
-    (void)view;
-    (void)user;
-    return !command->payment.force;
+    struct in_force held;
+    return !command->payment.force &&
+           (user->role != ROLE_READ || state_in_force(view, user->number, &held));
 }
 
 static bool is_lent_by(struct view *view, uint64_t number, const struct user *maker)

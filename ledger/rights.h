@@ -32,9 +32,12 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
  * and on its credit account, too, where that is debit-normal: else anybody takes money out of
  * `cash`. A hold is a promise to the payee: who has its credit accounts may capture and release it,
  * the payer only capture it. Else the decision names the account.
+ *
+ * Legs that are not his own need mandates that are live at the decision's time: *mandates has all
+ * that cover any of them. Their limits are judged later (ledger/limit.h).
  */
 bool rights_on_legs(struct view *view, const struct user *payer, const struct payment *payment,
-                    struct decision *decision);
+                    struct decision *decision, struct covers *mandates);
 
 /* ---- the finer rights of commands' rows ----------------------------------------------------- */
 
@@ -48,5 +51,8 @@ bool user_create_allowed(struct view *view, const struct command *command, const
 bool key_create_allowed(struct view *view, const struct command *command, const struct user *user);
 bool key_end_allowed(struct view *view, const struct command *command, const struct user *user);
 bool user_update_allowed(struct view *view, const struct command *command, const struct user *user);
+bool mandate_create_allowed(struct view *view, const struct command *command,
+                            const struct user *user);
+bool mandate_end_allowed(struct view *view, const struct command *command, const struct user *user);
 
 #endif

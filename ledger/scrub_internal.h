@@ -63,6 +63,8 @@ enum status MUST_CHECK scrub_payment_at(struct scrub *scrub, const struct store_
 enum status MUST_CHECK scrub_hold(struct scrub *scrub, const struct store_row *row);
 /* Of the posted payment in `record` and `command`, which follows another one: does that know it? */
 enum status MUST_CHECK scrub_follower(struct scrub *scrub, const struct store_row *row);
+/* Of the payment in `record` and `command`: have the counters that it moved come so far? */
+enum status MUST_CHECK scrub_counted(struct scrub *scrub, const struct store_row *row);
 
 /* A contradiction, which a row of that table has; gives STATUS_CORRUPT. */
 enum status scrub_damage(struct scrub *scrub, enum table table, struct text key, const char *what);

@@ -34,6 +34,31 @@ struct entry_side {
     u128 held_after;       /* what the account may have to pay: account_held() */
 };
 
+/* A mandate or rule, and the legs of a payment that it covers: a bit for each. */
+struct cover {
+    uint64_t seq;
+    uint64_t legs;
+};
+
+enum { COVERS_MAX = 2 * IN_FORCE_MAX }; /* the payer's mandates, then the rules */
+
+struct covers {
+    uint32_t count;
+    struct cover list[COVERS_MAX];
+};
+
+static inline uint64_t leg_bit(uint32_t leg)
+{
+    static_assert(LEGS_MAX <= 64, "each leg has its bit");
+    return (uint64_t)1 << leg;
+}
+
+static inline void covers_add(struct covers *covers, uint64_t seq, uint64_t legs)
+{
+    assert(covers->count < COVERS_MAX && legs != 0);
+    covers->list[covers->count++] = (struct cover){.seq = seq, .legs = legs};
+}
+
 /* What execution decided about a command, complete: what the store records and outcomes show. */
 struct decision {
     enum code code;
@@ -46,11 +71,13 @@ struct decision {
     u128 needed;         /* of a refusal over an amount: what was asked for; 0: it is about none */
     i128 available;      /* and what would have passed */
     struct uuid payment; /* that a refusal names (reference_conflict); nil: none */
+    uint64_t rule;       /* seq of the mandate or rule that refused it (code_names_rule); else 0 */
     /* Of a payment that follows one: who did so before; 0: nobody. */
     uint64_t follower_before;
     bool is_end;                           /* the leader's own release: no payment of any client */
     uint32_t sides_count;                  /* 2 * legs when posted, else 0 */
     struct entry_side sides[2 * LEGS_MAX]; /* leg 0 debit, leg 0 credit, leg 1 debit ... */
+    struct covers counted;                 /* whose counters it moves (ledger/limit.h) */
 };
 
 /* Each gives false where there is none, or after an operating error of the view. */

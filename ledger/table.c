@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "ledger/row.h"
+#include "ledger/rule_row.h"
 #include "ledger/user_row.h"
 
 #include <string.h>
@@ -201,6 +202,40 @@ const struct table_kind table_kinds[] = {
                     .decode = key_decode,
                     .scrub = scrub_key,
                     .small = true},
+    /* Both by the seq of their making. Ended ones stay. */
+    [TABLE_MANDATES] = {.name = "mandates",
+                        .key = KEY_NUMBER,
+                        .value_bytes = sizeof(struct rule),
+                        .encode = rule_row_write,
+                        .decode = rule_row_read,
+                        .scrub = scrub_rule},
+    [TABLE_RULES] = {.name = "rules",
+                     .key = KEY_NUMBER,
+                     .value_bytes = sizeof(struct rule),
+                     .encode = rule_row_write,
+                     .decode = rule_row_read,
+                     .scrub = scrub_rule,
+                     .small = true},
+    [TABLE_GIVEN_IDS] = {.name = "given_ids",
+                         .key = KEY_BYTES,
+                         .once = true,
+                         .value_bytes = sizeof(uint64_t),
+                         .encode = number_encode,
+                         .decode = number_decode,
+                         .scrub = scrub_given_id},
+    [TABLE_COUNTERS] = {.name = "counters",
+                        .key = KEY_BYTES,
+                        .value_bytes = sizeof(struct counter),
+                        .encode = counter_row_write,
+                        .decode = counter_row_read,
+                        .scrub = scrub_counter},
+    /* By the number of the holder; 0: the rules. */
+    [TABLE_IN_FORCE] = {.name = "in_force",
+                        .key = KEY_NUMBER,
+                        .value_bytes = sizeof(struct in_force),
+                        .encode = in_force_row_write,
+                        .decode = in_force_row_read,
+                        .scrub = scrub_in_force},
 };
 static_assert(ARRAY_COUNT(table_kinds) == TABLE_COUNT, "each table has its row");
 

@@ -23,6 +23,11 @@ enum table {
     TABLE_USERS,
     TABLE_USER_IDS,
     TABLE_KEYS,
+    TABLE_MANDATES,
+    TABLE_RULES,
+    TABLE_GIVEN_IDS,
+    TABLE_COUNTERS,
+    TABLE_IN_FORCE,
     TABLE_COUNT
 };
 
@@ -101,5 +106,9 @@ enum status scrub_held(struct scrub *scrub);
 enum status scrub_user(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_user_id(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_key(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_rule(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_given_id(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_counter(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_in_force(struct scrub *scrub, const struct store_row *row, const void *value);
 
 #endif

@@ -30,6 +30,10 @@ void access_shown_write(struct buffer *out, const struct access_shown *access)
     for (uint32_t i = 0; i < access->admins_count; i++) {
         write_text(out, access->admins[i]);
     }
+    write_varint(out, access->mandates_count);
+    for (uint32_t i = 0; i < access->mandates_count && i < LIST_ITEMS_MAX; i++) {
+        write_text(out, access->mandates[i]);
+    }
 }
 
 enum status access_shown_read(struct reader *reader, struct access_shown *access)
@@ -46,5 +50,9 @@ enum status access_shown_read(struct reader *reader, struct access_shown *access
             return STATUS_INVALID;
         }
     }
-    return STATUS_OK;
+    bool valid = read_number(reader, SEQ_MAX, &access->mandates_count);
+    for (uint32_t i = 0; valid && i < access->mandates_count && i < LIST_ITEMS_MAX; i++) {
+        valid = read_account_id(reader, &access->mandates[i]);
+    }
+    return valid ? STATUS_OK : STATUS_INVALID;
 }

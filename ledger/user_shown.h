@@ -7,7 +7,9 @@
 struct access_shown {
     bool closed;
     uint32_t admins_count;
-    struct text admins[ADMINS_MAX]; /* ids of all administrators */
+    struct text admins[ADMINS_MAX];       /* ids of all administrators */
+    uint64_t mandates_count;              /* live ones that were made without a key */
+    struct text mandates[LIST_ITEMS_MAX]; /* ids of the oldest of them */
 };
 
 void user_shown_write(struct buffer *out, const struct user *user);

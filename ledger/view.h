@@ -41,10 +41,11 @@ struct view_functions {
 struct view {
     const struct view_functions *functions;
     enum status error;
-    uint32_t level;              /* of the ledger: view_level */
-    bool closed;                 /* to all without a key (state_access) */
-    uint64_t count[TABLE_COUNT]; /* rows of tables with dense keys, and of those written `once` */
-    struct buffer record;        /* the record that was written last (ledger/state.h) */
+    uint32_t level; /* of the ledger: view_level */
+    bool closed;    /* to all without a key (state_access) */
+    /* Rows of tables with dense keys, and of those written `once`; of others: 0 if it is empty. */
+    uint64_t count[TABLE_COUNT];
+    struct buffer record; /* the record that was written last (ledger/state.h) */
 };
 
 /* Remembers an operating error: the first one stays. */

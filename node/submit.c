@@ -232,6 +232,7 @@ void node_barrier_done(struct node *node, struct job *barrier, enum code code)
         if (code == CODE_OK) {
             job->min_seq =
                 job->min_seq > barrier->request.seq ? job->min_seq : barrier->request.seq;
+            job->call->query.now_ns = barrier->request.time_ns;
             ledger_thread_submit(node->ledger_thread, job);
         } else {
             job_refuse(job, read_code(code));

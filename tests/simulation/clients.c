@@ -476,28 +476,6 @@ static void new_plan(void)
     world_after(dice_below(&dice, 2 * options.pause_us) * MICROSECONDS, NULL, new_run, NULL);
 }
 
-/* A request with such a command: each kind has its maker, or a reason why it has none. */
-static struct operation *make_command(enum command_kind kind)
-{
-    switch (kind) {
-    case COMMAND_PAYMENT:
-        return next_number > 1 && dice_chance(&dice, 4) ? make_mismatch() : make_payment();
-    case COMMAND_ACCOUNT_UPDATE:
-    case COMMAND_USER_CREATE: /* nobody logs in here: rights are the unit tests' */
-    case COMMAND_USER_UPDATE:
-    case COMMAND_KEY_CREATE:
-    case COMMAND_KEY_END:
-    case COMMAND_ACCESS_SET:
-        return make_update();
-    case COMMAND_CURRENCY_CREATE:
-    case COMMAND_ACCOUNT_OPEN: /* all at the beginning (clients_begin) */
-    case COMMAND_LEVEL_RAISE:  /* the first leader's */
-    case COMMAND_KINDS:
-        break;
-    }
-    return make_payment();
-}
-
 static struct operation *make_any(void)
 {
     if (dice_chance(&dice, options.reads)) {
@@ -506,9 +484,10 @@ static struct operation *make_any(void)
     if (dice_chance(&dice, options.batches)) {
         return make_batch();
     }
-    const uint64_t rare = dice_below(&dice, COMMAND_KINDS - COMMAND_ACCOUNT_UPDATE);
-    return make_command(dice_chance(&dice, 3) ? (enum command_kind)(COMMAND_ACCOUNT_UPDATE + rare)
-                                              : COMMAND_PAYMENT);
+    if (dice_chance(&dice, 3)) {
+        return make_update();
+    }
+    return next_number > 1 && dice_chance(&dice, 4) ? make_mismatch() : make_payment();
 }
 
 static void new_run(void *data)

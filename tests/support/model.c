@@ -318,7 +318,7 @@ static uint64_t reference_owner(const struct model *model, const struct model_bo
                : owner;
 }
 
-static void judge_whole(const struct model *model, struct model_books *books,
+static void judge_whole(struct model *model, struct model_books *books, int sender,
                         const struct model_payment *payment, struct model_outcome *outcome)
 {
     if (!check_names(books, payment, outcome)) {
@@ -337,7 +337,9 @@ static void judge_whole(const struct model *model, struct model_books *books,
     if (free || (check_overflow(books, payment, outcome) &&
                  (payment->force || check_frozen(books, payment, outcome)) &&
                  (payment->force || payment->follows == FIELD_CAPTURE ||
-                  check_limits(books, payment, outcome)))) {
+                  check_limits(books, payment, outcome)) &&
+                 model_rules_allow(model, sender, payment, outcome))) {
+        model_rules_note(model, sender, payment, outcome->time_ns);
         post(books, payment, outcome);
     }
 }
@@ -353,16 +355,16 @@ void model_judge(struct model *model, struct model_books *books,
         return;
     }
     if (payment->original == 0) {
-        if (model_may_pay(model, books, command, payment, outcome)) {
-            judge_whole(model, books, payment, outcome);
+        if (model_may_pay(model, command, payment, outcome)) {
+            judge_whole(model, books, command->sender, payment, outcome);
         }
     } else if (model_follow_whole(model, payment, &whole, outcome) &&
-               model_may_pay(model, books, command, &whole, outcome)) {
+               model_may_pay(model, command, &whole, outcome)) {
         const struct model_posted *original = model_posted_payment(model, payment->original - 1);
         if (payment->follows != FIELD_REFUND) {
             model_hold(books, original->legs, original->legs_count, true);
         }
-        judge_whole(model, books, &whole, outcome);
+        judge_whole(model, books, command->sender, &whole, outcome);
         if (payment->follows != FIELD_REFUND && outcome->code != CODE_OK) {
             model_hold(books, original->legs, original->legs_count, false);
         }
@@ -498,6 +500,14 @@ void model_run(struct model *model, const struct model_command *commands, uint32
             break;
         case COMMAND_PAYMENT:
             model_run_payment(model, &commands[i], term, time_ns, &outcomes[i]);
+            break;
+        case COMMAND_MANDATE_CREATE:
+        case COMMAND_RULE_CREATE:
+            model_run_rule(model, &commands[i], term, time_ns, &outcomes[i]);
+            break;
+        case COMMAND_MANDATE_END:
+        case COMMAND_RULE_END:
+            model_run_rule_end(model, &commands[i], term, time_ns, &outcomes[i]);
             break;
         case COMMAND_KINDS:
             assert(false);

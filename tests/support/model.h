@@ -8,6 +8,7 @@
 #define TESTS_SUPPORT_MODEL_H
 
 #include "ledger/command.h"
+#include "tests/support/model_rules.h"
 #include "tests/support/model_users.h"
 
 enum { MODEL_ACCOUNTS = 40, MODEL_CURRENCIES = 5, MODEL_REFERENCES = 5000, MODEL_NONE = -1 };
@@ -41,6 +42,7 @@ struct model_command {
     int sender;                 /* 1 + index of a user; 0: nobody; MODEL_LOCAL */
     uint32_t sender_key;        /* number of his key */
     struct model_change change; /* of users, keys and access */
+    struct model_grant grant;   /* of mandates and rules */
     uint64_t level;             /* level.raise */
     /* currency.create, account.open, account.update */
     int currency;
@@ -87,6 +89,9 @@ struct model_outcome {
         u128 limit;
     } shown;
     struct model_user user; /* as the answer shows him */
+    int rule;               /* id of the mandate or rule that a refusal names */
+    bool rule_live;         /* of the one that the answer shows */
+    u128 rule_left;
 };
 
 struct model_account {
@@ -147,6 +152,7 @@ struct model_record {
 struct model {
     struct model_books books;
     struct model_users users;
+    struct model_rules rules;
     uint64_t level;
     uint64_t seq;
     uint64_t posted, refused;

@@ -77,6 +77,7 @@ void model_list_add(struct model *model, const struct model_payment *payment, in
 /* Takes the newest ones out again. */
 void model_list_cut(struct model *model, uint64_t count)
 {
+    model_rules_cut(model, count);
     while (model->list_count > count) {
         model->list_count--;
         const struct model_posted *posted = &model->list[model->list_count];

@@ -34,9 +34,27 @@ void model_run_access(struct model *model, const struct model_command *command, 
 /* May the sender call this at all, at that time? Else the code, which is never recorded. */
 enum code model_may(struct model *model, const struct model_command *command, int64_t time_ns);
 /* May he pay all legs of the payment, which has them whole? */
-bool model_may_pay(const struct model *model, const struct model_books *books,
-                   const struct model_command *command, const struct model_payment *whole,
-                   struct model_outcome *outcome);
+bool model_may_pay(const struct model *model, const struct model_command *command,
+                   const struct model_payment *whole, struct model_outcome *outcome);
+
+/* ---- model_rules.c -------------------------------------------------------------------------- */
+
+void model_run_rule(struct model *model, const struct model_command *command, uint64_t term,
+                    int64_t time_ns, struct model_outcome *outcome);
+void model_run_rule_end(struct model *model, const struct model_command *command, uint64_t term,
+                        int64_t time_ns, struct model_outcome *outcome);
+/* Is it a mandate that its sender, a payer, may give or end? */
+bool model_payer_gives(const struct model *model, const struct model_command *command);
+/* The side of a leg that a user has no right on, not even by a mandate; or FIELD_NONE. */
+enum field model_leg_lack(const struct model *model, int sender, const struct model_leg *leg,
+                          int64_t time_ns);
+/* Does it fit into all limits? */
+bool model_rules_allow(const struct model *model, int sender, const struct model_payment *payment,
+                       struct model_outcome *outcome);
+/* Of the payment that the list gets next; and forgets those behind its first `count`. */
+void model_rules_note(struct model *model, int sender, const struct model_payment *payment,
+                      int64_t time_ns);
+void model_rules_cut(struct model *model, uint64_t count);
 
 /* ---- model.c, for batches ------------------------------------------------------------------- */
 

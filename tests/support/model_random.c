@@ -348,6 +348,9 @@ static struct model_command random_other(struct model_world *world)
 
 struct model_command model_random_command(struct model_world *world)
 {
+    if (model_one_in(world, 40)) {
+        return model_random_rule(world);
+    }
     if (!model_one_in(world, 20)) {
         return model_random_payment(world);
     }

@@ -133,6 +133,22 @@ static void real_change(const struct model_change *change, struct command *real)
     }
 }
 
+static struct rule_create real_grant(const struct model_grant *grant)
+{
+    const bool has_max = grant->currency != MODEL_NONE;
+    return (struct rule_create){
+        .id = text_of(model_rule_name(grant->id)),
+        .holder.text = text_of(grant->holder == MODEL_NONE ? "" : model_user_name(grant->holder)),
+        .debit = text_of(grant->debit == MODEL_NONE ? "*" : model_account_name(grant->debit)),
+        .credit = text_of(grant->credit == MODEL_NONE ? "" : model_account_name(grant->credit)),
+        .currency.text = text_of(has_max ? model_currency_name(grant->currency) : ""),
+        .has_max = has_max,
+        .max = grant->max,
+        .per = (uint8_t)grant->per,
+        .has_until = grant->until_ns != 0,
+        .until_ns = grant->until_ns};
+}
+
 void model_real_command(const struct model *model, const struct model_command *command,
                         struct command *real)
 {
@@ -179,6 +195,14 @@ void model_real_command(const struct model *model, const struct model_command *c
     case COMMAND_KEY_END:
     case COMMAND_ACCESS_SET:
         real_change(&command->change, real);
+        break;
+    case COMMAND_MANDATE_CREATE:
+    case COMMAND_RULE_CREATE:
+        real->rule_create = real_grant(&command->grant);
+        break;
+    case COMMAND_MANDATE_END:
+    case COMMAND_RULE_END:
+        real->rule_end.id = text_of(model_rule_name(command->grant.id));
         break;
     case COMMAND_KINDS:
         fail();

@@ -131,6 +131,9 @@ enum code model_may(struct model *model, const struct model_command *command, in
     }
     const bool may = user->role == ROLE_ADMIN ||
                      (user->role == ROLE_PAY && lends(&model->users, command)) ||
+                     (user->role == ROLE_PAY && model_payer_gives(model, command)) ||
+                     (user->role == ROLE_READ && pays(command) &&
+                      (model->rules.holders >> (command->sender - 1) & 1) != 0) ||
                      (user->role == ROLE_OPERATE && operator_may(model, command)) ||
                      (user->role == ROLE_PAY && payer_may(user, command));
     return may ? CODE_OK : CODE_NOT_ALLOWED;
@@ -145,16 +148,15 @@ static const struct model_user *bound(const struct model *model,
     return user == NULL || user->role == ROLE_ADMIN ? NULL : user;
 }
 
-bool model_may_pay(const struct model *model, const struct model_books *books,
-                   const struct model_command *command, const struct model_payment *whole,
-                   struct model_outcome *outcome)
+bool model_may_pay(const struct model *model, const struct model_command *command,
+                   const struct model_payment *whole, struct model_outcome *outcome)
 {
     const struct model_user *user = bound(model, command);
     if (user == NULL) {
         return true;
     }
     const bool ends_hold = whole->follows == FIELD_CAPTURE || whole->follows == FIELD_RELEASE;
-    bool is_payee = ends_hold;
+    bool is_payee = ends_hold && user->role == ROLE_PAY;
     for (uint32_t i = 0; i < whole->legs_count; i++) {
         is_payee = is_payee && has_account(user, whole->legs[i].credit);
     }
@@ -166,16 +168,10 @@ bool model_may_pay(const struct model *model, const struct model_books *books,
     }
     for (uint32_t i = 0; i < whole->legs_count; i++) {
         const struct model_leg *leg = &whole->legs[i];
-        const struct model_account *credit = &books->accounts[leg->credit];
-        enum field field = FIELD_NONE;
         if (leg->amount == 0 && whole->follows == FIELD_REFUND) {
             continue;
         }
-        if (!has_account(user, leg->debit)) {
-            field = FIELD_DEBIT;
-        } else if (credit->exists && credit->debit_normal && !has_account(user, leg->credit)) {
-            field = FIELD_CREDIT;
-        }
+        const enum field field = model_leg_lack(model, command->sender, leg, outcome->time_ns);
         if (field != FIELD_NONE) {
             return model_refuse(outcome, CODE_NOT_ALLOWED,
                                 whole->follows != FIELD_NONE ? whole->follows : field,

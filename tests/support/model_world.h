@@ -90,6 +90,8 @@ struct model_command model_random_command(struct model_world *world);
 void model_random_sender(struct model_world *world, struct model_command *command);
 /* Of a user, a key or the ledger's access. */
 struct model_command model_random_change(struct model_world *world);
+/* The making or the end of a mandate or rule, with its sender (model_random_rules.c). */
+struct model_command model_random_rule(struct model_world *world);
 
 /* ---- model_compare.c ----------------------------------------------------------------------- */
 

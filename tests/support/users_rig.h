@@ -2,6 +2,7 @@
 #ifndef TESTS_SUPPORT_USERS_RIG_H
 #define TESTS_SUPPORT_USERS_RIG_H
 
+#include "ledger/rule.h"
 #include "tests/support/ledger_driver.h"
 
 /* Who logged in by a node's own configuration: he may do everything. */
@@ -58,6 +59,46 @@ static inline struct command make_access(bool closed)
 {
     return (struct command){
         .kind = COMMAND_ACCESS_SET, .sender = BY_NODE, .access_set = {.closed = closed}};
+}
+
+/* Without a limit; credit may be "". */
+static inline struct command make_mandate(const char *id, const char *holder, const char *debit,
+                                          const char *credit)
+{
+    return (struct command){.kind = COMMAND_MANDATE_CREATE,
+                            .sender = BY_NODE,
+                            .rule_create = {.id = text_of(id),
+                                            .holder = {.text = text_of(holder)},
+                                            .debit = text_of(debit),
+                                            .credit = text_of(credit)}};
+}
+
+/* The same mandate with a limit, in cents of EUR. */
+static inline struct command limited_to(struct command command, u128 max, enum period per)
+{
+    command.rule_create.currency.text = TEXT("EUR");
+    command.rule_create.has_max = true;
+    command.rule_create.max = max;
+    command.rule_create.per = (uint8_t)per;
+    return command;
+}
+
+static inline struct command make_rule(const char *id, const char *debit, u128 max, enum period per)
+{
+    struct command command = limited_to(make_mandate(id, "", debit, ""), max, per);
+    command.kind = COMMAND_RULE_CREATE;
+    return command;
+}
+
+static inline struct command make_mandate_end(const char *id)
+{
+    return (struct command){
+        .kind = COMMAND_MANDATE_END, .sender = BY_NODE, .rule_end = {text_of(id)}};
+}
+
+static inline struct command make_rule_end(const char *id)
+{
+    return (struct command){.kind = COMMAND_RULE_END, .sender = BY_NODE, .rule_end = {text_of(id)}};
 }
 
 /* The same command, sent by somebody else. */

@@ -39,6 +39,9 @@ static bool first_field_fits(const struct command_row *row)
         return type == TYPE_ACCOUNT || type == TYPE_ACCOUNT_ID;
     case SHOWN_USER:
         return type == TYPE_USER || type == TYPE_ACCOUNT_ID;
+    case SHOWN_MANDATE:
+    case SHOWN_RULE:
+        return type == TYPE_ACCOUNT_ID;
     case SHOWN_CURRENCY:
         return type == TYPE_CURRENCY || type == TYPE_CURRENCY_CODE;
     case SHOWN_PAYMENT:

@@ -73,7 +73,8 @@ static void hides_it_where_it_was_written(void **state)
     write_balance(&overlay.view, 2, 77);
     assert_true(u192_low(account_of(&overlay.view, 2).credits_posted) == 77);
     assert_true(u192_low(account_of(rig.view, 2).credits_posted) == 10);
-    assert_int_equal(overlay_accounts_held(&overlay), 1);
+    assert_true(overlay_has_room(&overlay, OVERLAY_KEYS_MAX - 1, OVERLAY_KEYS_MAX));
+    assert_false(overlay_has_room(&overlay, OVERLAY_KEYS_MAX, 0));
 }
 
 static void a_key_leaves_with_the_newest_entry_that_wrote_it(void **state)

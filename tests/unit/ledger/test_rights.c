@@ -69,6 +69,10 @@ static void each_role_may_call_its_commands(void **state)
         {make_key("shop", "another"), {false, false, false, true}},
         {make_key_end("shop", 7), {false, false, false, true}},
         {make_access(false), {false, false, false, true}},
+        {make_mandate("paul:m", "shop", "alice", ""), {false, true, false, true}},
+        {make_mandate_end("paul:m"), {false, true, false, true}},
+        {make_rule("paul:r", "alice", 5, PERIOD_DAY), {false, false, false, true}},
+        {make_rule_end("paul:r"), {false, false, false, true}},
     };
     bool seen[COMMAND_KINDS] = {false};
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {

@@ -1,0 +1,151 @@
+/*
+ * May a user pay these legs: from his own accounts, or else by mandates? It goes by names: whether
+ * there is such an account is nobody's business who may not pay from it.
+ */
+#include "ledger/rights.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "ledger/rule.h"
+
+/* What rights ask about an account. */
+struct party {
+    struct name id;
+    bool debit_normal;
+    uint32_t currency; /* 0: there is no such account */
+};
+
+struct parties {
+    struct party debit, credit;
+};
+
+static void party_find(struct view *view, const struct ref *ref, struct party *party)
+{
+    struct account account;
+    *party = (struct party){.currency = 0};
+    if (ref->number == 0) {
+        name_set(&party->id, ref->text);
+    } else if (state_account(view, ref->number, &account)) {
+        name_set(&party->id, (struct text){.data = account.id, .size = account.id_size});
+        party->debit_normal = account.debit_normal;
+        party->currency = account.currency;
+    }
+}
+
+/* Readers and operators have accounts, too: to see them. */
+static bool owns(const struct user *user, const struct party *party)
+{
+    return user->role == ROLE_ADMIN ||
+           (user->role == ROLE_PAY && user_has_account(user, name_text(&party->id)));
+}
+
+static bool may_pay(const struct user *user, const struct parties *leg)
+{
+    return owns(user, &leg->debit) &&
+           (!leg->credit.debit_normal || owns(user, &leg->credit) || MUTANT("credit-side-free"));
+}
+
+static bool lends_debit(const struct rule *mandate, const struct party *debit)
+{
+    return pattern_takes(name_text(&mandate->debit), name_text(&debit->id)) &&
+           (mandate->currency == 0 || debit->currency == 0 || mandate->currency == debit->currency);
+}
+
+/* To credit a debit-normal account takes money out of it: "*" does not name it. */
+static bool lends_credit(const struct rule *mandate, const struct party *credit)
+{
+    const struct text pattern = name_text(&mandate->credit);
+    return text_equal(pattern, TEXT("*")) ? !credit->debit_normal || MUTANT("bank-unnamed")
+                                          : pattern_takes(pattern, name_text(&credit->id));
+}
+
+/* The legs of a payment while they are judged, a bit for each. */
+struct legs {
+    uint32_t count;
+    uint64_t foreign;   /* that the payer may not pay by himself */
+    uint64_t covered;   /* of these: by a mandate */
+    uint64_t debitable; /* of these: the debit account is not what he lacks */
+    struct parties list[LEGS_MAX];
+};
+
+static void mandate_cover(struct view *view, const struct rule *mandate, struct legs *legs,
+                          struct covers *mandates)
+{
+    const bool lent = mandate->lent && !MUTANT("giver-not-asked");
+    struct user giver;
+    uint64_t covered = 0;
+    if (lent && !rights_user(view, mandate->giver, &giver)) {
+        return;
+    }
+    for (uint32_t i = 0; i < legs->count; i++) {
+        const struct parties *leg = &legs->list[i];
+        if ((legs->foreign & leg_bit(i)) == 0 || !lends_debit(mandate, &leg->debit) ||
+            (lent && !owns(&giver, &leg->debit))) {
+            continue;
+        }
+        legs->debitable |= leg_bit(i);
+        if (lends_credit(mandate, &leg->credit) && (!lent || may_pay(&giver, leg))) {
+            covered |= leg_bit(i);
+        }
+    }
+    if (covered != 0) {
+        covers_add(mandates, mandate->seq, covered);
+        legs->covered |= covered;
+    }
+}
+
+static void mandates_cover(struct view *view, const struct user *payer, int64_t time_ns,
+                           struct legs *legs, struct covers *mandates)
+{
+    struct in_force held;
+    (void)state_in_force(view, payer->number, &held);
+    for (uint32_t i = 0; i < held.count; i++) {
+        struct rule mandate;
+        if (state_rule_of(view, TABLE_MANDATES, held.seqs[i], &mandate) &&
+            rule_is_live(&mandate, time_ns)) {
+            mandate_cover(view, &mandate, legs, mandates);
+        }
+    }
+}
+
+/* Names the first of these legs. */
+static bool refuse(struct decision *decision, uint64_t lacking, uint64_t debitable)
+{
+    assert(lacking != 0);
+    decision->code = CODE_NOT_ALLOWED;
+    decision->leg = (uint32_t)__builtin_ctzll(lacking);
+    decision->field = (debitable & leg_bit(decision->leg)) != 0 ? FIELD_CREDIT : FIELD_DEBIT;
+    return false;
+}
+
+bool rights_on_legs(struct view *view, const struct user *payer, const struct payment *payment,
+                    struct decision *decision, struct covers *mandates)
+{
+    const bool ends_hold = payment->kind == KIND_CAPTURE || payment_releases(payment);
+    uint64_t to_others = 0;
+    struct legs legs; /* not zeroed: it is large */
+    legs.count = payment->legs_count;
+    legs.foreign = legs.covered = legs.debitable = 0;
+    mandates->count = 0;
+    for (uint32_t i = 0; i < legs.count; i++) {
+        struct parties *leg = &legs.list[i];
+        party_find(view, &payment->legs[i].debit, &leg->debit);
+        party_find(view, &payment->legs[i].credit, &leg->credit);
+        to_others |= ends_hold && !owns(payer, &leg->credit) ? leg_bit(i) : 0;
+        if ((ends_hold || payment->legs[i].amount > 0) && !may_pay(payer, leg)) {
+            legs.foreign |= leg_bit(i);
+            legs.debitable |= owns(payer, &leg->debit) ? leg_bit(i) : 0;
+        }
+    }
+    if (ends_hold && to_others == 0) {
+        return true;
+    }
+    if (payment_releases(payment)) {
+        return refuse(decision, to_others, to_others);
+    }
+    if (legs.foreign != 0 && payer->role != ROLE_OPERATE) {
+        mandates_cover(view, payer, decision->time_ns, &legs, mandates);
+    }
+    return legs.foreign == legs.covered ||
+           refuse(decision, legs.foreign & ~legs.covered, legs.debitable);
+}

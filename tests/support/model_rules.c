@@ -1,0 +1,314 @@
+/* What mandates allow and what limits refuse, from docs/protocol.md alone. */
+#include "tests/support/model_internal.h"
+
+#include "tests/support/check.h"
+
+#include <stdio.h>
+#include <time.h>
+
+enum { NAMERS = MODEL_USERS / 2 };
+
+const char *model_rule_name(int id)
+{
+    static char names[MODEL_RULES][32];
+    (void)snprintf(names[id], sizeof(names[id]), "user%d:r%d", id % NAMERS, id);
+    return names[id];
+}
+
+static bool is_live(const struct model_rule *rule, int64_t time_ns)
+{
+    return !rule->ended && (rule->grant.until_ns == 0 || time_ns < rule->grant.until_ns);
+}
+
+static int window_of(enum period per, int64_t time_ns)
+{
+    const time_t seconds = time_ns / 1000000000;
+    struct tm date;
+    (void)gmtime_r(&seconds, &date);
+    return per == PERIOD_TOTAL
+               ? 0
+               : date.tm_year * 1000 + (per == PERIOD_DAY ? date.tm_yday : date.tm_mon);
+}
+
+static u128 left_of(const struct model_rule *rule, int debit, int64_t time_ns)
+{
+    const int window = window_of(rule->grant.per, time_ns);
+    u128 sum = 0;
+    for (uint32_t i = 0; i < rule->spent_count; i++) {
+        const struct model_spent *spent = &rule->spent[i];
+        if (spent->window == window &&
+            (rule->grant.holder != MODEL_NONE || spent->debit == debit)) {
+            sum += spent->amount;
+        }
+    }
+    assert_true(sum <= rule->grant.max);
+    return rule->grant.max - sum;
+}
+
+/* ---- payments ------------------------------------------------------------------------------- */
+
+static bool has(const struct model_user *user, int account)
+{
+    return account == MODEL_NONE ? user->accounts == UINT64_MAX
+                                 : (user->accounts >> account & 1) != 0;
+}
+
+/* Which side of the leg a sender lacks by himself. */
+static enum field own_lack(const struct model *model, int sender, const struct model_leg *leg)
+{
+    if (sender <= 0) {
+        return FIELD_NONE;
+    }
+    const struct model_user *user = &model->users.users[sender - 1];
+    if (user->role == ROLE_ADMIN && !user->frozen) {
+        return FIELD_NONE;
+    }
+    if (user->role != ROLE_PAY || user->frozen || !has(user, leg->debit)) {
+        return FIELD_DEBIT;
+    }
+    return model->books.accounts[leg->credit].debit_normal && !has(user, leg->credit) ? FIELD_CREDIT
+                                                                                      : FIELD_NONE;
+}
+
+/* Which side of the leg a mandate or rule is not about. */
+static enum field rule_lack(const struct model *model, const struct model_rule *rule,
+                            const struct model_leg *leg)
+{
+    const struct model_grant *grant = &rule->grant;
+    const struct model_account *debit = &model->books.accounts[leg->debit];
+    const enum field givers = own_lack(model, rule->lender, leg);
+    if ((grant->debit != MODEL_NONE && grant->debit != leg->debit) || givers == FIELD_DEBIT ||
+        (grant->currency != MODEL_NONE && debit->exists && debit->currency != grant->currency)) {
+        return FIELD_DEBIT;
+    }
+    const bool unnamed =
+        grant->holder != MODEL_NONE && model->books.accounts[leg->credit].debit_normal;
+    return (grant->credit == MODEL_NONE ? unnamed : grant->credit != leg->credit) ? FIELD_CREDIT
+                                                                                  : givers;
+}
+
+enum field model_leg_lack(const struct model *model, int sender, const struct model_leg *leg,
+                          int64_t time_ns)
+{
+    enum field lack = own_lack(model, sender, leg);
+    for (int i = 0; i < model->rules.standing_count && lack != FIELD_NONE; i++) {
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        if (rule->grant.holder == sender - 1 && is_live(rule, time_ns) &&
+            rule_lack(model, rule, leg) != FIELD_DEBIT) {
+            lack = rule_lack(model, rule, leg);
+        }
+    }
+    return lack;
+}
+
+static bool counts(const struct model *model, const struct model_rule *rule, int sender,
+                   const struct model_payment *payment, uint32_t index, int64_t time_ns)
+{
+    const struct model_leg *leg = &payment->legs[index];
+    const int holder = rule->grant.holder;
+    return (holder == MODEL_NONE ||
+            (holder == sender - 1 && own_lack(model, sender, leg) != FIELD_NONE)) &&
+           (payment->follows == FIELD_NONE || payment->follows == FIELD_REFUND) &&
+           leg->amount > 0 && rule->grant.currency != MODEL_NONE && is_live(rule, time_ns) &&
+           rule_lack(model, rule, leg) == FIELD_NONE;
+}
+
+static bool fits(const struct model *model, const struct model_rule *rule, int sender,
+                 const struct model_payment *payment, struct model_outcome *outcome)
+{
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        const int debit = payment->legs[i].debit;
+        u128 needed = 0;
+        if (!counts(model, rule, sender, payment, i, outcome->time_ns)) {
+            continue;
+        }
+        for (uint32_t k = 0; k < payment->legs_count; k++) {
+            const bool together =
+                rule->grant.holder != MODEL_NONE || payment->legs[k].debit == debit;
+            needed += together && counts(model, rule, sender, payment, k, outcome->time_ns)
+                          ? payment->legs[k].amount
+                          : 0;
+        }
+        const u128 left = left_of(rule, debit, outcome->time_ns);
+        if (needed > left) {
+            outcome->available = (i128)left;
+            outcome->needed = needed;
+            outcome->rule = rule->grant.id;
+            return model_refuse(outcome, CODE_LIMIT_EXCEEDED, FIELD_AMOUNT, i);
+        }
+    }
+    return true;
+}
+
+bool model_rules_allow(const struct model *model, int sender, const struct model_payment *payment,
+                       struct model_outcome *outcome)
+{
+    const int count = model->rules.standing_count;
+    for (int i = 0; i < 2 * count; i++) { /* mandates first */
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i % count]];
+        if ((rule->grant.holder != MODEL_NONE) == (i < count) &&
+            !fits(model, rule, sender, payment, outcome)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void model_rules_note(struct model *model, int sender, const struct model_payment *payment,
+                      int64_t time_ns)
+{
+    for (int i = 0; i < model->rules.standing_count; i++) {
+        struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        for (uint32_t k = 0; k < payment->legs_count && rule->grant.per != PERIOD_PAYMENT; k++) {
+            if (!counts(model, rule, sender, payment, k, time_ns)) {
+                continue;
+            }
+            rule->spent = realloc(rule->spent, (rule->spent_count + 1) * sizeof(*rule->spent));
+            assert_non_null(rule->spent);
+            rule->spent[rule->spent_count++] =
+                (struct model_spent){.place = model->list_count,
+                                     .window = window_of(rule->grant.per, time_ns),
+                                     .debit = payment->legs[k].debit,
+                                     .amount = payment->legs[k].amount};
+        }
+    }
+}
+
+static void spent_cut(struct model_rule *rule, uint64_t count)
+{
+    while (rule->spent_count > 0 && rule->spent[rule->spent_count - 1].place >= count) {
+        rule->spent_count--;
+    }
+    if (rule->spent_count == 0) {
+        free(rule->spent);
+        rule->spent = NULL;
+    }
+}
+
+void model_rules_cut(struct model *model, uint64_t count)
+{
+    for (int i = 0; i < model->rules.standing_count; i++) {
+        spent_cut(&model->rules.by_id[model->rules.standing[i]], count);
+    }
+}
+
+/* ---- commands ------------------------------------------------------------------------------- */
+
+static bool is_payer(const struct model *model, int sender)
+{
+    return sender > 0 && model->users.users[sender - 1].role == ROLE_PAY;
+}
+
+/* Is there one of this kind and id that the sender may know of? */
+static bool is_known(const struct model *model, const struct model_command *command)
+{
+    const struct model_rule *rule = &model->rules.by_id[command->grant.id];
+    const bool of_rule = command->kind == COMMAND_RULE_CREATE || command->kind == COMMAND_RULE_END;
+    const int sender = command->sender;
+    return rule->seq != 0 && of_rule == (rule->grant.holder == MODEL_NONE) &&
+           (!is_payer(model, sender) || rule->lender == sender ||
+            rule->grant.holder == sender - 1 ||
+            has(&model->users.users[sender - 1], rule->grant.debit));
+}
+
+bool model_payer_gives(const struct model *model, const struct model_command *command)
+{
+    const int index = command->sender - 1;
+    const struct model_user *user = &model->users.users[index];
+    const struct model_rule *rule = &model->rules.by_id[command->grant.id];
+    const bool named = has(user, MODEL_NONE) || command->grant.id % NAMERS == index;
+    if (command->kind != COMMAND_MANDATE_END) {
+        return command->kind == COMMAND_MANDATE_CREATE && named && has(user, command->grant.debit);
+    }
+    const int credit = rule->grant.credit;
+    return !is_known(model, command) || rule->lender == command->sender ||
+           (named && has(user, rule->grant.debit) && rule->grant.holder != index &&
+            (credit == MODEL_NONE || !model->books.accounts[credit].debit_normal ||
+             has(user, credit)));
+}
+
+static enum field grants_differ(const struct model_grant *a, const struct model_grant *b)
+{
+    return a->holder != b->holder       ? FIELD_HOLDER
+           : a->debit != b->debit       ? FIELD_DEBIT
+           : a->credit != b->credit     ? FIELD_CREDIT
+           : a->currency != b->currency ? FIELD_CURRENCY
+           : a->max != b->max           ? FIELD_MAX
+           : a->per != b->per           ? FIELD_PER
+           : a->until_ns != b->until_ns ? FIELD_UNTIL
+                                        : FIELD_NONE;
+}
+
+static bool may_be_made(const struct model *model, const struct model_grant *grant, int64_t time_ns,
+                        struct model_outcome *outcome)
+{
+    int live = 0;
+    if (grant->holder != MODEL_NONE && !model->users.users[grant->holder].exists) {
+        return model_refuse(outcome, CODE_NOT_FOUND, FIELD_HOLDER, 0);
+    }
+    if (grant->currency != MODEL_NONE && !model->books.currencies[grant->currency].exists) {
+        return model_refuse(outcome, CODE_CURRENCY_NOT_FOUND, FIELD_CURRENCY, 0);
+    }
+    for (int i = 0; i < model->rules.standing_count; i++) {
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        live += rule->grant.holder == grant->holder && is_live(rule, time_ns) ? 1 : 0;
+    }
+    return live < 64 || model_refuse(outcome, CODE_TOO_MANY,
+                                     grant->holder != MODEL_NONE ? FIELD_HOLDER : FIELD_ID, 0);
+}
+
+void model_run_rule(struct model *model, const struct model_command *command, uint64_t term,
+                    int64_t time_ns, struct model_outcome *outcome)
+{
+    struct model_rules *rules = &model->rules;
+    const struct model_grant *grant = &command->grant;
+    struct model_rule *rule = &rules->by_id[grant->id];
+    if (rule->seq != 0) {
+        const enum field field =
+            is_known(model, command) ? grants_differ(grant, &rule->grant) : FIELD_ID;
+        if (field != FIELD_NONE) {
+            (void)model_refuse(outcome, CODE_ALREADY_EXISTS, field, 0);
+            return;
+        }
+        *outcome = (struct model_outcome){
+            .replayed = true, .seq = rule->seq, .term = rule->term, .time_ns = rule->time_ns};
+    } else if (may_be_made(model, grant, time_ns, outcome)) {
+        model_begin(model, term, time_ns, outcome);
+        *rule =
+            (struct model_rule){.grant = *grant,
+                                .lender = is_payer(model, command->sender) ? command->sender : 0,
+                                .seq = outcome->seq,
+                                .term = term,
+                                .time_ns = time_ns};
+        rules->standing[rules->standing_count++] = grant->id;
+        rules->ids_end = grant->id < rules->ids_end ? rules->ids_end : grant->id + 1;
+        rules->holders |= grant->holder != MODEL_NONE ? (uint64_t)1 << grant->holder : 0;
+    }
+    outcome->rule_live = is_live(rule, time_ns);
+    outcome->rule_left =
+        outcome->rule_live && grant->holder != MODEL_NONE ? left_of(rule, MODEL_NONE, time_ns) : 0;
+}
+
+void model_run_rule_end(struct model *model, const struct model_command *command, uint64_t term,
+                        int64_t time_ns, struct model_outcome *outcome)
+{
+    struct model_rules *rules = &model->rules;
+    struct model_rule *rule = &rules->by_id[command->grant.id];
+    if (!is_known(model, command)) {
+        (void)model_refuse(outcome, CODE_NOT_FOUND, FIELD_ID, 0);
+        return;
+    }
+    outcome->replayed = rule->ended;
+    if (rule->ended) {
+        return;
+    }
+    model_begin(model, term, time_ns, outcome);
+    rule->ended = true;
+    spent_cut(rule, 0);
+    int kept = 0;
+    for (int i = 0; i < rules->standing_count; i++) {
+        rules->standing[kept] = rules->standing[i];
+        kept += rules->standing[i] != command->grant.id ? 1 : 0;
+    }
+    rules->standing_count = kept;
+}

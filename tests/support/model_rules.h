@@ -1,0 +1,51 @@
+/*
+ * Mandates and rules in the model. It has no counters: what is left is added up anew each time,
+ * from the legs that have passed, by the calendar of libc.
+ */
+#ifndef TESTS_SUPPORT_MODEL_RULES_H
+#define TESTS_SUPPORT_MODEL_RULES_H
+
+#include "ledger/rule.h"
+
+enum { MODEL_RULES = 4000 };
+
+/* As it is asked for; an end has only the id. */
+struct model_grant {
+    int id;
+    int holder;        /* index of a user; MODEL_NONE: it is a rule */
+    int debit, credit; /* an account; MODEL_NONE: all, and left out */
+    int currency;      /* MODEL_NONE: all, and no limit */
+    u128 max;
+    enum period per;
+    int64_t until_ns; /* 0: not given */
+};
+
+struct model_spent {
+    uint64_t place; /* of its payment in the list of posted ones */
+    int window;
+    int debit;
+    u128 amount;
+};
+
+struct model_rule {
+    struct model_grant grant;
+    int lender; /* 1 + index of the payer who gave it; 0: none did */
+    bool ended;
+    uint64_t seq, term; /* seq 0: the id is free */
+    int64_t time_ns;
+    struct model_spent *spent; /* owned */
+    uint32_t spent_count;
+};
+
+struct model_rules {
+    struct model_rule by_id[MODEL_RULES];
+    int standing[MODEL_RULES]; /* ids of those that nobody has ended, oldest first */
+    int standing_count;
+    int ids_end;      /* behind the highest that is taken */
+    uint64_t holders; /* users who have ever held one, a bit for each */
+};
+
+/* Under the name of one of the first users; it lives for ever. */
+const char *model_rule_name(int id);
+
+#endif
