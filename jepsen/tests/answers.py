@@ -153,7 +153,7 @@ def read(ledger, stamps, f, params, requests):
                 for a in accounts if accounts[a].opened_seq <= seq]
         start = int(params.get("cursor") or 0)
         end = start + params.get("limit", 100)
-        if seq % 3 == 0:  # a page may end early, or at once
+        if seq % 3 == 0 and not start:  # a page may end early, or at once
             end = min(end, start + seq % 7)
         return {"accounts": rows[start:end], "cursor": str(end) if end < len(rows) else None,
                 **stamp}, None
