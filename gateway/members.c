@@ -135,6 +135,12 @@ enum code members_prepare(const struct gateway_backend *backend, const struct ca
     const struct members_wish *wish = &call->rpc.members;
     struct cluster_status status = {.leader = 0};
     backend->status(backend->data, &status);
+    /* To a node that has just joined everybody would seem removed. */
+    if (votes_after(&status, &(struct members_wish){.want = MEMBERS_AS_THEY_ARE}) == 0) {
+        failure_set(failure, CODE_NOT_NOW, NULL,
+                    "this node does not know the members yet: ask another one");
+        return CODE_NOT_NOW;
+    }
     if (members_are_so(&status, wish)) {
         return CODE_OK;
     }

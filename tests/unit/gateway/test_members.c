@@ -81,12 +81,23 @@ static void who_must_be_up_first_is_named(void **state)
     assert_int_equal(wished.want, MEMBERS_AS_THEY_ARE);
 }
 
+static void who_knows_no_members_does_not_judge(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < cluster.nodes_count; i++) {
+        cluster.nodes[i].votes = false;
+    }
+    assert_int_equal(ask(MEMBERS_ADD, 4, 5), CODE_NOT_NOW);
+    assert_int_equal(ask(MEMBERS_REMOVE, 2, 3), CODE_NOT_NOW);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(nodes_come_and_go_in_pairs, set_up),
         cmocka_unit_test_setup(what_is_so_already_is_not_asked_for, set_up),
         cmocka_unit_test_setup(who_must_be_up_first_is_named, set_up),
+        cmocka_unit_test_setup(who_knows_no_members_does_not_judge, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
