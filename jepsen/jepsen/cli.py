@@ -41,7 +41,7 @@ def _parser():
     test_parser = commands.add_parser("test", help="one run")
     test_parser.add_argument("-w", "--workload", default="transfer", choices=list(WORKLOADS))
     test_parser.add_argument("-n", "--nemesis", default="none",
-                             help="faults, with commas; all; none (the default)")
+                             help="faults and tasks, with commas; all; tasks; none (the default)")
     test_parser.add_argument("--nodes", type=int, default=3, choices=(3, 5))
     test_parser.add_argument("--window", type=float, default=nemesis.WINDOW_S,
                              help="seconds for which each fault is in force")
@@ -93,12 +93,15 @@ def budget_seconds(text):
     return int(found[1]) * {"s": 1, "m": 60, "h": 3600}[found[2]]
 
 
-def check_binaries(build):
+def check_binaries(build, upgrades=False):
     """A run without a product says nothing about it, least of all about a mutant."""
     for name in ("payledgerd", "payledger"):
         if not os.access(os.path.join(build, name), os.X_OK):
             raise ValueError(f"--build {build}: there is no {name}; "
                              "scripts/build release makes build/release")
+    if upgrades and not os.access(paths.next_program(build), os.X_OK):
+        raise ValueError(f"there is no {paths.next_program(build)} to upgrade to; "
+                         "scripts/build next payledgerd makes it")
 
 
 def doctor(options):
@@ -115,7 +118,7 @@ def test(options):
     if mutant:
         mutant_files.build([mutant], say)
         build = mutant.build(build)
-    check_binaries(build)
+    check_binaries(build, "upgrade" in faults)
     run = runner.Options(options.workload, faults, options.nodes, options.time, options.rate,
                          seed_of(options), build, mutant, verbose=True, window_s=options.window)
     say(run.command())
@@ -125,7 +128,7 @@ def test(options):
 
 
 def matrix(options):
-    check_binaries(options.build)
+    check_binaries(options.build, upgrades=True)
     options.budget_s = budget_seconds(options.budget)
     seed = seed_of(options)
     full = options.budget_s is None
@@ -136,7 +139,7 @@ def matrix(options):
 
 
 def soak(options):
-    check_binaries(options.build)
+    check_binaries(options.build, upgrades=True)
     options.budget_s = budget_seconds(options.budget)
     seed = seed_of(options)
     command = f"jepsen/run soak --budget {options.budget} --seed {seed}"

@@ -14,6 +14,7 @@ import subprocess
 import time
 
 from . import net
+from .backups import Backups
 from .client import ERRORS, Link, Lost
 from .clock import Clock
 from .disk import Disk
@@ -25,9 +26,17 @@ DIGEST_EVERY = 5  # statuses
 CORE_BYTES_MAX = 512 << 20
 DISK_MB = 512
 DISK_RESERVE_MB = 16
-STATUS_FIELDS = ("id", "role", "term", "seq", "index", "digest", "reachable", "clock_offset_ns")
+STATUS_FIELDS = ("id", "role", "term", "seq", "index", "digest", "reachable", "clock_offset_ns",
+                 "votes", "version")
+TRY_AGAIN, TRY_AGAIN_S = 75, 30
 RESTARTED_STATUSES = (74, 75)  # as docs/operations.md tells a supervisor
 SERVING = b"serves clients at"  # the log line of a node that takes part
+
+
+class ProgramFailed(RuntimeError):
+    def __init__(self, done):
+        self.status = done.returncode
+        super().__init__(f"{' '.join(done.args)}: status {self.status}\n{done.stdout}{done.stderr}")
 
 
 class Node:
@@ -36,6 +45,7 @@ class Node:
         self.name = f"n{number}"
         self.directory = directory
         self.log_directory = log_directory
+        self.program = self.config = None  # paths, for its next start
         self.process = None
         self.pid = None
         self.held = True  # the supervisor does not start it
@@ -59,7 +69,7 @@ class Node:
 
 class Cluster:
     """options: build, nodes, seed, disks (bool), clocks (bool), environment {name: value},
-    preloads"""
+    preloads, spares (how many nodes may be added), next (the next release's program, or None)"""
 
     def __init__(self, scratch, store, history, options):
         self.scratch = scratch
@@ -67,9 +77,12 @@ class Cluster:
         self.history = history
         self.options = options
         self.build = os.path.join(scratch, "bin")
-        self.config = os.path.join(scratch, "cluster.conf")
+        self.next_program = os.path.join(self.build, "payledgerd-next")
         self.network = None
         self.nodes = []
+        self.spares = []  # nodes that are no members
+        self.backups = Backups(self)
+        self.seqs_seen = set()  # of which a node told its digest
         self.faults_on = {}  # node name -> faults that may end its process by themselves
         self.last_status = {}  # node name -> its last status, None where it gave none
         self.closing = False
@@ -83,10 +96,14 @@ class Cluster:
         os.makedirs(self.build)
         for name in ("payledgerd", "payledger"):
             shutil.copy2(os.path.join(self.options["build"], name), self.build)
-        self.network = net.Network(count, seed)
-        for number in range(1, count + 1):
+        if self.options.get("next"):
+            shutil.copy2(self.options["next"], self.next_program)
+        total = count + self.options.get("spares", 0)
+        self.network = net.Network(total, seed)
+        for number in range(1, total + 1):
             node = Node(number, os.path.join(self.scratch, f"n{number}"),
                         os.path.join(self.store, f"n{number}"))
+            node.program = os.path.join(self.build, "payledgerd")
             os.makedirs(node.directory)
             os.makedirs(node.log_directory)
             if self.options.get("disks"):
@@ -95,24 +112,33 @@ class Cluster:
                                  seed * 10 + number)
             if self.options.get("clocks"):
                 node.clock = Clock(os.path.join(node.directory, "clock"))
-            self.nodes.append(node)
-        with open(self.config, "w", encoding="utf-8") as file:
-            file.write(self._config())
-        shutil.copy2(self.config, self.store)
-        self._program("payledger", "pki", "init", "--dir", os.path.join(self.scratch, "pki"),
-                      "--nodes", str(count))
+            (self.nodes if number <= count else self.spares).append(node)
+        # The first nodes are never told of the spares: they have to find them by themselves.
+        if self.spares:
+            self._configure(self.nodes + self.spares, "grown.conf")
+        self._configure(self.nodes, "cluster.conf")
+        self.execute(os.path.join(self.build, "payledger"), "pki", "init", "--dir",
+                     os.path.join(self.scratch, "pki"), "--nodes", str(total))
         for node in self.nodes:
-            self._program("payledgerd", "format", "--config", self.config, "--node",
-                          str(node.number))
+            self.execute(*_command(node, "format"))
+        for node in self.nodes + self.spares:
             if node.disk:
                 node.disk.canary_synced()
 
-    def _config(self):
+    def _configure(self, nodes, name):
+        path = os.path.join(self.scratch, name)
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(self._config(nodes))
+        shutil.copy2(path, self.store)
+        for node in nodes:
+            node.config = path
+
+    def _config(self, nodes):
         data = "n{id}/mnt/data" if self.options.get("disks") else "n{id}/data"
         lines = ['cluster = "jepsen"', "workers = 2", "map_mb = 1024", f'data = "{data}"',
                  "insecure_open = true", "request_timeout_ms = 3000",
                  f"disk_reserve_mb = {DISK_RESERVE_MB}"]
-        for node in self.nodes:
+        for node in nodes:
             address = net.address(node.number)
             lines.append(f'node {node.number} {{ peer = "{address}:{PEER_PORT}"  '
                          f'client = "{address}:{CLIENT_PORT}" }}')
@@ -123,16 +149,29 @@ class Cluster:
                      "snapshot_trailing = 64 }")
         return "\n".join(lines) + "\n"
 
-    def _program(self, name, *arguments):
-        done = subprocess.run([os.path.join(self.build, name), *arguments], capture_output=True,
-                              text=True, timeout=60, check=False, cwd=self.scratch)
+    def execute(self, *command):
+        """Returns what it printed. Raises ProgramFailed."""
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False,
+                              cwd=self.scratch)
         if done.returncode != 0:
-            raise RuntimeError(f"{name} {arguments}: status {done.returncode}\n{done.stdout}"
-                               f"{done.stderr}")
+            raise ProgramFailed(done)
+        return done.stdout
+
+    async def insist(self, node, verb, *arguments):
+        """Executes a command of payledgerd at a node, again while it says "try again"."""
+        deadline = time.monotonic() + TRY_AGAIN_S
+        while True:
+            try:
+                return await asyncio.to_thread(self.execute, *_enter(node), *_command(node, verb),
+                                               *arguments)
+            except ProgramFailed as failed:
+                if failed.status != TRY_AGAIN or time.monotonic() > deadline:
+                    raise
+            await asyncio.sleep(0.2)
 
     def vouch(self, node):
         """Says that a node's files were copied while it was stopped, and that none are missing."""
-        self._program("payledgerd", "moved", "--config", self.config, "--node", str(node.number))
+        self.execute(*_command(node, "moved"))
 
     def url(self, node):
         return f"ws://{net.address(node.number)}:{CLIENT_PORT}/v1"
@@ -150,11 +189,25 @@ class Cluster:
 
     def start(self):
         for node in self.nodes:
-            node.held = False
-            node.wanted.set()
+            self.release(node)
+        for node in self.nodes + self.spares:
             node.task = asyncio.ensure_future(self._supervise(node))
             self.tasks.append(node.task)
             self.tasks.append(asyncio.ensure_future(self._watch(node)))
+
+    async def join(self, node):
+        """Starts a node that is down with an empty disk, for the others to take it in."""
+        shutil.rmtree(node.data, ignore_errors=True)
+        await self.insist(node, "join")
+        if node in self.spares:
+            self.spares.remove(node)
+            self.nodes.append(node)
+        self.release(node)
+
+    def leave(self, node):
+        """The node was removed, and has ended."""
+        self.nodes.remove(node)
+        self.spares.append(node)
 
     async def _supervise(self, node):
         while not self.closing:
@@ -163,6 +216,7 @@ class Cluster:
             status = await node.process.wait()
             pid, node.pid = node.pid, None
             node.paused = False
+            self.last_status[node.name] = None
             ended = {"status": status if status >= 0 else None,
                      "signal": -status if status < 0 else None}
             cause = node.cause or self._excuse(node, status)
@@ -194,10 +248,9 @@ class Cluster:
             log.write(f"--- start {node.starts} of {node.name}\n".encode())
             log.flush()
             node.process = await asyncio.create_subprocess_exec(
-                "nsenter", f"--net=/run/netns/{node.name}", "setpriv", "--pdeathsig", "KILL",
+                *_enter(node), "setpriv", "--pdeathsig", "KILL",
                 "env", *(f"{k}={v}" for k, v in variables.items()),
-                os.path.join(self.build, "payledgerd"), "start", "--config", self.config,
-                "--node", str(node.number), stdin=asyncio.subprocess.DEVNULL, stdout=log,
+                *_command(node, "start"), stdin=asyncio.subprocess.DEVNULL, stdout=log,
                 stderr=log, cwd=node.log_directory, start_new_session=True, preexec_fn=_limits)
         node.pid = node.process.pid
         self.history.cluster("node-start", {"node": node.name, "pid": node.pid})
@@ -302,6 +355,7 @@ class Cluster:
                  "leader": None if leader is None else f"n{leader}", "nodes": rows,
                  "ready": result.get("ready"), "counters": result["counters"]}
         self.last_status[node.name] = value
+        self.seqs_seen.update(row["seq"] for row in rows if row.get("digest") and "seq" in row)
         self.history.cluster("status", value)
 
     def leader(self):
@@ -326,6 +380,11 @@ class Cluster:
             return None
         return next((row for row in status["nodes"] if row["id"] == node.name), None)
 
+    def voters(self, node):
+        """The names of those that vote, as this node knows."""
+        status = self.last_status.get(node.name) or {"nodes": ()}
+        return {row["id"] for row in status["nodes"] if row["votes"]}
+
     async def wait_ready(self, seconds):
         """Waits until one leads and every lasting node is ready; returns whether that came."""
         deadline = time.monotonic() + seconds
@@ -344,16 +403,16 @@ class Cluster:
 
     # ---- end -----------------------------------------------------------------------------------
 
-    async def stop(self):
-        """SIGTERM for those that run: an orderly end is judged too."""
-        for node in self.nodes:
+    async def terminate(self, nodes):
+        """SIGTERM for those that run, which stay down: an orderly end is judged too."""
+        for node in nodes:
             self.hold(node)
             self.resume(node)
             if node.alive:
                 node.cause = "stop"
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(node.pid, signal.SIGTERM)
-        for node in self.nodes:
+        for node in nodes:
             if not await self.gone(node, 8):
                 self.history.cluster("problem", f"{node.name} did not end within 8 s of SIGTERM")
                 self.kill(node, "kill")
@@ -368,7 +427,7 @@ class Cluster:
         for task in self.tasks:
             task.cancel()
         await asyncio.gather(*self.tasks, return_exceptions=True)
-        for node in self.nodes:
+        for node in self.nodes + self.spares:
             if node.disk:
                 node.disk.close()
             if node.clock:
@@ -383,6 +442,14 @@ class Cluster:
         if any(name.startswith("core") for node in self.nodes
                for name in os.listdir(node.log_directory)):
             shutil.copy2(os.path.join(self.build, "payledgerd"), self.store)
+
+
+def _enter(node):
+    return "nsenter", f"--net=/run/netns/{node.name}"
+
+
+def _command(node, verb):
+    return node.program, verb, "--config", node.config, "--node", str(node.number)
 
 
 def _limits():

@@ -112,6 +112,7 @@ class Commands:
         for op in run.ops:
             self._gather(op)
         self._first_level(run)
+        self._later_levels(run)
         self._settle_changes(run)
         self._settle()
 
@@ -192,6 +193,13 @@ class Commands:
         said = re.search(r" level (\d+)", run.settings.get("versions", {}).get("payledgerd", ""))
         if said and int(said.group(1)) > 1 and self.by_seq:
             self._keep(run.ops[0], "level", int(said.group(1)), {"seq": 1})
+
+    def _later_levels(self, run):
+        """The operator who upgrades is no client: the events say which seq that took."""
+        if any(window.fault == "upgrade" for window in run.windows):
+            for event in run.events.values():
+                if event["type"] == "cluster.upgraded":
+                    self._keep(run.ops[0], "level", event["to"], event)
 
     def _keep(self, op, kind, identity, answer):
         """A command that is no payment of a client; answer says its seq, and perhaps its time."""

@@ -101,6 +101,10 @@ class Fault:
     async def start(self):
         raise NotImplementedError
 
+    async def last(self, seconds):
+        """From `start` to `stop`."""
+        await asyncio.sleep(seconds)
+
     async def stop(self):
         raise NotImplementedError
 

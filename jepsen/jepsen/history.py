@@ -97,6 +97,10 @@ process "cluster", type info.
     f = feed        value {consumer, node, way, seqs: all that it was told, in order; differing: the
                            events among them that are not as first told; refused: a code that time
                            does not mend, if there was one}: a consumer's connection has ended
+    f = backup      value {number, node, seq, digest}: as `payledgerd backup` said
+    f = restored    value {number, seq, digest; accounts, events: what the restored node lists;
+                           until, earlier {seq, digest}: a restore up to that seq}
+    f = task-failed value {task, text, slow: it only did not come to its end}
     f = phase       value "main" | "heal" | "final" | "end": the phase begins
     f = problem     value: text; something in the harness went wrong: makes the run unknown
 """
@@ -136,6 +140,11 @@ FAULTS = (
     "slow-disk",
     "bit-flip",
     "clock",
+    "join",  # from here on: an operator's tasks
+    "resize",
+    "lead",
+    "upgrade",
+    "backup",
 )
 
 # What a client says itself. `connect`: no byte of the request left. The others: it was sent.

@@ -18,10 +18,10 @@ AGAIN_SEED = 500  # how far the seed of a second try is from that of the first
 Cell = collections.namedtuple("Cell", "workload faults nodes window_s",
                               defaults=(nemesis.WINDOW_S,))
 
-# For CI: each fault there is, and as many cells as the budget allows.
+# For CI: each fault and task there is, and as many cells as the budget allows.
 CI = [
     Cell("transfer", "partition,kill", 3),
-    Cell("holds", "kill,pause", 3),
+    Cell("holds", "tasks", 3),
     Cell("set", "power-cut,slow-disk", 3),
     Cell("register", "pause,partition", 3),
     Cell("idempotency", "packet,disk-full,io-error", 3),
@@ -29,20 +29,22 @@ CI = [
 ]
 
 DISKS = "disk-full,io-error,slow-disk"
+TASKS = "tasks,kill,partition"
 LONG_S = 20.0
 FULL = [Cell(workload, faults, nodes) for nodes, rows in (
     (3, {
         "transfer": ("none", "partition", "packet", "kill", "pause", "power-cut", DISKS, "bit-flip",
-                     "clock", "partition,kill", "all"),
-        "holds": ("partition", "kill", "pause", "power-cut", "bit-flip", "clock", "all"),
+                     "clock", "partition,kill", "all", TASKS),
+        "holds": ("partition", "kill", "pause", "power-cut", "bit-flip", "clock", "all", TASKS),
         "bank": ("partition", "packet", "kill", "power-cut", "bit-flip", "clock", "all"),
         "register": ("partition", "kill", "pause", "packet", "power-cut", "all"),
         "idempotency": ("partition", "packet", "kill", "power-cut", DISKS, "all"),
-        "set": ("partition", "kill", "power-cut", DISKS, "bit-flip", "all"),
+        "set": ("partition", "kill", "power-cut", DISKS, "bit-flip", "all", "join", "resize"),
         "session": ("partition", "packet", "kill", "pause", "all"),
     }),
     (5, {
-        "transfer": ("partition", "kill,pause", "power-cut", "all"),
+        "transfer": ("partition", "kill,pause", "power-cut", "all", TASKS),
+        "set": ("join", "resize"),
         "register": ("partition",),
         "bank": ("packet,partition",),
     })) for workload, cells in rows.items() for faults in cells]
@@ -51,7 +53,10 @@ FULL += [Cell("transfer", "partition", 3, LONG_S), Cell("transfer", "partition",
 
 
 def time_of(cell, time_s):
-    """Seconds of load: room for two windows at least."""
+    """Seconds of load: room for two windows at least, and for each task."""
+    names = cell.faults.split(",")
+    if "tasks" in names:
+        return max(time_s, nemesis.time_for(len(runner.known_faults(names))))
     return max(time_s, nemesis.QUIET_S + 2 * (cell.window_s + nemesis.PAUSE_S)) \
         if cell.window_s != nemesis.WINDOW_S else time_s
 
@@ -76,16 +81,18 @@ class Course:
     def run(self, cells):
         """Runs pairs of cell and seed while the budget lasts; returns the Totals."""
         begin = time.monotonic()
-        for cell, seed in cells:
+        for at, (cell, seed) in enumerate(cells):
             needed = time_of(cell, self.options.time) + RUN_OVERHEAD_S
             budget_s = self.options.budget_s
             if budget_s is not None and time.monotonic() - begin + needed > budget_s:
                 self.say(f"the budget is used up after {len(self.data['runs'])} runs")
+                for left, _ in cells[at:] if isinstance(cells, list) else ():  # a soak has no end
+                    self._skip(left, "no time is left")
                 break
             names = [n for n in cell.faults.split(",") if n != "none"]
             missing = [n for n in runner.known_faults(names) if n in self.missing]
             if missing:
-                self._skip(cell, names, missing)
+                self._skip(cell, "; ".join(f"{name}: {self.missing[name]}" for name in missing))
             else:
                 self._cell(cell, names, seed)
             write(self.path, self.data)
@@ -101,9 +108,8 @@ class Course:
     def skipped(self):
         return len(self.data["skipped"])
 
-    def _skip(self, cell, names, missing):
-        reason = "; ".join(f"{name}: {self.missing[name]}" for name in missing)
-        self.data["skipped"].append({"workload": cell.workload, "faults": names,
+    def _skip(self, cell, reason):
+        self.data["skipped"].append({"workload": cell.workload, "faults": cell.faults.split(","),
                                      "reason": reason})
         self.say(f"skipped: {cell.workload} under {cell.faults}: {reason}")
 

@@ -4,7 +4,10 @@ import asyncio
 import random
 import traceback
 
-from . import faults
+from . import faults, tasks
+
+KINDS = {**faults.ALL, **tasks.ALL}
+PLANS = {**faults.PLANS, **tasks.PLANS}
 
 QUIET_S = 3.0  # without faults at the beginning
 WINDOW_S = 5.0
@@ -13,6 +16,11 @@ PAUSE_S = PAUSE_MIN_S + 0.5  # with the time that ending it takes
 
 COMPANION_AFTER_S = 1.0  # after its fault has begun; it ends before that one does
 COMPANION_S = 2.5
+
+
+def time_for(count, window_s=WINDOW_S):
+    """Seconds in which a schedule has so many windows."""
+    return QUIET_S + count * (window_s + PAUSE_S) - PAUSE_S
 
 
 def schedule(names, time_s, seed, window_s=WINDOW_S, pause_s=PAUSE_S):
@@ -29,7 +37,7 @@ def schedule(names, time_s, seed, window_s=WINDOW_S, pause_s=PAUSE_S):
             rng.shuffle(turn)
         name = turn.pop()
         if not bags.get(name):
-            bags[name] = list(faults.PLANS[name])
+            bags[name] = list(PLANS[name])
             # The first plan is the one worth most; the others come in any order.
             first, rest = bags[name][0], bags[name][1:]
             rng.shuffle(rest)
@@ -38,7 +46,7 @@ def schedule(names, time_s, seed, window_s=WINDOW_S, pause_s=PAUSE_S):
         plan = bags[name].pop()
         companion = None
         # Where nothing goes on, a second fault would change nothing.
-        if together and plan not in ("all", "majority"):
+        if together and name in faults.COMPANIONS and plan not in ("all", "majority"):
             other = rng.choice(faults.COMPANIONS[name])
             companion = {"window": number + 1, "fault": other,
                          "plan": "storm" if other == "packet" else "one",
@@ -51,24 +59,19 @@ def schedule(names, time_s, seed, window_s=WINDOW_S, pause_s=PAUSE_S):
 
 
 class Nemesis:
-    def __init__(self, cluster, history, windows, end_s, say=None):
-        """end_s: when the load ends; no fault begins that could not last its time."""
+    def __init__(self, cluster, history, windows, say=None):
         self.cluster = cluster
         self.history = history
         self.windows = windows
-        self.end_s = end_s
         self.active = []  # faults in force, the newest last
         self.say = say or (lambda text: None)
 
     async def run(self):
-        """Carries out the schedule; whatever happens, nothing stays in force."""
+        """Carries out the whole schedule, late if need be; nothing stays in force."""
         now = asyncio.get_running_loop().time
         begin, healed = now(), 0.0
         for window in self.windows:
             at = max(begin + window["at_s"], healed + PAUSE_MIN_S)
-            if at + window["duration_s"] > begin + self.end_s:
-                self.say(f"window {window['window']}: left out, there is no time left")
-                continue
             await asyncio.sleep(at - now())
             try:
                 await self._one(window)
@@ -89,13 +92,12 @@ class Nemesis:
             await self._stop(*other)
             await asyncio.sleep(COMPANION_AFTER_S)
         else:
-            await asyncio.sleep(window["duration_s"])
+            await fault.last(window["duration_s"])
         await self._stop(fault, value, done)
 
     async def _start(self, window, within=None):
         """within: the fault in whose midst this one begins."""
-        fault = faults.ALL[window["fault"]](self.cluster, random.Random(window["seed"]),
-                                            window["plan"])
+        fault = KINDS[window["fault"]](self.cluster, random.Random(window["seed"]), window["plan"])
         leader, term = self.cluster.leader()
         value = {"window": window["window"], "fault": window["fault"], "plan": window["plan"],
                  **(fault.aim_within(within) if within else fault.aim())}

@@ -135,6 +135,9 @@ class Run:
         self.problems = []  # (time, text)
         self.events = {}  # seq -> the event, as it was first told
         self.feeds = []  # (time, value)
+        self.backups = []  # (time, value)
+        self.restores = []  # (time, value)
+        self.failed_tasks = []  # (time, value)
         self.phases = {}  # name -> time of its beginning
         self._take_all(records)
         self._commands = None
@@ -169,7 +172,9 @@ class Run:
             self.events[value["seq"]] = value
             return
         lists = {"status": self.statuses, "digest": self.digests, "node-start": self.starts,
-                 "node-exit": self.exits, "problem": self.problems, "feed": self.feeds}
+                 "node-exit": self.exits, "problem": self.problems, "feed": self.feeds,
+                 "backup": self.backups, "restored": self.restores,
+                 "task-failed": self.failed_tasks}
         lists[f].append((time, value))
 
     @property
@@ -195,7 +200,8 @@ class Run:
 
     def node_files(self):
         """(node, path) of each file of a node's directory."""
-        for node in self.nodes if self.directory else ():
+        started = {value["node"] for _, value in self.starts}
+        for node in sorted(started.union(self.nodes)) if self.directory else ():
             base = os.path.join(self.directory, node)
             for folder, _, names in os.walk(base):
                 for name in sorted(names):

@@ -10,3 +10,8 @@ MUTANTS = os.path.join(JEPSEN, "mutants")
 STORE = os.path.join(JEPSEN, "store")
 TOOLS_BUILT = os.path.join(STORE, "tools")
 BUILD = os.path.join(ROOT, "build", "release")
+
+
+def next_program(build):
+    """The next release's payledgerd, whose folder lies beside that of this build."""
+    return os.path.join(os.path.dirname(os.path.abspath(build)), "next", "payledgerd")

@@ -10,13 +10,14 @@ import subprocess
 import time
 import traceback
 
-from . import history as histories, nemesis, paths, report, sandbox
+from . import history as histories, nemesis, paths, report, sandbox, tasks
 from .client import Ask, Pool
-from .cluster import Cluster
+from .cluster import Cluster, ProgramFailed
 from .consumers import Consumers
 from .faults import NEEDS_CLOCKS, NEEDS_DISKS, PLANS
 from .workloads import ALL as WORKLOADS
 
+GROUPS = {"all": PLANS, "tasks": tasks.PLANS}
 THREADS_PER_NODE = 24
 CLIENT_TIMEOUT_S = 2.0
 SETUP_S = 30
@@ -24,7 +25,7 @@ HEAL_MIN_S = 4.0  # longer than any request lives in the nodes
 HEAL_MAX_S = 15.0
 FINAL_S = 60
 CONSUMERS_S = 15  # for the last events
-RUNS_LIMIT_S = 180  # beyond the time of the load: a run that takes longer is broken off
+RUNS_LIMIT_S = 180  # beyond twice the time of the load: a run that takes longer is broken off
 
 
 class Options:
@@ -68,7 +69,7 @@ def run(options):
     directory = _directory(options.name)
     try:
         asyncio.run(asyncio.wait_for(_Run(options, directory).go(),
-                                     options.time_s + RUNS_LIMIT_S))
+                                     2 * options.time_s + RUNS_LIMIT_S))
     except Exception:  # noqa: BLE001: the report says what broke; the next run goes on
         with open(os.path.join(directory, "harness.txt"), "a", encoding="utf-8") as file:
             file.write(traceback.format_exc())
@@ -122,6 +123,8 @@ class _Run:
                 "build": options.build, "nodes": options.nodes, "seed": options.seed,
                 "disks": any(f in NEEDS_DISKS for f in options.faults),
                 "clocks": any(f in NEEDS_CLOCKS for f in options.faults),
+                "spares": 5 - options.nodes if "resize" in options.faults else 0,
+                "next": paths.next_program(options.build) if "upgrade" in options.faults else None,
                 "environment": mutant.environment if mutant else {},
                 "preloads": mutant.preload_paths() if mutant else []})
             try:
@@ -136,7 +139,8 @@ class _Run:
                 finally:
                     await self.consumers.close()
                 await self.pool.close()
-                await self.cluster.stop()
+                await self.cluster.terminate(self.cluster.nodes)
+                await self._restore()
             finally:
                 if self.pool:
                     await self.pool.close()
@@ -154,11 +158,10 @@ class _Run:
                 self.history.cluster("problem", f"the setup failed: {left[0].f} {left[0].value}")
                 return
         self._phase("main")
-        enemy = nemesis.Nemesis(self.cluster, self.history, self.windows,
-                                self.options.time_s, self.say)
+        enemy = nemesis.Nemesis(self.cluster, self.history, self.windows, self.say)
         task = asyncio.ensure_future(enemy.run())
         try:
-            await self._main()
+            await self._main(task)
         finally:
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
@@ -167,20 +170,27 @@ class _Run:
         await self._final()
         self._phase("end")
 
+    async def _restore(self):
+        try:
+            await self.cluster.backups.restore_all()
+        except ProgramFailed as error:
+            self.history.cluster("task-failed",
+                                 {"task": "restore", "text": str(error), "slow": False})
+
     def _phase(self, name):
         if self.pool:
             self.pool.phase = name if name in ("main", "final") else self.pool.phase
         self.history.cluster("phase", name)
         self.say(f"phase {name}")
 
-    async def _main(self):
-        """The load: offered at the rate, whatever the answers are."""
+    async def _main(self, enemy):
+        """The load: offered at the rate, whatever the answers are, and until the enemy is done."""
         loop = asyncio.get_running_loop()
         begin = loop.time()
         rng = random.Random(f"{self.options.seed} arrivals")
         due = begin
         limit = 2 * self.pool.concurrency
-        while due < begin + self.options.time_s:
+        while due < begin + self.options.time_s or not enemy.done():
             if due > loop.time():
                 await asyncio.sleep(due - loop.time())
             self.pool.drop_stale()
@@ -304,13 +314,14 @@ def _output(*command):
 
 
 def known_faults(names):
-    """Names of faults, "all" and the kinds of partitions included; raises ValueError."""
+    """Names of faults and tasks; "all" is each fault, "tasks" each task. Raises ValueError."""
     found = []
     for name in names:
-        if name == "all":
-            found += [fault for fault in PLANS if fault not in found]
-        elif name in PLANS:
+        if name in GROUPS:
+            found += [fault for fault in GROUPS[name] if fault not in found]
+        elif name in nemesis.PLANS:
             found += [name] if name not in found else []
         else:
-            raise ValueError(f"no fault {name!r}; there are: {', '.join(PLANS)}, all")
+            raise ValueError(f"no fault {name!r}; there are: "
+                             + ", ".join([*nemesis.PLANS, *GROUPS]))
     return found

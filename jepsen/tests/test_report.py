@@ -84,7 +84,7 @@ class Reports(unittest.TestCase):
 
     def test_ci_has_each_fault(self):
         named = {name for cell in matrix.CI for name in cell.faults.split(",")}
-        self.assertEqual(named, set(faults.PLANS))
+        self.assertEqual(named, {*faults.PLANS, "tasks"})
 
     def test_checking_is_fast_enough(self):
         """100,000 operations take about 10 s at most; this is a fifth of it, with room to spare."""

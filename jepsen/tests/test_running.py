@@ -52,8 +52,8 @@ class Schedule(unittest.TestCase):
         self.assertEqual(nemesis.schedule([], 100, 1), [])
 
     def test_every_fault_is_known_to_the_history(self):
-        self.assertEqual(set(faults.ALL), set(history.FAULTS))
-        self.assertEqual(set(faults.PLANS), set(history.FAULTS))
+        self.assertEqual(set(nemesis.KINDS), set(history.FAULTS))
+        self.assertEqual(set(nemesis.PLANS), set(history.FAULTS))
 
 
 class Workloads(unittest.TestCase):

@@ -26,6 +26,7 @@ from . import (
     replicas,
     sequence,
     session,
+    tasks,
     vacuity,
 )
 from .finding import worst
@@ -42,6 +43,7 @@ ALL = {
     "linearizable": linearizable,
     "session": session,
     "events": events,
+    "tasks": tasks,
     "replicas": replicas,
     "leaders": leaders,
     "availability": availability,

@@ -17,6 +17,7 @@ EXPLAINED = {
     "io-error": {("status", 74)},
     "slow-disk": {("status", 74)},  # the watchdog of a write that takes 10 s
     "bit-flip": {("status", 65), ("status", 74), ("status", 76)},
+    "resize": {("status", 0), ("status", 65)},  # removed; and started again after that
 }
 LINGERING = ("bit-flip", "power-cut")  # what they left is found at a later start
 
