@@ -1,14 +1,18 @@
-/* Reads what this process costs, and what it may. */
+/* Reads what this process costs, and what it may; tells its supervisor that it is ready. */
 #include "base/process.h"
 
 #include "base/check.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 uint64_t process_thread_preemptions(void)
@@ -142,4 +146,31 @@ void process_render(struct buffer *out)
                  "# TYPE process_resident_memory_bytes gauge\n"
                  "process_resident_memory_bytes %llu\n",
                  (unsigned long long)memory.resident_bytes);
+}
+
+bool process_tell_ready(void)
+{
+    static const char READY[] = "READY=1";
+    const char *name = getenv("NOTIFY_SOCKET");
+    if (name == NULL) {
+        return true;
+    }
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    const size_t size = strlen(name);
+    if (size > sizeof(address.sun_path)) {
+        errno = ENAMETOOLONG;
+        return false;
+    }
+    memcpy(address.sun_path, name, size);
+    if (name[0] == '@') {
+        address.sun_path[0] = '\0'; /* a name that is no file */
+    }
+    const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return false;
+    }
+    const ssize_t sent = sendto(fd, READY, sizeof(READY) - 1, 0, (struct sockaddr *)&address,
+                                (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size));
+    (void)close(fd);
+    return sent >= 0;
 }

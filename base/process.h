@@ -1,5 +1,5 @@
 /*
- * What this process costs and may cost.
+ * What this process costs and may cost, and what it tells its supervisor.
  */
 #ifndef BASE_PROCESS_H
 #define BASE_PROCESS_H
@@ -28,5 +28,11 @@ uint32_t process_open_files_max(void);
 
 /* Appends CPU time and resident memory as Prometheus text. */
 void process_render(struct buffer *out);
+
+/*
+ * Tells systemd that the start is over (sd_notify(3): a datagram to $NOTIFY_SOCKET). Nothing is to
+ * be done without that variable. False, with errno, where it was not sent.
+ */
+bool process_tell_ready(void);
 
 #endif

@@ -6,6 +6,7 @@
  */
 #include "node/node.h"
 
+#include "base/process.h"
 #include "ledger/level.h"
 #include "node/credentials.h"
 #include "node/descriptors.h"
@@ -13,6 +14,7 @@
 #include "node/internal.h"
 #include "node/start.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -389,6 +391,9 @@ static enum exit_status node_start_and_run(struct node *node)
     log_info(PART, "node %u of \"%s\" serves clients at %s:%u, peers at %s:%u", node->id,
              node->config->cluster, self->client_listen_host, self->client_listen_port,
              self->peer_listen_host, self->peer_listen_port);
+    if (!process_tell_ready()) {
+        log_warn(PART, "NOTIFY_SOCKET can not be told that the node is ready: %s", strerror(errno));
+    }
     while (!node->closed) {
         (void)uv_run(&node->loop, UV_RUN_DEFAULT);
     }

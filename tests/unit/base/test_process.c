@@ -4,9 +4,12 @@
 
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -147,6 +150,31 @@ static void test_text_is_what_prometheus_reads(void **state)
     buffer_deinit(&out);
 }
 
+static void test_a_supervisor_is_told_where_there_is_one(void **state)
+{
+    (void)state;
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    char text[2 * sizeof(address)] = {0};
+    const int size = snprintf(address.sun_path, sizeof(address.sun_path), "@ready-%d", getpid());
+    assert_int_equal(setenv("NOTIFY_SOCKET", address.sun_path, 1), 0);
+    assert_false(process_tell_ready());
+
+    address.sun_path[0] = '\0';
+    const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0);
+    const socklen_t length = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + (size_t)size);
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, length), 0);
+    assert_true(process_tell_ready());
+    assert_true(recv(fd, text, sizeof(text) - 1, 0) > 0);
+    assert_string_equal(text, "READY=1");
+    assert_int_equal(close(fd), 0);
+
+    memset(text, '/', sizeof(text) - 1);
+    assert_int_equal(setenv("NOTIFY_SOCKET", text, 1), 0);
+    assert_false(process_tell_ready());
+    assert_int_equal(unsetenv("NOTIFY_SOCKET"), 0);
+    assert_true(process_tell_ready());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +184,7 @@ int main(void)
         cmocka_unit_test(test_memory_counts_what_is_resident),
         cmocka_unit_test(test_memory_has_a_limit),
         cmocka_unit_test(test_open_files_are_counted),
+        cmocka_unit_test(test_a_supervisor_is_told_where_there_is_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
