@@ -1,0 +1,133 @@
+"""The Debian package, as docs/install.md uses it: under a real systemd, on a copy of this machine
+that exists in namespaces alone (`machine`)."""
+import contextlib
+import os
+import subprocess
+import tempfile
+
+from cluster import wait_until
+from harness import HERE, TREE, Skip, case
+
+NAMESPACES = ["--mount", "--pid", "--net", "--ipc", "--uts", "--cgroup"]
+AS_USER = "runuser -u payledger --"
+NODE = "--config /etc/payledger/cluster.conf --node"
+PAY = "payledger --timeout 30000"
+
+
+def output(*command):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 0, f"{command[-1]}: {done.returncode}\n{done.stdout}{done.stderr}"
+    return done.stdout.strip()
+
+
+class Machine:
+    def __init__(self, outer):
+        self.outer = outer
+
+    def sh(self, script):
+        first = output("pgrep", "-P", str(self.outer.pid), "-x", "systemd")
+        return output("nsenter", "-t", first, *NAMESPACES, "env", "-i", "PATH=/usr/sbin:/usr/bin",
+                      "sh", "-ec", script)
+
+    async def until(self, script):
+        async def done():
+            self.sh(script)
+            return True
+        await wait_until(script, 30, done)
+
+    def unit(self, name):
+        return self.sh(f"systemctl show payledger --value -p {name}")
+
+
+def new_cgroup():
+    """Below this process's own: systemd manages all that it finds in it."""
+    try:
+        output("unshare", *NAMESPACES, "test", "-x", "/usr/lib/systemd/systemd")
+        top = output("findmnt", "-nf", "-t", "cgroup2", "-o", "TARGET")
+        own = output("sed", "-n", "s/^0:://p", "/proc/self/cgroup")
+        path = tempfile.mkdtemp(prefix="payledger-", dir=top + own)
+    except (AssertionError, OSError) as error:
+        raise Skip(f"it needs root, systemd, namespaces and a cgroup: {error}") from error
+    os.chmod(path, 0o755)
+    return path
+
+
+@contextlib.asynccontextmanager
+async def booted(folder):
+    cgroup = new_cgroup()
+    outer = subprocess.Popen(
+        ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', cgroup, "setpriv", "--pdeathsig",
+         "KILL", "unshare", *NAMESPACES, "--kill-child", os.path.join(HERE, "machine"), folder],
+        stdin=subprocess.DEVNULL, start_new_session=True)
+
+    async def removed():
+        output("find", cgroup, "-type", "d", "-delete")
+        return True
+    try:
+        machine = Machine(outer)
+        await machine.until("systemctl is-active systemd-journald")
+        yield machine
+    finally:
+        outer.kill()
+        outer.wait()
+        await wait_until("the machine's end", 30, removed)
+
+
+async def install(machine):
+    """Node 2 runs under the unit, the others beside it."""
+    machine.sh("dpkg -i /mnt/payledger_*-1_*.deb")
+    assert (machine.unit("ActiveState"), machine.unit("UnitFileState")) == ("inactive", "disabled")
+    machine.sh("""cd /etc/payledger
+        cp /usr/share/payledger/cluster.conf .
+        payledger pki init --dir pki --nodes 3
+        chown -R payledger: pki
+        echo NODE=2 >node
+        ! systemctl start payledger""")
+    # An empty disk is neither formatted nor tried again.
+    assert (machine.unit("ActiveState"), machine.unit("ExecMainStatus")) == ("failed", "65")
+    machine.sh(f"""for n in 1 2 3; do {AS_USER} payledgerd format {NODE} $n; done
+        for n in 1 3; do systemd-run --uid payledger payledgerd start {NODE} $n; done
+        systemctl enable --now payledger
+        curl -f http://127.0.0.1:2347/livez
+        {PAY} currency create EUR 2
+        {PAY} account open bank EUR --overdraft unlimited
+        {PAY} account open carol EUR""")
+    assert machine.sh(f"stat -c %U /proc/{machine.unit('MainPID')}") == "payledger"
+
+
+async def pay(machine, euros_then):
+    machine.sh(f"{PAY} pay bank carol '1.00 EUR'")
+    ask = '{"jsonrpc":"2.0","id":1,"method":"account.get","params":{"id":"carol"}}'
+    await machine.until(f"curl --json '{ask}' http://127.0.0.1:2347/v1 | "
+                        f"""grep '"posted":"{euros_then}00"'""")
+
+
+@case(240)
+async def it_is_installed_updated_and_removed_without_loss(run):
+    with tempfile.TemporaryDirectory(prefix="payledger-package-") as folder:
+        for revision in "12":
+            output(os.path.join(TREE, "scripts", "package"), "--build", run.build, "--revision",
+                   revision, "--to", os.path.join(folder, "mnt"))
+        async with booted(folder) as machine:
+            await install(machine)
+            await pay(machine, 1)
+
+            before = machine.unit("MainPID")
+            assert "systemctl restart" in machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")
+            machine.sh("systemctl reload payledger")
+            await pay(machine, 2)
+            assert machine.unit("MainPID") == before
+            machine.sh("systemctl restart payledger")
+            assert machine.sh(f"readlink /proc/{machine.unit('MainPID')}/exe") == \
+                "/usr/bin/payledgerd"
+            await pay(machine, 3)
+
+            # The unit forbids nothing that a node needs after a crash, with a ledger to fetch.
+            machine.sh(f"""{AS_USER} touch /var/lib/payledger/node2/damaged
+                kill -9 {machine.unit('MainPID')}""")
+            await pay(machine, 4)
+            await machine.until("journalctl -u payledger | grep fetch:")
+
+            machine.sh("dpkg --purge payledger; ! curl http://127.0.0.1:2347/livez")
+            machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")
+            assert "4 payments" in machine.sh(f"{AS_USER} payledgerd check {NODE} 2")
