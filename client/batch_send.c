@@ -179,6 +179,23 @@ static uint32_t chunk_end(struct batch_run *run, const struct chunk *chunk, bool
     return doubtful;
 }
 
+/* Leaves the second half of what is open to the next chunk. False: the items belong together. */
+static bool chunk_halve(struct batch_run *run, struct chunk *chunk)
+{
+    uint32_t open = 0;
+    for (uint32_t i = chunk->first; i < chunk->first + chunk->count; i++) {
+        open += item_goes(run, i) ? 1 : 0;
+    }
+    if (run->atomic || open < 2) {
+        return false;
+    }
+    for (uint32_t left = open / 2; left > 0; chunk->count--) {
+        left -= item_goes(run, chunk->first + chunk->count - 1) ? 1 : 0;
+    }
+    (void)chunk_write(run, chunk->first, chunk->count);
+    return true;
+}
+
 /* Sends what is open of a chunk once, and judges each result. */
 static enum client_exit chunk_ask(struct batch_run *run, struct chunk *chunk)
 {
@@ -187,6 +204,9 @@ static enum client_exit chunk_ask(struct batch_run *run, struct chunk *chunk)
         return console_fail(run->console, "the request is larger than %d bytes", MESSAGE_BYTES_MAX);
     }
     enum call_end end = run_call(run, "payment.batch", &reply);
+    while (end == CALL_REFUSED && reply_wants_fewer(&reply) && chunk_halve(run, chunk)) {
+        end = run_call(run, "payment.batch", &reply);
+    }
     if (end != CALL_DONE) {
         return call_fail(run, end, &reply, chunk_end(run, chunk, end == CALL_UNKNOWN));
     }
@@ -387,6 +407,11 @@ enum client_exit batch_send(struct batch_run *run)
         }
         chunk.deadline_ms = clock_monotonic_ms(clock_system()) + run->console->options.timeout_ms;
         end = chunk_send(run, &chunk);
+        if (end != CLIENT_DONE) {
+            /* What a halving left behind may have been sent before. */
+            const struct chunk rest = {.first = run->done, .count = items_count - run->done};
+            end = chunk_end(run, &rest, false) > 0 ? CLIENT_UNKNOWN : end;
+        }
         run->done += end == CLIENT_DONE ? chunk.count : 0;
         progress(run);
     }

@@ -299,6 +299,9 @@ static enum attempt attempt_judge(struct caller *caller)
         caller_note(caller, "the outcome is unknown");
         return ATTEMPT_UNKNOWN;
     }
+    if (reply_wants_fewer(reply) && !caller->doubtful) {
+        return ATTEMPT_ANSWERED;
+    }
     if (reply->retryable && reply->recorded == NO && reply->retry_after_ms <= CLIENT_RETRY_MS_MAX) {
         caller_note(caller, "%.*s", (int)earlier(reply->message.size, 300), reply->message.data);
         return ATTEMPT_REFUSED;
@@ -447,6 +450,11 @@ enum call_end caller_call_many(struct caller *caller, const char *method, struct
                                struct reply *reply)
 {
     return caller_settle(caller, true, method, requests, reply);
+}
+
+bool reply_wants_fewer(const struct reply *reply)
+{
+    return text_equal(reply->code, TEXT("overloaded")) && text_equal(reply->param, TEXT("items"));
 }
 
 bool caller_keyless(const struct caller *caller)

@@ -26,7 +26,7 @@ static void currency_row(void *data, const struct value *row)
     (void)snprintf(number, sizeof(number), "%lld", (long long)member_integer(row, "scale"));
     table_string(table, number);
     (void)snprintf(number, sizeof(number), "%lld", (long long)member_integer(row, "accounts"));
-    table_string(table, number);
+    table_string(table, member(row, "accounts") != NULL ? number : "");
 }
 
 enum client_exit currency_list_run(struct console *console)

@@ -74,6 +74,9 @@ static enum client_exit events_read(struct console *console, struct events *even
     struct json_writer span = json_writer_of(&events->span);
     list_write(console, &filter, "--account", "accounts");
     list_write(console, &filter, "--type", "types");
+    if (args_has(args, "--user")) {
+        json_field_string(&filter, "user", args_value(args, "--user", 0));
+    }
     enum client_exit end = from_write(console, &span);
     return end == CLIENT_DONE ? point_option(console, &span, "--to", "to") : end;
 }

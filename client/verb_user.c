@@ -123,6 +123,11 @@ enum client_exit user_create_run(struct console *console)
     const char *id = console->args.words[0];
     const char *role = args_value(&console->args, "--role", 0);
     const char *accounts = args_value(&console->args, "--accounts", 0);
+    char error[ARGS_ERROR_BYTES];
+    uint64_t rate = 0;
+    if (args_number(&console->args, "--rate", 0, 0, UINT32_MAX, &rate, error) != STATUS_OK) {
+        return console_usage(console, "%s", error);
+    }
     struct new_key key;
     struct reply reply;
     enum client_exit end = new_key_make(console, &key);
@@ -136,6 +141,9 @@ enum client_exit user_create_run(struct console *console)
     }
     if (accounts != NULL) {
         patterns_write(&writer, "accounts", accounts);
+    }
+    if (args_has(&console->args, "--rate")) {
+        json_field_unsigned(&writer, "rate", rate);
     }
     if (key.until_ns == 0) {
         json_field_string(&writer, "fingerprint", key.fingerprint);

@@ -15,6 +15,7 @@
 #include "gateway/feed_write.h"
 #include "gateway/login.h"
 #include "gateway/worker_scan.h"
+#include "ledger/sight.h"
 
 #include <stdlib.h>
 
@@ -143,6 +144,7 @@ static void companions_find(const struct turn *turn, const struct feed *feed)
         struct feed *other = CONTAINER_OF(node, struct feed, turn);
         if (other->call == NULL && other->after.seq == feed->after.seq &&
             takes_more(other->session) && login_refusal(other->session) == CODE_OK) {
+            other->filter->viewer = login_viewer(other->session);
             write_bytes(&worker->companions, (const void *)&other, sizeof other);
             write_bytes(&worker->filters, (const void *)&other->filter, sizeof other->filter);
             if (--room == 0) {
@@ -152,25 +154,43 @@ static void companions_find(const struct turn *turn, const struct feed *feed)
     }
 }
 
-/* One event, to those who want it. False: the answer is damaged. */
+static bool viewers_same(const struct user *a, const struct user *b)
+{
+    return a == NULL || b == NULL ? a == b : a->number == b->number;
+}
+
+/* One event, to those who want it, as each sees it. False: the answer is damaged. */
 static bool event_tell(struct gateway_worker *worker, struct reader *reader,
                        struct feed *const *feeds, size_t feeds_count)
 {
+    const struct reader whole = *reader;
     struct event_shown event;
     if (event_shown_read(reader, &event) != STATUS_OK) {
         return false;
     }
     const struct event_cursor cursor = event_cursor_of(event.seq, event.time_ns, event.code);
-    const struct text members = feed_event_render(worker, &event);
+    const struct user *veiled_for = NULL;
+    struct text members = TEXT("");
     const uint64_t takers = read_varint(reader);
     metric_add(worker->options->metrics, METRIC_EVENTS_SENT, (int64_t)takers);
     for (uint64_t left = takers; left > 0; left--) {
         const uint64_t place = read_varint(reader);
-        if (reader->failed || place >= feeds_count) {
+        if (reader->failed || place >= 2 * feeds_count) {
             return false;
         }
-        feeds[place]->told_ms = worker->now_ms;
-        feed_event_write(feeds[place], &cursor, members);
+        struct feed *feed = feeds[place % feeds_count];
+        const struct user *viewer = feed->filter->viewer;
+        if (members.size == 0 || !viewers_same(viewer, veiled_for)) {
+            struct reader again = whole;
+            if (veiled_for != NULL && event_shown_read(&again, &event) != STATUS_OK) {
+                return false;
+            }
+            sight_veil_event(viewer, place < feeds_count ? SIGHT_WHOLE : SIGHT_ALONE, &event);
+            members = feed_event_render(worker, &event);
+            veiled_for = viewer;
+        }
+        feed->told_ms = worker->now_ms;
+        feed_event_write(feed, &cursor, members);
     }
     return !reader->failed;
 }

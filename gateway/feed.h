@@ -15,7 +15,7 @@ struct feed {
     struct call *call;         /* the one that waits; NULL: a subscription */
     /* Of a subscription. */
     uint32_t number;
-    struct event_filter *filter; /* its own; NULL: all events */
+    struct event_filter *filter; /* its own */
     uint64_t told_ms;            /* when it was last told anything */
 };
 

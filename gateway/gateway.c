@@ -7,6 +7,7 @@
 #include "base/acceptor.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "gateway/rate.h"
 #include "gateway/render.h"
 #include "gateway/route.h"
 #include "gateway/worker.h"
@@ -27,6 +28,7 @@ struct gateway {
     uint16_t port;
     uint32_t workers_count; /* opened */
     struct feed_pace pace;
+    struct rates rates;
     struct gateway_worker workers[WORKERS_MAX];
 };
 
@@ -86,6 +88,7 @@ static enum status workers_bind(struct gateway *gateway, struct addrinfo *addres
             return status;
         }
         gateway->workers[gateway->workers_count].pace = &gateway->pace;
+        gateway->workers[gateway->workers_count].rates = &gateway->rates;
         gateway->workers_count++;
     }
     return STATUS_OK;
@@ -161,6 +164,7 @@ enum status gateway_open(struct gateway **gateway, const struct gateway_options 
         return STATUS_NO_MEMORY;
     }
     new->options = *options;
+    rates_init(&new->rates);
     const bool fits = route_page_policy(page_text(), new->page_policy);
     assert(fits); /* the page is part of the program */
     enum status status = STATUS_OK;
@@ -230,5 +234,6 @@ void gateway_close(struct gateway *gateway)
         worker_close(&gateway->workers[i]);
     }
     tls_context_close(gateway->tls);
+    rates_deinit(&gateway->rates);
     free(gateway);
 }

@@ -7,6 +7,10 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "gateway/method.h"
+#include "gateway/rate.h"
+#include "ledger/sight.h"
+
+#include <stdio.h>
 
 /* ---- who it is ------------------------------------------------------------------------------ */
 
@@ -42,19 +46,49 @@ enum code login_refusal(struct session *session)
 
 /* ---- what he may ---------------------------------------------------------------------------- */
 
-/* An operator runs the cluster, an administrator may all; each user sees. */
-static bool role_has(enum role role, enum right right)
+const struct user *login_viewer(const struct session *session)
 {
+    return session->login.given ? sight_viewer(&session->login.who.user) : NULL;
+}
+
+/* NULL where he has the right; else who has. */
+static const char *right_lacking(const struct session *session, enum right right)
+{
+    const enum role role = session->login.who.role;
     switch (right) {
     case RIGHT_ADMIN:
-        return role == ROLE_ADMIN;
+        return role == ROLE_ADMIN ? NULL : "only an administrator may do this";
     case RIGHT_OPERATE:
-        return role == ROLE_OPERATE || role == ROLE_ADMIN;
+        return role == ROLE_OPERATE || role == ROLE_ADMIN
+                   ? NULL
+                   : "only an operator or administrator may do this";
+    case RIGHT_OVERSEE:
+        return login_viewer(session) == NULL ? NULL
+                                             : "only a user who sees all accounts may ask this";
     case RIGHT_USER:
     case RIGHT_ANYBODY:
         break;
     }
-    return true;
+    return NULL;
+}
+
+static enum code rate_admit(const struct session *session, const struct call *call,
+                            struct failure *failure)
+{
+    const struct gateway_worker *worker = session->worker;
+    const struct user *user = &session->login.who.user;
+    const uint32_t count = call->rpc.items_count > 1 ? call->rpc.items_count : 1;
+    if (rates_take(worker->rates, user->number, user->rate, count,
+                   clock_monotonic_ns(worker->options->clock))) {
+        return CODE_OK;
+    }
+    char message[FAILURE_MESSAGE_BYTES_MAX];
+    (void)snprintf(
+        message, sizeof message,
+        "%s has a rate of %llu requests or batch items a second, and %llu at once: send fewer",
+        user->id, (unsigned long long)user->rate, (unsigned long long)user->rate * RATE_BURST_S);
+    failure_set(failure, CODE_OVERLOADED, count > 1 ? "items" : NULL, message);
+    return CODE_OVERLOADED;
 }
 
 struct sender login_sender(const struct session *session)
@@ -95,11 +129,10 @@ enum code login_admit(struct session *session, const struct call *call, bool alo
         metric_add(session->worker->options->metrics, METRIC_REQUESTS_WITHOUT_KEY, 1);
         return CODE_OK;
     }
-    if (!role_has(login->who.role, right)) {
-        failure_set(failure, CODE_NOT_ALLOWED, NULL,
-                    right == RIGHT_ADMIN ? "only an administrator may do this"
-                                         : "only an operator or administrator may do this");
+    const char *lacking = right_lacking(session, right);
+    if (lacking != NULL) {
+        failure_set(failure, CODE_NOT_ALLOWED, NULL, lacking);
         return CODE_NOT_ALLOWED;
     }
-    return CODE_OK;
+    return login->who.user.rate == 0 ? CODE_OK : rate_admit(session, call, failure);
 }

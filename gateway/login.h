@@ -26,12 +26,16 @@ enum code login_refusal(struct session *session);
 /* For commands: user 0 where nobody has logged in. */
 struct sender login_sender(const struct session *session);
 
+/* Whose sight the session has (ledger/sight.h), until login_refusal is asked again. */
+const struct user *login_viewer(const struct session *session);
+
 /* Fails with what login_refusal said last, which is not CODE_OK. */
 enum code login_refuse(struct session *session, struct failure *failure);
 
 /*
  * Whether the session may ask this, as login_refusal said last; what the ledger itself judges is
- * let through. alone: it is no part of an array. CODE_OK, or the failure's code.
+ * let through, and counts against his rate. alone: it is no part of an array. CODE_OK, or the
+ * failure's code.
  */
 enum code login_admit(struct session *session, const struct call *call, bool alone,
                       struct failure *failure);

@@ -13,6 +13,7 @@
 enum {
     LIST_ACCOUNTS,
     LIST_TYPES,
+    LIST_USER,
     LIST_FROM,
     LIST_TO,
     LIST_ORDER,
@@ -28,6 +29,7 @@ static const struct field_spec list_specs[] = {
     {"accounts", TYPE_EVENT_ACCOUNTS, false,
      "only events of these; a payment's are all that it names"},
     {"types", TYPE_EVENT_TYPES, false, "only events of these types"},
+    {"user", TYPE_USER, false, "only what this user has sent"},
     {"from", TYPE_POINT, false, "what came after it; default: from the beginning on"},
     {"to", TYPE_POINT, false, "up to there; default: now"},
     {"order", TYPE_CHOICE, false, "which come first; default oldest", .choices = orders},
@@ -91,15 +93,13 @@ static uint32_t list_count(struct fields *fields, uint32_t index, uint32_t count
     return count;
 }
 
-static void filter_read(struct fields *fields, uint32_t accounts, uint32_t types, struct call *call)
+static void filter_read(struct fields *fields, uint32_t accounts, uint32_t types, uint32_t user,
+                        struct call *call)
 {
     const uint32_t accounts_count = list_count(fields, accounts, EVENT_ACCOUNTS_MAX);
     const uint32_t types_count = list_count(fields, types, EVENT_TYPES_MAX);
     call->query.filters = &call->filter;
     call->query.filters_count = 1;
-    if (accounts_count == 0 && types_count == 0) {
-        return;
-    }
     struct event_filter *filter =
         calloc(1, sizeof *filter + accounts_count * sizeof filter->accounts[0]);
     if (filter == NULL) {
@@ -113,6 +113,9 @@ static void filter_read(struct fields *fields, uint32_t accounts, uint32_t types
     if (types_count > 0) {
         types_read(fields, types, filter);
     }
+    struct text id = TEXT("");
+    fields_account_id(fields, user, &id);
+    memcpy(filter->user.id, id.data, id.size);
 }
 
 /* ---- event.list ----------------------------------------------------------------------------- */
@@ -164,7 +167,7 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
     uint32_t order = 0;
     call_set_query(call, QUERY_EVENT_LIST);
     struct query *query = &call->query;
-    filter_read(&fields, LIST_ACCOUNTS, LIST_TYPES, call);
+    filter_read(&fields, LIST_ACCOUNTS, LIST_TYPES, LIST_USER, call);
     fields_point(&fields, LIST_FROM, &query->from);
     fields_point(&fields, LIST_TO, &query->to);
     fields_choice(&fields, LIST_ORDER, &order);
@@ -199,11 +202,12 @@ const struct method method_event_list = {
 
 /* ---- event.subscribe, event.unsubscribe ----------------------------------------------------- */
 
-enum { FOLLOW_ACCOUNTS, FOLLOW_TYPES, FOLLOW_FROM, FOLLOW_CURSOR };
+enum { FOLLOW_ACCOUNTS, FOLLOW_TYPES, FOLLOW_USER, FOLLOW_FROM, FOLLOW_CURSOR };
 
 static const struct field_spec follow_specs[] = {
     {"accounts", TYPE_EVENT_ACCOUNTS, false, "as event.list has it"},
     {"types", TYPE_EVENT_TYPES, false, "only events of these types"},
+    {"user", TYPE_USER, false, "only what this user has sent"},
     {"from", TYPE_POINT, false, "what came after it; default: what comes from now on"},
     {"cursor", TYPE_CURSOR, false, "of the last event that you have; goes before from"},
 };
@@ -215,7 +219,7 @@ static enum code subscribe_parse(const struct value *params, struct call *call, 
     struct fields fields =
         fields_read(params, follow_specs, ARRAY_COUNT(follow_specs), PARENT_NONE, failure);
     call_set_query(call, QUERY_EVENT_LIST);
-    filter_read(&fields, FOLLOW_ACCOUNTS, FOLLOW_TYPES, call);
+    filter_read(&fields, FOLLOW_ACCOUNTS, FOLLOW_TYPES, FOLLOW_USER, call);
     fields_point(&fields, FOLLOW_FROM, &call->query.from);
     cursor_read(&fields, FOLLOW_CURSOR, &call->query);
     call->query.oldest_first = true;

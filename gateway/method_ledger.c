@@ -36,7 +36,7 @@ static const struct field_spec info_results[] = {
 
 const struct method method_ledger_info = {
     .name = "ledger.info",
-    .right = RIGHT_USER,
+    .right = RIGHT_OVERSEE,
     .summary = "Counts of what the ledger holds",
     .parse = info_parse,
     .params = read_specs,
@@ -59,7 +59,7 @@ static const struct field_spec digest_results[] = {
 
 const struct method method_ledger_digest = {
     .name = "ledger.digest",
-    .right = RIGHT_USER,
+    .right = RIGHT_OVERSEE,
     .summary = "The asked node's digest; equal on all nodes at the same seq",
     .parse = digest_ask_parse,
     .params = read_specs,
@@ -106,7 +106,7 @@ static const struct field_spec status_results[] = {
 
 const struct method method_cluster_status = {
     .name = "cluster.status",
-    .right = RIGHT_USER,
+    .right = RIGHT_OVERSEE,
     .summary = "The cluster as the asked node sees it",
     .parse = nothing_parse,
     .results = status_results,

@@ -115,7 +115,9 @@ void error_write(struct json_writer *writer, const struct error_shown *error)
     }
     if (error->currency.size > 0) {
         json_field_text(writer, "currency", error->currency);
-        json_field_i128(writer, "available", error->available);
+        if (!error->available_unseen) {
+            json_field_i128(writer, "available", error->available);
+        }
         json_field_u128(writer, "needed", error->needed);
     }
     if (error->limited != NULL) {
@@ -159,6 +161,7 @@ static void about_fill(const struct outcome *outcome, struct error_shown *error)
 {
     switch ((int)outcome->code) {
     case CODE_INSUFFICIENT_FUNDS:
+        error->available_unseen = outcome->subject.size == 0;
         error->currency = outcome->currency;
         error->available = outcome->available;
         error->needed = outcome->needed;
@@ -172,7 +175,7 @@ static void about_fill(const struct outcome *outcome, struct error_shown *error)
         break;
     case CODE_LIMIT_EXCEEDED:
     case CODE_APPROVAL_NEEDED:
-        error->limited = outcome;
+        error->limited = outcome->subject.size > 0 ? outcome : NULL;
         break;
     case CODE_HOLD_ENDED:
         error->status =
@@ -247,6 +250,9 @@ void render_failure(const struct rpc_request *request, const struct failure *fai
     struct error_shown error = {.code = failure->code,
                                 .message = text_of(failure->message),
                                 .param = text_of(failure->param)};
+    if (failure->code == CODE_NOT_ALLOWED && request != NULL && request->has_method) {
+        error.method = method_name(request->method);
+    }
     error_reply(request, &error, out);
 }
 

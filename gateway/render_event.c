@@ -25,6 +25,7 @@ void event_write(struct json_writer *writer, const struct event_shown *event)
         return;
     }
     command_fields_write(writer, &event->command, true);
+    by_write(writer, &event->by);
     position_write(writer, &(struct position_shown){
                                .seq = event->seq, .term = event->term, .time_ns = event->time_ns});
 }

@@ -26,6 +26,7 @@ struct error_shown {
     struct text account;  /* that it is about; empty: left out */
     struct text currency; /* insufficient_funds: how much of what; empty: left out */
     i128 available;
+    bool available_unseen; /* it is left out: the balance is another's */
     u128 needed;
     uint64_t changed_seq;             /* changed_meanwhile; 0: left out */
     const struct outcome_row *stands; /* account_not_empty: what is there; NULL: left out */
@@ -81,6 +82,8 @@ void kind_write(struct json_writer *writer, const struct payment *payment);
 void payment_status_write(struct json_writer *writer, const struct outcome *outcome,
                           const struct payment *payment);
 const char *payment_status_text(enum payment_status status);
+/* "by", where it is told. */
+void by_write(struct json_writer *writer, const struct sender_shown *by);
 /* Fields of a leg, without braces. */
 void leg_write(struct json_writer *writer, const struct leg *leg);
 /* "balances":[...] */

@@ -203,6 +203,9 @@ static enum route_action route_metrics(struct session *session)
     if (session->elsewhere && login_refusal(session) != CODE_OK) {
         return refuse_login(session);
     }
+    if (session->elsewhere && login_viewer(session) != NULL) {
+        return answer(session, 403, "metrics are for users who see all accounts\n");
+    }
     struct buffer text;
     buffer_init(&text, METRICS_BYTES_MAX);
     metrics_render(options->metrics, &text);

@@ -35,6 +35,7 @@ struct session_times {
 
 extern const struct session_times session_times_default;
 
+struct rates;
 struct session;
 
 /* Sessions that wait until it is known whose their keys are (gateway/login.h). */
@@ -58,6 +59,7 @@ struct gateway_worker {
     uint64_t unsent_bytes_max;
     const struct gateway_worker *team; /* all workers of the gateway, this one included */
     uint32_t team_count;
+    struct rates *rates; /* of the whole gateway; borrowed */
     struct tally tally;
     int listener_fd; /* bound; the loop takes it over; -1 afterwards */
     pthread_t thread;

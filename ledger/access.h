@@ -12,6 +12,9 @@
  * configuration names: USER_LOCAL + the node's number, without a row and without a key's number. */
 #define USER_LOCAL ((uint64_t)1 << 32)
 
+/* And his id is this and the number: no user's id begins so. */
+#define USER_LOCAL_PREFIX "node:"
+
 struct sender {
     uint64_t user; /* 0: nobody has logged in */
     uint64_t key;  /* number of the user's key; 0 where there is none */
@@ -114,10 +117,9 @@ void user_narrow(struct user *user, const struct user *maker);
 struct login {
     struct sender sender;
     enum role role;
-    bool limited;     /* he does not see all accounts (ledger/sight.h) */
-    uint64_t rate;    /* the user's */
     int64_t until_ns; /* the key's end by the ledger's clock; INT64_MAX: none */
     char id[ACCOUNT_ID_BYTES_MAX + 1];
+    struct user user; /* as he counts now; zero for a node's own administrator */
 };
 
 /* What holds for the ledger as a whole. */

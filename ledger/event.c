@@ -123,6 +123,7 @@ void event_shown_write(struct buffer *out, const struct event_shown *event)
         write_varint(out, event->term);
         write_time(out, event->time_ns);
         command_write(out, &event->command);
+        sender_shown_write(out, &event->by);
         return;
     }
     payment_shown_write(out, &event->payment);
@@ -166,6 +167,6 @@ enum status event_shown_read(struct reader *reader, struct event_shown *event)
     event->time_ns = read_time(reader);
     return valid && !reader->failed && command_read(reader, &event->command, NULL) == STATUS_OK &&
                    (uint32_t)event->command.kind == event->type
-               ? STATUS_OK
+               ? sender_shown_read(reader, &event->by)
                : STATUS_INVALID;
 }

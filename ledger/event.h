@@ -29,9 +29,12 @@ uint32_t event_type_of(const struct decision *decision, const struct payment *pa
 
 /* Which events are meant; what is empty takes all. */
 struct event_filter {
-    u128 types;              /* a bit for each */
-    uint32_t accounts_count; /* at most EVENT_ACCOUNTS_MAX */
-    bool by_name;            /* the ledger's own: some have no number */
+    /* Of a subscription: whose sight it has, borrowed for one query; NULL: the query's own. */
+    const struct user *viewer;
+    struct sender_shown user; /* who sent it */
+    u128 types;               /* a bit for each */
+    uint32_t accounts_count;  /* at most EVENT_ACCOUNTS_MAX */
+    bool by_name;             /* the ledger's own: some have no number */
     struct event_accounts {
         uint64_t number; /* the ledger's own; 0: not known yet, or several accounts */
         uint8_t size;
@@ -65,6 +68,7 @@ struct event_shown {
     u128 held[2 * LEGS_MAX]; /* after it, in the order of the payment's entries */
     /* All others, with names. */
     struct command command;
+    struct sender_shown by;
 };
 
 static inline bool event_is_payment(uint32_t type)

@@ -32,7 +32,7 @@ enum status ledger_login(struct ledger *ledger, const struct digest *fingerprint
     }
     *login = (struct login){.sender = {.user = owner.user, .key = owner.key},
                             .role = (enum role)user.role,
-                            .rate = user.rate,
+                            .user = user,
                             .until_ns = key->until_ns};
     memcpy(login->id, user.id, user.id_size);
     return STATUS_OK;

@@ -7,6 +7,22 @@
 #include "base/check.h"
 #include "ledger/codec.h"
 
+void sender_shown_write(struct buffer *out, const struct sender_shown *view)
+{
+    write_text(out, text_of(view->id));
+}
+
+enum status sender_shown_read(struct reader *reader, struct sender_shown *view)
+{
+    const struct text id = read_text(reader, ACCOUNT_ID_BYTES_MAX);
+    if (reader->failed || (id.size > 0 && !account_id_valid(id))) {
+        return STATUS_INVALID;
+    }
+    memcpy(view->id, id.data, id.size);
+    view->id[id.size] = '\0';
+    return STATUS_OK;
+}
+
 void payment_shown_write(struct buffer *out, const struct payment_shown *view)
 {
     assert(out != NULL && view != NULL);
@@ -23,6 +39,7 @@ void payment_shown_write(struct buffer *out, const struct payment_shown *view)
     if (view->outcome.code == CODE_OK && payment_follows(&view->payment)) {
         write_text(out, view->original_reference);
     }
+    sender_shown_write(out, &view->by);
 }
 
 enum status payment_shown_read(struct reader *reader, struct payment_shown *view)
@@ -37,8 +54,8 @@ enum status payment_shown_read(struct reader *reader, struct payment_shown *view
     for (uint32_t i = 0; view->outcome.code == CODE_OK && i < 2 * view->payment.legs_count; i++) {
         view->entries[i].balance = read_zigzag128(reader);
         view->entries[i].number = read_varint(reader);
-        if (reader->failed || view->entries[i].number == 0) {
-            return STATUS_INVALID; /* entries are numbered from 1 */
+        if (reader->failed || (view->entries[i].number == 0 && view->entries[i].balance != 0)) {
+            return STATUS_INVALID; /* what is not shown has no balance */
         }
     }
     for (uint32_t i = 0; view->outcome.code == CODE_OK && i < view->payment.legs_count; i++) {
@@ -51,5 +68,5 @@ enum status payment_shown_read(struct reader *reader, struct payment_shown *view
     if (view->outcome.code == CODE_OK && payment_follows(&view->payment)) {
         view->original_reference = read_text(reader, REFERENCE_BYTES_MAX);
     }
-    return reader->failed ? STATUS_INVALID : STATUS_OK;
+    return sender_shown_read(reader, &view->by);
 }

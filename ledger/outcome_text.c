@@ -140,7 +140,7 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
 
 void outcome_message(const struct outcome *outcome, struct buffer *out)
 {
-    if (outcome->code == CODE_LIMIT_EXCEEDED) {
+    if (outcome->code == CODE_LIMIT_EXCEEDED && outcome->subject.size > 0) {
         limit_message(outcome, out);
     } else if (!rule_message(outcome, out)) {
         other_message(outcome, out);

@@ -42,6 +42,7 @@ struct point {
 
 struct query {
     enum query_kind kind;
+    struct sender asker; /* the answer has what he sees now (ledger/sight.h) */
     /* ACCOUNT_GET, PAYMENT_LIST, STATEMENT; of ACCOUNT_LIST how ids begin, of MANDATE_LIST the
      * holder, or nothing */
     char account[ACCOUNT_ID_BYTES_MAX + 1];
@@ -80,7 +81,8 @@ bool query_is_scan(const struct query *query);
  *   ACCOUNT_GET, ACCOUNT_LIST: account_shown, of the past account_past; PAYMENT_GET,
  *   PAYMENT_LIST, FOLLOWER_LIST, HOLD_LIST, ID_LIST: payment_shown;
  *   STATEMENT: a statement_head, then line_shown;
- *   EVENT_LIST: event_shown, each with a varint count and the places of the filters that took it;
+ *   EVENT_LIST: event_shown, each with a varint count and the places of the filters that took it
+ *   (plus filters_count where its viewer has SIGHT_ALONE; the caller veils for these viewers);
  *   then the event_cursor where it goes on. The head's cursor is the seq that was looked at last;
  *   with the newest first 0 where there are no more;
  *   TOTALS, CURRENCY_LIST: currency_shown; USER_LIST: user_shown;

@@ -7,6 +7,7 @@
 
 #include "ledger/outcome.h"
 #include "ledger/query.h"
+#include "ledger/sight.h"
 #include "ledger/store.h"
 #include "ledger/tail.h"
 
@@ -20,6 +21,9 @@
 enum status MUST_CHECK query_run(struct store_txn *txn, const struct position *position,
                                  struct tail *tail, const struct query *query,
                                  struct buffer *answer);
+
+/* The id of a sender's user; empty where there is none. */
+enum status MUST_CHECK read_sender(struct store_txn *txn, uint64_t user, struct sender_shown *by);
 
 /*
  * The recorded outcome of a payment, for a request that repeats it: replayed is true, rows carry

@@ -29,6 +29,7 @@ struct happened {
     struct record record;
     struct command command;
     uint32_t type;
+    struct sender_shown by; /* empty: not looked up yet, or nobody */
     uint32_t parties_count;
     struct party parties[2 * LEGS_MAX];
     char ids[2 * LEGS_MAX][ACCOUNT_ID_BYTES_MAX]; /* of those that the file does not have yet */
@@ -61,7 +62,7 @@ static void parties_collect(struct happened *happened)
         const struct field_spec *field = &row->fields[i];
         if (field->type == TYPE_ACCOUNT) {
             party_add(happened, field_at(field, command_body(command)));
-        } else if (field->type == TYPE_ACCOUNT_ID) {
+        } else if (field->type == TYPE_ACCOUNT_ID && row->shown == SHOWN_ACCOUNT) {
             happened->parties[happened->parties_count++] =
                 (struct party){.id = field_text(field, command_body(command))};
         }
@@ -78,9 +79,17 @@ static enum status parties_name(struct run *run, struct happened *happened)
             run->looked++;
             status =
                 store_referred(store_account_id(run->txn, party->number, &party->id, &ignored));
+            party->ref->text = party->id;
         }
     }
     return status;
+}
+
+static enum status sender_name(const struct run *run, struct happened *happened)
+{
+    return happened->by.id[0] != '\0'
+               ? STATUS_OK
+               : read_sender(run->txn, happened->command.sender.user, &happened->by);
 }
 
 /* ---- filters -------------------------------------------------------------------------------- */
@@ -138,6 +147,31 @@ static enum status filter_take(struct run *run, const struct event_filter *filte
     return STATUS_OK;
 }
 
+/* What the filter's viewer is told of it. To ask for a user tells no more than `by` would. */
+static enum status filter_sight(struct run *run, const struct event_filter *filter,
+                                struct happened *happened, enum sight *sight)
+{
+    const struct user *viewer =
+        filter != NULL && filter->viewer != NULL ? filter->viewer : run->viewer;
+    bool taken = false;
+    enum status status = filter_take(run, filter, happened, &taken);
+    if (status == STATUS_OK && taken && filter != NULL && filter->user.id[0] != '\0') {
+        status = sender_name(run, happened);
+        taken = strcmp(filter->user.id, happened->by.id) == 0 &&
+                sight_sender(viewer, text_of(happened->by.id));
+    }
+    *sight = taken && viewer == NULL ? SIGHT_WHOLE : SIGHT_NONE;
+    if (status != STATUS_OK || !taken || viewer == NULL) {
+        return status;
+    }
+    status = parties_name(run, happened); /* once for all viewers */
+    if (status == STATUS_OK) {
+        *sight =
+            sight_record(run_view(run), viewer, &happened->command, &happened->record.decision);
+    }
+    return status;
+}
+
 /* ---- telling -------------------------------------------------------------------------------- */
 
 static enum status event_fill(struct run *run, struct happened *happened, struct event_shown *event)
@@ -148,6 +182,12 @@ static enum status event_fill(struct run *run, struct happened *happened, struct
     event->term = decision->term;
     event->time_ns = decision->time_ns;
     event->code = decision->code;
+    const enum status named = sender_name(run, happened);
+    if (named != STATUS_OK) {
+        return named;
+    }
+    event->by = happened->by;
+    event->payment.by = happened->by;
     if (happened->command.kind != COMMAND_PAYMENT) {
         const enum status status = recall_names(run->txn, &happened->command);
         event->command = happened->command;
@@ -167,13 +207,16 @@ static enum status event_tell(struct run *run, struct happened *happened)
     const struct query *query = run->query;
     struct event_shown event;
     uint32_t taken_count = 0;
+    enum sight sight = SIGHT_NONE;
+    assert(IMPLIES(run->viewer != NULL, query->filters_count == 1));
     enum status status = STATUS_OK;
     buffer_clear(&run->takers);
     for (uint32_t i = 0; i < query->filters_count && status == STATUS_OK; i++) {
-        bool taken = false;
-        status = filter_take(run, query->filters[i], happened, &taken);
-        if (taken) {
-            write_varint(&run->takers, i);
+        status = filter_sight(run, query->filters[i], happened, &sight);
+        if (sight != SIGHT_NONE) {
+            write_varint(&run->takers, sight == SIGHT_ALONE && run->viewer == NULL
+                                           ? query->filters_count + i
+                                           : i);
             taken_count++;
         }
     }
@@ -181,6 +224,9 @@ static enum status event_tell(struct run *run, struct happened *happened)
         return status;
     }
     status = event_fill(run, happened, &event);
+    if (status == STATUS_OK && run->viewer != NULL) {
+        sight_veil_event(run->viewer, sight, &event);
+    }
     if (status == STATUS_OK) {
         const size_t size_before = run->answer->size;
         event_shown_write(run->answer, &event);
@@ -197,6 +243,7 @@ static void happened_take(struct run *run, struct happened *happened, struct eve
 {
     const struct decision *decision = &happened->record.decision;
     *last = event_cursor_of(decision->seq, decision->time_ns, decision->code);
+    happened->by.id[0] = '\0';
     happened->type = event_type_of(decision, &happened->command.payment);
     run->looked++;
 }
@@ -223,6 +270,9 @@ static enum status event_look(struct run *run, uint64_t seq, struct event_cursor
 static bool others_known(const struct run *run, struct command *command)
 {
     const struct position *position = run->position;
+    if (command->sender.user > position->users_count && !sender_is_local(&command->sender)) {
+        return false;
+    }
     if (command->kind == COMMAND_PAYMENT) {
         for (uint32_t i = 0; i < command->payment.legs_count; i++) {
             if (command->payment.legs[i].currency.number > position->currencies_count) {
@@ -276,6 +326,15 @@ static bool names_find(const struct run *run, struct happened *happened)
            others_known(run, &happened->command);
 }
 
+static bool has_viewers(const struct run *run)
+{
+    bool found = run->viewer != NULL;
+    for (uint32_t i = 0; i < run->query->filters_count && !found; i++) {
+        found = run->query->filters[i] != NULL && run->query->filters[i]->viewer != NULL;
+    }
+    return found;
+}
+
 /* The answer is of the state after this record. */
 static void state_tell(struct run *run, const struct decision *decision)
 {
@@ -294,7 +353,9 @@ static enum status tail_look(struct run *run, struct reader *records, uint64_t s
         return STATUS_INVALID;
     }
     parties_collect(&happened);
-    *there = names_find(run, &happened);
+    *there = names_find(run, &happened) &&
+             (!has_viewers(run) ||
+              sight_can_judge(run_view(run), &happened.command, &happened.record.decision));
     if (!*there) {
         return STATUS_OK;
     }

@@ -53,7 +53,8 @@ enum status run_follower_list(struct run *run)
     uint64_t next = 0;
     uint64_t listed = run->query->cursor;
     enum status status = store_payment_seq(run->txn, &run->query->id, &original);
-    if (status == STATUS_NOT_FOUND) {
+    if (status == STATUS_NOT_FOUND ||
+        (status == STATUS_OK && run_sight(run, original) == SIGHT_NONE)) {
         run->head.code = CODE_NOT_FOUND;
         return STATUS_OK;
     }

@@ -29,6 +29,21 @@ static enum status spanned_next(struct run *run, struct row_key *place, uint64_t
                                                                          : STATUS_NOT_FOUND;
 }
 
+/*
+ * The next that the asker sees, unless too many were looked at. A cursor never names another's
+ * payment: whether a span takes it would spell its id out, digit by digit.
+ */
+static enum status seen_next(struct run *run, struct row_key *place, uint64_t *seq)
+{
+    enum status status = spanned_next(run, place, seq);
+    while (status == STATUS_OK && run->looked < LIST_RECORDS_MAX &&
+           run_sight(run, *seq) == SIGHT_NONE) {
+        run->looked++;
+        status = spanned_next(run, place, seq);
+    }
+    return status;
+}
+
 /* In the order of their ids, refused ones too. The cursor is the seq of the last one. */
 enum status run_id_list(struct run *run)
 {
@@ -46,19 +61,23 @@ enum status run_id_list(struct run *run)
         }
         last = (struct text){(const char *)record.id.bytes, sizeof(record.id)};
         if (status == STATUS_NOT_FOUND || command.kind != COMMAND_PAYMENT ||
+            run_sight(run, run->query->cursor) == SIGHT_NONE ||
             memcmp(last.data, run->query->id.bytes, last.size) < 0) {
             run->head.code = CODE_CURSOR_INVALID;
             return STATUS_OK;
         }
     }
     row_key_set(&place, last);
-    enum status status = spanned_next(run, &place, &next);
+    enum status status = seen_next(run, &place, &next);
     while (status == STATUS_OK && !run_full(run)) {
         listed = next;
         status = run_payment_add(run, listed);
         if (status == STATUS_OK) {
-            status = spanned_next(run, &place, &next);
+            status = seen_next(run, &place, &next);
         }
+    }
+    if (status == STATUS_OK && listed == 0) {
+        run->head.code = CODE_NOT_ALLOWED; /* no page could get past the others' */
     }
     run->head.cursor = status == STATUS_OK ? listed : 0;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;

@@ -10,6 +10,20 @@
 
 #include <string.h>
 
+struct view *run_view(struct run *run)
+{
+    if (run->store.txn == NULL) {
+        const enum status status = store_view_init(&run->store, run->txn);
+        view_fail(&run->store.view, status);
+    }
+    return &run->store.view;
+}
+
+enum sight run_sight(struct run *run, uint64_t seq)
+{
+    return run->viewer == NULL ? SIGHT_WHOLE : sight_seq(run_view(run), run->viewer, seq);
+}
+
 bool run_full(const struct run *run)
 {
     const size_t shown_max = run->query->live ? FEED_UNSENT_BYTES_MAX : LIST_BYTES_MAX;
@@ -62,6 +76,7 @@ static enum status currency_add(struct run *run, uint32_t number)
     }
     struct currency_shown view;
     currency_shown_of(&currency, &view);
+    sight_veil_currency(run->viewer, &view);
     const size_t size_before = run->answer->size;
     currency_shown_write(run->answer, &view);
     run_view_added(run, size_before, 0);
@@ -70,6 +85,11 @@ static enum status currency_add(struct run *run, uint32_t number)
 
 enum status run_payment_add(struct run *run, uint64_t seq)
 {
+    const enum sight sight = run_sight(run, seq);
+    if (sight == SIGHT_NONE) {
+        run->looked++;
+        return STATUS_OK;
+    }
     struct payment_shown view;
     enum status status = store_referred(read_payment(run->txn, seq, &view));
     if (status == STATUS_OK && view.outcome.code == CODE_OK) {
@@ -79,6 +99,7 @@ enum status run_payment_add(struct run *run, uint64_t seq)
         return status;
     }
     const size_t size_before = run->answer->size;
+    sight_veil_payment(run->viewer, sight, &view);
     payment_shown_write(run->answer, &view);
     run_view_added(run, size_before, view.payment.metadata.size);
     return STATUS_OK;
@@ -90,7 +111,9 @@ enum status run_account(const struct run *run, uint64_t *number)
     if (!account_id_valid(id)) {
         return STATUS_INVALID;
     }
-    const enum status status = store_account_number(run->txn, id, number);
+    const enum status status = sight_account(run->viewer, id)
+                                   ? store_account_number(run->txn, id, number)
+                                   : STATUS_NOT_FOUND;
     if (status == STATUS_NOT_FOUND) {
         *number = 0;
         return STATUS_OK;
@@ -124,7 +147,7 @@ static enum status run_payment_get(struct run *run)
     const enum status status = reference.size > 0
                                    ? store_reference_seq(run->txn, reference, &seq)
                                    : store_payment_seq(run->txn, &run->query->id, &seq);
-    if (status == STATUS_NOT_FOUND) {
+    if (status == STATUS_NOT_FOUND || (status == STATUS_OK && run_sight(run, seq) == SIGHT_NONE)) {
         run->head.code = CODE_NOT_FOUND;
         return STATUS_OK;
     }
@@ -187,8 +210,7 @@ static enum status run_totals(struct run *run)
 
 /* ---- accounts ------------------------------------------------------------------------------ */
 
-/* As it is, or as it was at the point that the query names. */
-static enum status account_show(struct run *run, uint64_t number)
+enum status run_account_show(struct run *run, uint64_t number)
 {
     return run->query->to.kind == POINT_NOW ? account_add(run, number)
                                             : run_past_account_add(run, number);
@@ -203,60 +225,12 @@ static enum status opened_at(struct run *run, uint64_t seq, struct row_key *id)
     if (status != STATUS_OK) {
         return status;
     }
-    if (command_row(command.kind)->seen != account_open_seen) {
+    if (command_row(command.kind)->seen != account_open_seen ||
+        !sight_account(run->viewer, command.account_open.id)) {
         return STATUS_NOT_FOUND;
     }
     row_key_set(id, command.account_open.id);
     return STATUS_OK;
-}
-
-/* The next id with the prefix, which may be one itself. STATUS_NOT_FOUND: there are no more. */
-static enum status prefixed_next(struct run *run, struct row_key *id, uint64_t *number)
-{
-    const struct text prefix = {.data = run->query->account, .size = run->query->account_size};
-    struct store_row row = {0};
-    if (id->size == 0) {
-        row_key_set(id, prefix);
-        const enum status status = store_account_number(run->txn, prefix, number);
-        if (status != STATUS_NOT_FOUND) {
-            return status;
-        }
-    }
-    const enum status status = store_next(run->txn, TABLE_ACCOUNT_IDS, row_key_text(id), &row);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    if (row.key.size < prefix.size || memcmp(row.key.data, prefix.data, prefix.size) != 0) {
-        return STATUS_NOT_FOUND;
-    }
-    if (row.value.size != sizeof(*number)) {
-        return STATUS_CORRUPT;
-    }
-    row_key_set(id, row.key);
-    *number = get_u64((const uint8_t *)row.value.data);
-    return STATUS_OK;
-}
-
-/* In the order of their ids. */
-static enum status run_prefix_list(struct run *run, struct row_key *id)
-{
-    uint64_t number = 0;
-    uint64_t listed = 0;
-    enum status status = prefixed_next(run, id, &number);
-    while (status == STATUS_OK && !run_full(run)) {
-        struct account account;
-        status = store_referred(store_account(run->txn, number, &account));
-        if (status == STATUS_OK && account.seq <= run->head.seq) {
-            status = account_show(run, number);
-        }
-        listed = account.seq;
-        run->looked++;
-        if (status == STATUS_OK) {
-            status = prefixed_next(run, id, &number);
-        }
-    }
-    run->head.cursor = status == STATUS_OK ? listed : 0;
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 /* In the order of their opening. */
@@ -270,7 +244,7 @@ static enum status run_opened_list(struct run *run, const struct row_key *last)
         status = store_referred(store_account_number(run->txn, row_key_text(last), &number));
     }
     if (status == STATUS_OK) {
-        status = run_number_list(run, number, count, account_show);
+        status = run_number_list(run, number, count, run_account_show);
     }
     if (status == STATUS_OK && run->head.cursor != 0) {
         status = store_referred(store_account(run->txn, run->head.cursor, &account));
@@ -294,7 +268,8 @@ static enum status run_account_list(struct run *run)
     if (status != STATUS_OK) {
         return status;
     }
-    return run->query->account_size > 0 ? run_prefix_list(run, &last) : run_opened_list(run, &last);
+    return run->query->account_size > 0 || run->viewer != NULL ? run_named_list(run, &last)
+                                                               : run_opened_list(run, &last);
 }
 
 static enum status run_kind(struct run *run)
@@ -335,6 +310,38 @@ static enum status run_kind(struct run *run)
     return STATUS_INVALID;
 }
 
+/* Those that show a viewer what is his. A new kind is refused to him until it stands here. */
+static bool heeds_sight(enum query_kind kind)
+{
+    return kind == QUERY_ACCOUNT_GET || kind == QUERY_ACCOUNT_LIST || kind == QUERY_STATEMENT ||
+           kind == QUERY_CURRENCY_LIST || kind == QUERY_PAYMENT_GET || kind == QUERY_PAYMENT_LIST ||
+           kind == QUERY_FOLLOWER_LIST || kind == QUERY_HOLD_LIST || kind == QUERY_ID_LIST ||
+           kind == QUERY_EVENT_LIST || kind == QUERY_MANDATE_LIST || kind == QUERY_RULE_LIST;
+}
+
+/* With his rights of now, whatever state is read, and however long the question has waited. */
+static enum status run_for_asker(struct run *run, struct user *user)
+{
+    const struct sender *asker = &run->query->asker;
+    if (asker->user == 0 || sender_is_local(asker)) {
+        return run_kind(run);
+    }
+    const enum status status = store_user_newest(run->txn, asker->user, user);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    if (status == STATUS_NOT_FOUND || user->frozen || user_key_find(user, asker->key) == NULL) {
+        run->head.code = CODE_KEY_UNKNOWN;
+        return STATUS_OK;
+    }
+    run->viewer = sight_viewer(user);
+    if (run->viewer != NULL && !heeds_sight(run->query->kind)) {
+        run->head.code = CODE_NOT_ALLOWED;
+        return STATUS_OK;
+    }
+    return run_kind(run);
+}
+
 enum status query_run(struct store_txn *txn, const struct position *position, struct tail *tail,
                       const struct query *query, struct buffer *answer)
 {
@@ -360,7 +367,10 @@ enum status query_run(struct store_txn *txn, const struct position *position, st
                  .digest = position->digest},
     };
     answer_head_write(answer, &run.head);
-    enum status status = run_kind(&run);
+    struct user asker;
+    enum status status = run_for_asker(&run, &asker);
+    status = status == STATUS_OK ? run.store.view.error : status;
+    store_view_deinit(&run.store);
     if (status == STATUS_OK && answer->failed) {
         status = STATUS_NO_MEMORY;
     }

@@ -126,7 +126,8 @@ static enum status rule_add(struct run *run, const struct rule *rule)
     struct rule_shown shown;
     run->looked++;
     run->head.cursor = rule->seq;
-    if (!rule_is_live(rule, run->head.time_ns)) {
+    if (!rule_is_live(rule, run->head.time_ns) ||
+        (run->viewer != NULL && !rule_concerns(rule, run->viewer))) {
         return STATUS_OK;
     }
     const enum status status = read_rule_shown(run->txn, rule, run->head.time_ns, &shown);

@@ -37,7 +37,8 @@ struct store {
     struct store_damage damage;
     struct cache accounts; /* as the write transaction has them */
     struct cache currencies;
-    uint64_t rows_put[TABLE_COUNT]; /* by the write transaction */
+    struct user users[USERS_DECODED_MAX]; /* likewise, by their numbers' rest; number 0: none */
+    uint64_t rows_put[TABLE_COUNT];       /* by the write transaction */
     /* What it has of users and keys, for other threads (store_news.c). */
     pthread_mutex_t news_lock;
     struct map users_news;

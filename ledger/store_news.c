@@ -101,3 +101,20 @@ enum status store_key_user(struct store *store, const struct digest *fingerprint
     pthread_mutex_unlock(&store->news_lock);
     return status;
 }
+
+enum status store_user_newest(struct store_txn *txn, uint64_t number, struct user *user)
+{
+    struct store *store = txn->store;
+    struct store_txn *fresh = NULL;
+    if (txn == &store->write) {
+        return user_newest(txn, number, user); /* only this thread changes anything */
+    }
+    pthread_mutex_lock(&store->news_lock);
+    enum status status = store_read_begin(store, &fresh);
+    if (status == STATUS_OK) {
+        status = user_newest(fresh, number, user);
+        store_read_end(fresh);
+    }
+    pthread_mutex_unlock(&store->news_lock);
+    return status;
+}

@@ -43,12 +43,29 @@ static enum status row_get(struct store_txn *txn, enum table table, struct text 
                : store_found_damage(txn, table, key, "the row makes no sense");
 }
 
+/* Each command by key asks for its user: his row is checked and decoded once, until it changes. */
+static enum status user_get(struct store_txn *txn, uint64_t number, struct user *user)
+{
+    struct user *held =
+        txn == &txn->store->write ? &txn->store->users[number % USERS_DECODED_MAX] : NULL;
+    if (held != NULL && number != 0 && held->number == number) {
+        *user = *held;
+        return STATUS_OK;
+    }
+    const enum status status = row_get(txn, TABLE_USERS, key_of_number(&number), user);
+    if (held != NULL && status == STATUS_OK) {
+        *held = *user;
+    }
+    return status;
+}
+
 /* Accounts and currencies come from memory where they are there (store_cache.c). */
 enum status store_value(struct store_txn *txn, enum table table, struct text key, void *value)
 {
     const uint64_t number = key.size == sizeof(number) ? get_u64((const uint8_t *)key.data) : 0;
     return table == TABLE_ACCOUNTS         ? store_account(txn, number, value)
            : table == TABLE_ACCOUNT_IDS    ? store_account_number(txn, key, value)
+           : table == TABLE_USERS          ? user_get(txn, number, value)
            : table == TABLE_CURRENCIES     ? store_currency(txn, (uint32_t)number, value)
            : table == TABLE_CURRENCY_CODES ? store_currency_number(txn, key, value)
                                            : row_get(txn, table, key, value);
@@ -83,6 +100,9 @@ static enum status row_put(struct store_txn *txn, enum table table, struct text 
         row = *(const struct text *)value;
     } else {
         row.size = kind->encode(value, bytes);
+    }
+    if (table == TABLE_USERS) {
+        txn->store->users[get_u64((const uint8_t *)key.data) % USERS_DECODED_MAX].number = 0;
     }
     const bool at_end = is_new || (kind->once && kind->key == KEY_DENSE);
     const unsigned flags = at_end ? MDB_APPEND : kind->once ? MDB_NOOVERWRITE : 0;

@@ -56,7 +56,8 @@ enum code user_create_decide(struct view *view, const struct command *command,
     uint64_t number = 0;
     struct key_owner owner;
     struct access_rules rules;
-    if (state_user_number(view, create->id, &number)) {
+    if (state_user_number(view, create->id, &number) ||
+        pattern_takes(TEXT(USER_LOCAL_PREFIX "*"), create->id)) {
         decision->field = FIELD_ID;
         return CODE_ALREADY_EXISTS;
     }

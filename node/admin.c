@@ -41,7 +41,7 @@ bool admin_login(struct admin *admin, uint32_t node, const struct digest *finger
     if (same) {
         *login = (struct login){
             .sender = {.user = USER_LOCAL + node}, .role = ROLE_ADMIN, .until_ns = INT64_MAX};
-        (void)snprintf(login->id, sizeof(login->id), "node:%u", node);
+        (void)snprintf(login->id, sizeof(login->id), USER_LOCAL_PREFIX "%u", node);
     }
     return same;
 }

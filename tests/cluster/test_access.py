@@ -208,7 +208,8 @@ async def roles_bind(run):
         key = new_user(cluster, f"a-{role}", "--role", role, "--accounts", own)
         client = await Client.open(cluster.url(2).replace(cluster.key, key))
         run.clients.append(client)
-        assert await posted(client, other) == 1000
+        reply = await client.reply("account.get", {"id": other})
+        assert ("result" in reply) == (role in ("operate", "admin")), reply
         replies = [await client.reply("payment.create", payment(debit, book.bank, 1))
                    for debit in (own, other)]
         pays[role] = [reply.get("error", {}).get("data", {}).get("code") for reply in replies]

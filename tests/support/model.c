@@ -342,6 +342,11 @@ static void judge_whole(struct model *model, struct model_books *books, int send
         model_rules_note(model, sender, payment, outcome->time_ns);
         post(books, payment, outcome);
     }
+    if (outcome->code == CODE_INSUFFICIENT_FUNDS || outcome->code == CODE_OVERFLOW) {
+        const struct model_leg *leg = &payment->legs[outcome->leg];
+        outcome->about = (uint64_t)(outcome->field != FIELD_CREDIT) << leg->debit |
+                         (uint64_t)(outcome->field != FIELD_DEBIT) << leg->credit;
+    }
 }
 
 /* outcome has seq, term and time. */
@@ -354,10 +359,13 @@ void model_judge(struct model *model, struct model_books *books,
     if (outcome->code != CODE_OK) {
         return;
     }
+    model_sight_note(model, command);
     if (payment->original == 0) {
         if (model_may_pay(model, command, payment, outcome)) {
             judge_whole(model, books, command->sender, payment, outcome);
         }
+    } else if (model_hidden(model, command, payment->original - 1)) {
+        (void)model_refuse(outcome, CODE_PAYMENT_NOT_FOUND, payment->follows, 0);
     } else if (model_follow_whole(model, payment, &whole, outcome) &&
                model_may_pay(model, command, &whole, outcome)) {
         const struct model_posted *original = model_posted_payment(model, payment->original - 1);
@@ -437,7 +445,10 @@ void model_run_payment(struct model *model, const struct model_command *command,
         if (outcome->code != CODE_OK) {
             return;
         }
-        if (model_differ(&model->books, payment, kept->payment, kept->outcome.seq, outcome)) {
+        if (model_hidden(model, command, payment->id)) {
+            outcome->code = CODE_IDEMPOTENCY_MISMATCH;
+        } else if (model_differ(&model->books, payment, kept->payment, kept->outcome.seq,
+                                outcome)) {
             outcome->original_seq = kept->outcome.seq;
         } else {
             replay(&kept->outcome, outcome);
@@ -461,6 +472,9 @@ void model_run(struct model *model, const struct model_command *commands, uint32
     memset(outcomes, 0, count * sizeof(*outcomes));
     if (atomic) {
         model_run_atomic(model, commands, count, term, time_ns, outcomes);
+        for (uint32_t i = 0; i < count; i++) {
+            model_veil(model, &commands[i], &outcomes[i]);
+        }
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -500,6 +514,7 @@ void model_run(struct model *model, const struct model_command *commands, uint32
             break;
         case COMMAND_PAYMENT:
             model_run_payment(model, &commands[i], term, time_ns, &outcomes[i]);
+            model_veil(model, &commands[i], &outcomes[i]);
             break;
         case COMMAND_MANDATE_CREATE:
         case COMMAND_RULE_CREATE:

@@ -77,6 +77,7 @@ struct model_outcome {
     uint32_t leg;
     i128 available;
     u128 needed;
+    uint64_t about;        /* the set of accounts whose balances these tell of */
     uint64_t original_seq; /* idempotency_mismatch: what stands; 0: nothing; changed_meanwhile */
     uint64_t owner;        /* 1 + id of the payment that a refusal names */
     uint32_t rows_count;
@@ -147,6 +148,11 @@ struct model_posted {
 struct model_record {
     const struct model_payment *payment; /* NULL: the id is new */
     struct model_outcome outcome;
+    /* Who sees it; also of items of a batch that is being tried (model_sight.c). */
+    int sender;
+    uint64_t accounts;   /* the set of those that it names */
+    uint32_t legs_count; /* 0: not all of its accounts were there */
+    bool is_hold, is_refundable;
 };
 
 struct model {

@@ -27,7 +27,8 @@ static bool is_hopeless(struct model *model, const struct model_command *command
         if (model_differ(&model->books, payment, then, seq, &ignored)) {
             return true;
         }
-        if (kept->payment != NULL && kept->outcome.code != CODE_OK) {
+        if ((kept->payment != NULL && kept->outcome.code != CODE_OK) ||
+            model_hidden(model, &commands[i], payment->id)) {
             return true;
         }
         const bool stands = kept->payment != NULL || first_item(commands, i) != i;

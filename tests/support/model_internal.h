@@ -93,4 +93,14 @@ void model_hold(struct model_books *books, const struct model_leg *legs, uint32_
 bool model_follow_whole(const struct model *model, const struct model_payment *payment,
                         struct model_payment *whole, struct model_outcome *outcome);
 
+/* ---- model_sight.c -------------------------------------------------------------------------- */
+
+/* Is there a payment with this id that the command's sender does not see? */
+bool model_hidden(const struct model *model, const struct model_command *command, uint64_t id);
+/* Before a new payment is judged: notes who will see it. */
+void model_sight_note(struct model *model, const struct model_command *command);
+/* Takes out of a payment's outcome what its sender is not told. */
+void model_veil(const struct model *model, const struct model_command *command,
+                struct model_outcome *outcome);
+
 #endif

@@ -134,6 +134,7 @@ static bool fits(const struct model *model, const struct model_rule *rule, int s
             outcome->available = (i128)left;
             outcome->needed = needed;
             outcome->rule = rule->grant.id;
+            outcome->about = (uint64_t)1 << debit;
             return model_refuse(outcome, CODE_LIMIT_EXCEEDED, FIELD_AMOUNT, i);
         }
     }

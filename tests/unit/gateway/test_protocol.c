@@ -97,6 +97,8 @@ static const char *who_may(enum method_kind method, bool *partly)
         return "admin";
     case RIGHT_OPERATE:
         return "operate";
+    case RIGHT_OVERSEE:
+        return "who sees all";
     case RIGHT_USER:
         return "every user";
     case RIGHT_ANYBODY:

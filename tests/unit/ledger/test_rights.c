@@ -145,7 +145,7 @@ static void what_was_lent_stops_with_its_maker(void **state)
         assert_int_equal(do_by(SHOP + 1, pay("alice", "bob", 1)),
                          i == 1 ? CODE_NOT_ALLOWED : CODE_KEY_UNKNOWN);
     }
-    assert_int_equal(login.rate, LENT_USER_RATE);
+    assert_int_equal(login.user.rate, LENT_USER_RATE);
 }
 
 static void a_leg_needs_the_right_where_money_leaves(void **state)

@@ -1,0 +1,85 @@
+/* Sight in the model: each payment has a sender and a set of accounts, each user a set of his own.
+ */
+#include "tests/support/model_internal.h"
+
+static uint64_t seen_by(const struct model *model, int sender)
+{
+    return sender <= 0 || model->users.users[sender - 1].role >= ROLE_OPERATE
+               ? UINT64_MAX
+               : model_user_accounts(&model->users, sender - 1);
+}
+
+bool model_hidden(const struct model *model, const struct model_command *command, uint64_t id)
+{
+    const struct model_record *kept = &model->records[id];
+    const uint64_t seen = seen_by(model, command->sender);
+    return kept->payment != NULL && seen != UINT64_MAX && kept->sender != command->sender &&
+           (kept->accounts & seen) == 0;
+}
+
+/* One that follows names the accounts of its original, where that is seen and fits. */
+static void follower_note(const struct model *model, const struct model_command *command,
+                          struct model_record *kept)
+{
+    const struct model_payment *payment = command->payment;
+    const uint64_t id = payment->original - 1;
+    const struct model_record *first = &model->records[id];
+    const bool fits = (first->payment != NULL || model_posted_payment(model, id) != NULL) &&
+                      !model_hidden(model, command, id) && first->legs_count > 0 &&
+                      (payment->follows == FIELD_REFUND ? first->is_refundable : first->is_hold) &&
+                      (!payment->amounts_given || payment->legs_count == first->legs_count);
+    kept->accounts = fits ? first->accounts : 0;
+    kept->legs_count = fits ? first->legs_count : 0;
+}
+
+void model_sight_note(struct model *model, const struct model_command *command)
+{
+    const struct model_payment *payment = command->payment;
+    struct model_record *kept = &model->records[payment->id];
+    kept->sender = command->sender;
+    kept->is_hold = payment->hold_seconds != 0;
+    kept->is_refundable =
+        !kept->is_hold && (payment->follows == FIELD_NONE || payment->follows == FIELD_CAPTURE);
+    if (payment->original != 0) {
+        follower_note(model, command, kept);
+        return;
+    }
+    kept->accounts = 0;
+    kept->legs_count = payment->legs_count;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        const struct model_leg *leg = &payment->legs[i];
+        kept->accounts |= (uint64_t)1 << leg->debit | (uint64_t)1 << leg->credit;
+        if (!model->books.accounts[leg->debit].exists ||
+            !model->books.accounts[leg->credit].exists) {
+            kept->legs_count = 0;
+        }
+    }
+}
+
+void model_veil(const struct model *model, const struct model_command *command,
+                struct model_outcome *outcome)
+{
+    const uint64_t seen = seen_by(model, command->sender);
+    uint32_t kept = 0;
+    if (seen == UINT64_MAX) {
+        return;
+    }
+    for (uint32_t i = 0; i < outcome->rows_count; i++) {
+        if ((seen >> outcome->rows[i].account & 1) != 0) {
+            outcome->rows[kept++] = outcome->rows[i];
+        }
+    }
+    outcome->rows_count = kept;
+    const bool his_limit = outcome->code == CODE_LIMIT_EXCEEDED &&
+                           model->records[command->payment->id].sender == command->sender;
+    if ((outcome->about & ~seen) != 0 && !his_limit) {
+        outcome->available = 0;
+        outcome->needed = outcome->code == CODE_INSUFFICIENT_FUNDS ? outcome->needed : 0;
+    }
+    if (outcome->owner != 0 && outcome->code != CODE_EXCEEDS_ORIGINAL) {
+        const bool hidden = model->records[outcome->owner - 1].payment != NULL
+                                ? model_hidden(model, command, outcome->owner - 1)
+                                : model->records[command->payment->id].sender != command->sender;
+        outcome->owner = hidden ? 0 : outcome->owner;
+    }
+}

@@ -1,0 +1,131 @@
+/* The edges of sight; tests/cluster/test_sight.py asks every method, the model all answers. */
+#include "ledger/sight.h"
+
+#include "base/check.h"
+#include "tests/support/check.h"
+#include "tests/support/users_rig.h"
+
+static struct driver driver;
+static struct outcome outcome;
+static struct buffer answer;
+static struct reader views;
+
+enum { PAUL = 1, BOT = 2 };
+
+static enum code do_it(struct command command)
+{
+    return driver_do(&driver, &command, &outcome);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    buffer_init(&answer, ANSWER_BYTES_MAX);
+    driver_open(&driver);
+    driver_lead(&driver);
+    driver_make_bank(&driver);
+    assert_int_equal(do_it(make_user("paul", ROLE_PAY, "p:*,alice,p:1,zoe")), CODE_OK);
+    assert_int_equal(do_it(sent_by(make_user("paul:bot", ROLE_READ, "alice"), PAUL, 1)), CODE_OK);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    driver_close(&driver);
+    buffer_deinit(&answer);
+    return 0;
+}
+
+static struct answer_head ask(uint64_t user, struct query query)
+{
+    struct answer_head head;
+    query.asker = (struct sender){.user = user, .key = 1};
+    query.limit = 1;
+    buffer_clear(&answer);
+    check_ok(ledger_scan(driver.ledger, &query, &answer));
+    views = reader_of(answer.data, answer.size);
+    check_ok(answer_head_read(&views, &head));
+    return head;
+}
+
+static void an_answer_has_only_his_balances(void **state)
+{
+    (void)state;
+    for (int time = 0; time < 2; time++) {
+        assert_int_equal(do_it(sent_by(make_payment(2, "alice", "shop", 5), PAUL, 1)), CODE_OK);
+        assert_int_equal(outcome.rows_count, 1);
+        assert_true(text_equal(outcome.rows[0].account, TEXT("alice")));
+    }
+}
+
+static void his_accounts_are_listed_once_each(void **state)
+{
+    (void)state;
+    static const char *const opened[] = {"p:2", "alice2", "p", "p:1", "p:", "zoey"};
+    static const char *const listed[] = {"alice", "p:", "p:1", "p:2"};
+    struct query query = {.kind = QUERY_ACCOUNT_LIST};
+    struct account_shown shown;
+    for (size_t i = 0; i < ARRAY_COUNT(opened); i++) {
+        assert_int_equal(do_it(make_account(opened[i], "EUR", false, 0)), CODE_OK);
+    }
+    check_ok(ledger_commit(driver.ledger));
+    for (size_t i = 0; i < ARRAY_COUNT(listed); i++) {
+        query.cursor = ask(PAUL, query).cursor;
+        check_ok(account_shown_read(&views, &shown));
+        assert_true(text_equal(shown.id, text_of(listed[i])));
+    }
+    assert_int_equal(query.cursor, 0);
+    query.cursor = driver_seq(&driver);
+    assert_int_equal(ask(PAUL, query).code, CODE_CURSOR_INVALID);
+}
+
+/* The file is older than the change. */
+static void old_states_are_read_with_the_rights_of_now(void **state)
+{
+    (void)state;
+    const struct query query = {.kind = QUERY_PAYMENT_LIST, .account = "alice", .account_size = 5};
+    struct command narrowed = make_frozen("paul", false);
+    narrowed.user_update.accounts = (struct patterns){.count = 1, .list = {TEXT("p:*")}};
+    check_ok(ledger_commit(driver.ledger));
+    assert_int_equal(ask(BOT, query).count, 1);
+    assert_int_equal(ask(BOT, (struct query){.kind = QUERY_TOTALS}).code, CODE_NOT_ALLOWED);
+    assert_int_equal(do_it(narrowed), CODE_OK);
+    assert_int_equal(ask(BOT, query).code, CODE_NOT_FOUND);
+    assert_int_equal(do_it(make_key_end("paul:bot", 1)), CODE_OK);
+    assert_int_equal(ask(BOT, query).code, CODE_KEY_UNKNOWN);
+}
+
+static void no_cursor_of_ids_names_anothers_payment(void **state)
+{
+    (void)state;
+    struct query query = {.kind = QUERY_ID_LIST};
+    memset(&query.id_last, 0xff, sizeof(query.id_last));
+    assert_int_equal(do_it(make_user("nobody", ROLE_READ, NULL)), CODE_OK);
+    for (uint64_t id = 2; id < 2 + LIST_RECORDS_MAX; id++) {
+        assert_int_equal(do_it(make_payment(id, "bank", "bob", 1)), CODE_OK);
+    }
+    check_ok(ledger_commit(driver.ledger));
+    assert_int_equal(ask(BOT + 1, query).code, CODE_NOT_ALLOWED);
+    query.cursor = driver_seq(&driver);
+    assert_int_equal(ask(BOT + 1, query).code, CODE_CURSOR_INVALID);
+}
+
+static void nobody_is_called_as_a_node_is(void **state)
+{
+    (void)state;
+    assert_int_equal(do_it(make_user("node:3", ROLE_READ, NULL)), CODE_ALREADY_EXISTS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_answer_has_only_his_balances, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(his_accounts_are_listed_once_each, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(old_states_are_read_with_the_rights_of_now, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(no_cursor_of_ids_names_anothers_payment, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nobody_is_called_as_a_node_is, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
