@@ -217,7 +217,11 @@ enum refusal endpoint_check(struct endpoint *endpoint, const struct handshake *o
     if (endpoint_meet(endpoint, certificate_node) == NULL) {
         return REFUSAL_UNKNOWN;
     }
-    endpoint->raft_ids[endpoint_peer_place(endpoint, certificate_node)] = other->from;
+    /* Who asks before its raft runs may be a copy of an old disk, beside the node itself. */
+    uint64_t *said = &endpoint->raft_ids[endpoint_peer_place(endpoint, certificate_node)];
+    if (other->kind != CONNECTION_COPY || *said == 0) {
+        *said = other->from;
+    }
     return REFUSAL_NONE;
 }
 

@@ -19,6 +19,12 @@
  *                       after 1 and 6 u64 seq and 32 bytes digest of what is here: the copy must
  *                       have them in its history
  *
+ * Or, by a node that is in doubt of its disk (doubt.c):
+ *
+ *   asker -> server     u32 magic, u64 raft index of its ledger, 12 bytes zero
+ *   server -> asker     u8 verdict (2: this node leads without the asker, and has reached that
+ *                       index; 3: it hears another process of the asker; 5: neither)
+ *
  * What is copied is one LMDB file (compact), as of one committed transaction.
  */
 #ifndef NODE_COPY_FORM_H
@@ -28,6 +34,7 @@ enum {
     COPY_MAGIC = 0x50594350,          /* "PCYP": from any node */
     COPY_MAGIC_FOLLOWER = 0x46594350, /* "PCYF": from a node that does not lead */
     COPY_MAGIC_CONFIRM = 0x43594350,  /* "PCYC": is this state yours, too? */
+    COPY_MAGIC_LEADS = 0x4c594350,    /* "PCYL": do you lead without me? */
     COPY_ASK_BYTES = 24,
     COPY_CONFIRM_BYTES = 64,
     COPY_BEHIND_BYTES = 1 + 8 + 32, /* the answer of a node that has not reached the state */
@@ -65,6 +72,7 @@ enum copy_verdict {
     COPY_FOLLOWS = 0,
     COPY_NOT_REACHED = 1,
     COPY_LEADS = 2,
+    COPY_RUNS_TWICE = 3,
     COPY_CONFIRMED = 4,
     COPY_DENIED = 5,
     COPY_AHEAD = 6

@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "ledger/chain.h"
 #include "node/copy_check.h"
-#include "node/copy_form.h"
+#include "node/copy_question.h"
 
 #include <stdlib.h>
 
@@ -36,56 +36,6 @@ enum voice {
     VOICE_AHEAD   /* not reached, though the others work */
 };
 
-struct question {
-    uint8_t bytes[COPY_CONFIRM_BYTES];
-    bool dialing;
-    struct stream *stream;
-    bool ended;
-    bool answered;
-    uint8_t answer[COPY_BEHIND_BYTES];
-    size_t answer_size;
-};
-
-static size_t answer_bytes(uint8_t verdict)
-{
-    return verdict == COPY_NOT_REACHED || verdict == COPY_AHEAD ? COPY_BEHIND_BYTES : 1;
-}
-
-static void on_data(struct stream *stream, void *data, const uint8_t *bytes, size_t size)
-{
-    (void)stream;
-    struct question *question = data;
-    for (size_t i = 0; i < size && !question->ended; i++) {
-        question->answer[question->answer_size] = bytes[i];
-        question->answer_size++;
-        question->answered = question->answer_size == answer_bytes(question->answer[0]);
-        question->ended = question->answered;
-    }
-}
-
-static void on_close(struct stream *stream, void *data, enum status status)
-{
-    (void)stream;
-    (void)status; /* who says nothing has no voice */
-    struct question *question = data;
-    question->stream = NULL;
-    question->ended = true;
-}
-
-static void on_open(void *data, struct stream *stream, enum status status)
-{
-    static const struct stream_callbacks callbacks = {.on_data = on_data, .on_close = on_close};
-    struct question *question = data;
-    question->dialing = false;
-    if (status != STATUS_OK) {
-        question->ended = true;
-        return;
-    }
-    question->stream = stream;
-    stream_set_callbacks(stream, &callbacks, question);
-    question->ended = stream_write(stream, question->bytes, sizeof(question->bytes)) != STATUS_OK;
-}
-
 /* Does the copy go on from what another node has? */
 static bool copy_continues(struct node *node, const char *dir, uint64_t seq,
                            const struct digest *digest)
@@ -101,13 +51,13 @@ static bool copy_continues(struct node *node, const char *dir, uint64_t seq,
 }
 
 static enum voice voice_of(struct node *node, const struct copy_come *copy,
-                           const struct question *question)
+                           const struct copy_question *question)
 {
     const uint8_t verdict = question->answer[0];
     if (!question->answered) {
         return VOICE_NONE;
     }
-    if (answer_bytes(verdict) == 1) {
+    if (question->answer_size == 1) {
         return verdict == COPY_CONFIRMED ? VOICE_SAME
                : verdict == COPY_DENIED  ? VOICE_OTHER
                                          : VOICE_NONE;
@@ -123,29 +73,14 @@ static enum voice voice_of(struct node *node, const struct copy_come *copy,
 static enum voice peer_ask(struct node *node, const struct copy_come *copy, uint32_t peer,
                            const struct position *state)
 {
-    struct question question = {.dialing = true};
+    struct copy_question question = {.size = COPY_CONFIRM_BYTES};
     put_u32(question.bytes, COPY_MAGIC_CONFIRM);
     put_u64(question.bytes + 4, state->index);
     put_u64(question.bytes + 12, state->seq);
     put_u64(question.bytes + 20, (uint64_t)state->time_ns);
     memcpy(question.bytes + 28, state->digest.bytes, DIGEST_BYTES);
     put_u32(question.bytes + 60, copy->giver);
-    if (consensus_copy_connect(copy->options, peer, on_open, &question) != STATUS_OK) {
-        return VOICE_NONE;
-    }
-    const uint64_t begin_ms = clock_monotonic_ms(node->clock);
-    while (!question.ended && goes_on(node) &&
-           clock_monotonic_ms(node->clock) - begin_ms < COPY_ANSWER_MS) {
-        (void)uv_run(&node->loop, UV_RUN_ONCE);
-    }
-    question.ended = true;
-    /* What still closes must not touch this frame any more. */
-    while (question.dialing || question.stream != NULL) {
-        if (question.stream != NULL) {
-            stream_close(question.stream, STATUS_CLOSED, 0);
-        }
-        (void)uv_run(&node->loop, UV_RUN_ONCE);
-    }
+    copy_question_ask(node, copy->options, peer, &question);
     return voice_of(node, copy, &question);
 }
 
@@ -175,14 +110,6 @@ static struct voices voices_hear(struct node *node, const struct copy_come *copy
     return voices;
 }
 
-static void pause_ms(struct node *node, uint64_t for_ms)
-{
-    const uint64_t begin_ms = clock_monotonic_ms(node->clock);
-    while (goes_on(node) && clock_monotonic_ms(node->clock) - begin_ms < for_ms) {
-        (void)uv_run(&node->loop, UV_RUN_ONCE);
-    }
-}
-
 /* May another answer change it? Who starts just now can soon be asked. */
 static bool voices_may_change(const struct voices *voices, uint32_t rounds, uint64_t waited_ms)
 {
@@ -207,7 +134,7 @@ static bool voices_decide(struct node *node, const struct copy_come *copy,
          goes_on(node) && voices.same < majority && nodes - 1 - voices.other >= majority &&
          voices_may_change(&voices, rounds, clock_monotonic_ms(node->clock) - begin_ms);
          rounds++) {
-        pause_ms(node, COPY_RETRY_MS);
+        copy_question_pause(node, COPY_RETRY_MS);
         voices = voices_hear(node, copy, state);
     }
     if (!goes_on(node)) {

@@ -29,7 +29,8 @@ struct copy_job {
     uint64_t wanted_index;
     uint64_t since_ns; /* one that never gets to be sent is given up */
     bool asked;
-    bool ready; /* to be sent, as soon as the stream has drained */
+    bool needs_log; /* behind the state that it gets */
+    bool ready;     /* to be sent, as soon as the stream has drained */
     struct copy_send *send;
     bool confirms; /* it asks about a copy that another node gave */
     uint64_t seq;
@@ -103,6 +104,11 @@ static void copy_asked(struct copy_job *copy)
     const uint32_t magic = get_u32(copy->ask.data);
     copy->wanted_index = get_u64(copy->ask.data + 4);
     copy->asked = true;
+    if (magic == COPY_MAGIC_LEADS) {
+        copy_refuse(copy, doubt_answer(node, copy->peer, copy->wanted_index));
+        return;
+    }
+    copy->needs_log = true;
     if (magic == COPY_MAGIC_CONFIRM) {
         confirm_asked(copy);
         return;
@@ -272,7 +278,9 @@ void copy_tick(struct node *node, uint64_t now_ns)
     while (item != &node->copies) {
         struct list *next = item->next;
         struct copy_job *copy = CONTAINER_OF(item, struct copy_job, node);
-        node->copies_until_ns = now_ns + (uint64_t)COPY_AFTER_MS * 1000000;
+        if (copy->needs_log) {
+            node->copies_until_ns = now_ns + (uint64_t)COPY_AFTER_MS * 1000000;
+        }
         if (now_ns - copy->since_ns > (uint64_t)COPY_STALL_MS * 1000000) {
             copy_give_up(copy, "it does not begin");
         }

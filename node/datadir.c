@@ -26,6 +26,7 @@ static const struct note_kind note_log_index = {
     .name = "log-index", .magic = "paylLOGI", .version = 1};
 static const struct note_kind note_offered = {.name = "offered", .magic = "paylOFFR", .version = 1};
 static const struct note_kind note_log_cut = {.name = "log-cut", .magic = "paylLCUT", .version = 1};
+static const struct note_kind note_doubt = {.name = "doubt", .magic = "paylDOUB", .version = 1};
 
 enum { NEEDS_STATE_BYTES = 8 + 8 + 8 + DIGEST_BYTES };
 
@@ -128,7 +129,10 @@ static enum status part_check(const char *path, const char *what, char *error, s
     }
     if (stat(path, &entry) != 0 || !S_ISDIR(entry.st_mode)) {
         return fail(STATUS_FOREIGN, error, error_size,
-                    "%s: is missing or no directory: %s is lost. %s", path, what, DATADIR_WAY_OUT);
+                    "%s: is missing or no directory: %s is lost, or its disk is not mounted. The "
+                    "others go on: move the data directory away, keep it, and let them take the "
+                    "node in anew after `payledgerd join` (docs/operations.md)",
+                    path, what);
     }
     return STATUS_OK;
 }
@@ -436,4 +440,43 @@ enum status datadir_mark_clear(struct datadir *dir)
 int datadir_fd(const struct datadir *dir)
 {
     return dir->fd;
+}
+
+/* ---- a new life --------------------------------------------------------------------------- */
+
+enum status datadir_doubt_write(struct datadir *dir)
+{
+    return note_write(dir->fd, &note_doubt, "", 0);
+}
+
+bool datadir_is_doubted(const struct datadir *dir)
+{
+    return faccessat(dir->fd, note_doubt.name, F_OK, 0) == 0 || errno != ENOENT;
+}
+
+/* In one step: a directory without raft/ is refused. */
+static enum status log_set_aside(const struct datadir *dir)
+{
+    const enum status found = directory_empty(dir->raft_path);
+    if (found != STATUS_EXISTS) {
+        return found;
+    }
+    char old[sizeof(dir->raft_path) + 8];
+    (void)snprintf(old, sizeof(old), "%s.old", dir->raft_path);
+    directory_remove(old);
+    return mkdir(old, 0700) == 0 && directory_exchange(dir->path, old, dir->raft_path) ? STATUS_OK
+                                                                                       : STATUS_IO;
+}
+
+enum status datadir_new_life(struct datadir *dir, uint64_t ledger_index)
+{
+    struct identity identity = dir->identity;
+    identity_new_life(&identity);
+    enum status status = datadir_doubt_write(dir);
+    status = status == STATUS_OK ? log_set_aside(dir) : status;
+    status = status == STATUS_OK ? datadir_copy_index_write(dir, ledger_index) : status;
+    status = status == STATUS_OK ? note_remove(dir->fd, &note_log_index) : status;
+    status = status == STATUS_OK ? note_remove(dir->fd, &note_log_cut) : status;
+    status = status == STATUS_OK ? identity_write(dir->fd, &identity) : status;
+    return status == STATUS_OK ? note_remove(dir->fd, &note_doubt) : status;
 }

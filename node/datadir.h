@@ -8,9 +8,11 @@
  *     log-index     raft index that the log must reach, said by a ledger that was given up
  *     log-cut       the furthest end of the log that a leader had cut off
  *     damaged       there between a crash over the ledger's file and the next start
+ *     doubt         there until a node whose disk forgot has begun a new life
  *     standby       there from a restore until the first start
  *     lock          held by the running process, names it
  *     raft/         raft's log (consensus_format)
+ *     raft.old/     that of the life before
  *     ledger/       LMDB
  *
  * Every small file has a magic, a version and a checksum, and is replaced by writing a temporary
@@ -88,10 +90,15 @@ void datadir_close(struct datadir *dir);
 
 const struct consensus_identity *datadir_identity(const struct datadir *dir);
 
-/* A sentence: what to do where this node's log is lost, or its votes. */
-#define DATADIR_WAY_OUT                                                                            \
-    "The others go on: move its data directory away, keep it, and let them take the node in anew " \
-    "after `payledgerd join` (docs/operations.md)"
+/* The note that this life of the node has forgotten something. Nobody can vouch against it. */
+enum status MUST_CHECK datadir_doubt_write(struct datadir *dir);
+bool datadir_is_doubted(const struct datadir *dir);
+/*
+ * The node becomes another member, with an empty log and the ledger that it has, which is at this
+ * raft index. Cut short, it leaves the directory in doubt. Only datadir_close may follow. STATUS_IO
+ * with errno, STATUS_NO_MEMORY.
+ */
+enum status MUST_CHECK datadir_new_life(struct datadir *dir, uint64_t ledger_index);
 
 /* Before a node first runs there: no restore may go on in it any more. STATUS_IO with errno. */
 enum status MUST_CHECK datadir_standby_end(struct datadir *dir);

@@ -16,7 +16,7 @@
  *   diverge.c  digests that differ: who is in the majority
  *   damage.c   the ledger's file is damaged: what then; the check at a start
  *   contradiction.c  rows that contradict each other: the disk's fault, or the program's?
- *   doubt.c    a folder or a log that is older than it should be: the node must not take part
+ *   doubt.c    a folder or a log that is older than it should be: the node begins a new life
  *   told.c     the same, where only its peers can tell; a node that runs twice
  *   copy_serve.c, copy_fetch.c   state transfer (copy_send, copy_file: its bytes)
  *   copy_judge.c   is a copy to be believed (copy_check: is it whole)
@@ -24,6 +24,7 @@
  *   wiring.c   what the parts tell each other
  *   await.c    a start waits for the network
  *   reload.c   SIGHUP; expiry.c: certificates that end
+ *   start.c    with which state a node begins
  *   node.c     starting and stopping all of it in order
  */
 #ifndef NODE_INTERNAL_H
@@ -37,6 +38,7 @@
 #include "gateway/request_log.h"
 #include "node/admin.h"
 #include "node/config.h"
+#include "node/copy_form.h"
 #include "node/datadir.h"
 #include "node/expiry.h"
 #include "node/job.h"
@@ -447,8 +449,14 @@ void contradiction_on_ask(struct node *node, uint32_t peer, const struct link_it
 void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_item *item);
 
 /* ---- doubt.c */
-/* At a start, before anything else of the directory is used: is it a copy? */
-enum exit_status doubt_look(struct node *node);
+/* At a start: is the directory a copy, or did an earlier process find that its disk forgot? */
+bool doubt_look(struct node *node);
+/* Peers say that its disk forgot: notes that for good, and restarts. */
+void doubt_raise(struct node *node) __attribute__((noreturn));
+/* For a node in doubt whose ledger is at this raft index. COPY_LEADS: it may begin a new life. */
+enum copy_verdict doubt_answer(struct node *node, uint32_t peer, uint64_t index);
+/* Once a leader said so, with the ledger open and raft not: restarts as another member. */
+void doubt_new_life(struct node *node, uint32_t leader) __attribute__((noreturn));
 /* After raft has loaded its log: may this node vote? */
 bool node_log_is_whole(struct node *node);
 /* Up to this raft index the log had what was applied: raft may never cut it there. */

@@ -432,11 +432,6 @@ enum exit_status node_run(struct config *config, char **argv)
         datadir_close(node.dir);
         return EXIT_CONFIG;
     }
-    const enum exit_status doubt = doubt_look(&node);
-    if (doubt != EXIT_DONE) {
-        datadir_close(node.dir);
-        return doubt;
-    }
     if (datadir_standby_end(node.dir) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "the note standby can not be removed");
     }

@@ -1,11 +1,13 @@
 /*
  * Decides with which state a node begins: wait for the network -> bring the ledger into this
- * program's format -> fetch the state if a note says so -> ledger and its thread -> raft.
+ * program's format -> fetch the state if a note says so -> ledger and its thread -> raft, or where
+ * it can not vouch for its log, a new life.
  */
 #include "node/start.h"
 
 #include "node/await.h"
 #include "node/convert.h"
+#include "node/copy_question.h"
 #include "node/fault.h"
 
 static const char *const PART = "node";
@@ -75,18 +77,73 @@ static enum exit_status ledger_start(struct node *node)
     return EXIT_DONE;
 }
 
+static void waiting_tell(const struct node *node, bool runs_twice)
+{
+    if (runs_twice) {
+        log_error(PART,
+                  "runs_twice: node %u runs elsewhere, and this is a copy of it: stop this one",
+                  node->id);
+        return;
+    }
+    const bool is_copy =
+        !datadir_is_doubted(node->dir) && datadir_place(node->dir) == IDENTITY_COPIED;
+    log_warn(PART,
+             "waiting for a leader among the other nodes, who has all that this ledger has and "
+             "takes this node in anew: start them. %sIf a majority is lost for good: `payledgerd "
+             "restore --accept-loss` (docs/operations.md)",
+             is_copy ? "If this folder was copied while the node was stopped, and the original "
+                       "never ran again: stop this process, and `payledgerd moved`. "
+                     : "");
+}
+
+/* Returns only where the node shall stop, or has no peers. */
+static enum exit_status new_life_await(struct node *node, const struct consensus_options *options)
+{
+    if (node->peers_count == 0) {
+        log_error(PART, "there is no peer to take this node in anew. Its ledger goes on after "
+                        "`payledgerd backup` and `restore` (docs/operations.md)");
+        return EXIT_DATA;
+    }
+    uint64_t tell_at_ms = 0;
+    while (node->stop == STOP_NO) {
+        bool runs_twice = false;
+        for (uint32_t i = 0; i < node->peers_count && node->stop == STOP_NO; i++) {
+            struct copy_question question = {.size = COPY_ASK_BYTES};
+            put_u32(question.bytes, COPY_MAGIC_LEADS);
+            put_u64(question.bytes + 4, node->opened_index);
+            copy_question_ask(node, options, node->peers[i].id, &question);
+            runs_twice = runs_twice || (question.answered && question.answer[0] == COPY_RUNS_TWICE);
+            if (question.answered && question.answer[0] == COPY_LEADS && node->stop == STOP_NO) {
+                doubt_new_life(node, node->peers[i].id);
+            }
+        }
+        if (clock_monotonic_ms(node->clock) >= tell_at_ms) {
+            tell_at_ms = clock_monotonic_ms(node->clock) + LEADERLESS_LOG_MS;
+            waiting_tell(node, runs_twice);
+        }
+        copy_question_pause(node, COPY_RETRY_MS);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_status consensus_start(struct node *node, struct consensus_options *options)
 {
+    if (doubt_look(node)) {
+        return new_life_await(node, options);
+    }
     options->applied_index = doubt_applied_index(node);
     char error[512];
-    enum status status = consensus_open(&node->consensus, options, error, sizeof(error));
+    const enum status status = consensus_open(&node->consensus, options, error, sizeof(error));
     if (status != STATUS_OK) {
-        log_error(PART, "%s%s%s", error, status == STATUS_CORRUPT ? ". " : "",
-                  status == STATUS_CORRUPT ? DATADIR_WAY_OUT : "");
-        return start_exit(status);
+        log_error(PART, "%s", error);
+        return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND
+                   ? new_life_await(node, options)
+                   : start_exit(status);
     }
     if (!node_log_is_whole(node)) {
-        return EXIT_DATA;
+        consensus_close(node->consensus, NULL, NULL); /* before the loop lets it hear anybody */
+        node->consensus = NULL;
+        return new_life_await(node, options);
     }
     told_begin(node);
     return EXIT_DONE;

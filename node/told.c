@@ -8,7 +8,7 @@
  * only after it has told: a node that has forgotten must not vote, nor acknowledge, before somebody
  * can tell it so.
  *
- * One peer alone may be broken, or a thief: what it says ends no node for ever. The node stays out
+ * One peer alone may be broken, or a thief: what it says ends no node's life. The node stays out
  * while it is not clear: until a second one says the same, or follows the first as its leader.
  * Where a peer is heard for RAFT_HEED_TIMEOUTS election timeouts that would know it, too, and says
  * nothing of it, the node takes part.
@@ -132,31 +132,21 @@ static struct consensus_end own_end(const struct node *node)
     return node->unheard ? node->loaded : consensus_stored_end(node->consensus);
 }
 
-/* Two say it: the next start must know it, whoever is up then. */
-static void condemn_for_good(struct node *node, const struct consensus_end *told)
+static void condemn(struct node *node, const struct consensus_end *told, uint32_t peer)
 {
-    uint64_t noted = 0;
-    if (datadir_log_index_read(node->dir, &noted) != STATUS_OK ||
-        (told->index > noted && datadir_log_index_write(node->dir, told->index) != STATUS_OK)) {
-        fail_stop(EXIT_DISK, PART, "the note log-index can not be written");
-    }
-}
-
-static void condemn(const struct node *node, const struct consensus_end *told, uint32_t peer)
-{
-    fail_stop(
-        EXIT_DATA, PART,
+    log_error(
+        PART,
         "the log ends at term=%llu index=%llu, but this node told node %u of term=%llu "
         "index=%llu: its disk was put back to an older moment, formatted anew, or lost what it "
-        "had flushed. It must not take part any more. %s",
+        "had flushed. It must not vote with it any more",
         (unsigned long long)node->loaded.term, (unsigned long long)node->loaded.index, peer,
-        (unsigned long long)told->term, (unsigned long long)told->index, DATADIR_WAY_OUT);
+        (unsigned long long)told->term, (unsigned long long)told->index);
+    doubt_raise(node);
 }
 
 /*
  * Does another node follow it? A leader does not send again what this node once acknowledged: it
- * would never catch up. But the leader's key may be stolen, too: nothing is noted for the next
- * start.
+ * would never catch up. Where the leader's key is stolen, the true leader takes the node in anew.
  */
 static bool is_followed(const struct node *node, uint32_t leader, uint64_t now_ns)
 {
@@ -170,7 +160,7 @@ static bool is_followed(const struct node *node, uint32_t leader, uint64_t now_n
     return followed;
 }
 
-/* Ends the node where two say that its log was longer: it was at least as long as both say. */
+/* Ends this life where two say that its log was longer: it was at least as long as both say. */
 static void accusers_look(struct node *node)
 {
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
@@ -190,7 +180,6 @@ static void accusers_look(struct node *node)
         }
     }
     if (second != NULL) {
-        condemn_for_good(node, &second->log.accuses);
         condemn(node, &second->log.accuses, second->id);
     }
     if (first != NULL && is_followed(node, first->id, now_ns)) {

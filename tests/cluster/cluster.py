@@ -286,6 +286,13 @@ class Cluster:
         with open(self.nodes[number].log_path, encoding="utf-8", errors="replace") as log:
             return log.read()
 
+    async def wait_new_life(self, number, after=0):
+        """Waits until a node has given its log up; returns what it logged behind that place."""
+        async def begun():
+            said = self.log_text(number)[after:]
+            return "begins a new life" in said and said
+        return await wait_until(f"node {number} to begin a new life", 40, begun)
+
     def tails(self):
         parts = []
         for node in self.nodes.values():

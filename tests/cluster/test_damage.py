@@ -222,8 +222,7 @@ async def a_log_that_lost_its_tail_is_noticed_all_the_same(run):
     os.rename(raft + ".old", raft)
     flip_text(ledger_file(cluster, victim), account.encode())
     cluster.start(victim)
-    assert await cluster.wait_exit(victim, 20) == DATA_STATUS
-    log = cluster.log_text(victim)
+    log = await cluster.wait_new_life(victim)
     assert DAMAGED in log and MENDED in log and "the log lost its tail" in log, log
 
 
@@ -241,6 +240,5 @@ async def while_it_runs_what_the_log_must_have_is_not_forgotten(run):
     os.rename(raft, raft + ".new")  # the node writes there on; its next start finds the old one
     os.rename(raft + ".old", raft)
     flip_text(ledger_file(cluster, victim), account.encode())
-    assert await cluster.wait_exit(victim, 40) == DATA_STATUS
-    log = cluster.log_text(victim)
+    log = await cluster.wait_new_life(victim)
     assert DAMAGED in log and MENDED in log and "the log lost its tail" in log, log

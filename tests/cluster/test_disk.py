@@ -288,8 +288,9 @@ async def a_truncated_log_is_noticed(run):
     assert status == 0, status
     shutil.rmtree(os.path.join(cluster.data_dir(victim), "raft"))
     os.rename(copy, os.path.join(cluster.data_dir(victim), "raft"))
-    done = cluster.daemon("start", "--config", cluster.config, "--node", str(victim), timeout_s=15)
-    assert done.returncode == 65, f"status {done.returncode}: {done.stderr}"
+    cluster.start(victim)
+    assert "the log lost its tail" in await cluster.wait_new_life(victim)
+    cluster.kill(victim)
     await check_others_go_on(run, cluster, victim, book, account)
 
 

@@ -1,7 +1,9 @@
-"""Nodes whose disks went back in time: they must not take part, and nothing that others lack is
-erased (docs/operations.md, "When something is lost")."""
+"""Nodes whose disks went back in time: they come back in a new life, and nothing that others lack
+is erased (docs/recovery.md)."""
+import contextlib
 import glob
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -11,6 +13,7 @@ from client import payment
 from cluster import free_ports, wait_until
 from harness import case
 from test_lagging import SMALL_LOG, Weight
+from test_members import taken_in
 
 DATA_STATUS = 65
 DIVERGED_STATUS = 76
@@ -83,10 +86,11 @@ async def a_folder_restored_from_files_forgets_no_payment(run):
 
     begin = len(cluster.log_text(1))
     cluster.start(1, 3)
-    assert await cluster.wait_exit(3, 10) == DATA_STATUS
-    assert "payledgerd moved" in cluster.log_text(3), cluster.log_text(3)
+    await logged(cluster, 3, "waiting for a leader among the other nodes")
     await logged(cluster, 1, "unreachable peers: 2, 3", begin)
+    assert "begins a new life" not in cluster.log_text(3)
     cluster.start(2)
+    await taken_in(cluster, 3)
     await cluster.wait_leader()
     client = await run.client(cluster, 1)
     assert await posted(client, account) == 50
@@ -105,17 +109,20 @@ async def a_copied_folder_starts_when_somebody_vouches_for_it(run):
     await cluster.wait_leader()
     assert cluster.vouch(2).returncode == DATA_STATUS  # it runs
 
-    await rest(cluster, 2)
-    os.rename(folder, folder + ".original")
-    shutil.copytree(folder + ".original", folder)
-    start = ("start", "--config", cluster.config, "--node", "2")
-    for _ in range(2):
-        done = cluster.daemon(*start, timeout_s=15)
-        assert done.returncode == DATA_STATUS and "payledgerd moved" in done.stderr, done
-    assert cluster.daemon("check", *start[1:]).returncode == 0  # a copy can be looked at
-    assert "never start the one" in cluster.vouch(2, check=True).stdout
+    # All at once: nobody is left to take anybody in.
+    await rest(cluster, *cluster.nodes)
+    data = os.path.dirname(folder)
+    os.rename(data, data + ".original")
+    shutil.copytree(data + ".original", data)
+    cluster.start()
+    for number in cluster.nodes:
+        await logged(cluster, number, "payledgerd moved")
+    await rest(cluster, *cluster.nodes)
+    cluster.daemon("check", "--config", cluster.config, "--node", "2", check=True)
+    for number in cluster.nodes:
+        assert "never start the one" in cluster.vouch(number, check=True).stdout
     assert "nothing is changed" in cluster.vouch(2, check=True).stdout
-    cluster.start(2)
+    cluster.start()
     await cluster.wait_leader()
     client = await run.client(cluster, 2)
     await pay(client, book, account, 1)
@@ -134,6 +141,13 @@ async def a_cluster_of_one_goes_on_with_a_warning(run):
     client = await run.client(cluster, 1)
     await pay(client, book, account, 1)
     assert await posted(client, account) == 21
+    # Without its term it has nobody to take it in.
+    await rest(cluster, 1)
+    for path in glob.glob(os.path.join(cluster.data_dir(1), "raft", "metadata*")):
+        os.unlink(path)
+    cluster.start(1)
+    assert await cluster.wait_exit(1, 10) == DATA_STATUS
+    assert "no peer to take this node in" in cluster.log_text(1)
 
 
 @case(90)
@@ -150,13 +164,13 @@ async def a_machine_put_back_to_a_snapshot_is_told_so(run):
     cluster.kill(victim)
     rewind(old, cluster.data_dir(victim))
     cluster.start(victim)
-    assert await cluster.wait_exit(victim, 10) == DATA_STATUS
-    assert "but this node told node" in cluster.log_text(victim), cluster.log_text(victim)
-    # Where two have said it, it knows by itself from now on; else it is told so each time.
-    done = cluster.daemon("start", "--config", cluster.config, "--node", str(victim), timeout_s=15)
-    assert done.returncode == DATA_STATUS, done
-    assert "lost its tail" in done.stderr or "but this node told node" in done.stderr, done
+    assert "but this node told node" in await cluster.wait_new_life(victim)
     await pay(client, book, account, 5)
+    await taken_in(cluster, victim)
+    assert "copying the state" not in cluster.log_text(victim)  # it has kept its ledger
+    cluster.kill(await cluster.leader())
+    client = await run.client(cluster, await cluster.wait_leader())
+    assert await posted(client, account) == 30
     await check_cluster(cluster)
 
 
@@ -229,20 +243,37 @@ async def a_node_that_runs_twice_is_noticed(run):
     clone = cluster.write_config(text.replace("data/node{id}", "clone/node{id}"),
                                  os.path.join(cluster.dir, "clone.conf"))
     shutil.copytree(cluster.data_dir(3), os.path.join(cluster.dir, "clone", "node3"))
-    cluster.daemon("moved", "--config", clone, "--node", "3", check=True)
     cluster.start(3)
     await cluster.wait_leader()
-    with open(os.path.join(cluster.dir, "clone.log"), "wb") as log, subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", run.binary("payledgerd"), "start", "--config", clone,
-             "--node", "3"], stdout=log, stderr=log) as second:
-        try:
-            await logged(cluster, 1, "runs_twice: node 3")
-        finally:
-            second.kill()
+    log_path = pathlib.Path(cluster.dir, "clone.log")
+
+    @contextlib.contextmanager
+    def clone_runs():
+        with log_path.open("wb") as log, subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", run.binary("payledgerd"), "start", "--config",
+                 clone, "--node", "3"], stdout=log, stderr=log) as second:
+            try:
+                yield
+            finally:
+                second.kill()
+
+    async def clone_knows():
+        return "runs_twice" in log_path.read_text()
+    with clone_runs():
+        await logged(cluster, 1, "runs_twice: node 3")
+        await wait_until("the copy to be told", 20, clone_knows)
+    assert "begins a new life" not in log_path.read_text()
+
+    await rest(cluster, 1)  # it forgets the problem
+    begin = len(cluster.log_text(1))
+    cluster.start(1)
+    cluster.daemon("moved", "--config", clone, "--node", "3", check=True)
+    with clone_runs():
+        await logged(cluster, 1, "runs_twice: node 3", begin)
 
 
 @case(60)
-async def a_log_whose_snapshots_are_cut_short_is_65(run):
+async def a_log_whose_snapshots_are_cut_short_is_given_up(run):
     """It was 74, again and again."""
     cluster = await run.started(raft=SMALL_LOG)
     client = await run.client(cluster, await cluster.leader())
@@ -255,5 +286,7 @@ async def a_log_whose_snapshots_are_cut_short_is_65(run):
     assert found, "no snapshot was taken"
     for path in found:
         os.truncate(path, 0)
-    done = cluster.daemon("start", "--config", cluster.config, "--node", str(victim), timeout_s=15)
-    assert done.returncode == DATA_STATUS and "cut short" in done.stderr, done
+    cluster.start(victim)
+    assert "cut short" in await cluster.wait_new_life(victim)
+    await taken_in(cluster, victim)
+    await check_cluster(cluster)

@@ -97,9 +97,9 @@ def damage(path, name):
 
 
 @case(60)
-async def lost_parts_and_a_damaged_log_are_65(run):
-    """A node whose log or ledger is gone, or its log unreadable, says what and does not start.
-    (A damaged ledger is fetched from a peer: test_damage.)"""
+async def lost_parts_are_65_and_a_damaged_log_is_given_up(run):
+    """A node whose log or ledger is gone says what and does not start; with a log that it can not
+    read it begins a new life. (A damaged ledger is fetched from a peer: test_damage.)"""
     cluster = await run.started()
     client = await run.client(cluster, 1)
     await Book.make(client)
@@ -119,9 +119,14 @@ async def lost_parts_and_a_damaged_log_are_65(run):
         shutil.copytree(whole, cluster.data_dir(1))
         cluster.vouch(1, check=True)
         change(os.path.join(cluster.data_dir(1), part))
-        done = cluster.daemon("start", "--config", cluster.config, "--node", "1", timeout_s=10)
-        check_status(done, DATA, *words)
-        run.note(done.stderr.strip().splitlines()[-1])
+        begin = len(cluster.log_text(1))
+        cluster.start(1)
+        if "missing" in words:
+            assert await cluster.wait_exit(1, 10) == DATA
+        else:
+            await cluster.wait_new_life(1, begin)
+            cluster.kill(1)
+        assert all(word in cluster.log_text(1)[begin:] for word in words), words
         shutil.rmtree(cluster.data_dir(1))
 
 
@@ -160,10 +165,7 @@ async def formatted_again_it_is_told_what_it_lost(run):
     await asyncio.sleep(3)
     assert await cluster.leader() is None, "a node that has forgotten its votes elects"
     cluster.start(others[1])
-    assert await cluster.wait_exit(victim, 15) == DATA
-    assert "formatted anew" in cluster.log_text(victim), cluster.log_text(victim)
-    check_status(cluster.daemon("start", "--config", cluster.config, "--node", str(victim),
-                                timeout_s=15), DATA)
+    assert "formatted anew" in await cluster.wait_new_life(victim)
     client = await run.client(cluster, await cluster.wait_leader())
     await client.call("payment.create", payment(book.bank, account, 1))
 

@@ -11,7 +11,8 @@ static struct {
     struct dice dice;
     bool runs;
     uint64_t count;
-    struct members_wish wish; /* of which the leader is told again and again */
+    uint64_t doubted_index[PROCESSES_MAX]; /* of the ledgers of those that wait for a new life */
+    struct members_wish wish;              /* of which the leader is told again and again */
 } joins;
 
 bool joins_are_done(void)
@@ -76,10 +77,52 @@ void joins_replace(struct process *process)
     process->raft_id = 0; /* known when it starts */
     process->joining = true;
     process->rotten = false;
+    process->renewed = false;
     process->dead = false;
     process->copied = true; /* its ledger may be ahead of its log */
     world_note("join", process->id, joins.count);
     process_start_after(process, dice_between(&joins.dice, 10, 3000) * MILLISECONDS);
+}
+
+static void new_life(struct process *process)
+{
+    struct datadir *dir = NULL;
+    char error[DATADIR_ERROR_BYTES] = "";
+    process_current = process;
+    if (datadir_open(&dir, &process->config, error, sizeof(error)) != STATUS_OK ||
+        datadir_new_life(dir, joins.doubted_index[process->place]) != STATUS_OK) {
+        world_fail("no new life for node %u: %s", process->id, error);
+    }
+    datadir_close(dir);
+    process_current = NULL;
+    disk_empty(&process->disk);
+    process->raft_id = 0;
+    process->renewed = true;
+    process->dead = false;
+    process->copied = true;
+    world_note("new life", process->id, ++joins.count);
+    process_start_after(process, 5 * MILLISECONDS);
+}
+
+static void await_run(void *data)
+{
+    struct process *process = data;
+    for (uint32_t i = 0; i < processes_count && process->dead && !process->held; i++) {
+        if (process_serves(&processes[i]) &&
+            doubt_answer(processes[i].node, process->id, joins.doubted_index[process->place]) ==
+                COPY_LEADS) {
+            new_life(process);
+        }
+    }
+    if (process->dead) {
+        world_after(COPY_RETRY_MS * MILLISECONDS, NULL, await_run, process);
+    }
+}
+
+void joins_await_leader(struct process *process)
+{
+    joins.doubted_index[process->place] = process->node->opened_index;
+    world_after(10 * MILLISECONDS, NULL, await_run, process);
 }
 
 /* Another node that is damaged, or has not got everything, is one disk too

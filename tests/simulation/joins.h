@@ -23,4 +23,8 @@ bool joins_removed(const struct process *process);
 /* The process ends, and starts on an empty disk as `payledgerd join` makes it. */
 void joins_replace(struct process *process);
 
+/* Of a process in doubt that is about to end: as node/start.c, it asks the others until one leads
+ * without it, and starts in a new life with the ledger that it has. */
+void joins_await_leader(struct process *process);
+
 #endif

@@ -146,9 +146,7 @@ void __wrap_fail_stop(enum exit_status status, const char *part, const char *for
     }
     memcpy(process->reason, text, sizeof(text));
     process->exit_status = (int)status;
-    if (status == EXIT_DATA && process->rotten) {
-        process->dead = true; /* it must not take part, and says so */
-    } else if (!is_expected(process, status)) {
+    if (!is_expected(process, status)) {
         world_fail("node %u stopped without a fault: %s: %s", process->id, part, text);
     }
     process_die(DEATH_STOP, text);
@@ -363,13 +361,14 @@ void process_resume(struct process *process)
 
 /* ---- starts -------------------------------------------------------------------------------- */
 
-/* It refuses to run: right where its log was damaged, a failure elsewhere. */
+/* It waits for a new life: right where its log was damaged, a failure elsewhere. */
 static void refuse(struct process *process, const char *why)
 {
-    if (!process->rotten) {
+    if (!process->rotten || process->renewed) {
         world_fail("node %u refuses to start: %s", process->id, why);
     }
     process->dead = true;
+    joins_await_leader(process);
     process_die(DEATH_STOP, why);
 }
 
@@ -465,10 +464,7 @@ static void begin_life(void *data)
     char error[DATADIR_ERROR_BYTES];
     status = datadir_open(&node->dir, &process->config, error, sizeof(error));
     if (status != STATUS_OK) {
-        refuse(process, error);
-    }
-    if (doubt_look(node) != EXIT_DONE) {
-        refuse(process, "its folder was copied");
+        world_fail("node %u: %s", process->id, error);
     }
     struct consensus_manifest manifest;
     bool offered = false;
@@ -478,9 +474,12 @@ static void begin_life(void *data)
         return;
     }
     if (status != STATUS_NOT_FOUND) {
-        refuse(process, "the note needs-state is damaged");
+        world_fail("node %u: the note needs-state is damaged", process->id);
     }
     ledger_begin_life(process);
+    if (doubt_look(node)) {
+        refuse(process, "it is in doubt");
+    }
     consensus_begin_life(process);
     gossip_refresh(node);
     door_process_up(process);

@@ -47,6 +47,7 @@ struct process {
     bool disk_faulty;   /* a fail-stop because of a disk is expected */
     bool joining;       /* its disk was lost, and it may not vote yet */
     bool rotten;        /* its log was damaged: it must refuse to run */
+    bool renewed;       /* and it has begun a new life since */
 
     /* of one life */
     struct node *node;

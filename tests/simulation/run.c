@@ -38,7 +38,7 @@ static bool settled(uint32_t group)
     }
     for (uint32_t i = 0; i < processes_count; i++) {
         const struct process *process = &processes[i];
-        if ((group >> i & 1) == 0 || process->dead) {
+        if ((group >> i & 1) == 0) {
             continue;
         }
         if (!process_serves(process) ||

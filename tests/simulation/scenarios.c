@@ -308,15 +308,15 @@ static struct old_disk old_disk_begin(struct dice *dice, enum backup_way way, bo
     return story;
 }
 
-/* One voice alone only keeps the node out; once the others have a leader it must end. */
+/* One voice alone only keeps the node out; once the others have a leader it begins a new life. */
 static void old_disk_end(const struct old_disk *story, const char *what)
 {
     wire_heal();
     (void)leader_of(bit(story->away) | bit(story->knows));
-    for (uint32_t i = 0; i < WAIT_S && !story->back->dead; i++) {
+    for (uint32_t i = 0; i < WAIT_S && !story->back->renewed; i++) {
         pass(SECONDS);
     }
-    if (!story->back->dead) {
+    if (!story->back->renewed) {
         world_fail("scenario: node %u takes part with %s", story->back->id, what);
     }
 }

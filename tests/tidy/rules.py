@@ -50,6 +50,7 @@ WITHOUT_TEST = {
     "consensus/endpoint.c": "tests/unit/consensus/test_transport.c",
     "consensus/offline.c": "tests/unit/consensus/test_consensus.c",
     "node/copy_fetch.c": "tests/cluster/test_lagging.py",
+    "node/copy_question.c": "tests/cluster/test_lagging.py",
     "node/copy_serve.c": "tests/cluster/test_lagging.py",
     "node/ledger_answer.c": "tests/unit/node/test_ledger_thread.c",
     "node/join.c": "tests/cluster/test_members.py",

@@ -26,15 +26,15 @@ static void identity_copy(struct node *node)
 static void test_only_a_node_without_peers_runs_in_a_copied_folder(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
-    assert_int_equal(doubt_look(node), EXIT_DONE);
+    assert_false(doubt_look(node));
     if (datadir_place(node->dir) == IDENTITY_UNKNOWN) {
         skip(); /* the tests' directory is on another file system */
     }
     identity_copy(node);
-    assert_int_equal(doubt_look(node), EXIT_DATA);
+    assert_true(doubt_look(node));
     const uint32_t peers_count = node->peers_count;
     node->peers_count = 0;
-    assert_int_equal(doubt_look(node), EXIT_DONE);
+    assert_false(doubt_look(node));
     node->peers_count = peers_count;
 }
 
@@ -52,12 +52,51 @@ static void test_a_log_that_ends_before_the_ledger_is_refused(void **state)
     assert_false(node_log_is_whole(node));
 }
 
+static void test_only_a_new_life_ends_a_doubt_that_was_noted(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    const int dir = datadir_fd(node->dir);
+    node->opened_index = 7;
+    check_ok(datadir_log_index_write(node->dir, 7));
+    check_ok(datadir_doubt_write(node->dir));
+    check_ok(datadir_vouch(node->dir));
+    assert_true(doubt_look(node));
+    for (int i = 0; i < 2; i++) { /* as after a crash before the last step */
+        check_ok(datadir_new_life(node->dir, node->opened_index));
+        assert_int_equal(faccessat(dir, "raft.old/metadata1", F_OK, 0), 0);
+        assert_int_equal(faccessat(dir, "raft/metadata1", F_OK, 0), -1);
+    }
+    struct identity identity;
+    check_ok(identity_read(dir, &identity));
+    assert_true(consensus_number(identity.self.raft_id) == 1 && identity.self.raft_id != 1);
+    assert_false(datadir_is_doubted(node->dir));
+    assert_true(node_log_is_whole(node));
+}
+
+static void test_a_new_life_takes_a_leader_who_can_do_without_the_node(void **state)
+{
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    const struct link_status follows = {.leader = 1};
+    node_rig_lead(rig);
+    assert_int_equal(doubt_answer(node, 3, 0), COPY_DENIED);
+    gossip_on_status(node, 2, &follows);
+    assert_int_equal(doubt_answer(node, 3, 0), COPY_LEADS);
+    assert_int_equal(doubt_answer(node, 3, 1000), COPY_DENIED);
+    gossip_on_status(node, 3, &follows);
+    assert_int_equal(doubt_answer(node, 3, 0), COPY_RUNS_TWICE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_only_a_node_without_peers_runs_in_a_copied_folder,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(test_a_log_that_ends_before_the_ledger_is_refused,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(test_only_a_new_life_ends_a_doubt_that_was_noted,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(test_a_new_life_takes_a_leader_who_can_do_without_the_node,
                                         node_rig_set_up, node_rig_tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

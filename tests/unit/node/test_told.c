@@ -12,9 +12,16 @@
 
 static const struct consensus_end BEGIN = {3, 50};
 
+enum { RESTARTED = 7 };
+
+static char program[] = "test";
+static char restarted[] = "restarted";
+static char *restart_arguments[] = {program, restarted, NULL};
+
 /* Node 1 begins with this log; consensus_pause needs no streams. */
 static void begin(struct node *node, struct consensus_end end)
 {
+    node->argv = restart_arguments;
     node->consensus->guard.stored = end;
     list_init(&node->consensus->transport.pumps);
     told_begin(node);
@@ -89,18 +96,16 @@ static void learn_of_more(void *data)
     hear(node, 3, 30, BEGIN, (struct consensus_end){3, 99999});
 }
 
-static void a_log_that_ends_before_what_was_told_ends_the_node(void **state)
+static void a_log_that_ends_before_what_was_told_ends_this_life(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
     begin(node, BEGIN);
     static char output[65536];
     const int status = child_run(learn_of_more, node, output, sizeof(output));
-    assert_int_equal(status, EXIT_DATA);
+    assert_int_equal(status, RESTARTED);
     assert_non_null(strstr(output, "told node 2 of term=3 index=51"));
     /* The next start refuses by itself. */
-    uint64_t index = 0;
-    check_ok(datadir_log_index_read(node->dir, &index));
-    assert_int_equal(index, 51);
+    assert_true(doubt_look(node));
     /* What a leader had cut off may be missing. */
     told_on_cut(node, &(struct consensus_end){3, 51});
     told_on_cut(node, &(struct consensus_end){2, 99}); /* never less than before */
@@ -144,7 +149,7 @@ static void one_peer_alone_ends_no_node(void **state)
     node_peer(node, 3)->log.judged = false;
     hear(node, 3, 30, BEGIN, BEGIN);
     static char output[65536];
-    assert_int_equal(child_run(follow_the_accuser, rig, output, sizeof(output)), EXIT_DATA);
+    assert_int_equal(child_run(follow_the_accuser, rig, output, sizeof(output)), RESTARTED);
     for (uint32_t i = 1; i < ticks; i++) {
         heard_now(rig, 3, ROLE_CANDIDATE, 0);
         told_tick(node);
@@ -238,13 +243,16 @@ static void a_node_in_two_places_is_noticed_and_a_restarted_one_is_not(void **st
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
-int main(void)
+int main(int argc, char **argv)
 {
+    if (argc == 2 && strcmp(argv[1], restarted) == 0) {
+        return RESTARTED;
+    }
     const struct CMUnitTest tests[] = {
         TEST(raft_hears_nobody_before_all_peers_were_heard),
         TEST(a_silent_peer_is_waited_for_two_election_timeouts),
         TEST(a_peer_remembers_the_furthest_end_of_former_processes),
-        TEST(a_log_that_ends_before_what_was_told_ends_the_node),
+        TEST(a_log_that_ends_before_what_was_told_ends_this_life),
         TEST(one_peer_alone_ends_no_node),
         TEST(that_a_log_has_begun_is_never_forgotten),
         TEST(only_peers_that_are_heard_say_what_is_committed),
