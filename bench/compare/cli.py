@@ -30,7 +30,7 @@ def parser():
     made.add_argument("--list", action="store_true", help="the names of the targets")
     made.add_argument("--rounds", type=int)
     made.add_argument("--seconds", type=int, help="measured time of a round")
-    made.add_argument("--payments", type=int, help="stored by the targets growth and recovery")
+    made.add_argument("--payments", type=int, help="stored by targets of a large ledger")
     made.add_argument("--idle", type=int, help="connections of the target connections")
     made.add_argument("--trace", type=int, help="seconds of the target half_rate's trace")
     made.add_argument("--systems", default=",".join(plan.SYSTEMS), help="which of them")

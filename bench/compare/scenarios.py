@@ -3,7 +3,7 @@
 import dataclasses
 import time
 
-from . import charts, costs, figures, holds, machine, report, rounds, speed, state
+from . import charts, costs, figures, holds, machine, report, rounds, speed, state, upkeep
 from .context import Skipped
 from .workspace import Failed, Unsupported, Wrong
 
@@ -54,6 +54,12 @@ ALL = (
     Scenario("recovery", "restart of a node, and state transfer to one",
              "ready within 3 s; 100 MB/s or more with the leader's p99 within 2 x",
              state.recovery),
+    Scenario("replace", "a node on an empty disk, until it votes", "within 2 minutes",
+             upkeep.replace),
+    Scenario("backup", "the whole ledger is backed up beside the leader",
+             "p99 of payments meanwhile at most 1.5 x", upkeep.backup),
+    Scenario("restore", "a node is made from a backup", "at least 100,000 payments a second",
+             upkeep.restore),
 )
 
 
