@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/revoked.h"
 #include "base/tls_error.h"
 #include "base/tls_internal.h"
 
@@ -491,5 +492,36 @@ enum status certificate_renew_node(const char *dir, uint32_t node_id, char *erro
     EVP_PKEY_free(key);
     X509_free(ca);
     EVP_PKEY_free(ca_key);
+    return status;
+}
+
+enum status certificate_revoke_node(const char *dir, uint32_t node_id, char *error,
+                                    size_t error_size)
+{
+    struct report report = {.text = error, .size = error_size};
+    char paths[4][PATH_BYTES_MAX];
+    if (!node_paths_make(paths, dir, node_id)) {
+        return report_failure(report, STATUS_IO, dir, "the path is too long");
+    }
+    BIO *file = NULL;
+    enum status status = pem_open(paths[1], &file, report);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    X509 *certificate = PEM_read_bio_X509(file, NULL, tls_no_pass_phrase, NULL);
+    BIO_free(file);
+    if (certificate == NULL) {
+        return report_openssl(report, paths[1]);
+    }
+    const struct digest key = tls_certificate_key(certificate);
+    X509_free(certificate);
+    status = revoked_add(paths[2], &key, node_id, error, error_size);
+    for (int i = 0; i < 2 && status == STATUS_OK; i++) {
+        char aside[sizeof(paths) + sizeof(".revoked")];
+        (void)snprintf(aside, sizeof aside, "%s.revoked", paths[i]);
+        if (rename(paths[i], aside) != 0 && errno != ENOENT) {
+            status = report_failure(report, STATUS_IO, paths[i], strerror(errno));
+        }
+    }
     return status;
 }

@@ -33,4 +33,11 @@ enum status MUST_CHECK certificate_make_node(const char *dir, uint32_t node_id,
 enum status MUST_CHECK certificate_renew_node(const char *dir, uint32_t node_id, char *error,
                                               size_t error_size);
 
+/*
+ * Adds the key of DIR/node<ID>.pem to DIR/revoked (revoked.h), and renames the node's two files to
+ * NAME.revoked, so that new ones can be made. Errors as above.
+ */
+enum status MUST_CHECK certificate_revoke_node(const char *dir, uint32_t node_id, char *error,
+                                               size_t error_size);
+
 #endif

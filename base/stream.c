@@ -365,6 +365,12 @@ uint32_t stream_peer_node(const struct stream *stream)
     return stream->tls != NULL ? tls_peer_node(stream->tls) : 0;
 }
 
+struct digest stream_peer_key(const struct stream *stream)
+{
+    assert(stream != NULL);
+    return stream->tls != NULL ? tls_peer_key(stream->tls) : (struct digest){0};
+}
+
 const char *stream_peer_address(const struct stream *stream)
 {
     assert(stream != NULL);

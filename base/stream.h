@@ -100,6 +100,8 @@ enum status MUST_CHECK stream_detach(struct stream *stream, uint32_t stall_ms,
 bool stream_closing(const struct stream *stream);
 /* Handshake facts: tls_peer_node of the engine; 0 for plain streams. */
 uint32_t stream_peer_node(const struct stream *stream);
+/* tls_peer_key of the engine; zero for plain streams. */
+struct digest stream_peer_key(const struct stream *stream);
 /* "127.0.0.1:4711", valid as long as the stream. */
 const char *stream_peer_address(const struct stream *stream);
 /* Why the stream broke; a sentence. */

@@ -371,6 +371,12 @@ uint32_t tls_peer_node(const struct tls *tls)
     return tls->peer_node;
 }
 
+struct digest tls_peer_key(const struct tls *tls)
+{
+    const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+    return certificate != NULL ? tls_certificate_key(certificate) : (struct digest){0};
+}
+
 const char *tls_error(const struct tls *tls)
 {
     assert(tls != NULL);

@@ -9,6 +9,7 @@
 #define BASE_TLS_H
 
 #include "base/bytes.h"
+#include "base/crypto.h"
 
 struct tls_context;
 struct tls;
@@ -36,6 +37,10 @@ enum status MUST_CHECK tls_context_open(struct tls_context **context,
 void tls_context_close(struct tls_context *context);
 /* The n of "urn:payledger:node:n" in the own certificate; 0 where there is none, or two. */
 uint32_t tls_context_node(const struct tls_context *context);
+/* SHA-256 of the public key in the own certificate, which it must have. */
+struct digest tls_context_key(const struct tls_context *context);
+/* Why who trusts the same CA would refuse the own certificate; NULL: he would not. */
+const char *tls_context_objection(const struct tls_context *context);
 
 /* When the own certificate and that of its CA end: seconds since 1970; 0: there is none. */
 struct tls_ends {
@@ -95,6 +100,8 @@ bool tls_handshake_done(const struct tls *tls);
  * more than one, and where verify_peer was not set.
  */
 uint32_t tls_peer_node(const struct tls *tls);
+/* SHA-256 of the public key in that certificate; zero where there is none. */
+struct digest tls_peer_key(const struct tls *tls);
 /* Why it broke: one sentence, valid until the next call. */
 const char *tls_error(const struct tls *tls);
 

@@ -59,6 +59,12 @@ uint32_t tls_certificate_node(const X509 *certificate)
     return twice ? 0 : found;
 }
 
+struct digest tls_certificate_key(const X509 *certificate)
+{
+    const ASN1_BIT_STRING *key = X509_get0_pubkey_bitstr(certificate);
+    return digest_of(ASN1_STRING_get0_data(key), (size_t)ASN1_STRING_length(key));
+}
+
 static void error_write(char *error, size_t error_size, const char *what, const char *path)
 {
     assert(error != NULL || error_size == 0);
@@ -227,6 +233,26 @@ uint32_t tls_context_node(const struct tls_context *context)
     assert(context != NULL);
     const X509 *own = SSL_CTX_get0_certificate(context->ssl);
     return own == NULL ? 0 : tls_certificate_node(own);
+}
+
+struct digest tls_context_key(const struct tls_context *context)
+{
+    return tls_certificate_key(SSL_CTX_get0_certificate(context->ssl));
+}
+
+const char *tls_context_objection(const struct tls_context *context)
+{
+    STACK_OF(X509) *chain = NULL;
+    X509_STORE_CTX *store = X509_STORE_CTX_new();
+    int error = X509_V_ERR_OUT_OF_MEM;
+    if (store != NULL && SSL_CTX_get0_chain_certs(context->ssl, &chain) == 1 &&
+        X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(context->ssl),
+                            SSL_CTX_get0_certificate(context->ssl), chain) == 1) {
+        error = X509_verify_cert(store) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(store);
+    }
+    X509_STORE_CTX_free(store);
+    ERR_clear_error();
+    return error == X509_V_OK ? NULL : X509_verify_cert_error_string(error);
 }
 
 static int64_t seconds_of(const ASN1_TIME *time)

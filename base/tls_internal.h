@@ -29,4 +29,7 @@ SSL *tls_context_ssl(struct tls_context *context);
  * none. */
 uint32_t tls_certificate_node(const X509 *certificate);
 
+/* SHA-256 of its public key. */
+struct digest tls_certificate_key(const X509 *certificate);
+
 #endif

@@ -1,4 +1,4 @@
-/* pki init and pki renew: certificates for a cluster. */
+/* pki init, add, renew and revoke: certificates for a cluster. */
 #include "base/certificate.h"
 #include "base/check.h"
 #include "client/verbs.h"
@@ -201,4 +201,27 @@ enum client_exit pki_renew_run(struct console *console)
     }
     (void)closedir(files);
     return count > 0 ? end : console_fail(console, "%s: there is no nodeN.pem", dir);
+}
+
+enum client_exit pki_revoke_run(struct console *console)
+{
+    char error[ARGS_ERROR_BYTES + PATH_BYTES_MAX];
+    uint64_t node = 0;
+    const char *dir = args_value(&console->args, "--dir", 0);
+    if (dir == NULL || dir[0] == '\0' || !args_has(&console->args, "--node")) {
+        return console_usage(console, "--dir and --node are needed");
+    }
+    if (args_number(&console->args, "--node", 0, 1, NODE_ID_MAX, &node, error) != STATUS_OK) {
+        return console_usage(console, "%s", error);
+    }
+    if (certificate_revoke_node(dir, (uint32_t)node, error, sizeof(error)) != STATUS_OK) {
+        (void)console_fail(console, "%s", error);
+        return CLIENT_REFUSED;
+    }
+    (void)fprintf(
+        console->out,
+        "the key is in %s/revoked: copy that beside ca.pem of all nodes, and send each a SIGHUP\n"
+        "a new key for the node: payledger pki add --dir %s --nodes %u\n",
+        dir, dir, (unsigned)node);
+    return CLIENT_DONE;
 }

@@ -44,6 +44,7 @@ const struct verb *verb_find(char *const *words, int count, int *used, struct co
 bool verb_help(FILE *out, const char *topic);
 
 enum client_exit pki_init_run(struct console *console);
+enum client_exit pki_revoke_run(struct console *console);
 enum client_exit pki_renew_run(struct console *console);
 enum client_exit command_run(struct console *console);
 enum client_exit currency_list_run(struct console *console);

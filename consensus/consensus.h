@@ -161,8 +161,8 @@ enum status MUST_CHECK consensus_open(struct consensus **consensus,
 
 /*
  * Takes the TLS files that the options name, as they are now, and the addresses of the peers there:
- * for connections from now on. All other options stay. STATUS_TLS with a sentence in error: nothing
- * has changed.
+ * for connections from now on; those with revoked keys are closed. All other options stay.
+ * STATUS_TLS with a sentence in error: nothing has changed.
  */
 enum status MUST_CHECK consensus_renew(struct consensus *consensus,
                                        const struct consensus_options *options, char *error,

@@ -95,7 +95,9 @@ static void dial_on_open(struct stream *stream, void *data)
 static const char *dial_judge(struct dial *dial, char text[REFUSAL_TEXT_BYTES])
 {
     struct handshake answer = {0};
-    enum refusal refusal = handshake_decode(dial->answer, &answer);
+    enum refusal refusal = endpoint_revokes(dial->endpoint, dial->stream)
+                               ? REFUSAL_REVOKED
+                               : handshake_decode(dial->answer, &answer);
     if (refusal != REFUSAL_NONE) {
         refusal_explain(refusal, &answer, text);
         return text;

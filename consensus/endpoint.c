@@ -53,6 +53,15 @@ static enum status peer_contexts(const struct consensus_options *options,
     return STATUS_OK;
 }
 
+bool endpoint_revokes(const struct endpoint *endpoint, const struct stream *stream)
+{
+    if (stream == NULL) {
+        return false;
+    }
+    const struct digest key = stream_peer_key(stream);
+    return revoked_has(&endpoint->revoked, &key);
+}
+
 void endpoint_move(struct endpoint *endpoint, const struct consensus_peer *peer)
 {
     if (endpoint_meet(endpoint, peer->id) != NULL) {
@@ -66,10 +75,15 @@ enum status endpoint_renew(struct endpoint *endpoint, const struct consensus_opt
 {
     struct tls_context *client = NULL;
     struct tls_context *server = NULL;
-    const enum status status = peer_contexts(options, &client, &server, error, error_size);
+    struct revoked revoked;
+    enum status status = revoked_read(options->tls_ca_path, &revoked, error, error_size);
+    if (status == STATUS_OK) {
+        status = peer_contexts(options, &client, &server, error, error_size);
+    }
     if (status != STATUS_OK) {
         return status;
     }
+    endpoint->revoked = revoked;
     tls_context_renew(endpoint->client_tls, client);
     tls_context_renew(endpoint->server_tls, server);
     for (uint32_t i = 0; i < options->peers_count; i++) {
@@ -89,6 +103,11 @@ enum status endpoint_open(struct endpoint *endpoint, const struct consensus_opti
         .metrics = options->metrics,
     };
     memcpy(endpoint->peers, options->peers, options->peers_count * sizeof options->peers[0]);
+    const enum status status =
+        revoked_read(options->tls_ca_path, &endpoint->revoked, error, error_size);
+    if (status != STATUS_OK) {
+        return status;
+    }
     return peer_contexts(options, &endpoint->client_tls, &endpoint->server_tls, error, error_size);
 }
 

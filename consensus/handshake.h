@@ -35,6 +35,7 @@ enum connection_kind { CONNECTION_RAFT = 1, CONNECTION_LINK = 2, CONNECTION_COPY
     REFUSAL(UNKNOWN, "a node with this one's number, or one too many")                             \
     REFUSAL(TARGET, "meant for another node")                                                      \
     REFUSAL(BUSY, "too many handshakes, or shutting down")                                         \
+    REFUSAL(REVOKED, "the certificate's key is revoked")                                           \
     REFUSAL(OTHER, "a reason that this program does not know")
 
 enum refusal {

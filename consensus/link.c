@@ -356,6 +356,19 @@ void links_open(struct links *links, struct endpoint *endpoint,
     links_meet(links);
 }
 
+void links_revoke(struct links *links)
+{
+    for (uint32_t i = 0; i < links->endpoint->peers_count; i++) {
+        struct link *link = &links->links[i];
+        if (link->receiver != NULL && endpoint_revokes(links->endpoint, link->receiver->stream)) {
+            receiver_drop(link->receiver, refusal_text(REFUSAL_REVOKED));
+        }
+        if (endpoint_revokes(links->endpoint, link->stream)) {
+            stream_close(link->stream, STATUS_TLS, 0);
+        }
+    }
+}
+
 static void links_watch_closed(uv_handle_t *handle)
 {
     struct links *links = handle->data;

@@ -46,6 +46,8 @@ struct links {
 void links_open(struct links *links, struct endpoint *endpoint,
                 bool (*on_message)(void *data, uint32_t peer, const uint8_t *bytes, size_t size),
                 void (*on_link)(void *data, uint32_t peer, bool up), void *data);
+/* Closes those with keys that are revoked by now. */
+void links_revoke(struct links *links);
 void links_close(struct links *links);
 
 /* An accepted and checked link of a peer; takes the stream over. */

@@ -264,6 +264,11 @@ static enum status path_read(struct judge *judge, enum config_section section, c
     const char *value = cfg_getstr(values, name);
     const struct config *config = judge->config;
     assert(value != NULL);
+    if (value[0] == '~') {
+        return judge_fail(judge, judge_line(judge, section, 0, name),
+                          "%s = \"%.80s\": only a shell takes ~ for a home: write the path out",
+                          name, value);
+    }
     if (value[0] == '\0' ||
         !config_path_expand(judge->path, value, config->nodes[config->self].id, out)) {
         return judge_fail(judge, judge_line(judge, section, 0, name),

@@ -5,6 +5,7 @@
 #include "node/credentials.h"
 
 #include "base/log.h"
+#include "base/revoked.h"
 
 #include <sys/stat.h>
 
@@ -20,7 +21,23 @@ static void key_check(const char *path)
     }
 }
 
-bool credentials_check(const struct config *config, struct tls_ends *ends)
+static bool is_revoked(const struct config *config, const struct digest *key)
+{
+    struct revoked revoked;
+    char error[CONFIG_ERROR_BYTES];
+    if (revoked_read(config->tls_ca, &revoked, error, sizeof(error)) != STATUS_OK) {
+        log_error(PART, "%s", error);
+        return true;
+    }
+    const bool has = revoked_has(&revoked, key);
+    if (has) {
+        log_error(PART, "%s: its key is revoked: `payledger pki add` makes a new one",
+                  config->tls_cert);
+    }
+    return has;
+}
+
+static bool files_check(const struct config *config, bool strictly, struct tls_ends *ends)
 {
     const uint32_t self = config_self(config)->id;
     const struct tls_options options = {.ca_path = config->tls_ca,
@@ -36,7 +53,17 @@ bool credentials_check(const struct config *config, struct tls_ends *ends)
     }
     const uint32_t named = tls_context_node(context);
     const struct tls_ends found = tls_context_ends(context);
+    const struct digest key = tls_context_key(context);
+    const char *objection = strictly ? tls_context_objection(context) : NULL;
     tls_context_close(context);
+    if (objection != NULL) {
+        log_error(PART, "%s: is refused by who trusts %s: %s", config->tls_cert, config->tls_ca,
+                  objection);
+        return false;
+    }
+    if (is_revoked(config, &key)) {
+        return false;
+    }
     if (named == 0) {
         log_error(PART, "%s: the certificate names no node (urn:payledger:node:%u is needed)",
                   config->tls_cert, self);
@@ -50,4 +77,14 @@ bool credentials_check(const struct config *config, struct tls_ends *ends)
     key_check(config->tls_key);
     *ends = found;
     return true;
+}
+
+bool credentials_check(const struct config *config, struct tls_ends *ends)
+{
+    return files_check(config, false, ends);
+}
+
+bool credentials_check_strictly(const struct config *config, struct tls_ends *ends)
+{
+    return files_check(config, true, ends);
 }

@@ -13,5 +13,8 @@
  * *ends: until when they are good.
  */
 bool MUST_CHECK credentials_check(const struct config *config, struct tls_ends *ends);
+/* The same, and it must be of the CA and good now. A start does not ask that: the clock may be
+ * wrong, or another CA on its way. */
+bool credentials_check_strictly(const struct config *config, struct tls_ends *ends);
 
 #endif

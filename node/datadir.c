@@ -189,6 +189,22 @@ enum status datadir_open(struct datadir **opened, const struct config *config, c
     return STATUS_OK;
 }
 
+enum status datadir_look(const struct config *config, enum identity_place *place, char *error,
+                         size_t error_size)
+{
+    const int fd = open(config->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return fail(STATUS_IO, error, error_size, "%s: %s", config->data, strerror(errno));
+    }
+    struct identity identity;
+    const enum status status = identity_check(fd, config, &identity, error, error_size);
+    if (status == STATUS_OK) {
+        *place = identity_look(fd, &identity);
+    }
+    (void)close(fd);
+    return status;
+}
+
 enum exit_status datadir_exit(enum status status)
 {
     return status == STATUS_IO || status == STATUS_FULL ? EXIT_DISK

@@ -83,6 +83,9 @@ enum status MUST_CHECK datadir_join(const struct config *config, const struct di
  */
 enum status MUST_CHECK datadir_open(struct datadir **dir, const struct config *config, char *error,
                                     size_t error_size);
+/* Is it this node's, and where it was made? Takes no lock. Errors as above. */
+enum status MUST_CHECK datadir_look(const struct config *config, enum identity_place *place,
+                                    char *error, size_t error_size);
 /* What a process ends with that could not open it. */
 enum exit_status datadir_exit(enum status status);
 /* Gives the lock back. NULL is fine. */

@@ -15,6 +15,9 @@
 static const char *const PART = "gossip";
 
 #define LEADERLESS_LOG_NS ((uint64_t)LEADERLESS_LOG_MS * 1000000)
+/* An attempt at the other place may just have begun, and the pause behind it is as long. */
+#define PLACE_TURN_NS  ((uint64_t)3 * PEER_CONNECT_MS * 1000000)
+#define PLACE_FIRST_NS (PLACE_TURN_NS / 6)
 
 bool peer_reachable(const struct peer_state *peer, uint64_t now_ns)
 {
@@ -91,17 +94,40 @@ static bool is_plain(struct text told)
     return told.size > 0;
 }
 
-static bool config_names(const struct config *config, uint32_t id)
+/* NULL: cluster.conf does not name it. */
+static const struct config_node *config_names(const struct config *config, uint32_t id)
 {
     for (uint32_t i = 0; i < config->nodes_count; i++) {
         if (config->nodes[i].id == id) {
-            return true;
+            return &config->nodes[i];
         }
     }
-    return false;
+    return NULL;
 }
 
-/* Where cluster.conf names a node it says where that is, else the node itself does. */
+/*
+ * A node that is heard, and not reached where cluster.conf says, may have moved. Or the file is
+ * right, and names a way that only this node has: both places are tried in turn.
+ */
+static void places_try(struct node *node, struct peer_state *peer, struct consensus_peer place)
+{
+    const struct config_node *named = config_names(node->config, peer->id);
+    if (named == NULL || peer->link_up) {
+        peer->unreached_ns = 0;
+        return;
+    }
+    peer->unreached_ns = peer->unreached_ns != 0 ? peer->unreached_ns : peer->heard_at_ns;
+    const uint64_t turn =
+        (peer->heard_at_ns - peer->unreached_ns + PLACE_TURN_NS - PLACE_FIRST_NS) / PLACE_TURN_NS;
+    if (turn % 2 == 0) {
+        memcpy(place.host, named->peer_host, sizeof(place.host));
+        place.port = named->peer_port;
+    }
+    if (turn > 0) {
+        consensus_move(node->consensus, &place);
+    }
+}
+
 static void peer_address_hear(struct node *node, struct peer_state *peer, struct text told)
 {
     struct consensus_peer place = {.id = peer->id};
@@ -109,6 +135,7 @@ static void peer_address_hear(struct node *node, struct peer_state *peer, struct
     if (!address_parse(told, place.host, &place.port)) {
         return;
     }
+    places_try(node, peer, place);
     address_format(place.host, place.port, address);
     if (strcmp(address, peer->peer_address) == 0) {
         return;

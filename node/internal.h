@@ -107,9 +107,10 @@ struct peer_state {
     uint32_t id;
     bool is_guest; /* it has no vote, as far as this node knows the members */
     bool link_up;
-    bool answers;         /* heard since then: what it is asked it can answer */
-    bool given_up;        /* silent, and another one leads: nothing waits for its answers */
-    uint64_t heard_at_ns; /* monotonic; 0: never */
+    bool answers;          /* heard since then: what it is asked it can answer */
+    bool given_up;         /* silent, and another one leads: nothing waits for its answers */
+    uint64_t heard_at_ns;  /* monotonic; 0: never */
+    uint64_t unreached_ns; /* since then it is heard, and no link to it comes up; 0: not so */
     struct clock_readings clock;
     struct link_status status;
     struct peer_log log;

@@ -11,6 +11,7 @@
 #include "node/join.h"
 #include "node/missing.h"
 #include "node/node.h"
+#include "node/preflight.h"
 #include "node/survivor.h"
 
 #include <errno.h>
@@ -23,6 +24,7 @@ static const char *const USAGE =
     "usage: payledgerd format --config FILE --node N   make an empty data directory\n"
     "       payledgerd join   --config FILE --node N   the same, for a running cluster to take in\n"
     "       payledgerd start  --config FILE --node N   run the node\n"
+    "       payledgerd test   --config FILE --node N   are file, certificates and data right?\n"
     "       payledgerd check  --config FILE --node N [--full]   read a stopped node's whole "
     "ledger\n"
     "       payledgerd backup --config FILE --node N --to DIR   add to a backup what is new\n"
@@ -74,13 +76,10 @@ static const struct verb {
     const char *name;
     uint32_t takes;
 } verbs[] = {
-    {"format", 0},
-    {"start", 0},
-    {"moved", 0},
-    {"join", 0},
-    {"check", TAKES_FULL | TAKES_FROM},
-    {"backup", TAKES_TO},
-    {"restore", TAKES_FROM | TAKES_UNTIL},
+    {"format", 0},        {"start", 0},
+    {"test", 0},          {"moved", 0},
+    {"join", 0},          {"check", TAKES_FULL | TAKES_FROM},
+    {"backup", TAKES_TO}, {"restore", TAKES_FROM | TAKES_UNTIL},
 };
 
 /* False: there is no such option, or it is not of this command. */
@@ -331,6 +330,9 @@ int main(int argc, char **argv)
     if (identity_is_foreign(config.data, foreign, sizeof(foreign))) {
         (void)fprintf(stderr, "payledgerd: %s\n", foreign);
         return EXIT_CONFIG;
+    }
+    if (strcmp(arguments.verb, "test") == 0) {
+        return (int)preflight_run(&config);
     }
     if (strcmp(arguments.verb, "moved") == 0) {
         return (int)moved(&config);

@@ -43,6 +43,8 @@ UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
 
 # Sources without a test file of their own, each with the place where it is tested.
 WITHOUT_TEST = {
+    "base/revoked.c": "tests/cluster/test_upkeep.py",
+    "node/preflight.c": "tests/cluster/test_upkeep.py",
     "ledger/payment.c": "tests/unit/ledger/test_execute.c",
     "consensus/ask.c": "tests/unit/consensus/test_transport.c",
     "consensus/copy.c": "tests/unit/consensus/test_transport.c",

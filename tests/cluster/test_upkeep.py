@@ -1,0 +1,86 @@
+"""What an operator does now and then: a stolen key, another address, a test of the files."""
+import os
+import pathlib
+import shutil
+import signal
+
+from cluster import free_ports, wait_until
+from harness import case
+from test_doubt import logged
+from test_members import ends_well, paying
+
+CONFIG = 78
+
+
+def tested(cluster, number, config=None):
+    done = cluster.daemon("test", "--config", config or cluster.config, "--node", str(number))
+    return done.returncode, done.stdout + done.stderr
+
+
+@case(60)
+async def a_revoked_key_is_shut_out_at_once(run):
+    """It leads, and has another certificate for the same key than the one that is revoked."""
+    cluster, _, stream = await paying(run)
+    stolen = await cluster.wait_leader()
+    others = [number for number in cluster.nodes if number != stolen]
+    cluster.tool("pki", "renew", "--dir", cluster.pki)
+    cluster.tool("pki", "revoke", "--dir", cluster.pki, "--node", str(stolen))
+    for number in others:
+        cluster.signal(number, signal.SIGHUP)
+
+    async def without_it():
+        status = await cluster.status(others[0])
+        return status["leader"] in others and \
+            [row["id"] for row in status["nodes"] if row["reachable"]] == others
+    await wait_until("the others to go on alone", 20, without_it)
+    await logged(cluster, stolen, "key is revoked")
+    cluster.tool("pki", "add", "--dir", cluster.pki, "--nodes", str(stolen))
+    cluster.signal(stolen, signal.SIGHUP)
+    await cluster.wait_leader()
+    await ends_well(run, cluster, stream)
+
+
+@case(60)
+async def a_node_moves_and_only_its_own_file_says_so(run):
+    cluster = await run.started()
+    moves = await cluster.follower()
+    await cluster.terminate(moves, 8)
+    cluster.nodes[moves].peer_port, cluster.nodes[moves].client_port = free_ports(2)
+    cluster.start(moves, config=cluster.write_config(path=cluster.config + ".moved"))
+    cluster.kill(await cluster.wait_leader(30))
+    await cluster.wait_leader(30)
+
+
+@case(30)
+async def the_files_of_a_node_are_tested(run):
+    cluster = run.cluster()
+    cluster.format(1, 2)
+    pki = pathlib.Path(cluster.pki)
+
+    def check(number, wanted, words, config=None):
+        status, said = tested(cluster, number, config)
+        assert status == wanted and words in said, (status, said)
+    check(1, 0, "is this node's")
+    check(3, 0, "holds no node yet")
+    assert not os.path.exists(cluster.data_dir(3))
+    os.rename(cluster.data_dir(2), cluster.data_dir(3))
+    check(3, CONFIG, "belongs to node 2")
+    shutil.copytree(cluster.data_dir(3), cluster.data_dir(2))
+    check(2, CONFIG, "was copied")
+    for path, words in (("~/data", "home"), ("cluster.conf", "can not write there")):
+        text = cluster.config_text().replace('"data/', f'"{path}/')
+        check(1, CONFIG, words, cluster.write_config(text, cluster.config + ".other"))
+
+    for number in (2, 1):
+        cluster.tool("pki", "revoke", "--dir", cluster.pki, "--node", str(number))
+    for name in ("node1.pem", "node1.key"):
+        (pki / f"{name}.revoked").rename(pki / name)
+    check(1, CONFIG, "its key is revoked")
+    (pki / "revoked").write_text("\nnode 1\n")
+    check(1, CONFIG, "revoked:2: must begin")
+    (pki / "revoked").write_text(f"{'a' * 64}\n" * 65)
+    check(1, CONFIG, "revoked:65: there are too many")
+    (pki / "revoked").unlink()
+    cluster.tool("pki", "init", "--dir", str(pki / "other"), "--nodes", "1")
+    shutil.copy(pki / "other/ca.pem", pki)
+    check(1, CONFIG, "is refused by who trusts")
