@@ -106,10 +106,6 @@ static enum code judge(const struct cluster_status *status, const struct members
                     "a cluster has 1, 3 or 5 votes: name as many nodes as it takes");
         return CODE_FIELD_INVALID;
     }
-    if (status->leader == 0) {
-        failure_set(failure, CODE_NO_LEADER, NULL, NULL);
-        return CODE_NO_LEADER;
-    }
     if (wish->want == MEMBERS_REMOVE) {
         return others_are_up(status, wish, text, sizeof(text))
                    ? CODE_OK
@@ -140,6 +136,12 @@ enum code members_prepare(const struct gateway_backend *backend, const struct ca
         failure_set(failure, CODE_NOT_NOW, NULL,
                     "this node does not know the members yet: ask another one");
         return CODE_NOT_NOW;
+    }
+    /* A node that is cut off knows the members of some time ago. */
+    const struct cluster_node *leader = node_of(&status, status.leader);
+    if (leader == NULL || !leader->reachable) {
+        failure_set(failure, CODE_NO_LEADER, NULL, NULL);
+        return CODE_NO_LEADER;
     }
     if (members_are_so(&status, wish)) {
         return CODE_OK;

@@ -21,13 +21,13 @@ from jobs import run_jobs
 HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.dirname(os.path.dirname(HERE))
 # The order of the report: first what everything else rests on.
-TOPICS = ["start_stop", "boot", "envelope", "values", "payments", "refunds", "holds",
-          "idempotency", "order", "batches", "reads", "access", "sight", "events", "foreign_rules",
-          "numbers", "http", "frames", "hostile", "metrics", "cli", "cli_money", "cli_batch",
-          "docs", "interop", "examples", "certificates", "peers", "links", "thief", "forwarding",
+TOPICS = ["start_stop", "boot", "envelope", "values", "payments", "refunds", "holds", "idempotency",
+          "order", "batches", "reads", "access", "sight", "events", "foreign_rules", "numbers",
+          "http", "frames", "hostile", "metrics", "cli", "cli_money", "cli_batch", "docs",
+          "interop", "examples", "certificates", "peers", "links", "thief", "forwarding",
           "overload", "overdraft", "bench", "clocks", "disk", "starved", "damage", "doubt",
-          "missing", "backup", "lagging", "kill_all", "kill_leader", "upgrade", "problems", "page",
-          "alarms", "log", "members", "package", "berka"]
+          "missing", "backup", "upkeep", "lagging", "kill_all", "kill_leader", "upgrade",
+          "problems", "page", "alarms", "log", "members", "package", "berka"]
 
 CASES = []
 

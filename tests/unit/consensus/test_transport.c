@@ -160,12 +160,13 @@ static void a_node_may_come_in_another_life(void **state)
     check_ok(visit_node(trio, &options, 1));
     assert_int_equal(trio_node(trio, 1)->copies, 2);
     struct endpoint *endpoint = &trio_node(trio, 1)->consensus->endpoint;
-    assert_true(endpoint_raft_id(endpoint, 2) == options.identity.raft_id);
+    assert_true(endpoint_raft_id(endpoint, 2) == 2); /* who only asks may be a copy of a disk */
     struct handshake hello = {.kind = CONNECTION_RAFT,
                               .cluster_id = trio->cluster_id,
                               .from = options.identity.raft_id,
                               .to = 1};
     assert_int_equal(endpoint_check(endpoint, &hello, 2), REFUSAL_NONE);
+    assert_true(endpoint_raft_id(endpoint, 2) == options.identity.raft_id);
     hello.to |= 7ULL << 32;
     assert_int_equal(endpoint_check(endpoint, &hello, 2), REFUSAL_TARGET);
     endpoint->identity.raft_id |= 9ULL << 32;

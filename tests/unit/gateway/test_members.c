@@ -73,6 +73,8 @@ static void who_must_be_up_first_is_named(void **state)
     cluster.nodes[1].index = 0;
     assert_int_equal(ask(MEMBERS_LEAD, 2, 0), CODE_NOT_NOW);
     cluster.nodes[0].reachable = false;
+    assert_int_equal(ask(MEMBERS_LEAD, 1, 0), CODE_NO_LEADER); /* though it seems to be so */
+    cluster.leader = 3;
     assert_int_equal(ask(MEMBERS_REMOVE, 2, 3), CODE_NOT_NOW);
     assert_string_equal(failure.message,
                         "node 1 must be up first, and not be behind: too few would stay");
