@@ -321,15 +321,15 @@ int main(int argc, char **argv)
     if (strcmp(arguments.verb, "check") == 0) {
         return (int)check(&config, arguments.full);
     }
-    if (strcmp(arguments.verb, "restore") == 0) {
-        return (int)(arguments.accept_loss
-                         ? restore_survivor(&config, arguments.from)
-                         : restore_run(&config, arguments.from, &arguments.until));
-    }
     char foreign[DATADIR_ERROR_BYTES];
     if (identity_is_foreign(config.data, foreign, sizeof(foreign))) {
         (void)fprintf(stderr, "payledgerd: %s\n", foreign);
         return EXIT_CONFIG;
+    }
+    if (strcmp(arguments.verb, "restore") == 0) {
+        return (int)(arguments.accept_loss
+                         ? restore_survivor(&config, arguments.from)
+                         : restore_run(&config, arguments.from, &arguments.until));
     }
     if (strcmp(arguments.verb, "test") == 0) {
         return (int)preflight_run(&config);

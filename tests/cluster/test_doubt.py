@@ -233,6 +233,45 @@ async def the_last_node_with_a_payment_keeps_it(run):
     run.note(whole.stdout.strip())
 
 
+@case(90)
+async def what_nobody_remembers_is_lost_until_its_disk_is_back(run):
+    """Not covered: 3 went back in time, 1 was down meanwhile, and 2 is dead."""
+    cluster, book, account = await filled(run)
+    old = os.path.join(cluster.dir, "old")
+    cluster.tool("cluster", "lead", "2", "--node", f"127.0.0.1:{cluster.nodes[2].client_port}")
+    client = await run.client(cluster, await cluster.wait_leader())
+    await pay(client, book, account, 1)
+    await cluster.wait_equal()
+    cluster.kill(1)
+    shutil.copytree(cluster.data_dir(3), old)  # nothing is under way
+    await pay(client, book, account, 9)
+    cluster.kill(3)
+    await rest(cluster, 2)
+    rewind(old, cluster.data_dir(3))
+    cluster.start(1, 3)
+    assert await posted(await run.client(cluster, await cluster.wait_leader()), account) == 21
+    cluster.start(2)
+    assert await cluster.wait_exit(2, 15) == DIVERGED_STATUS
+    found = cluster.daemon("missing", "--from", cluster.data_dir(2), "--node",
+                           f"127.0.0.1:{cluster.nodes[1].client_port}", check=True)
+    assert found.stdout.count(account) == 9, found
+
+
+@case(40)
+async def a_flipped_vote_is_not_noticed(run):
+    """Not covered. If raft ever gets a checksum there, docs/recovery.md may say so."""
+    cluster, _, _ = await filled(run, 1)
+    victim = await cluster.follower()
+    await rest(cluster, victim)
+    for path in pathlib.Path(cluster.data_dir(victim), "raft").glob("metadata*"):
+        content = bytearray(path.read_bytes())
+        content[24] ^= 1  # behind form, version and term
+        path.write_bytes(content)
+    cluster.start(victim)
+    await cluster.wait_leader()
+    assert "doubt:" not in cluster.log_text(victim)
+
+
 @case(60)
 async def a_node_that_runs_twice_is_noticed(run):
     cluster, _, _ = await filled(run)
