@@ -70,7 +70,7 @@ static enum status walk_begin(struct store_txn *txn, const struct store_walk *wa
     }
     const bool there = result == MDB_SUCCESS && key->mv_size == stood.mv_size &&
                        memcmp(key->mv_data, stood.mv_data, stood.mv_size) == 0;
-    if (!there && walk->table != TABLE_DIGESTS) {
+    if (!there && !table_kinds[walk->table].ordered) {
         return store_damaged(store, walk->table, &stood, "the row has vanished");
     }
     *moved = !there;

@@ -92,6 +92,29 @@ static void digests_may_be_dropped_behind_a_walk(void **state)
     }
 }
 
+static void a_hold_may_end_under_a_walk(void **state)
+{
+    struct store_rig *rig = *state;
+    struct store_txn *txn;
+    struct store_row row;
+    struct store_walk walk = {.table = TABLE_DUE};
+    for (uint64_t seq = 1; seq <= 2; seq++) {
+        struct store_view view;
+        check_ok(store_write_begin(rig->store, &txn));
+        check_ok(store_view_init(&view, txn));
+        state_due_put(&view.view, 1000, seq);
+        if (seq > 1) {
+            state_due_delete(&view.view, 1000, seq - 1);
+        }
+        store_view_deinit(&view);
+        check_ok(store_write_commit(rig->store, &(struct position){.level = 1, .index = seq}));
+        check_ok(store_read_begin(rig->store, &txn));
+        check_ok(store_walk_next(txn, &walk, &row));
+        assert_int_equal(get_u64((const uint8_t *)row.value.data), seq);
+        store_read_end(txn);
+    }
+}
+
 static void what_a_reader_found_is_remembered(void **state)
 {
     struct store_rig *rig = *state;
@@ -111,6 +134,7 @@ int main(void)
         STORE_TEST(a_walk_goes_on_in_another_transaction),
         STORE_TEST(a_row_that_has_vanished_is_damage),
         STORE_TEST(digests_may_be_dropped_behind_a_walk),
+        STORE_TEST(a_hold_may_end_under_a_walk),
         STORE_TEST(what_a_reader_found_is_remembered),
     };
 #undef STORE_TEST
