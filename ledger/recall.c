@@ -100,7 +100,10 @@ enum status ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text
     if (status != STATUS_OK) {
         return status;
     }
-    status = command_named(txn, &command);
+    uint64_t made = 0;
+    status = command.kind == COMMAND_MANDATE_END || command.kind == COMMAND_RULE_END
+                 ? store_value(txn, TABLE_GIVEN_IDS, command.rule_end.id, &made)
+                 : command_named(txn, &command);
     if (status == STATUS_OK) {
         use(data, &record.decision, &command);
     }

@@ -211,6 +211,16 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
     together_add(requests, seq, command);
 }
 
+/*
+ * Sent by an administrator, a mandate would be free of its giver and of its end, and have all of
+ * its limit again. A rule would count the payments of many days in one.
+ */
+static bool is_decided_anew(enum command_kind kind)
+{
+    return command_row(kind)->taken == CODE_OK || kind == COMMAND_MANDATE_CREATE ||
+           kind == COMMAND_RULE_CREATE;
+}
+
 static void write_use(void *data, const struct decision *decision, const struct command *command)
 {
     struct requests *requests = data;
@@ -226,7 +236,7 @@ static void write_use(void *data, const struct decision *decision, const struct 
         refused_print(requests, command);
     } else if (command->kind == COMMAND_PAYMENT) {
         posted_use(requests, decision->seq, command);
-    } else if (command_row(command->kind)->taken == CODE_OK) {
+    } else if (is_decided_anew(command->kind)) {
         change_tell(requests, decision->seq, command);
     } else {
         command_print(requests, command);

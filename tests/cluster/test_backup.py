@@ -129,6 +129,8 @@ async def any_moment_comes_back(run):
     client = await run.client(cluster, 1)
     book = await Book.make(client)
     account = await book.customer(client)
+    await client.call("user.create", {"id": "bot"})
+    await client.call("mandate.create", {"id": account, "holder": "bot", "debit": account})
     backup = Backup(cluster)
     moments = []
     for amount in range(1, 6):
@@ -140,12 +142,14 @@ async def any_moment_comes_back(run):
     batch = [payment(book.bank, account, 1) for _ in range(3)]
     together = await client.call("payment.batch", {"mode": "atomic", "items": batch})
     late = await book.customer(client)
+    await client.call("mandate.create", {"id": late, "holder": "bot", "debit": account})
     for one in (account, late):
+        await client.call("mandate.end", {"id": one})
         await client.call("account.update", {"id": one, "state": "frozen"})
     await cluster.terminate(1)
     last = backup.add(1)  # also of a node that does not run
     batch_end = together["results"][-1]["result"]["seq"]
-    assert last[0] == batch_end + 3, (last, together)
+    assert last[0] == batch_end + 6, (last, together)
     for options, wanted in ((("--until-seq", str(moments[1][0])), moments[1]),
                             (("--until", moments[3][2]), moments[3]),
                             (("--until-seq", str(batch_end - 1)), moments[4])):
@@ -166,6 +170,7 @@ async def any_moment_comes_back(run):
     done = other.daemon("restore", "--config", other.config, "--node", "1", "--from", backup.dir,
                         "--until-seq", str(batch_end), check=True)  # nothing was left behind
     assert account in done.stdout and '"state":"frozen"' in done.stdout, done
+    assert f'"mandate.end","params":{{"id":"{account}"}}' in done.stdout, done
     assert late not in done.stdout, done
 
 

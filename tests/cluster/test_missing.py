@@ -58,10 +58,14 @@ async def put_all_back(cluster, then):
 @case(120)
 async def what_a_cluster_lost_comes_back_once(run):
     cluster, book, account = await filled(run, 20)
+    client = await run.client(cluster)
+    await client.call("user.create", {"id": "bot"})
+    await book.customer(client)
     client, then = await copied(run, cluster)
     late = await book.customer(client, 7)  # an account and a payment
     await client.call("account.update", {"id": late, "state": "frozen"})
     await client.call("account.update", {"id": late, "state": "open"})
+    await client.call("mandate.create", {"id": "daily", "holder": "bot", "debit": late})
     refused = payment(late, account, 100)
     await client.refused("payment.create", refused, "insufficient_funds")
     many = [payment(book.bank, account, 1) for _ in range(10)]
@@ -84,6 +88,7 @@ async def what_a_cluster_lost_comes_back_once(run):
     assert [one["params"]["id"] for one in requests[2:]] == [one["id"] for one in [refused, *many]]
     # What was decided about an account is for people: it may have been decided anew.
     assert found.stderr.count('"account.update"') == 2 and '"state":"frozen"' in found.stderr
+    assert '"mandate.create"' in found.stderr, found
     same = missing(cluster, os.path.join(kept, "ledger"), 3, check=True)  # as ledger.kept-SEQ
     assert same.stdout == found.stdout
 
