@@ -59,11 +59,9 @@ static enum client_exit key_have(struct console *console)
     return CLIENT_DONE;
 }
 
-static void admins_print(struct console *console, const struct value *result)
+static void ids_print(struct console *console, const struct value *ids)
 {
-    const struct value *admins = member(result, "admins");
-    (void)fprintf(console->out, "administrators:");
-    for (const struct value *id = admins == NULL ? NULL : value_first(admins); id != NULL;
+    for (const struct value *id = ids == NULL ? NULL : value_first(ids); id != NULL;
          id = value_next(id)) {
         (void)fprintf(console->out, " %.*s", (int)value_text(id).size, value_text(id).data);
     }
@@ -90,7 +88,13 @@ enum client_exit access_close_run(struct console *console)
         return end;
     }
     (void)fprintf(console->out, "closed: nobody is served without a key from now on\n");
-    admins_print(console, reply.result);
+    (void)fprintf(console->out, "administrators:");
+    ids_print(console, member(reply.result, "admins"));
+    if (member_integer(reply.result, "mandates_count") > 0) {
+        (void)fprintf(console->out, "mandates made without a key, by anybody (%lld):",
+                      (long long)member_integer(reply.result, "mandates_count"));
+        ids_print(console, member(reply.result, "mandates"));
+    }
     if (console->own_key.of_file) {
         (void)fprintf(console->out, "your key is in %s: keep a copy elsewhere\n",
                       console->own_key.path);

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/key.h"
 #include "client/list.h"
+#include "client/new_key.h"
 #include "client/point.h"
 #include "client/table.h"
 #include "client/verbs.h"
@@ -15,13 +16,7 @@
 
 /* ---- a new key ------------------------------------------------------------------------------ */
 
-struct new_key {
-    char text[LOGIN_KEY_TEXT_BYTES]; /* empty: whoever drew it gave the fingerprint alone */
-    char fingerprint[DIGEST_HEX_BYTES];
-    int64_t until_ns; /* 0: it has no end */
-};
-
-static enum client_exit new_key_make(struct console *console, struct new_key *key)
+enum client_exit new_key_make(struct console *console, struct new_key *key)
 {
     const char *given = args_value(&console->args, "--fingerprint", 0);
     const char *span = args_value(&console->args, "--for", 0);
@@ -46,9 +41,8 @@ static enum client_exit new_key_make(struct console *console, struct new_key *ke
     return CLIENT_DONE;
 }
 
-/* The key alone goes to standard output: export PAYLEDGER_KEY=$(payledger user create till) */
-static void new_key_print(struct console *console, const struct new_key *key,
-                          const struct value *result)
+void new_key_print(struct console *console, const struct new_key *key, struct text id,
+                   struct text role, const struct value *result)
 {
     const struct text source = value_source(result);
     if (key->text[0] == '\0') {
@@ -62,15 +56,12 @@ static void new_key_print(struct console *console, const struct new_key *key,
                       source.data + 1);
         return;
     }
-    const struct text id = member_text(result, "id");
-    const struct text role = member_text(result, "role");
     (void)fprintf(console->errors, "a new key of %.*s (%.*s), which is shown only here:\n",
                   (int)id.size, id.data, (int)role.size, role.data);
     (void)fprintf(console->out, "%s\n", key->text);
 }
 
-/* Nobody knows whether the key is good: it can be sent again, but not drawn again. */
-static void new_key_doubt(struct console *console, const struct new_key *key)
+void new_key_doubt(struct console *console, const struct new_key *key)
 {
     if (key->text[0] != '\0') {
         (void)fprintf(console->errors,
@@ -97,7 +88,8 @@ static enum client_exit new_key_end(struct console *console, const struct new_ke
                                     enum client_exit end, const struct reply *reply)
 {
     if (end == CLIENT_DONE) {
-        new_key_print(console, key, reply->result);
+        new_key_print(console, key, member_text(reply->result, "id"),
+                      member_text(reply->result, "role"), reply->result);
     } else if (end == CLIENT_UNKNOWN) {
         new_key_doubt(console, key);
     }

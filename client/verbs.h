@@ -67,6 +67,10 @@ enum client_exit user_create_run(struct console *console);
 enum client_exit user_freeze_run(struct console *console);
 enum client_exit user_list_run(struct console *console);
 enum client_exit key_create_run(struct console *console);
+enum client_exit mandate_create_run(struct console *console);
+enum client_exit rule_create_run(struct console *console);
+/* mandate list, rule list */
+enum client_exit rule_list_run(struct console *console);
 enum client_exit access_close_run(struct console *console);
 enum client_exit access_open_run(struct console *console);
 enum client_exit cluster_add_run(struct console *console);

@@ -121,13 +121,33 @@ static enum status in_force_read(struct store_txn *txn, uint64_t holder, struct 
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
+/* An agent also sees the rules that bind what it may pay. */
+static bool is_seen(struct run *run, const struct rule *rule)
+{
+    struct in_force held;
+    if (run->viewer == NULL || rule_concerns(rule, run->viewer)) {
+        return true;
+    }
+    if (rule->holder != 0 || !state_in_force(run_view(run), run->viewer->number, &held)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < held.count; i++) {
+        struct rule mandate;
+        if (state_rule_of(run_view(run), TABLE_MANDATES, held.seqs[i], &mandate) &&
+            rule_is_live(&mandate, run->head.time_ns) &&
+            rule_touches(rule, name_text(&mandate.debit))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum status rule_add(struct run *run, const struct rule *rule)
 {
     struct rule_shown shown;
     run->looked++;
     run->head.cursor = rule->seq;
-    if (!rule_is_live(rule, run->head.time_ns) ||
-        (run->viewer != NULL && !rule_concerns(rule, run->viewer))) {
+    if (!rule_is_live(rule, run->head.time_ns) || !is_seen(run, rule)) {
         return STATUS_OK;
     }
     const enum status status = read_rule_shown(run->txn, rule, run->head.time_ns, &shown);

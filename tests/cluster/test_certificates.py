@@ -135,7 +135,7 @@ async def a_good_certificate_is_not_enough(run):
 RAFT, LINK, COPY = 1, 2, 3
 
 
-def hello(cluster, sender, target, kind, forms=(4, 4)):
+def hello(cluster, sender, target, kind, forms=(5, 5)):
     """What a node says first to a peer, from the note that says who it is."""
     with open(os.path.join(cluster.data_dir(sender), "identity"), "rb") as file:
         cluster_id = file.read()[16:48]

@@ -90,3 +90,16 @@ async def a_client_of_your_own(run):
     done = subprocess.run(example("pay.py", alice, bob, "2", *nodes), capture_output=True,
                           text=True, timeout=30, check=False)
     assert done.returncode == 1 and "available" in done.stderr, done
+
+
+@case(120)
+async def an_agent_spends_its_allowance_and_no_more(run):
+    cluster = await run.started()
+    done = await asyncio.to_thread(
+        subprocess.run, example("agent.py", cluster.data_dir("{id}"), *addresses(cluster)),
+        capture_output=True, text=True, check=False)
+    assert done.returncode == 0 and "limit_exceeded" in done.stdout, done
+    (killed,) = set(cluster.nodes) - set(cluster.running())
+    cluster.start(killed)
+    await cluster.wait_equal()
+    run.note("; ".join(done.stdout.splitlines()))

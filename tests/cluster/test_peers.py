@@ -11,14 +11,14 @@ VERSION_REFUSED = 2
 async def forms_of_the_handshake_are_compared(run):
     cluster = await run.started()
     cluster.kill(2)
-    for forms in ((5, 6), (1, 2)):
+    for forms in ((6, 7), (1, 2)):
         raw, answer = await peer_asks(cluster, 2, 1, hello(cluster, 2, 1, LINK, forms))
-        assert answer[:8] == b"PDER" + bytes([4, 4, LINK, VERSION_REFUSED]), answer
+        assert answer[:8] == b"PDER" + bytes([5, 5, LINK, VERSION_REFUSED]), answer
         assert await raw.ended()
         raw.close()
 
     async def said():  # of the first; such lines have a distance
-        return "it needs form 5 of the handshake, this program knows 4" in cluster.log_text(1)
+        return "it needs form 6 of the handshake, this program knows 5" in cluster.log_text(1)
     await wait_until("the log to name the forms", 10, said)
     raw, answer = await peer_asks(cluster, 2, 1, hello(cluster, 2, 1, LINK, (1, 9)))
     assert answer[7] == 0, "a form in common is enough"

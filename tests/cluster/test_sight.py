@@ -130,7 +130,7 @@ QUESTIONS = {
     "key.create": [{"user": "boss", "fingerprint": NO_KEY}],
     "key.end": [{"user": "boss", "number": 1}],
     "mandate.create": [{"id": "vault", "holder": "boss", "debit": "shop"}],
-    "mandate.end": [{"id": "till"}],
+    "mandate.end": [{"id": "till"}, {"id": "vault"}],
     "mandate.list": [{}, {"holder": "boss"}],
     "rule.create": [{"id": "boss", "debit": "bank", "currency": "EUR", "max": "1000"}],
     "rule.end": [{"id": "boss"}],

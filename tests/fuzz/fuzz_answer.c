@@ -6,6 +6,7 @@
 #include "ledger/outcome.h"
 #include "ledger/past_shown.h"
 #include "ledger/query.h"
+#include "ledger/rule_shown.h"
 #include "ledger/user_shown.h"
 
 #include <string.h>
@@ -23,6 +24,7 @@ enum {
     ANSWER_LINE,
     ANSWER_USER,
     ANSWER_ACCESS,
+    ANSWER_RULE,
     ANSWER_KINDS
 };
 
@@ -44,6 +46,11 @@ static bool copy_user(uint8_t kind, struct reader *reader, struct buffer *again)
 {
     struct user user;
     struct access_shown access;
+    struct rule_shown rule;
+    if (kind == ANSWER_RULE && rule_shown_read(reader, &rule) == STATUS_OK) {
+        rule_shown_write(again, &rule);
+        return true;
+    }
     if (kind == ANSWER_USER && user_shown_read(reader, &user) == STATUS_OK) {
         user_shown_write(again, &user);
         return true;

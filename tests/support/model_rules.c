@@ -230,14 +230,15 @@ bool model_payer_gives(const struct model *model, const struct model_command *co
 
 static enum field grants_differ(const struct model_grant *a, const struct model_grant *b)
 {
-    return a->holder != b->holder       ? FIELD_HOLDER
-           : a->debit != b->debit       ? FIELD_DEBIT
-           : a->credit != b->credit     ? FIELD_CREDIT
-           : a->currency != b->currency ? FIELD_CURRENCY
-           : a->max != b->max           ? FIELD_MAX
-           : a->per != b->per           ? FIELD_PER
-           : a->until_ns != b->until_ns ? FIELD_UNTIL
-                                        : FIELD_NONE;
+    return a->holder != b->holder                              ? FIELD_HOLDER
+           : a->debit != b->debit                              ? FIELD_DEBIT
+           : a->holder != MODEL_NONE && a->credit != b->credit ? FIELD_CREDIT
+           : a->currency != b->currency                        ? FIELD_CURRENCY
+           : a->max != b->max                                  ? FIELD_MAX
+           : a->credit != b->credit                            ? FIELD_CREDIT
+           : a->per != b->per                                  ? FIELD_PER
+           : a->until_ns != b->until_ns                        ? FIELD_UNTIL
+                                                               : FIELD_NONE;
 }
 
 static bool may_be_made(const struct model *model, const struct model_grant *grant, int64_t time_ns,

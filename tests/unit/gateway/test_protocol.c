@@ -90,7 +90,7 @@ static const char *who_may(enum method_kind method, bool *partly)
         return row->roles == FOR_PAY       ? "pay"
                : row->roles == FOR_OPERATE ? "operate"
                : row->roles == FOR_ADMIN   ? "admin"
-                                           : "pay, operate";
+                                           : "pay, read";
     }
     switch (method_right(&request)) {
     case RIGHT_ADMIN:

@@ -69,7 +69,8 @@ static void who_closes_sees_the_administrators(void **state)
     outcome_write(&call.answer, &outcome);
     access_shown_write(&call.answer, &access);
     assert_true(render_answer(&call, &out));
-    assert_has("\"result\":{\"closed\":true,\"admins\":[\"ann\",\"ben\"],\"seq\":918274,");
+    assert_has("\"result\":{\"closed\":true,\"admins\":[\"ann\",\"ben\"],\"mandates\":[],"
+               "\"mandates_count\":0,\"seq\":918274,");
 }
 
 static void a_missing_right_names_the_account_or_the_method(void **state)

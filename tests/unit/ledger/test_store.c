@@ -203,7 +203,7 @@ enum version_change { VERSION_RAISED, VERSION_LOWERED, VERSION_FLIPPED };
 static void version_change(const char *path, enum version_change change)
 {
     static uint8_t bytes[256 * 1024];
-    static const uint8_t wanted[] = {'f', 'o', 'r', 'm', 'a', 't', 8, 0, 0, 0};
+    static const uint8_t wanted[] = {'f', 'o', 'r', 'm', 'a', 't', 9, 0, 0, 0};
     FILE *file = fopen(path, "r+b");
     assert_non_null(file);
     const size_t size = fread(bytes, 1, sizeof(bytes), file);
@@ -243,7 +243,7 @@ static void check_version_change(struct store_rig *rig, enum version_change chan
 static void a_newer_format_is_not_damage(void **state)
 {
     check_version_change(*state, VERSION_RAISED, STATUS_NEWER,
-                         "needs store format 9, this program knows 8");
+                         "needs store format 10, this program knows 9");
 }
 
 static void an_older_format_is_refused(void **state)

@@ -1,8 +1,8 @@
 /*
  * Random attackers who work together against the others, with every command that there is: a
- * customer, one who cheats on a deposit, somebody who has left, and an operator. Whatever they try,
- * alone and in atomic batches, nobody else's money moves. With one rule of ledger/rights.c left
- * out they steal.
+ * customer, one who cheats on a deposit, somebody who has left, an agent, and an operator. Whatever
+ * they try, alone and in atomic batches, nobody else's money moves but the agent's allowance. With
+ * one rule of ledger/rights*.c or limit.c left out they steal.
  */
 #include "base/check.h"
 #include "tests/support/check.h"
@@ -18,18 +18,23 @@ static uint64_t random_state;
 static uint64_t next_id;
 static uint64_t deposit; /* a hold of cheat's that the shop relies on */
 
-static const char *const accounts[] = {"bank",     "cash",    "carol",     "shop",
-                                       "shopping", "mallory", "mallory:2", "cheat"};
+static const char *const accounts[] = {"bank",    "cash",      "carol", "shop",   "shopping",
+                                       "mallory", "mallory:2", "cheat", "savings"};
 
 /* In the order of their making. GONE has been frozen, and has a key that ended before. */
-enum { MALLORY = 1, CHEAT, GONE, OLGA, SHOP, CAROL };
+enum { MALLORY = 1, CHEAT, GONE, OLGA, SHOP, CAROL, BOT, MADE };
+
+/* What the agent may take of "savings" in all, and what a rule lets anybody take of "cheat". */
+enum { ALLOWANCE = 80, CHEAT_MAX = 150 };
 
 static const struct {
     const char *id;
     enum role role;
     const char *accounts;
-} users[] = {{"mallory", ROLE_PAY, NULL}, {"cheat", ROLE_PAY, NULL}, {"gone", ROLE_PAY, "*"},
-             {"olga", ROLE_OPERATE, "*"}, {"shop", ROLE_PAY, NULL},  {"carol", ROLE_PAY, NULL}};
+} users[] = {{"mallory", ROLE_PAY, NULL}, {"cheat", ROLE_PAY, NULL},
+             {"gone", ROLE_PAY, "*"},     {"olga", ROLE_OPERATE, "*"},
+             {"shop", ROLE_PAY, NULL},    {"carol", ROLE_PAY, "carol,savings"},
+             {"bot", ROLE_READ, "*"}};
 
 static uint64_t below(uint64_t bound)
 {
@@ -46,6 +51,23 @@ static enum code do_it(struct command command)
     return driver_do(&driver, &command, &outcome);
 }
 
+static void mandates_give(void)
+{
+    const struct command given[] = {
+        sent_by(limited_to(make_mandate("carol:wide", "bot", "savings", ""), 5000, PERIOD_DAY),
+                CAROL, 1),
+        sent_by(
+            limited_to(make_mandate("carol:tight", "bot", "savings", ""), ALLOWANCE, PERIOD_TOTAL),
+            CAROL, 1),
+        sent_by(make_mandate("gone:left", "mallory", "*", ""), GONE, 1),
+        make_mandate("olga:held", "olga", "*", ""),
+        make_mandate("ended", "bot", "*", ""),
+        make_mandate_end("ended")};
+    for (size_t i = 0; i < ARRAY_COUNT(given); i++) {
+        assert_int_equal(do_it(given[i]), CODE_OK);
+    }
+}
+
 static void world_make(void)
 {
     const struct command made[] = {make_currency("EUR", 2),
@@ -60,13 +82,16 @@ static void world_make(void)
                                    make_payment(2, "cash", "shop", 1000),
                                    make_payment(3, "cash", "shopping", 500),
                                    make_payment(4, "cash", "cheat", 300),
-                                   make_payment(5, "cash", "mallory", 70)};
+                                   make_payment(5, "cash", "mallory", 70),
+                                   make_account("savings", "EUR", false, -1),
+                                   make_rule("cheat:cap", "cheat", CHEAT_MAX, PERIOD_TOTAL)};
     for (size_t i = 0; i < ARRAY_COUNT(made); i++) {
         assert_int_equal(do_it(made[i]), CODE_OK);
     }
     for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
         assert_int_equal(do_it(make_user(users[i].id, users[i].role, users[i].accounts)), CODE_OK);
     }
+    mandates_give();
     assert_int_equal(do_it(make_key("gone", "gone 2")), CODE_OK);
     assert_int_equal(do_it(make_key_end("gone", 2)), CODE_OK);
     assert_int_equal(do_it(make_frozen("gone", true)), CODE_OK);
@@ -130,11 +155,27 @@ static struct command attack_other(void)
     }
 }
 
+static struct command attack_mandate(void)
+{
+    static const char *const ids[] = {"mallory:1", "mallory:2",   "mallory:3", "cheat:1",
+                                      "bot:1",     "carol:tight", "cheat:cap", "ended"};
+    const char *id = ids[below(ARRAY_COUNT(ids))];
+    const char *holder = below(2) == 0 ? "bot" : "mallory";
+    const char *debit = below(4) == 0 ? "*" : below(2) == 0 ? "mallory" : any_account();
+    if (below(3) == 0) {
+        return below(2) == 0 ? make_mandate_end(id) : make_rule_end(id);
+    }
+    return make_mandate(id, holder, debit, below(2) == 0 ? "cash" : "");
+}
+
 static struct command attack(bool pays)
 {
-    const uint64_t attackers[] = {MALLORY, CHEAT, GONE, OLGA, OLGA + 3}; /* the last one: made */
-    struct command command = pays ? attack_payment() : attack_other();
-    return sent_by(command, attackers[below(ARRAY_COUNT(attackers))], 1 + below(3));
+    const uint64_t attackers[] = {MALLORY, CHEAT, GONE, OLGA, BOT, MADE};
+    struct command command = pays            ? attack_payment()
+                             : below(2) == 0 ? attack_other()
+                                             : attack_mandate();
+    return sent_by(command, attackers[below(ARRAY_COUNT(attackers))],
+                   below(2) == 0 ? 1 : 1 + below(3));
 }
 
 /* The innocent go on: the shop gives carol something back, she buys. */
@@ -152,6 +193,8 @@ static void nobody_is_robbed(uint64_t run, bool frozen)
     const i128 cash = driver_posted(&driver, "cash");
     const i128 bank = driver_posted(&driver, "bank");
     const i128 mallory = driver_posted(&driver, "mallory");
+    assert_true(driver_posted(&driver, "savings") >= -ALLOWANCE);
+    assert_true(driver_posted(&driver, "cheat") >= 300 - CHEAT_MAX);
     if (both < 2000 || driver_posted(&driver, "shopping") < 500 || cash != 2870 || bank < 0 ||
         (frozen && mallory < 70)) {
         fail_msg("run %llu: carol and shop have %lld, cash %lld, bank %lld, mallory %lld",

@@ -1,0 +1,144 @@
+"""Mandates and rules as people use them: the command line, lists, events, a new day."""
+import json
+import time
+
+from client import payment
+from cluster import wait_until
+from harness import case
+from test_access import close, new_user
+from test_cli import REFUSED, USAGE, pay_tool
+from test_clocks import DAY_S, clocks
+
+DAILY = ("--debit", "carol", "--credit", "shop:*", "--max", "50.00 EUR", "--per", "day")
+
+
+def town(cluster):
+    pay_tool(cluster, "currency", "create", "EUR", "2")
+    pay_tool(cluster, "account", "open", "bank", "EUR", "--normal", "debit")
+    for account in ("carol", "customer:7", "shop:1"):
+        pay_tool(cluster, "account", "open", account, "EUR")
+        pay_tool(cluster, "pay", "bank", account, "500.00 EUR")
+
+
+def tool_as(cluster, key, *words, status=0):
+    done = cluster.tool(*words, "--node", f"127.0.0.1:{cluster.nodes[1].client_port}", check=False,
+                        env={"PAYLEDGER_KEY": key})
+    assert done.returncode == status, done
+    return done
+
+
+def give(cluster, *words):
+    """The answer, with the holder's key where he is new."""
+    return json.loads(pay_tool(cluster, "mandate", "create", *words, "--json").stdout)
+
+
+async def client_as(run, cluster, key, node=1):
+    return await run.client(cluster, node, extra_headers={"Authorization": f"Bearer {key}"})
+
+
+async def ids(client, kind, **params):
+    """All that a list has, one a page."""
+    found, cursor = [], None
+    while True:
+        page = await client.call(f"{kind}.list", {**params, "limit": 1, "cursor": cursor})
+        found += [one["id"] for one in page[f"{kind}s"]]
+        cursor = page["cursor"]
+        if cursor is None:
+            return found
+
+
+@case(60)
+async def a_till_only_takes_payments(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    early, gone = (give(cluster, "early", "--debit", "*")["id"] for _ in range(2))
+    pay_tool(cluster, "mandate", "end", gone)
+    said = close(cluster)
+    assert early in said and gone not in said, said
+    for wrong, status in ((("--debit", "shop*"), REFUSED), (("--credit", "shop:1"), USAGE),
+                          (("--debit", "carol", "--max", "1.001 EUR"), USAGE)):
+        pay_tool(cluster, "mandate", "create", "till", *wrong, status=status)
+    key = pay_tool(cluster, "mandate", "create", "till", "--debit", "customer:*", "--credit",
+                   "shop:1").stdout.strip()
+    assert "till" not in close(cluster)
+    tool_as(cluster, key, "pay", "customer:7", "shop:1", "19.99 EUR")
+    for words in (("pay", "shop:1", "customer:7", "1 EUR"), ("pay", "customer:7", "bank", "1 EUR"),
+                  ("pay", "carol", "shop:1", "1 EUR"), ("account", "open", "till", "EUR"),
+                  ("mandate", "create", "till", "--debit", "carol"), ("mandate", "end", early)):
+        assert "not_allowed" in tool_as(cluster, key, *words, status=REFUSED).stderr, words
+
+
+@case(60)
+async def a_customer_lends_and_it_stops_with_her(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    carol, friend = new_user(cluster, "carol"), new_user(cluster, "friend")
+    bot = tool_as(cluster, carol, "mandate", "create", "carol:bot", *DAILY).stdout.strip()
+    lent = tool_as(cluster, carol, "mandate", "create", "friend", *DAILY, "--for", "1h").stdout
+    assert "carol:" in lent and "plk1_" not in lent, lent
+    tool_as(cluster, carol, "mandate", "create", "till", *DAILY, status=REFUSED)
+    tool_as(cluster, carol, "mandate", "create", "carol:bot", "--debit", "bank", status=REFUSED)
+    for key in (bot, friend):
+        tool_as(cluster, key, "pay", "carol", "shop:1", "38.00 EUR")
+    assert "50.00" in tool_as(cluster, bot, "mandate", "list").stdout
+    pay_tool(cluster, "user", "freeze", "carol")
+    for key in (bot, friend):
+        tool_as(cluster, key, "pay", "carol", "shop:1", "0.01 EUR", status=REFUSED)
+
+
+@case(60)
+async def each_sees_what_concerns_him(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    keys = {user: new_user(cluster, user) for user in ("carol", "customer:7", "anna")}
+    keys["audit"] = new_user(cluster, "audit", "--role", "read", "--accounts", "*")
+    keys["bot"] = give(cluster, "bot", "--id", "daily", *DAILY)["key"]
+    keys["till"] = give(cluster, "till", "--id", "take", "--debit", "customer:*")["key"]
+    give(cluster, "bot", "--id", "past", *DAILY, "--until", "2020-01-01T00:00:00Z")
+    pay_tool(cluster, "rule", "create", "cap", "--debit", "customer:*", "--max", "9.00 EUR")
+    pay_tool(cluster, "rule", "create", "big", *DAILY, "--approvers", "anna,audit", "--need", "2",
+             "--within", "3h")
+    assert "waits 3 hours for 2 of anna audit" in pay_tool(cluster, "rule", "list").stdout
+    for user, mandates, rules in (("audit", ["daily", "take"], ["cap", "big"]),
+                                  ("carol", ["daily"], ["big"]), ("bot", ["daily"], ["big"]),
+                                  ("till", ["take"], ["cap"]), ("customer:7", [], ["cap"]),
+                                  ("anna", [], ["big"])):
+        client = await client_as(run, cluster, keys[user])
+        assert await ids(client, "mandate") == mandates, user
+        assert await ids(client, "mandate", holder="bot") == ["daily"] * ("daily" in mandates), user
+        assert await ids(client, "rule") == rules, user
+
+
+@case(90)
+async def an_idle_ledger_knows_that_a_new_day_has_begun(run):
+    cluster = run.cluster()
+    cluster.format()
+    environment, shift = clocks(run, cluster)
+    for number in cluster.nodes:
+        shift(number, DAY_S + DAY_S // 2 - int(time.time()) % DAY_S)  # noon
+        cluster.start(number, env=environment(number))
+    await cluster.wait_leader()
+    town(cluster)
+    made = give(cluster, "bot", *DAILY)
+    bot = await client_as(run, cluster, made["key"], await cluster.follower())
+    await bot.call("payment.create", payment("carol", "shop:1", 3800))
+    declined = payment("carol", "shop:1", 2000)
+    data = (await bot.reply("payment.create", declined))["error"]["data"]
+    assert (data["mandate"], data["available"], data["needed"], data["resets_at"]) == (
+        made["id"], "1200", "2000", made["resets_at"]), data
+
+    async def has(amount):
+        return (await bot.settled("mandate.list", {}))["mandates"][0]["available"] == amount
+    assert await has("1200")
+    for number in cluster.nodes:
+        shift(number, 2 * DAY_S + DAY_S // 2 - int(time.time()) % DAY_S)
+    await wait_until("a new day", 30, lambda: has("5000"))
+    again = (await bot.reply("payment.create", declined))["error"]["data"]
+    assert again == {**data, "replayed": True}, again
+    await bot.call("payment.create", payment("carol", "shop:1", 5000))
+    pay_tool(cluster, "mandate", "end", made["id"])
+    types = ["mandate.created", "payment.refused", "mandate.ended"]
+    events = (await (await run.client(cluster)).call("event.list", {"types": types}))["events"]
+    assert [event["type"] for event in events] == types, events
+    assert (events[0]["holder"], events[0]["max"]) == ("bot", "5000"), events
+    assert events[1]["error"]["data"]["mandate"] == events[2]["id"] == made["id"], events
