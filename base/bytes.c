@@ -66,6 +66,16 @@ uint32_t read_u32(struct reader *reader)
 u128 reader_varint_long(struct reader *reader, unsigned bits)
 {
     assert(bits == 64 || bits == 128);
+    /* Nine bytes have 63 bits, which always fit. All that is longer or wrong goes the long way. */
+    const size_t short_size = reader_left(reader) < 9 ? reader_left(reader) : 9;
+    uint64_t low = 0;
+    for (size_t i = 0; i < short_size && reader->at[i] != 0 && !reader->failed; i++) {
+        low |= (uint64_t)(reader->at[i] & 0x7f) << (7 * i);
+        if (reader->at[i] < 0x80) {
+            reader->at += i + 1;
+            return low;
+        }
+    }
     const u128 value_max = ~(u128)0 >> (128 - bits);
     u128 value = 0;
     for (unsigned shift = 0; shift < bits && !reader->failed; shift += 7) {
@@ -192,7 +202,9 @@ void write_u32(struct buffer *buffer, uint32_t value)
 
 void buffer_varint_long(struct buffer *buffer, u128 value)
 {
-    uint8_t bytes[VARINT128_BYTES_MAX];
+    uint8_t aside[VARINT128_BYTES_MAX];
+    const bool in_place = !buffer->failed && buffer->capacity - buffer->size >= sizeof aside;
+    uint8_t *bytes = in_place ? buffer->data + buffer->size : aside;
     size_t size = 0;
     /* Most numbers have 64 bits: shifting 128 costs twice as much. */
     while (value > UINT64_MAX) {
@@ -205,8 +217,12 @@ void buffer_varint_long(struct buffer *buffer, u128 value)
         rest >>= 7;
     }
     bytes[size++] = (uint8_t)rest;
-    assert(size <= sizeof bytes);
-    write_bytes(buffer, bytes, size);
+    assert(size <= sizeof aside);
+    if (in_place) {
+        buffer->size += size;
+    } else {
+        write_bytes(buffer, aside, size);
+    }
 }
 
 void write_format(struct buffer *buffer, const char *format, ...)

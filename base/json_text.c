@@ -7,6 +7,34 @@
 
 #include <string.h>
 
+/* A word with this byte eight times. */
+#define EACH_BYTE(byte) (UINT64_C(0x0101010101010101) * (byte))
+
+/*
+ * Eight bytes at a time: a subtraction sets the top bit of each byte that is too small. What it
+ * borrows can mark later bytes, too, but never one before the first that is meant.
+ */
+size_t json_plain_size(struct text text)
+{
+    const uint8_t *bytes = (const uint8_t *)text.data;
+    size_t size = 0;
+    for (; text.size - size >= sizeof(uint64_t); size += sizeof(uint64_t)) {
+        const uint64_t word = get_u64(bytes + size);
+        const uint64_t control = word - EACH_BYTE(0x20);
+        const uint64_t quote = (word ^ EACH_BYTE('"')) - EACH_BYTE(1);
+        const uint64_t backslash = (word ^ EACH_BYTE('\\')) - EACH_BYTE(1);
+        const uint64_t marked = (word | control | quote | backslash) & EACH_BYTE(0x80);
+        if (marked != 0) {
+            return size + (size_t)__builtin_ctzll(marked) / 8;
+        }
+    }
+    while (size < text.size && bytes[size] >= 0x20 && bytes[size] < 0x80 && bytes[size] != '"' &&
+           bytes[size] != '\\') {
+        size++;
+    }
+    return size;
+}
+
 bool json_is_digit(char c)
 {
     return c >= '0' && c <= '9';
@@ -53,6 +81,10 @@ bool json_utf8_valid(struct text text)
     const char *at = text.data;
     const char *end = text.data + text.size;
     while (at < end) {
+        if (end - at >= 8 && (get_u64((const uint8_t *)at) & EACH_BYTE(0x80)) == 0) {
+            at += 8;
+            continue;
+        }
         size_t size = (unsigned char)*at < 0x80 ? 1 : json_utf8_sequence(at, end);
         if (size == 0) {
             return false;

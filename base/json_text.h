@@ -13,6 +13,9 @@ bool json_is_digit(char c);
 /* Of a hexadecimal digit, in either case; -1: it is none. */
 int json_hex_value(char c);
 
+/* How many bytes at the text's beginning are ASCII that stands for itself inside a string. */
+size_t json_plain_size(struct text text);
+
 /* The length of the well-formed UTF-8 sequence of two to four bytes at `at`; 0 where it is none. */
 size_t json_utf8_sequence(const char *at, const char *end);
 

@@ -95,7 +95,7 @@ static enum code string_scan(struct json_scan *scan, struct text *inner, bool *e
 {
     assert(scan->at < scan->end && *scan->at == '"');
     const char *start = ++scan->at;
-    const char *at = start;
+    const char *at = start + json_plain_size((struct text){start, (size_t)(scan->end - start)});
     bool has_escape = false;
     while (at < scan->end && *at != '"') {
         unsigned char c = (unsigned char)*at;

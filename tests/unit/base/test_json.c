@@ -214,6 +214,21 @@ static void a_full_text_is_compared_too(void **state)
     assert_false(same(texts[0], texts[1]));
 }
 
+static void each_byte_is_noticed_at_each_place(void **state)
+{
+    (void)state;
+    for (int byte = 0; byte < 256; byte++) {
+        const bool plain = byte >= ' ' && byte < 128 && byte != '"' && byte != '\\';
+        for (size_t place = 0; place < 19; place++) {
+            char bytes[] = " !#[]~\x7f !#[]~\x7f !#[]";
+            const struct text text = {bytes, 19};
+            bytes[place] = (char)byte;
+            assert_int_equal(json_plain_size(text), plain ? 19 : place);
+            assert_int_equal(json_utf8_valid(text), byte < 128);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +239,7 @@ int main(void)
         cmocka_unit_test(other_values_differ),
         cmocka_unit_test(what_is_no_json_is_only_itself),
         cmocka_unit_test(a_full_text_is_compared_too),
+        cmocka_unit_test(each_byte_is_noticed_at_each_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
