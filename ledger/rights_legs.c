@@ -10,7 +10,7 @@
 
 /* What rights ask about an account. */
 struct party {
-    struct name id;
+    struct own_name id;
     bool debit_normal;
     uint32_t currency; /* 0: there is no such account */
 };

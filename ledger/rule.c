@@ -19,7 +19,7 @@ int64_t period_resets_ns(enum period per, int64_t time_ns)
     return next_ns <= TIME_NS_MAX ? next_ns : INT64_MAX;
 }
 
-void name_set(struct name *name, struct text text)
+void name_set(struct own_name *name, struct text text)
 {
     assert(text.size > 0 && text.size <= sizeof(name->bytes));
     name->size = (uint8_t)text.size;

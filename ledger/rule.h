@@ -24,26 +24,26 @@ extern const char *const period_names[]; /* NULL behind the last */
 int64_t period_resets_ns(enum period per, int64_t time_ns);
 
 /* An id or a pattern with its own memory. */
-struct name {
+struct own_name {
     uint8_t size;
     char bytes[ACCOUNT_ID_BYTES_MAX];
 };
 
-static inline struct text name_text(const struct name *name)
+static inline struct text name_text(const struct own_name *name)
 {
     return (struct text){.data = name->bytes, .size = name->size};
 }
 
-void name_set(struct name *name, struct text text);
+void name_set(struct own_name *name, struct text text);
 
 struct rule {
     uint64_t seq;
     uint64_t ended_seq; /* 0: nobody has ended it */
-    struct name id;
-    struct name debit, credit; /* patterns; "*" where credit was left out */
-    uint32_t currency;         /* number; 0: all */
-    bool has_max;              /* then it has a currency; a rule always has both */
-    uint8_t per;               /* enum period */
+    struct own_name id;
+    struct own_name debit, credit; /* patterns; "*" where credit was left out */
+    uint32_t currency;             /* number; 0: all */
+    bool has_max;                  /* then it has a currency; a rule always has both */
+    uint8_t per;                   /* enum period */
     u128 max;
     uint64_t giver; /* the user who made it, as in struct sender; 0: it was made without a key */
 

@@ -7,7 +7,7 @@
 enum { PERIOD_BITS = 3, ROW_HAS_MAX = 4, ROW_LENT = 8, ROW_FLAGS_ALL = 15 };
 enum { RULE_FIXED_BYTES = 55, IN_FORCE_FIXED_BYTES = 16, COUNTER_BYTES = 56 };
 
-static_assert(RULE_FIXED_BYTES + 4 * APPROVERS_MAX + 3 * sizeof(struct name) <= ROW_BYTES_MAX &&
+static_assert(RULE_FIXED_BYTES + 4 * APPROVERS_MAX + 3 * sizeof(struct own_name) <= ROW_BYTES_MAX &&
                   IN_FORCE_FIXED_BYTES + 8 * IN_FORCE_MAX <= ROW_BYTES_MAX,
               "each fits its row");
 
@@ -23,14 +23,14 @@ static u128 wide_read(struct reader *reader)
     return (u128)read_u64(reader) << 64 | low;
 }
 
-static uint8_t *name_put(uint8_t *at, const struct name *name)
+static uint8_t *name_put(uint8_t *at, const struct own_name *name)
 {
     at[0] = name->size;
     memcpy(at + 1, name->bytes, name->size);
     return at + 1 + name->size;
 }
 
-static bool name_read(struct reader *reader, bool (*valid)(struct text text), struct name *name)
+static bool name_read(struct reader *reader, bool (*valid)(struct text text), struct own_name *name)
 {
     const struct text text = read_text(reader, sizeof(name->bytes));
     if (reader->failed || !valid(text)) {

@@ -8,7 +8,9 @@ add_executable(payledger-sim ${simulation_sources} ${CMAKE_SOURCE_DIR}/tests/sup
                ${CMAKE_SOURCE_DIR}/tests/support/model_batch.c
                ${CMAKE_SOURCE_DIR}/tests/support/model_operator.c
                ${CMAKE_SOURCE_DIR}/tests/support/model_follow.c
+               ${CMAKE_SOURCE_DIR}/tests/support/model_rules.c
                ${CMAKE_SOURCE_DIR}/tests/support/model_same.c
+               ${CMAKE_SOURCE_DIR}/tests/support/model_sight.c
                ${CMAKE_SOURCE_DIR}/tests/support/model_users.c)
 target_compile_options(payledger-sim PRIVATE ${PAYLEDGER_TEST_WARNINGS})
 # Whole: the linker comes here before the first call of LMDB, and would take the shared one instead.

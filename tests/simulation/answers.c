@@ -158,6 +158,15 @@ static enum verdict judge_error(const struct attempt *attempt, const struct repl
         figures->refused++;
         return VERDICT_DEFINITE;
     }
+    /* Who was answered once is told the same again, whatever became of his mandate. */
+    const struct model_outcome *logged = oracle_payment(number);
+    if (attempt->operation->sender.user != 0 && text_equal(error->code, TEXT("not_allowed")) &&
+        (logged == NULL || logged->seq > attempt->acknowledged)) {
+        if (attempt->operation->tries == 1) {
+            oracle_forbid(number);
+        }
+        return VERDICT_DEFINITE;
+    }
     world_fail("payment %llu: unexpected error %.*s", (unsigned long long)number,
                (int)error->code.size, error->code.data);
 }
@@ -421,6 +430,9 @@ static enum verdict judge_update(const struct attempt *attempt, const struct rep
     }
     if (reply->retryable || reply->recorded == UNSURE) {
         return VERDICT_UNSURE;
+    }
+    if (text_equal(reply->code, TEXT("not_found"))) {
+        return VERDICT_UNSURE; /* the end of a mandate or rule has overtaken its making */
     }
     if (!text_equal(reply->code, TEXT("account_not_empty")) &&
         !text_equal(reply->code, TEXT("changed_meanwhile"))) {

@@ -27,6 +27,7 @@ enum { BATCH_MAX = 6 };
 struct operation {
     enum operation_kind kind;
     const char *method;
+    struct sender sender;
     struct buffer request; /* its params */
     uint64_t number;       /* the first payment */
     uint32_t count;

@@ -1,6 +1,7 @@
 #include "tests/simulation/clients.h"
 
 #include "base/check.h"
+#include "tests/simulation/agents.h"
 #include "tests/simulation/answers.h"
 #include "tests/simulation/door.h"
 #include "tests/simulation/oracle.h"
@@ -133,6 +134,7 @@ static struct operation *make_payment(void)
     operation->number = number_take(1);
     operation->count = 1;
     operation->once = dice_chance(&dice, 25);
+    operation->sender = options.mandates && dice_chance(&dice, 70) ? AGENT : (struct sender){0};
     operation->method = "payment.create";
     write_payment(&operation->request, operation->number);
     return operation;
@@ -359,7 +361,7 @@ static void attempt_send(struct operation *operation, struct process *process)
     assert(!text.failed);
     world_note("request", process->id, id);
     world_say("  %s", (const char *)text.data);
-    door_send(process, (const char *)text.data);
+    door_send_as(process, operation->sender, (const char *)text.data);
     buffer_deinit(&text);
     world_after(TIMEOUT_MS * MILLISECONDS, NULL, timeout_run, attempt);
 }
@@ -484,6 +486,11 @@ static struct operation *make_any(void)
     if (dice_chance(&dice, options.batches)) {
         return make_batch();
     }
+    if (dice_chance(&dice, options.mandates ? 10 : 0)) {
+        struct operation *operation = operation_make(OPERATION_UPDATE);
+        agents_change(operation, &dice);
+        return operation;
+    }
     if (dice_chance(&dice, 3)) {
         return make_update();
     }
@@ -539,6 +546,9 @@ void clients_begin(const struct clients_options *chosen)
     }
     for (int i = 0; i < ORACLE_ACCOUNTS; i++) {
         prepare_account(i);
+    }
+    if (options.mandates) {
+        agents_hire(operation_make(OPERATION_OPEN));
     }
     for (uint32_t i = 0; i < operations_count; i++) {
         operations[i]->planned = true;

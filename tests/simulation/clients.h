@@ -13,6 +13,7 @@ struct clients_options {
     uint32_t batches;  /* percent */
     uint32_t reads;    /* percent */
     uint32_t doubles;  /* percent of requests sent to two nodes at once */
+    bool mandates;     /* tests/simulation/agents.h */
 };
 
 struct clients_figures {

@@ -127,13 +127,18 @@ void gateway_answer(struct call *call)
 struct request {
     struct process *process;
     uint32_t life;
+    struct sender sender;
     char *text;
 };
 
 static void request_run(void *data)
 {
     struct request *request = data;
-    exchange_begin(sessions[request->process->place], text_of(request->text));
+    struct session *session = sessions[request->process->place];
+    session->login.given = request->sender.user != 0;
+    session->login.found = true;
+    session->login.who = (struct login){.sender = request->sender, .until_ns = INT64_MAX};
+    exchange_begin(session, text_of(request->text));
 }
 
 static void request_arrives(void *data)
@@ -149,9 +154,15 @@ static void request_arrives(void *data)
 
 void door_send(struct process *process, const char *text)
 {
+    door_send_as(process, (struct sender){0}, text);
+}
+
+void door_send_as(struct process *process, struct sender sender, const char *text)
+{
     struct request *request = malloc(sizeof(*request));
     assert(request != NULL);
-    *request = (struct request){.process = process, .life = process->life, .text = strdup(text)};
+    *request = (struct request){
+        .process = process, .life = process->life, .sender = sender, .text = strdup(text)};
     assert(request->text != NULL);
     world_after(door_delay(), NULL, request_arrives, request);
 }

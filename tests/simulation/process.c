@@ -33,7 +33,7 @@ enum status __wrap_consensus_format(const char *dir, const struct consensus_iden
 
 enum {
     MAP_BYTES = 64 * 1024 * 1024,
-    WALL_BASE_S = 1800000000, /* when the simulated world begins */
+    WALL_BASE_S = 1801439994, /* when the simulated world begins: 6 s before a month ends */
     TICK_SPREAD_MS = 20
 };
 

@@ -143,7 +143,8 @@ static void run_faults(const struct run_options *options, struct dice *dice)
                                             .open_max = (uint32_t)dice_between(dice, 2, 24),
                                             .batches = (uint32_t)dice_below(dice, 25),
                                             .reads = (uint32_t)dice_below(dice, 40),
-                                            .doubles = (uint32_t)dice_below(dice, 30)};
+                                            .doubles = (uint32_t)dice_below(dice, 30),
+                                            .mandates = options->mandates};
     clients_begin(&clients);
     if (options->joins) {
         joins_begin(options->seed);

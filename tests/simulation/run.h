@@ -15,6 +15,7 @@ struct run_options {
     uint32_t nodes; /* 0: the seed chooses */
     uint64_t steps; /* 0: the seed's time */
     bool joins;     /* disks are lost, too */
+    bool mandates;  /* an agent pays, too */
     bool trace;
     bool quiet;   /* only failures */
     bool explain; /* print the faults that take part */

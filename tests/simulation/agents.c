@@ -1,0 +1,89 @@
+#include "tests/simulation/agents.h"
+
+#include "base/check.h"
+#include "ledger/commands.h"
+#include "tests/simulation/oracle.h"
+
+enum { STANDING_MAX = 6 };
+
+static struct model_grant grants[MODEL_RULES]; /* by id */
+static int made, ended;
+
+void agents_hire(struct operation *operation)
+{
+    operation->method = "user.create";
+    write_format(&operation->request,
+                 "{\"id\":\"%s\",\"role\":\"read\",\"accounts\":[\"*\"],\"fingerprint\":\"%064d\"}",
+                 model_user_name(0), 1);
+}
+
+/* The first is a mandate on everything; the others bind it, or name the debit-normal account. */
+static struct model_grant grant_draw(int id, struct dice *dice)
+{
+    struct model_grant grant = {.id = id, .debit = MODEL_NONE, .credit = MODEL_NONE};
+    grant.per = (enum period)dice_below(dice, PERIOD_MAX + 1);
+    grant.max = dice_below(dice, grant.per == PERIOD_PAYMENT ? 500 : 3000);
+    if (id == 0) {
+        return grant;
+    }
+    grant.holder = dice_chance(dice, 30) ? MODEL_NONE : 0;
+    grant.debit = dice_chance(dice, 30) ? (int)dice_below(dice, ORACLE_ACCOUNTS) : MODEL_NONE;
+    grant.credit = dice_chance(dice, 15) ? 0 : MODEL_NONE;
+    if (grant.holder != MODEL_NONE && dice_chance(dice, 30)) {
+        grant.until_ns =
+            clock_wall_ns(&processes[0].clock) + (int64_t)dice_below(dice, 3 * SECONDS);
+    }
+    return grant;
+}
+
+static void grant_write(struct buffer *out, const struct model_grant *grant)
+{
+    char until[TIME_TEXT_BYTES];
+    write_format(out, ",\"debit\":\"%s\",\"currency\":\"%s\",\"max\":\"%u\",\"per\":\"%s\"",
+                 grant->debit == MODEL_NONE ? "*" : model_account_name(grant->debit),
+                 model_currency_name(grant->currency), (unsigned)grant->max,
+                 period_names[grant->per]);
+    if (grant->holder != MODEL_NONE) {
+        write_format(out, ",\"holder\":\"%s\"", model_user_name(grant->holder));
+    }
+    if (grant->credit != MODEL_NONE) {
+        write_format(out, ",\"credit\":\"%s\"", model_account_name(grant->credit));
+    }
+    if (grant->until_ns != 0) {
+        time_format(grant->until_ns, until);
+        write_format(out, ",\"until\":\"%s\"", until);
+    }
+}
+
+void agents_change(struct operation *operation, struct dice *dice)
+{
+    const bool ends = (int)dice_below(dice, STANDING_MAX) < made - ended;
+    const int id = ends ? ended++ : made++;
+    assert(id < MODEL_RULES);
+    write_format(&operation->request, "{\"id\":\"%s\"", model_rule_name(id));
+    if (!ends) {
+        grants[id] = grant_draw(id, dice);
+        grant_write(&operation->request, &grants[id]);
+    }
+    write_format(&operation->request, "}");
+    operation->method = grants[id].holder == MODEL_NONE ? (ends ? "rule.end" : "rule.create")
+                                                        : (ends ? "mandate.end" : "mandate.create");
+}
+
+struct model_command agents_command(const struct command *logged)
+{
+    if (logged->kind == COMMAND_USER_CREATE) {
+        return (struct model_command){.kind = logged->kind,
+                                      .change = {.has_role = true,
+                                                 .role = ROLE_READ,
+                                                 .has_accounts = true,
+                                                 .accounts = UINT64_MAX,
+                                                 .has_key = true}};
+    }
+    for (int id = 0; id < made; id++) {
+        if (text_equal(command_text(logged, FIELD_ID), text_of(model_rule_name(id)))) {
+            return (struct model_command){.kind = logged->kind, .grant = grants[id]};
+        }
+    }
+    world_fail("nobody has sent this %s", command_row(logged->kind)->method);
+}
