@@ -80,7 +80,7 @@
     METRIC(LEVEL, "payledger_level", GAUGE, "Level of the ledger")                                 \
     METRIC(CONTRADICTIONS, "payledger_contradictions", GAUGE,                                      \
            "Kinds of contradictions in the ledger that a majority of nodes finds alike: a bug")    \
-    METRIC(HOLDS, "payledger_holds", GAUGE, "Holds that have not ended")                           \
+    METRIC(HOLDS, "payledger_holds", GAUGE, "Open holds, and payments that wait for approval")     \
     METRIC(HOLDS_OVERDUE, "payledger_holds_overdue", GAUGE,                                        \
            "Of these the ones past their end, counted up to 10240")                                \
     METRIC(TAKES_PART, "payledger_takes_part", GAUGE, "1 while this node votes and stores")        \

@@ -106,11 +106,12 @@ static struct wanted *wanted_find(const struct edits *edits, const struct digest
                    digest_compare);
 }
 
-/* Whatever was refused may be tried again: only what is posted makes a line a paid one. */
+/* Whatever was refused may be tried again: what is posted, or may still be, pays a line. */
 static void payment_take(struct edits *edits, const struct value *payment)
 {
     struct digest content;
-    if (!text_equal(member_text(payment, "status"), TEXT("posted")) ||
+    const struct text status = member_text(payment, "status");
+    if ((!text_equal(status, TEXT("posted")) && !text_equal(status, TEXT("pending"))) ||
         !content_of(edits, payment, &content)) {
         return;
     }

@@ -128,7 +128,8 @@ static void judge(struct batch_run *run, struct chunk *chunk, uint32_t index,
     if (outcome->state == BATCH_POSTED) {
         return; /* an atomic request has all items each time */
     }
-    outcome->state = BATCH_POSTED;
+    outcome->state =
+        text_equal(member_text(result, "status"), TEXT("pending")) ? BATCH_PENDING : BATCH_POSTED;
     /* Since this run began it was posted by a request of its own whose answer was lost; where none
      * was, by another run that is at work beside it. */
     const bool own = outcome->doubtful || caller_doubtful(run->console->caller);

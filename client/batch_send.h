@@ -18,6 +18,7 @@
 enum batch_state {
     BATCH_OPEN, /* surely not executed */
     BATCH_POSTED,
+    BATCH_PENDING, /* waits for approval: no further attempt is made at it */
     BATCH_REFUSED,
     BATCH_UNKNOWN, /* maybe executed: sent again it has an outcome */
     /* While a request is judged: */

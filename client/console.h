@@ -17,7 +17,8 @@ enum client_exit {
     CLIENT_REFUSED = 1,
     CLIENT_USAGE = 2,
     CLIENT_UNKNOWN = 3,
-    CLIENT_UNREACHABLE = 4
+    CLIENT_UNREACHABLE = 4,
+    CLIENT_PENDING = 5 /* not paid yet, and perhaps never: it waits for approval */
 };
 
 struct console;

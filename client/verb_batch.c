@@ -200,7 +200,7 @@ static enum client_exit batch_notice(struct console *console, const struct batch
 /* ---- what became of it -------------------------------------------------------------------- */
 
 struct counts {
-    uint64_t posted, posted_before, refused, refused_before, unknown, unsent;
+    uint64_t posted, posted_before, pending, refused, refused_before, unknown, unsent;
     uint64_t refused_derived; /* of the refused ones: what --again tries */
 };
 
@@ -215,6 +215,7 @@ static struct counts batch_count(const struct batch_run *run)
         counts.posted_before += posted && outcome->before ? 1 : 0;
         counts.refused += refused && !outcome->before ? 1 : 0;
         counts.refused_before += refused && outcome->before ? 1 : 0;
+        counts.pending += outcome->state == BATCH_PENDING ? 1 : 0;
         counts.unknown += outcome->state == BATCH_UNKNOWN ? 1 : 0;
         counts.unsent += outcome->state == BATCH_OPEN ? 1 : 0;
         counts.refused_derived += refused && batch_file_item(run->file, i).derived ? 1 : 0;
@@ -225,6 +226,7 @@ static struct counts batch_count(const struct batch_run *run)
 static const char *state_name(enum batch_state state)
 {
     return state == BATCH_POSTED    ? "posted"
+           : state == BATCH_PENDING ? "pending"
            : state == BATCH_REFUSED ? "refused"
            : state == BATCH_UNKNOWN ? "unknown"
                                     : "unsent";
@@ -263,6 +265,9 @@ static void batch_print_json(const struct batch_run *run, const struct counts *c
     json_object_open(&writer);
     json_field_unsigned(&writer, "posted", counts->posted);
     json_field_unsigned(&writer, "posted_before", counts->posted_before);
+    if (counts->pending > 0) {
+        json_field_unsigned(&writer, "pending", counts->pending);
+    }
     json_field_unsigned(&writer, "refused", counts->refused);
     json_field_unsigned(&writer, "refused_before", counts->refused_before);
     json_field_unsigned(&writer, "unknown", counts->unknown);
@@ -287,10 +292,11 @@ static enum client_exit refusals_print(const struct batch_run *run)
         const struct batch_item item = batch_file_item(run->file, i);
         const struct value *error = NULL;
         struct failure failure;
-        if (outcome->state == BATCH_POSTED || outcome->error_size == 0) {
+        if (outcome->state != BATCH_PENDING && outcome->error_size == 0) {
             continue;
         }
-        if (message_parse(reader, batch_error(run, outcome), &error, &failure) != CODE_OK) {
+        if (outcome->error_size > 0 &&
+            message_parse(reader, batch_error(run, outcome), &error, &failure) != CODE_OK) {
             error = NULL;
         }
         char text[REFUSAL_TEXT_BYTES];
@@ -302,8 +308,9 @@ static enum client_exit refusals_print(const struct batch_run *run)
         const struct uuid uuid = batch_item_id(&item, outcome->try);
         (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)item.line);
         table_string(&table, text);
-        table_string(&table, outcome->before ? "refused before"
-                                             : state_name((enum batch_state)outcome->state));
+        table_string(&table, outcome->state != BATCH_PENDING && outcome->before
+                                 ? "refused before"
+                                 : state_name((enum batch_state)outcome->state));
         table_cell(&table, member_time(data, "time"));
         table_cell(&table, member_text(data, "code"));
         console_refusal(run->console, member_text(error, "message"), data, text);
@@ -328,6 +335,10 @@ static void advice_print(const struct batch_run *run, const struct counts *count
     if (counts->unknown + counts->unsent > 0) {
         (void)fprintf(errors, "the same command goes on from there: nothing is paid twice\n");
     }
+    if (counts->pending > 0) {
+        (void)fprintf(errors, "pending lines are not paid yet, they wait for approval: the same "
+                              "command tells later what became of them\n");
+    }
     if (counts->refused_derived > 0 && !run->again) {
         (void)fprintf(errors,
                       "refused lines stay refused; the same command with --again tries them "
@@ -349,6 +360,9 @@ static enum client_exit batch_end(const struct batch_run *run)
         if (counts.posted + counts.posted_before < run->file->items_count) {
             (void)refusals_print(run);
         }
+        if (counts.pending > 0) {
+            (void)fprintf(out, "%llu pending, ", (unsigned long long)counts.pending);
+        }
         (void)fprintf(out, "%llu posted, %llu posted before, %llu refused, ",
                       (unsigned long long)counts.posted, (unsigned long long)counts.posted_before,
                       (unsigned long long)counts.refused);
@@ -361,7 +375,9 @@ static enum client_exit batch_end(const struct batch_run *run)
     if (counts.unknown > 0) {
         return CLIENT_UNKNOWN;
     }
-    return counts.refused + counts.refused_before > 0 ? CLIENT_REFUSED : CLIENT_DONE;
+    return counts.refused + counts.refused_before > 0 ? CLIENT_REFUSED
+           : counts.pending > 0                       ? CLIENT_PENDING
+                                                      : CLIENT_DONE;
 }
 
 enum { NAME_ROOM = 3 * NORMAL_FORM_BYTES_MAX + 1 };

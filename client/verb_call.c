@@ -113,6 +113,9 @@ static enum client_exit line_send(struct console *console, struct requests *requ
         (void)console_json(console, &reply);
         end = items_end(console, reply.result);
     }
+    if (end == CLIENT_DONE && strcmp(method, "payment.create") == 0) {
+        end = payment_end(console, reply.result); /* what comes behind it may need its money */
+    }
     requests->done += end == CLIENT_DONE ? 1 : 0;
     if (end == CLIENT_REFUSED) {
         (void)fprintf(console->errors, "line %llu was refused\n",

@@ -150,14 +150,15 @@ enum client_exit follow_run(struct console *console)
     console_id(console, &follow.id);
     end = console_call(console, "payment.create", &reply);
     if (end != CLIENT_DONE || console_json(console, &reply)) {
-        return end;
+        return end == CLIENT_DONE ? payment_end(console, reply.result) : end;
     }
     const struct text time = member_text(reply.result, "time");
     const bool before =
         member_boolean(reply.result, "replayed") && !caller_doubtful(console->caller);
-    (void)fprintf(console->out, "%s%s (seq %lld, %.*s)\n", done_text(console->verb->name),
+    (void)fprintf(console->out, "%s%s (seq %lld, %.*s)\n",
+                  payment_pending(reply.result) ? "pending" : done_text(console->verb->name),
                   before ? " before" : "", (long long)member_integer(reply.result, "seq"),
                   (int)time.size, time.data);
     legs_print(console, member(reply.result, "legs"));
-    return CLIENT_DONE;
+    return payment_end(console, reply.result);
 }

@@ -155,5 +155,5 @@ enum client_exit pay_run(struct console *console)
     if (end == CLIENT_DONE && !console_json(console, &reply)) {
         pay_print(console, &pay, reply.result);
     }
-    return end;
+    return end == CLIENT_DONE ? payment_end(console, reply.result) : end;
 }

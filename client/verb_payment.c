@@ -1,4 +1,4 @@
-/* payment get, holds: a payment with what became of it, and the money that is held. */
+/* payment get, holds, waiting: a payment with what became of it, and the money that is held. */
 #include "base/normal_form.h"
 #include "client/amount.h"
 #include "client/list.h"
@@ -8,6 +8,7 @@
 struct shown {
     struct console *console;
     struct table table;
+    bool waiting; /* the list is of payments that wait for approval */
 };
 
 /* from|to|>amount|currency; the currencies are known already. Returns the scale. */
@@ -124,12 +125,13 @@ static void legs_print(struct shown *shown, const struct value *payment)
 static void follower_row(void *data, const struct value *payment)
 {
     struct shown *shown = data;
-    const bool expired = text_equal(member_text(payment, "status"), TEXT("expired"));
+    const struct text status = member_text(payment, "status");
+    const bool done = text_equal(status, TEXT("posted")) || text_equal(status, TEXT("released"));
     const struct value *legs = member(payment, "legs");
     for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
          leg = value_next(leg)) {
         table_cell(&shown->table, member_time(payment, "time"));
-        table_cell(&shown->table, expired ? TEXT("expired") : member_text(payment, "kind"));
+        table_cell(&shown->table, done ? member_text(payment, "kind") : status);
         (void)leg_cells(shown, leg);
         table_cell(&shown->table, member_text(payment, "id"));
         table_cell(&shown->table, member_text(payment, "reference"));
@@ -191,10 +193,14 @@ enum client_exit payment_get_run(struct console *console)
     const bool captured = payment_captured(reply.result);
     payment_print(&shown, reply.result);
     legs_print(&shown, reply.result);
+    if (member(reply.result, "approvals") != NULL) {
+        char approvals[APPROVALS_TEXT_BYTES];
+        (void)fprintf(console->out, "approvals: %s\n", approvals_text(reply.result, approvals));
+    }
     return followers_print(&shown, &id, captured);
 }
 
-/* ---- holds --------------------------------------------------------------------------------- */
+/* ---- holds, waiting ------------------------------------------------------------------------ */
 
 static void hold_row(void *data, const struct value *hold)
 {
@@ -206,19 +212,25 @@ static void hold_row(void *data, const struct value *hold)
         (void)leg_cells(shown, leg);
         table_cell(&shown->table, member_text(hold, "id"));
         table_cell(&shown->table, member_text(hold, "reference"));
+        if (shown->waiting) {
+            char approvals[APPROVALS_TEXT_BYTES];
+            table_string(&shown->table, approvals_text(hold, approvals));
+        }
     }
 }
 
-enum client_exit holds_run(struct console *console)
+static enum client_exit due_run(struct console *console, bool waiting)
 {
-    struct shown shown = {.console = console};
+    struct shown shown = {.console = console, .waiting = waiting};
     const struct list list = {.method = "payment.list",
                               .rows = "payments",
-                              .params = TEXT("\"status\":\"held\""),
+                              .params = waiting ? TEXT("\"status\":\"pending\"")
+                                                : TEXT("\"status\":\"held\""),
                               .row = hold_row,
                               .data = &shown};
     enum client_exit end = console_currencies(console);
-    table_init(&shown.table, "ends (UTC)|from|to|>amount|currency|id|reference");
+    table_init(&shown.table, waiting ? "ends (UTC)|from|to|>amount|currency|id|reference|approvals"
+                                     : "ends (UTC)|from|to|>amount|currency|id|reference");
     if (end == CLIENT_DONE) {
         end = list_run(console, &list);
     }
@@ -227,4 +239,14 @@ enum client_exit holds_run(struct console *console)
     }
     table_deinit(&shown.table);
     return end;
+}
+
+enum client_exit holds_run(struct console *console)
+{
+    return due_run(console, false);
+}
+
+enum client_exit waiting_run(struct console *console)
+{
+    return due_run(console, true);
 }

@@ -56,6 +56,16 @@ enum client_exit pay_run(struct console *console);
 enum client_exit follow_run(struct console *console);
 enum client_exit payment_get_run(struct console *console);
 enum client_exit holds_run(struct console *console);
+enum client_exit waiting_run(struct console *console);
+/* approve, reject */
+enum client_exit approve_run(struct console *console);
+/* Whether a payment, as an answer shows it, waits for approval. */
+bool payment_pending(const struct value *payment);
+/* How a command ends that was to pay it: CLIENT_PENDING, after a message, where it waits. */
+enum client_exit payment_end(struct console *console, const struct value *payment);
+enum { APPROVALS_TEXT_BYTES = 256 };
+/* "big: 1 of 2 (anna)", cut off where it is longer; "" where it never waited. */
+const char *approvals_text(const struct value *payment, char text[APPROVALS_TEXT_BYTES]);
 enum client_exit batch_run(struct console *console);
 enum client_exit history_run(struct console *console);
 enum client_exit statement_run(struct console *console);

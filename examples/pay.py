@@ -46,7 +46,10 @@ def call(nodes, method, params):
 def main(debit, credit, amount, *nodes):
     payment = {"id": str(uuid.uuid4()), "debit": debit, "credit": credit, "amount": amount}
     print(payment["id"], flush=True)  # who is killed now can ask payment.get for it
-    for row in call(nodes, "payment.create", payment)["balances"]:
+    result = call(nodes, "payment.create", payment)
+    if result["status"] == "pending":  # only under a rule with approvers
+        sys.exit("not paid yet: it waits for approval")
+    for row in result["balances"]:
         print(row["account"], row["posted"])
 
 

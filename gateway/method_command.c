@@ -12,7 +12,8 @@
 static const struct field_spec payment_results[] = {
     {"id", TYPE_UUID, true, "id of the payment"},
     FIELDS_KIND,
-    {"status", TYPE_STRING, true, "posted; of a hold: held, captured, released or expired"},
+    {"status", TYPE_STRING, true,
+     "posted, or pending; of a hold: held, captured, released or expired"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "the outcome was recorded before"},
     {"balances", TYPE_ARRAY, true,

@@ -41,6 +41,8 @@ extern const struct method method_account_get;
 extern const struct method method_account_list;
 extern const struct method method_account_statement;
 extern const struct method method_payment_batch;
+extern const struct method method_payment_approve;
+extern const struct method method_payment_reject;
 extern const struct method method_payment_get;
 extern const struct method method_payment_list;
 extern const struct method method_event_list;
@@ -86,8 +88,10 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
 #define FIELDS_KIND                                                                                \
     {"kind", TYPE_STRING, false, "hold, capture, release or refund; left out: a plain payment"},   \
         {"original", TYPE_UUID, false, "capture, release, refund: the payment that it follows"},   \
+        {"pending_seq", TYPE_INTEGER, false, "where it began to wait for approval"},               \
+        {"approvals", TYPE_ARRAY, false, "per rule that it waits or waited for: rule, need, by"},  \
     {                                                                                              \
-        "ends_at", TYPE_TIME, false, "hold: when it ends by itself"                                \
+        "ends_at", TYPE_TIME, false, "hold, wait for approval: when it ends by itself"             \
     }
 
 /* Fields of an account as account.get shows it; `now`: not as it was at a point. */

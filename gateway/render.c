@@ -73,7 +73,10 @@ static void original_write(struct json_writer *writer, const struct standing *or
 {
     json_key(writer, "original");
     json_object_open(writer);
-    json_field_string(writer, "status", original->posted ? "posted" : "refused");
+    json_field_string(writer, "status",
+                      original->pending  ? "pending"
+                      : original->posted ? "posted"
+                                         : "refused");
     json_field_unsigned(writer, "seq", original->seq);
     json_field_time(writer, "time", original->time_ns);
     json_object_close(writer);
@@ -102,6 +105,9 @@ void error_write(struct json_writer *writer, const struct error_shown *error)
     }
     if (error->account.size > 0) {
         json_field_text(writer, "account", error->account);
+    }
+    if (error->by.size > 0) {
+        json_field_text(writer, "by", error->by);
     }
     if (error->method != NULL) {
         json_field_string(writer, "method", error->method);
@@ -189,6 +195,9 @@ static void about_fill(const struct outcome *outcome, struct error_shown *error)
         /* The leg's account, or else the method itself. */
         error->account = outcome->field != FIELD_NONE ? outcome->subject : TEXT("");
         error->method = error->account.size == 0 ? command_row(outcome->kind)->method : NULL;
+        break;
+    case CODE_NOT_APPROVED:
+        error->by = outcome->subject;
         break;
     case CODE_CHANGED_MEANWHILE:
         error->changed_seq = outcome->original.seq;

@@ -32,6 +32,7 @@ struct error_shown {
     const struct outcome_row *stands; /* account_not_empty: what is there; NULL: left out */
     struct text payment;              /* that the refusal names; empty: left out */
     const char *status;               /* hold_ended: how; NULL: left out */
+    struct text by;                   /* not_approved: who rejected it; empty: left out */
     const char *method;               /* not_allowed; NULL: left out */
     struct standing original;         /* idempotency_mismatch; seq 0: left out */
     const struct outcome *limited;    /* a refusal by a mandate or rule; NULL: none */
@@ -84,6 +85,11 @@ void payment_status_write(struct json_writer *writer, const struct outcome *outc
 const char *payment_status_text(enum payment_status status);
 /* "by", where it is told. */
 void by_write(struct json_writer *writer, const struct sender_shown *by);
+/* Fields of a payment that waits or waited for approval. */
+void wait_show(struct json_writer *writer, const struct wait_shown *wait);
+/* "result" or "error" of payment.approve and payment.reject where it is not what payment.create
+ * would say. Else false, and nothing is written. */
+bool step_write(struct json_writer *writer, const struct call *call, struct told *told);
 /* Fields of a leg, without braces. */
 void leg_write(struct json_writer *writer, const struct leg *leg);
 /* "balances":[...] */

@@ -35,6 +35,7 @@ enum shown {
  */
 struct plan {
     struct user payer; /* number 0: he may pay from all accounts (ledger/rights.h) */
+    bool atomic;       /* an item of an atomic batch can not wait for approval */
     bool posted;       /* they are, and the decision's sides are made */
     uint8_t states;    /* of all accounts, or-ed; 0: all are open */
     uint32_t accounts_count;
@@ -50,6 +51,15 @@ struct plan {
     struct currency currencies[LEGS_MAX];
     struct covers mandates; /* by which the payer pays */
 };
+
+/* Forgets the copies. The plan is large: only what says that it is empty is set. */
+static inline void plan_empty(struct plan *plan)
+{
+    plan->posted = false;
+    plan->states = 0;
+    plan->accounts_count = 0;
+    plan->currencies_count = 0;
+}
 
 struct scrub;
 struct store_row;

@@ -1,7 +1,7 @@
 /*
- * The leader ends holds that ran out: each end is a command of the log like any other, so that all
- * nodes have it at the same seq. They stand before the commands of clients, in the order of their
- * ends.
+ * The leader ends holds, and waits for approval, that ran out: each end is a command of the log
+ * like any other, so that all nodes have it at the same seq. They stand before the commands of
+ * clients, in the order of their ends.
  *
  * Many may end at once. Those that one entry takes are bounded, and where a request found no room
  * beside them, the next entry takes none: else an atomic batch of full size would wait for ever.
@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "ledger/approval.h"
 #include "ledger/original.h"
 
 void ends_begin(struct ledger *ledger)
@@ -35,7 +36,9 @@ bool ends_place(struct ledger *ledger, struct pending *pending, const struct exe
     while (pending->cost < EXPIRIES_PER_ENTRY_MAX && state_due_next(view, &key, &ends_ns, &seq) &&
            ends_ns <= execution->time_ns) {
         struct command end;
-        original_end(view, seq, &end);
+        if (!approval_end(view, seq, &end)) {
+            original_end(view, seq, &end);
+        }
         const enum place place =
             view->error == STATUS_OK ? place_own(ledger, pending, execution, &end) : PLACE_FAILED;
         if (place == PLACE_FULL) {

@@ -15,6 +15,8 @@ static const char *const payment_types[] = {
     [EVENT_RELEASED - EVENT_HELD] = "payment.released",
     [EVENT_EXPIRED - EVENT_HELD] = "payment.expired",
     [EVENT_REFUSED - EVENT_HELD] = "payment.refused",
+    [EVENT_PENDING - EVENT_HELD] = "payment.pending",
+    [EVENT_APPROVED - EVENT_HELD] = "payment.approved",
 };
 
 const char *event_type_name(uint32_t type)
@@ -41,6 +43,9 @@ uint32_t event_type_of(const struct decision *decision, const struct payment *pa
 {
     if (decision->kind != COMMAND_PAYMENT) {
         return decision->kind;
+    }
+    if (decision->wait.status == PAYMENT_PENDING) {
+        return payment->step == STEP_NONE ? EVENT_PENDING : EVENT_APPROVED;
     }
     return decision->code != CODE_OK    ? EVENT_REFUSED
            : payment->kind == KIND_HOLD ? EVENT_HELD

@@ -17,6 +17,8 @@ enum event_type {
     EVENT_RELEASED,
     EVENT_EXPIRED,
     EVENT_REFUSED,
+    EVENT_PENDING,
+    EVENT_APPROVED, /* and waits on */
     EVENT_TYPES
 };
 

@@ -11,11 +11,27 @@
 #define SECOND_NS ((int64_t)1000000000)
 static_assert(HOLD_SECONDS_MAX < INT64_MAX / 1000000000 / 100, "an end is a time");
 
+int64_t seconds_later_ns(int64_t time_ns, uint64_t seconds)
+{
+    assert(seconds <= HOLD_SECONDS_MAX);
+    const int64_t span_ns = (int64_t)seconds * SECOND_NS;
+    return time_ns < INT64_MAX - span_ns ? time_ns + span_ns : INT64_MAX;
+}
+
 int64_t hold_ends_ns(const struct payment *hold, int64_t time_ns)
 {
-    const int64_t span_ns = (int64_t)hold->hold_seconds * SECOND_NS;
     assert(hold->kind == KIND_HOLD);
-    return time_ns < INT64_MAX - span_ns ? time_ns + span_ns : INT64_MAX;
+    return seconds_later_ns(time_ns, hold->hold_seconds);
+}
+
+int64_t due_ns(const struct payment *payment, const struct decision *decision)
+{
+    if (decision->wait.status == PAYMENT_PENDING && payment->step == STEP_NONE) {
+        return decision->wait.ends_ns;
+    }
+    return decision->code == CODE_OK && payment->kind == KIND_HOLD
+               ? hold_ends_ns(payment, decision->time_ns)
+               : 0;
 }
 
 /* What one leg changes. */
@@ -36,13 +52,23 @@ static struct change change_of(const struct payment *payment, const struct plan 
                                                                     : plan->held[leg]};
 }
 
+static struct change change_of_wait(enum payment_status status, u128 amount)
+{
+    return (struct change){.posted = status == PAYMENT_APPROVED ? amount : 0,
+                           .held = status == PAYMENT_PENDING ? amount : 0,
+                           .given_back = status == PAYMENT_PENDING ? 0 : amount};
+}
+
 void hold_add_up(const struct payment *payment, struct plan *plan, struct decision *decision)
 {
     for (uint32_t i = 0; i < plan->accounts_count; i++) {
         plan->held_before[i] = account_held(&plan->accounts[i]);
     }
     for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
-        const struct change change = change_of(payment, plan, leg);
+        const struct change change =
+            payment_waited(decision->wait.status)
+                ? change_of_wait(decision->wait.status, payment->legs[leg].amount)
+                : change_of(payment, plan, leg);
         struct account *debit = &plan->accounts[plan->side_account[2 * leg]];
         struct account *credit = &plan->accounts[plan->side_account[2 * leg + 1]];
         struct currency *totals = &plan->currencies[plan->leg_currency[leg]];
@@ -128,6 +154,9 @@ static bool none_frozen(const struct payment *payment, const struct plan *plan,
 
 bool hold_allows(const struct payment *payment, const struct plan *plan, struct decision *decision)
 {
+    if (payment->force) {
+        return counters_fit(payment, plan, decision);
+    }
     if (!counters_fit(payment, plan, decision) || !none_frozen(payment, plan, decision)) {
         return false;
     }

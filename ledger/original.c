@@ -29,10 +29,11 @@ static bool original_find(struct view *view, const struct payment *payment,
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
-    original->seq = seen.seq;
-    original->code = seen.code;
+    original->seq = seen.now_seq;
+    original->code =
+        seen.code == CODE_APPROVAL_NEEDED && MUTANT("pending-is-followed") ? CODE_OK : seen.code;
     original->time_ns = seen.time_ns;
-    state_followed(view, seen.seq, original->command.payment.legs_count, &original->followed);
+    state_followed(view, seen.now_seq, original->command.payment.legs_count, &original->followed);
     return view->error == STATUS_OK;
 }
 
@@ -210,6 +211,7 @@ void original_follow(struct view *view, const struct payment *payment, struct de
         const u128 amount = payment_releases(payment) ? 0 : payment->legs[i].amount;
         const u128 taken = followed->taken[i] + amount;
         followed->taken[i] = taken < AMOUNT_LIMIT ? taken : AMOUNT_LIMIT - 1;
+        followed->pending[i] += decision->wait.status == PAYMENT_PENDING ? amount : 0;
     }
     if (payment->kind != KIND_REFUND) {
         followed->status =
@@ -220,11 +222,31 @@ void original_follow(struct view *view, const struct payment *payment, struct de
     state_followed_put(view, original.seq, followed);
 }
 
+void original_settle(struct view *view, const struct payment *refund, bool posted)
+{
+    struct original original;
+    struct followed *followed = &original.followed;
+    if (!original_find(view, refund, &original) || followed->newest_seq == 0) {
+        view_fail(view, STATUS_CORRUPT);
+        return;
+    }
+    for (uint32_t i = 0; i < refund->legs_count; i++) {
+        const u128 amount = refund->legs[i].amount;
+        if (amount > followed->pending[i]) {
+            view_fail(view, STATUS_CORRUPT);
+            return;
+        }
+        followed->pending[i] -= amount;
+        followed->taken[i] -= posted ? 0 : amount;
+    }
+    state_followed_put(view, original.seq, followed);
+}
+
 bool original_gave_reference_back(struct view *view, uint64_t seq)
 {
     struct followed followed;
     state_followed(view, seq, 0, &followed);
-    return followed.status == PAYMENT_RELEASED || followed.status == PAYMENT_EXPIRED;
+    return payment_came_to_nothing(followed.status);
 }
 
 void original_end(struct view *view, uint64_t seq, struct command *end)

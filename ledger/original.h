@@ -29,8 +29,10 @@ void original_recall(struct view *view, const struct payment *payment, u128 held
 /* Notes at the original that this payment, which takes decision->seq, has taken its amounts. */
 void original_follow(struct view *view, const struct payment *payment, struct decision *decision);
 
-/* Whether the payment that took seq is a hold that ended with nothing captured: its reference is
- * free again. */
+/* A refund waits for approval no longer: what it has taken stays so only where it is posted. */
+void original_settle(struct view *view, const struct payment *refund, bool posted);
+
+/* Whether the payment that took seq came to nothing: its reference is free again. */
 bool original_gave_reference_back(struct view *view, uint64_t seq);
 
 /* The command that ends the hold which took seq, by itself. */

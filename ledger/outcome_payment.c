@@ -29,7 +29,7 @@ void payment_shown_write(struct buffer *out, const struct payment_shown *view)
     assert(view->outcome.kind == COMMAND_PAYMENT);
     outcome_write(out, &view->outcome);
     payment_write(out, &view->payment);
-    for (uint32_t i = 0; view->outcome.code == CODE_OK && i < 2 * view->payment.legs_count; i++) {
+    for (uint32_t i = 0; payment_shown_has_entries(view) && i < 2 * view->payment.legs_count; i++) {
         write_zigzag128(out, view->entries[i].balance);
         write_varint(out, view->entries[i].number);
     }
@@ -38,6 +38,9 @@ void payment_shown_write(struct buffer *out, const struct payment_shown *view)
     }
     if (view->outcome.code == CODE_OK && payment_follows(&view->payment)) {
         write_text(out, view->original_reference);
+    }
+    if (payment_waited(view->outcome.status)) {
+        wait_shown_write(out, &view->wait);
     }
     sender_shown_write(out, &view->by);
 }
@@ -51,7 +54,7 @@ enum status payment_shown_read(struct reader *reader, struct payment_shown *view
         view->payment.short_form != view->outcome.short_form) {
         return STATUS_INVALID;
     }
-    for (uint32_t i = 0; view->outcome.code == CODE_OK && i < 2 * view->payment.legs_count; i++) {
+    for (uint32_t i = 0; payment_shown_has_entries(view) && i < 2 * view->payment.legs_count; i++) {
         view->entries[i].balance = read_zigzag128(reader);
         view->entries[i].number = read_varint(reader);
         if (reader->failed || (view->entries[i].number == 0 && view->entries[i].balance != 0)) {
@@ -67,6 +70,9 @@ enum status payment_shown_read(struct reader *reader, struct payment_shown *view
     view->original_reference = TEXT("");
     if (view->outcome.code == CODE_OK && payment_follows(&view->payment)) {
         view->original_reference = read_text(reader, REFERENCE_BYTES_MAX);
+    }
+    if (payment_waited(view->outcome.status) && !wait_shown_read(reader, &view->wait)) {
+        return STATUS_INVALID;
     }
     return sender_shown_read(reader, &view->by);
 }

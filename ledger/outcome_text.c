@@ -142,6 +142,13 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
 {
     if (outcome->code == CODE_LIMIT_EXCEEDED && outcome->subject.size > 0) {
         limit_message(outcome, out);
+    } else if (outcome->status == PAYMENT_LAPSED) {
+        write_format(out, "the payment was not approved in time");
+    } else if (outcome->code == CODE_NOT_APPROVED && outcome->subject.size > 0) {
+        write_format(out, "the payment was rejected by %.*s", (int)outcome->subject.size,
+                     outcome->subject.data);
+    } else if (outcome->code == CODE_NOT_FOUND && outcome->kind == COMMAND_PAYMENT) {
+        write_format(out, "there is no such payment");
     } else if (!rule_message(outcome, out)) {
         other_message(outcome, out);
     }

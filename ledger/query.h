@@ -52,6 +52,7 @@ struct query {
     /* PAYMENT_GET; FOLLOWER_LIST: the payment that they followed; ID_LIST: the first */
     struct uuid id;
     struct uuid id_last; /* ID_LIST */
+    bool pending;        /* HOLD_LIST: no holds, but payments that wait for approval */
     bool oldest_first;   /* PAYMENT_LIST, EVENT_LIST */
     /* PAYMENT_LIST, STATEMENT, EVENT_LIST: what came after it; now: from the beginning */
     struct point from;

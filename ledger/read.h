@@ -50,7 +50,7 @@ enum status MUST_CHECK read_original_reference(struct store_txn *txn, const stru
  * it. Texts also point into the record's.
  */
 enum status MUST_CHECK read_payment_then(struct store_txn *txn, const struct record *record,
-                                         const struct payment *payment, struct payment_shown *view);
+                                         const struct command *command, struct payment_shown *view);
 
 /* Views of values in memory; their texts point into these. */
 void account_shown_of(const struct account *account, const struct currency *currency,

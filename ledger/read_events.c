@@ -193,12 +193,12 @@ static enum status event_fill(struct run *run, struct happened *happened, struct
         event->command = happened->command;
         return status;
     }
-    event->holds = decision->code == CODE_OK && payment_holds(&happened->command.payment);
+    event->holds = decision->sides_count > 0 && (payment_holds(&happened->command.payment) ||
+                                                 payment_waited(decision->wait.status));
     for (uint32_t i = 0; i < decision->sides_count; i++) {
         event->held[i] = decision->sides[i].held_after;
     }
-    return read_payment_then(run->txn, &happened->record, &happened->command.payment,
-                             &event->payment);
+    return read_payment_then(run->txn, &happened->record, &happened->command, &event->payment);
 }
 
 /* Every event that anybody is told passes here. Behind it stand the filters that took it. */
@@ -321,6 +321,10 @@ static bool names_find(const struct run *run, struct happened *happened)
                 leg->currency.number = currency;
             }
         }
+    }
+    const struct wait *wait = &happened->record.decision.wait;
+    if (payment_waited(wait->status) && wait->rules[wait->count - 1].seq > run->position->seq) {
+        return false; /* the newest of its rules */
     }
     return happened->record.decision.rule <= run->position->seq &&
            others_known(run, &happened->command);

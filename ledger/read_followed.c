@@ -7,13 +7,18 @@
 
 #include "base/check.h"
 #include "ledger/hold.h"
+#include "ledger/read_wait.h"
 #include "ledger/record.h"
 
-/* The posted payment that took seq. STATUS_NOT_FOUND where none did. */
+/* The posted payment that took seq; of a step, its first record. STATUS_NOT_FOUND where none did.
+ */
 static enum status posted_read(struct run *run, uint64_t seq, struct record *record,
                                struct command *command)
 {
-    const enum status status = store_command(run->txn, seq, record, command);
+    enum status status = store_command(run->txn, seq, record, command);
+    if (status == STATUS_OK && payment_waited(record->decision.wait.status)) {
+        status = store_command(run->txn, record->decision.wait.first_seq, record, command);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -42,8 +47,11 @@ static enum status follower_before(struct run *run, uint64_t seq, uint64_t *befo
 static enum status newest_follower(struct run *run, uint64_t original, uint64_t *seq)
 {
     struct followed followed = {0};
-    const enum status status = store_followed(run->txn, original, &followed);
-    *seq = status == STATUS_OK ? followed.newest_seq : 0;
+    enum status status = read_seq_now(run->txn, &original);
+    if (status == STATUS_OK) {
+        status = store_followed(run->txn, original, &followed);
+    }
+    *seq = status == STATUS_OK && followed.status != PAYMENT_PENDING ? followed.newest_seq : 0;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
@@ -86,10 +94,10 @@ static enum status due_place(struct run *run, uint64_t seq, struct row_key *plac
     struct command command;
     uint8_t key[DUE_KEY_BYTES];
     const enum status status = posted_read(run, seq, &record, &command);
-    if (status != STATUS_OK || command.payment.kind != KIND_HOLD) {
+    if (status != STATUS_OK || due_ns(&command.payment, &record.decision) == 0) {
         return status == STATUS_OK ? STATUS_NOT_FOUND : status;
     }
-    due_key_write(key, hold_ends_ns(&command.payment, record.decision.time_ns), seq);
+    due_key_write(key, due_ns(&command.payment, &record.decision), seq);
     row_key_set(place, (struct text){.data = (const char *)key, .size = sizeof(key)});
     return STATUS_OK;
 }
@@ -104,6 +112,21 @@ static enum status due_next(struct run *run, struct row_key *place, uint64_t *se
     }
     row_key_set(place, row.key);
     return table_kinds[TABLE_DUE].decode(row.key, row.value, seq);
+}
+
+/* Holds and waits share the table: only of a wait that is due there is a row in `followed`. */
+static enum status due_add(struct run *run, uint64_t seq)
+{
+    struct followed followed;
+    const enum status status = store_followed(run->txn, seq, &followed);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    if ((status == STATUS_OK) != run->query->pending) {
+        run->looked++;
+        return STATUS_OK;
+    }
+    return run_payment_add(run, seq);
 }
 
 /* Goes on behind the last one listed, also where that has ended meanwhile. */
@@ -122,7 +145,7 @@ enum status run_hold_list(struct run *run)
     }
     while (status == STATUS_OK && !run_full(run)) {
         listed = next;
-        status = run_payment_add(run, listed);
+        status = due_add(run, listed);
         if (status == STATUS_OK) {
             status = due_next(run, &place, &next);
         }

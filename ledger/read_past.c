@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "ledger/past_shown.h"
+#include "ledger/read_wait.h"
 #include "ledger/record.h"
 
 enum status run_past_begin(struct run *run, const struct point *point)
@@ -156,6 +157,15 @@ static enum status span_account(struct run *run, struct account *account, bool *
 
 /* ---- payments ------------------------------------------------------------------------------- */
 
+/* A payment stands in the list once: where its wait has ended, not also where it began. */
+static enum status history_add(struct run *run, uint64_t seq)
+{
+    uint64_t now = seq;
+    const enum status status = read_seq_now(run->txn, &now);
+    run->looked += now == seq ? 0 : 1;
+    return status == STATUS_OK && now == seq ? run_payment_add(run, seq) : status;
+}
+
 static enum status newest_first(struct run *run, const struct span *span)
 {
     const uint64_t cursor = run->query->cursor;
@@ -172,7 +182,7 @@ static enum status newest_first(struct run *run, const struct span *span)
     }
     while (status == STATUS_OK && next > span->from.seq && !run_full(run)) {
         listed = next;
-        status = run_payment_add(run, listed);
+        status = history_add(run, listed);
         if (status == STATUS_OK) {
             status = store_referred(past_visit(run->txn, span->account.number, listed, &visit));
             next = visit.previous_seq;
@@ -200,7 +210,7 @@ static enum status oldest_first(struct run *run, const struct span *span)
         status = payments_collect(run, span, &from, seqs, &count);
     }
     while (status == STATUS_OK && listed < count && !run_full(run)) {
-        status = run_payment_add(run, seqs[listed]);
+        status = history_add(run, seqs[listed]);
         listed++;
     }
     run->head.cursor = listed > 0 && seqs[listed - 1] < span->to.seq ? seqs[listed - 1] : 0;

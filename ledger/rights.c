@@ -7,7 +7,8 @@
 /* Commands that the leader makes itself have no sender, and need none. */
 static bool is_leaders_own(const struct command *command)
 {
-    return command->kind == COMMAND_PAYMENT && command->payment.kind == KIND_END;
+    return command->kind == COMMAND_PAYMENT &&
+           (command->payment.kind == KIND_END || command->payment.step == STEP_DEADLINE);
 }
 
 bool rights_user(struct view *view, uint64_t number, struct user *user)
@@ -46,8 +47,10 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
     if (user.role == ROLE_ADMIN) {
         return CODE_OK;
     }
-    if ((row->roles & 1U << user.role) == 0 ||
-        (row->allowed != NULL && !row->allowed(view, command, &user))) {
+    /* Approvers may have any role: the rules that name them are asked (ledger/approval.c). */
+    const bool is_step = command->kind == COMMAND_PAYMENT && command->payment.step != STEP_NONE;
+    if (!is_step && ((row->roles & 1U << user.role) == 0 ||
+                     (row->allowed != NULL && !row->allowed(view, command, &user)))) {
         return CODE_NOT_ALLOWED;
     }
     *payer = user;

@@ -366,37 +366,58 @@ enum status currency_row_read(struct text row, uint32_t number, struct currency 
 /* Above a seq. */
 enum { FOLLOWED_STATUS_SHIFT = 56 };
 
+/* In the first word: a second amount of each leg follows the first ones. */
+#define FOLLOWED_HAS_PENDING ((uint64_t)1 << 63)
+
+static bool has_pending(const struct followed *followed)
+{
+    u128 any = 0;
+    for (uint32_t i = 0; i < followed->legs_count; i++) {
+        any |= followed->pending[i];
+    }
+    return any != 0;
+}
+
 size_t followed_row_write(uint8_t row[FOLLOWED_ROW_BYTES_MAX], const struct followed *followed)
 {
-    assert(followed->newest_seq > 0 && followed->legs_count <= LEGS_MAX);
-    put_u64(row, followed->newest_seq | (uint64_t)followed->status << FOLLOWED_STATUS_SHIFT);
-    for (uint32_t i = 0; i < followed->legs_count; i++) {
-        put_u128(row + 8 + 16 * (size_t)i, followed->taken[i]);
+    const size_t count = followed->legs_count;
+    const bool pending = has_pending(followed);
+    assert(followed->newest_seq > 0 && count <= LEGS_MAX);
+    put_u64(row, followed->newest_seq | (uint64_t)followed->status << FOLLOWED_STATUS_SHIFT |
+                     (pending ? FOLLOWED_HAS_PENDING : 0));
+    for (size_t i = 0; i < count; i++) {
+        put_u128(row + 8 + 16 * i, followed->taken[i]);
+        put_u128(row + 8 + 16 * (count + i), followed->pending[i]);
     }
-    return 8 + 16 * (size_t)followed->legs_count;
+    return 8 + (pending ? 32 : 16) * count;
 }
 
 enum status followed_row_read(struct text row, struct followed *followed)
 {
     assert(followed != NULL);
-    if (row.size < 8 + 16 || row.size > FOLLOWED_ROW_BYTES_MAX || row.size % 16 != 8) {
+    const uint8_t *at = (const uint8_t *)row.data;
+    const uint64_t head = row.size < 8 ? 0 : get_u64(at);
+    const bool pending = (head & FOLLOWED_HAS_PENDING) != 0;
+    const size_t leg_bytes = pending ? 32 : 16;
+    const size_t count = row.size / leg_bytes;
+    if (count < 1 || count > LEGS_MAX || row.size % leg_bytes != 8) {
         return STATUS_CORRUPT;
     }
-    const uint8_t *at = (const uint8_t *)row.data;
-    const uint64_t head = get_u64(at);
     followed->newest_seq = head & (((uint64_t)1 << FOLLOWED_STATUS_SHIFT) - 1);
-    followed->status = (enum payment_status)(head >> FOLLOWED_STATUS_SHIFT);
-    followed->legs_count = (uint32_t)(row.size / 16);
-    for (uint32_t i = 0; i < followed->legs_count; i++) {
-        followed->taken[i] = get_u128(at + 8 + 16 * (size_t)i);
-        if (followed->taken[i] >= AMOUNT_LIMIT) {
+    followed->status =
+        (enum payment_status)((head & ~FOLLOWED_HAS_PENDING) >> FOLLOWED_STATUS_SHIFT);
+    followed->legs_count = (uint32_t)count;
+    for (size_t i = 0; i < count; i++) {
+        followed->taken[i] = get_u128(at + 8 + 16 * i);
+        followed->pending[i] = pending ? get_u128(at + 8 + 16 * (count + i)) : 0;
+        if (followed->taken[i] >= AMOUNT_LIMIT || followed->pending[i] > followed->taken[i]) {
             return STATUS_CORRUPT;
         }
     }
     const bool ended =
         followed->status >= PAYMENT_CAPTURED && followed->status < PAYMENT_STATUS_COUNT;
     return followed->newest_seq > 0 && followed->newest_seq <= SEQ_MAX &&
-                   (followed->status == PAYMENT_PLAIN || ended)
+                   (followed->status == PAYMENT_PLAIN || ended) && pending == has_pending(followed)
                ? STATUS_OK
                : STATUS_CORRUPT;
 }

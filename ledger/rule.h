@@ -59,6 +59,17 @@ struct rule {
     uint32_t approvers[APPROVERS_MAX]; /* numbers of users, each once */
 };
 
+/* The bit of a user's place among its approvers; 0: he is none of them. */
+static inline uint16_t approver_bit(const struct rule *rule, uint64_t user)
+{
+    for (uint32_t i = 0; i < rule->approvers_count; i++) {
+        if (rule->approvers[i] == user) {
+            return (uint16_t)(1U << i);
+        }
+    }
+    return 0;
+}
+
 static inline bool rule_is_live(const struct rule *rule, int64_t time_ns)
 {
     return rule->ended_seq == 0 && time_ns < rule->until_ns;

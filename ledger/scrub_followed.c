@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "ledger/hold.h"
+#include "ledger/read_wait.h"
 #include "ledger/row.h"
 
 #include <string.h>
@@ -17,6 +18,9 @@ enum status scrub_follower(struct scrub *scrub, const struct store_row *row)
     struct followed followed;
     uint64_t original = 0;
     enum status status = store_payment_seq(scrub->txn, &payment->original, &original);
+    if (status == STATUS_OK) {
+        status = read_seq_now(scrub->txn, &original);
+    }
     if (status == STATUS_OK) {
         status = store_followed(scrub->txn, original, &followed);
     }
@@ -50,6 +54,9 @@ enum status scrub_followed(struct scrub *scrub, const struct store_row *row, con
     if (followed_row_read(row->value, &followed) != STATUS_OK) {
         return scrub_wrong(scrub, row, "the row makes no sense");
     }
+    if (payment_waited(followed.status)) {
+        return scrub_wait_row(scrub, row, seq, &followed);
+    }
     enum status status = posted_at(scrub, row, seq);
     if (status != STATUS_OK) {
         return status;
@@ -75,19 +82,25 @@ enum status scrub_hold(struct scrub *scrub, const struct store_row *row)
 {
     const struct decision *decision = &scrub->record.decision;
     struct followed followed = {0};
-    enum status status = store_followed(scrub->txn, decision->seq, &followed);
+    const enum status status = store_followed(scrub->txn, decision->seq, &followed);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
-    status = store_due(scrub->txn, hold_ends_ns(&scrub->command.payment, decision->time_ns),
-                       decision->seq);
+    return scrub_is_due(scrub, row, followed.status == PAYMENT_PLAIN);
+}
+
+enum status scrub_is_due(struct scrub *scrub, const struct store_row *row, bool due)
+{
+    const struct decision *decision = &scrub->record.decision;
+    const enum status status =
+        store_due(scrub->txn, due_ns(&scrub->command.payment, decision), decision->seq);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
     if (status == STATUS_OK) {
         scrub_owns(scrub, TABLE_DUE, decision->seq);
     }
-    return (status == STATUS_OK) == (followed.status == PAYMENT_PLAIN)
+    return (status == STATUS_OK) == due
                ? STATUS_OK
                : scrub_wrong(scrub, row, "the hold has ended and is due, or neither");
 }
@@ -105,10 +118,9 @@ enum status scrub_due(struct scrub *scrub, const struct store_row *row, const vo
         return status;
     }
     const struct payment *payment = &scrub->command.payment;
-    if (payment->kind == KIND_HOLD) {
-        due_key_write(key, hold_ends_ns(payment, scrub->record.decision.time_ns), seq);
-    }
-    if (payment->kind != KIND_HOLD || memcmp(key, row->key.data, sizeof(key)) != 0) {
+    const int64_t ends_ns = due_ns(payment, &scrub->record.decision);
+    due_key_write(key, ends_ns, seq);
+    if (ends_ns == 0 || memcmp(key, row->key.data, sizeof(key)) != 0) {
         return scrub_wrong(scrub, row, "it leads to no such hold");
     }
     for (uint32_t i = 0; i < payment->legs_count && status == STATUS_OK; i++) {

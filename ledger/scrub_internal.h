@@ -59,6 +59,12 @@ void scrub_owns(struct scrub *scrub, enum table table, uint64_t seq);
 /* The payment that this row leads to becomes `record` and `command`: one that took its id. */
 enum status MUST_CHECK scrub_payment_at(struct scrub *scrub, const struct store_row *row,
                                         uint64_t seq);
+/* Of the hold or wait that `record` began: is it in table due exactly if it should be? */
+enum status MUST_CHECK scrub_is_due(struct scrub *scrub, const struct store_row *row, bool due);
+/* Of a record of a payment that waited, in `record`; and of its row in table followed. */
+enum status MUST_CHECK scrub_wait(struct scrub *scrub, const struct store_row *row);
+enum status MUST_CHECK scrub_wait_row(struct scrub *scrub, const struct store_row *row,
+                                      uint64_t seq, const struct followed *followed);
 /* Of the hold in `record` and `command`: is it in table due, or has it ended? */
 enum status MUST_CHECK scrub_hold(struct scrub *scrub, const struct store_row *row);
 /* Of the posted payment in `record` and `command`, which follows another one: does that know it? */

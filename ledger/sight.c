@@ -5,6 +5,7 @@
 #include "base/mutant.h"
 #include "ledger/record.h"
 #include "ledger/rights.h"
+#include "ledger/rule.h"
 
 const struct user *sight_viewer(const struct user *user)
 {
@@ -48,8 +49,21 @@ static bool has_nameless(struct view *view, const struct user *viewer, const str
            sight_account(viewer, (struct text){.data = account.id, .size = account.id_size});
 }
 
+/* Also once it is decided: he must learn what came of his word. */
+static bool waits_for(struct view *view, const struct user *viewer, const struct wait *wait)
+{
+    struct rule rule;
+    bool found = wait->sender == viewer->number;
+    for (uint32_t i = 0; i < wait->count && !found; i++) {
+        found =
+            state_rule(view, wait->rules[i].seq, &rule) && approver_bit(&rule, viewer->number) != 0;
+    }
+    return found;
+}
+
 /* Names come first: they may be borrowed from the view. */
-static bool takes_part(struct view *view, const struct user *viewer, const struct command *command)
+static bool takes_part(struct view *view, const struct user *viewer, const struct command *command,
+                       const struct wait *wait)
 {
     const struct payment *payment = &command->payment;
     const bool has_accounts = !payment_follows(payment) || payment->has_legs;
@@ -61,7 +75,7 @@ static bool takes_part(struct view *view, const struct user *viewer, const struc
     for (uint32_t side = 0; side < sides && !found; side++) {
         found = has_nameless(view, viewer, side_of(payment, side));
     }
-    return found;
+    return found || (payment_waited(wait->status) && waits_for(view, viewer, wait));
 }
 
 static bool record_find(struct view *view, uint64_t seq, struct record *record,
@@ -86,7 +100,8 @@ static bool sees_id(struct view *view, const struct user *viewer, const struct u
     if (!state_payment_seq(view, id, &seq)) {
         return if_absent;
     }
-    return record_find(view, seq, &record, &command) && takes_part(view, viewer, &command);
+    return record_find(view, seq, &record, &command) &&
+           takes_part(view, viewer, &command, &record.decision.wait);
 }
 
 bool sight_hides(struct view *view, const struct user *viewer, const struct uuid *id)
@@ -96,13 +111,13 @@ bool sight_hides(struct view *view, const struct user *viewer, const struct uuid
 
 /* A new kind of command is nobody's who does not see all, until it is named here. */
 static bool sees_command(struct view *view, const struct user *viewer,
-                         const struct command *command)
+                         const struct command *command, const struct wait *wait)
 {
     const struct ref *updated = &command->account_update.account;
     switch ((int)command->kind) {
     case COMMAND_PAYMENT:
         /* Nobody has sent the end of a hold: it is seen with the hold. */
-        return takes_part(view, viewer, command) ||
+        return takes_part(view, viewer, command, wait) ||
                (command->payment.kind == KIND_END &&
                 sees_id(view, viewer, &command->payment.id, false));
     case COMMAND_ACCOUNT_OPEN:
@@ -120,7 +135,7 @@ enum sight sight_record(struct view *view, const struct user *viewer, const stru
     if (viewer == NULL) {
         return SIGHT_WHOLE;
     }
-    if (!sees_command(view, viewer, command)) {
+    if (!sees_command(view, viewer, command, &decision->wait)) {
         return SIGHT_NONE;
     }
     /* One that is named and was never recorded is an item of the same aborted batch. */
@@ -217,8 +232,8 @@ void sight_veil_payment(const struct user *viewer, enum sight sight, struct paym
     }
     refusal_veil(viewer, shown);
     sight_veil_balances(viewer, &shown->outcome);
-    for (uint32_t side = 0; shown->outcome.code == CODE_OK && side < 2 * shown->payment.legs_count;
-         side++) {
+    for (uint32_t side = 0;
+         payment_shown_has_entries(shown) && side < 2 * shown->payment.legs_count; side++) {
         if (!sight_account(viewer, side_of(&shown->payment, side)->text)) {
             shown->entries[side] = (struct entry_shown){.number = 0};
         }

@@ -30,8 +30,9 @@ bool sight_account(const struct user *viewer, struct text id);
 bool sight_sender(const struct user *viewer, struct text id);
 
 /*
- * Of what was recorded. He sees payments that he sent or that name an account of his, and what
- * opened or changed such an account. Accounts that come with their names are not looked up.
+ * Of what was recorded. He sees payments that he sent, that wait or waited for his approval, or
+ * that name an account of his, and what opened or changed such an account. Accounts that come with
+ * their names are not looked up.
  */
 enum sight sight_record(struct view *view, const struct user *viewer, const struct command *command,
                         const struct decision *decision);

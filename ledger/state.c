@@ -61,6 +61,49 @@ static bool record_at(struct view *view, uint64_t seq, struct decision *decision
     return true;
 }
 
+/* The newest record of the payment that began to wait at seq. */
+static bool newest_step(struct view *view, uint64_t seq, const struct followed *followed,
+                        struct decision *decision)
+{
+    struct text form;
+    if (!payment_waited(followed->status) ||
+        !record_at(view, followed->newest_seq, decision, &form) ||
+        decision->wait.status != followed->status || decision->wait.first_seq != seq) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    return true;
+}
+
+bool state_wait(struct view *view, uint64_t seq, struct wait *wait)
+{
+    struct followed followed;
+    struct decision decision;
+    *wait = (struct wait){0};
+    state_followed(view, seq, 0, &followed);
+    if (payment_waited(followed.status) && newest_step(view, seq, &followed, &decision)) {
+        *wait = decision.wait;
+    }
+    return view->error == STATUS_OK;
+}
+
+/* What became of a payment that had to wait. Its command is borrowed anew. */
+static bool waited_at(struct view *view, struct payment_seen *seen)
+{
+    struct followed followed;
+    struct decision decision;
+    state_followed(view, seen->seq, 0, &followed);
+    seen->code = CODE_APPROVAL_NEEDED;
+    if (followed.status != PAYMENT_PENDING) {
+        if (!newest_step(view, seen->seq, &followed, &decision)) {
+            return false;
+        }
+        seen->now_seq = decision.seq;
+        seen->code = decision.code;
+    }
+    return record_at(view, seen->seq, &decision, &seen->command);
+}
+
 static bool payment_at(struct view *view, uint64_t seq, struct payment_seen *seen)
 {
     struct decision decision;
@@ -69,9 +112,12 @@ static bool payment_at(struct view *view, uint64_t seq, struct payment_seen *see
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
-    *seen = (struct payment_seen){
-        .seq = seq, .code = decision.code, .time_ns = decision.time_ns, .command = form};
-    return true;
+    *seen = (struct payment_seen){.seq = seq,
+                                  .now_seq = seq,
+                                  .code = decision.code,
+                                  .time_ns = decision.time_ns,
+                                  .command = form};
+    return !payment_waited(decision.wait.status) || waited_at(view, seen);
 }
 
 bool state_payment_seq(struct view *view, const struct uuid *id, uint64_t *seq)

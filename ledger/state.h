@@ -7,21 +7,24 @@
 
 #include "ledger/command.h"
 #include "ledger/view.h"
+#include "ledger/wait.h"
 
 /* A payment that has its outcome: what later requests with the same id are compared with. */
 struct payment_seen {
     uint64_t seq;
-    enum code code;
+    uint64_t now_seq; /* of the step that ended its wait for approval; else the same */
+    enum code code;   /* now; CODE_APPROVAL_NEEDED while it waits */
     int64_t time_ns;
     struct text command; /* entry form, borrowed until the next call on the view */
 };
 
 /* What others took of a payment afterwards (ledger/original.h). */
 struct followed {
-    enum payment_status status; /* of a hold that has ended; else 0 */
+    enum payment_status status; /* of a hold that has ended, or a wait (ledger/wait.h); else 0 */
     uint64_t newest_seq;        /* of the newest that followed it; 0: none did */
     uint32_t legs_count;
-    u128 taken[LEGS_MAX]; /* of each leg */
+    u128 taken[LEGS_MAX];   /* of each leg */
+    u128 pending[LEGS_MAX]; /* of that: by refunds that wait for approval */
 };
 
 /* One side of one leg of a posted payment. */
@@ -74,11 +77,18 @@ struct decision {
     uint64_t rule;       /* seq of the mandate or rule that refused it (code_names_rule); else 0 */
     /* Of a payment that follows one: who did so before; 0: nobody. */
     uint64_t follower_before;
-    bool is_end;                           /* the leader's own release: no payment of any client */
-    uint32_t sides_count;                  /* 2 * legs when posted, else 0 */
+    bool shares_id; /* payment_shares_id */
+    struct wait wait;
+    uint32_t sides_count;                  /* 2 * legs or 0: payment_makes_entries */
     struct entry_side sides[2 * LEGS_MAX]; /* leg 0 debit, leg 0 credit, leg 1 debit ... */
     struct covers counted;                 /* whose counters it moves (ledger/limit.h) */
 };
+
+/* Does it change more than its record? A refusal only where it ends a wait. */
+static inline bool decision_has_effect(const struct decision *decision)
+{
+    return decision->code == CODE_OK || payment_waited(decision->wait.status);
+}
 
 /* Each gives false where there is none, or after an operating error of the view. */
 bool state_account_number(struct view *view, struct text id, uint64_t *number);
@@ -96,7 +106,10 @@ bool state_command(struct view *view, uint64_t seq, struct command *command);
  * it. */
 void state_followed(struct view *view, uint64_t seq, uint32_t legs_count,
                     struct followed *followed);
-/* The next hold that ends, in the order of (end, seq), behind *key, which it moves there. */
+/* How the wait of the payment that took seq stands now; zeroed where it never waited. */
+bool state_wait(struct view *view, uint64_t seq, struct wait *wait);
+/* The next hold or wait that ends, in the order of (end, seq), behind *key, which it moves there.
+ */
 bool state_due_next(struct view *view, struct row_key *key, int64_t *ends_ns, uint64_t *seq);
 /* Of the payment that took seq, which there must be. */
 bool state_payment_id(struct view *view, uint64_t seq, struct uuid *id);

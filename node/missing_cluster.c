@@ -66,7 +66,7 @@ struct json_writer missing_question(struct missing *missing, const char *method)
 static bool is_known_by_id(const struct decision *decision)
 {
     return decision->kind == COMMAND_PAYMENT
-               ? code_recorded(decision->code) && !decision->is_end
+               ? code_recorded(decision->code) && !decision->shares_id
                : decision->kind == COMMAND_ACCOUNT_OPEN && decision->code == CODE_OK;
 }
 
@@ -83,7 +83,9 @@ static void probe_use(void *data, const struct decision *decision, const struct 
     }
     char id[UUID_TEXT_BYTES];
     char time[TIME_TEXT_BYTES];
-    time_format(decision->time_ns, time);
+    /* Of the beginning of a wait these stay as they are: its seq, and the time of its end. */
+    const bool waited = payment_waited(decision->wait.status);
+    time_format(waited ? decision->wait.ends_ns : decision->time_ns, time);
     struct json_writer writer =
         missing_question(missing, is_payment ? "payment.get" : "account.get");
     if (is_payment) {
@@ -104,8 +106,12 @@ static void probe_use(void *data, const struct decision *decision, const struct 
         probe->standing = NOT_THERE;
         return;
     }
-    const struct value *seq = value_member(result, is_payment ? "seq" : "opened_seq");
-    const struct value *at = value_member(result, is_payment ? "time" : "opened_at");
+    const struct value *seq = value_member(result, waited       ? "pending_seq"
+                                                   : is_payment ? "seq"
+                                                                : "opened_seq");
+    const struct value *at = value_member(result, waited       ? "ends_at"
+                                                  : is_payment ? "time"
+                                                               : "opened_at");
     int64_t number = 0;
     const bool same = seq != NULL && at != NULL && value_integer(seq, &number) &&
                       (uint64_t)number == decision->seq &&

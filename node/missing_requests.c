@@ -33,6 +33,11 @@ struct requests {
     bool failed;           /* an error was told */
     uint64_t written, left_out, alike;
     struct since since;
+    struct buffer waited; /* struct waited_refund */
+};
+
+struct waited_refund {
+    struct uuid id, original;
 };
 
 /* Blanks between the tokens of metadata may be line ends. */
@@ -136,6 +141,19 @@ static void refused_print(struct requests *requests, const struct command *comma
     command_print(requests, &late);
 }
 
+/* Did another refund of its original wait? That one takes its part later now, or never: so "all
+ * that is left" would be more than it was. */
+static bool had_less_left(const struct requests *requests, const struct payment *refund)
+{
+    const struct waited_refund *list = (const void *)requests->waited.data;
+    bool found = requests->waited.failed;
+    for (size_t i = 0; i < requests->waited.size / sizeof(*list) && !found; i++) {
+        found = uuid_equal(&list[i].original, &refund->original) &&
+                !uuid_equal(&list[i].id, &refund->id);
+    }
+    return found;
+}
+
 static void together_add(struct requests *requests, uint64_t seq, const struct command *command)
 {
     if (requests->together_count == 0) {
@@ -145,7 +163,10 @@ static void together_add(struct requests *requests, uint64_t seq, const struct c
         write_u8(&requests->together, ',');
     }
     struct json_writer writer = json_writer_of(&requests->together);
-    const struct command again = in_time(command);
+    struct command again = in_time(command);
+    if (again.payment.kind == KIND_REFUND && !again.payment.has_amounts) {
+        again.payment.has_amounts = had_less_left(requests, &again.payment);
+    }
     command_params_write(&writer, &again);
     requests->together_count++;
 }
@@ -221,12 +242,74 @@ static bool is_decided_anew(enum command_kind kind)
            kind == COMMAND_RULE_CREATE;
 }
 
+static void rejection_print(struct requests *requests, const char *id)
+{
+    buffer_clear(&requests->request);
+    write_format(&requests->request, "{\"method\":\"payment.reject\",\"params\":{\"id\":\"%s\"}}",
+                 id);
+    request_print(requests, stdout);
+}
+
+/* Does this record begin a wait that has not ended in the old ledger? */
+static bool waits_still(struct requests *requests, const struct payment *payment)
+{
+    uint64_t seq = 0;
+    enum payment_status now = PAYMENT_PLAIN;
+    const enum status status =
+        payment->step == STEP_NONE
+            ? ledger_recall_hold(requests->missing->ledger, &payment->id, &seq, &now)
+            : STATUS_OK;
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s: %s\n", requests->missing->from, status_text(status));
+        requests->failed = true;
+    }
+    return now == PAYMENT_PENDING;
+}
+
+/*
+ * Only what was approved is sent again, where it was posted. All else that waited comes back as
+ * refused: on another day, or without its rule, it would pass with nobody's approval. Where the
+ * cluster has it as pending that is a mere replay: so what was turned down is rejected first.
+ */
+static void waited_use(struct requests *requests, const struct decision *decision,
+                       const struct command *command)
+{
+    const unsigned long long seq = decision->seq;
+    char id[UUID_TEXT_BYTES];
+    uuid_format(&command->payment.id, id);
+    if (command->payment.kind == KIND_REFUND) {
+        const struct waited_refund refund = {command->payment.id, command->payment.original};
+        write_bytes(&requests->waited, &refund, sizeof(refund));
+    }
+    if (decision->wait.status == PAYMENT_APPROVED) {
+        (void)fprintf(stderr,
+                      "payledgerd: seq %llu: payment %s was approved and posted: if it waits "
+                      "again, it must be approved anew\n",
+                      seq, id);
+        posted_use(requests, decision->seq, command);
+    } else if (payment_turned_down(decision->wait.status)) {
+        rejection_print(requests, id);
+        refused_print(requests, command);
+    } else if (waits_still(requests, &command->payment)) {
+        (void)fprintf(stderr,
+                      "payledgerd: seq %llu: payment %s waited for approval: unless the cluster "
+                      "has it, it comes back as refused\n",
+                      seq, id);
+        refused_print(requests, command);
+    }
+}
+
 static void write_use(void *data, const struct decision *decision, const struct command *command)
 {
     struct requests *requests = data;
+    if (payment_waited(decision->wait.status)) {
+        together_print(requests);
+        waited_use(requests, decision, command);
+        return;
+    }
     const bool refused = command->kind == COMMAND_PAYMENT && decision->code != CODE_OK &&
                          code_recorded(decision->code);
-    if ((decision->code != CODE_OK && !refused) || decision->is_end) {
+    if ((decision->code != CODE_OK && !refused) || decision->shares_id) {
         return; /* holds end by themselves */
     }
     if (!decision->together || refused) {
@@ -248,6 +331,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
 {
     struct requests requests = {.missing = missing, .common = common};
     buffer_init(&requests.request, MESSAGE_BYTES_MAX);
+    buffer_init(&requests.waited, MESSAGE_BYTES_MAX);
     /* Less than a message, for what is around it. */
     buffer_init(&requests.together, MESSAGE_BYTES_MAX - AROUND_BYTES);
     const enum exit_status status = since_read(&requests.since, missing, common, last);
@@ -264,6 +348,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     }
     since_deinit(&requests.since);
     buffer_deinit(&requests.request);
+    buffer_deinit(&requests.waited);
     buffer_deinit(&requests.together);
     *written = requests.written;
     return status != EXIT_DONE                        ? status

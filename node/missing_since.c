@@ -123,8 +123,8 @@ static void old_use(void *data, const struct decision *decision, const struct co
 {
     struct since *since = data;
     const bool posted = decision->code == CODE_OK;
-    if (command->kind != COMMAND_PAYMENT || decision->is_end ||
-        (!posted && !code_recorded(decision->code))) {
+    if (command->kind != COMMAND_PAYMENT || command->payment.kind == KIND_END ||
+        decision->wait.status == PAYMENT_PENDING || (!posted && !code_recorded(decision->code))) {
         return;
     }
     struct since_payment *payment =

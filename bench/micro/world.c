@@ -262,6 +262,8 @@ void world_payment(struct world *world, struct micro_names *names, struct comman
     command->kind = COMMAND_PAYMENT;
     struct payment *payment = &command->payment;
     payment->id = world_uuid(world);
+    payment->kind = KIND_PLAIN;
+    payment->step = STEP_NONE;
     payment->short_form = true;
     payment->has_valid_until = false;
     payment->has_effective_at = false;

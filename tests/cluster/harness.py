@@ -27,7 +27,8 @@ TOPICS = ["start_stop", "boot", "envelope", "values", "payments", "refunds", "ho
           "interop", "examples", "certificates", "peers", "links", "thief", "forwarding",
           "overload", "overdraft", "bench", "clocks", "disk", "starved", "damage", "doubt",
           "missing", "backup", "upkeep", "lagging", "kill_all", "kill_leader", "upgrade",
-          "problems", "page", "alarms", "log", "members", "mandates", "package", "berka"]
+          "problems", "page", "alarms", "log", "members", "mandates", "approvals", "package",
+          "berka"]
 
 CASES = []
 

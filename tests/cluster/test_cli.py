@@ -21,7 +21,8 @@ def pay_tool(cluster, *arguments, node=None, status=DONE, **options):
     """Runs payledger against all nodes (or one) and checks its exit status."""
     numbers = [node] if node else list(cluster.nodes)
     addresses = ",".join(f"127.0.0.1:{cluster.nodes[number].client_port}" for number in numbers)
-    done = cluster.tool(*arguments, check=False, env={"PAYLEDGER_NODES": addresses}, **options)
+    env = {"PAYLEDGER_NODES": addresses, **options.pop("env", {})}
+    done = cluster.tool(*arguments, check=False, env=env, **options)
     assert done.returncode == status, (arguments, done.returncode, done.stdout, done.stderr)
     return done
 

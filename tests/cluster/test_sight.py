@@ -110,6 +110,8 @@ QUESTIONS = {
     "payment.batch": [{"mode": "independent", "items": payments(40)},
                       {"mode": "atomic", "items": payments(60)},
                       {"mode": "atomic", "items": payments(60)[:3]}],
+    "payment.approve": [{"id": uid(number)} for number in range(1, 20)],
+    "payment.reject": [{"id": uid(number)} for number in range(1, 20)],
     "payment.get": [{"id": uid(number)} for number in range(1, 70)] + [
         {"reference": "vault"}, {"reference": "taken"}],
     "payment.list": [{"account": one} for one in ACCOUNTS] + [

@@ -4,6 +4,7 @@
 #include "gateway/exchange.h"
 #include "gateway/feed.h"
 #include "gateway/login.h"
+#include "tests/simulation/approvals.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/oracle.h"
@@ -32,7 +33,7 @@ static void reply_arrives(void *data)
     struct written *reply = data;
     /* What a node wrote just before its end may arrive or not. */
     if (reply->process->life == reply->life || dice_chance(&world.dice, 50)) {
-        clients_receive(reply->text);
+        (approvals_begun() ? approvals_receive : clients_receive)(reply->text);
     }
     free(reply);
 }

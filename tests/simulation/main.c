@@ -203,7 +203,7 @@ static const char *const HELP =
     "  --steps N        no more faults after so many steps\n"
     "  --scenario NAME  a fixed story: figure8, old-leader-tail, gone-and-fetching,\n"
     "                   one-wrong-clock, old-copy, old-machine,\n"
-    "                   old-and-away, new-disk\n"
+    "                   old-and-away, new-disk, approvals\n"
     "  --joins          disks are lost as well, and their nodes join anew\n"
     "  --mandates       an agent pays as well, while mandates and rules come and go\n"
     "  --trace          each event\n"

@@ -1,6 +1,7 @@
 #include "tests/simulation/scenarios.h"
 
 #include "base/check.h"
+#include "tests/simulation/approvals.h"
 #include "tests/simulation/backup.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/joins.h"
@@ -415,6 +416,39 @@ static void new_disk(struct dice *dice)
     }
 }
 
+static void approve_for(struct dice *dice, uint64_t duration_ms)
+{
+    for (const uint64_t end_ns = world.now_ns + duration_ms * MILLISECONDS;
+         world.now_ns < end_ns;) {
+        approvals_ask(&processes[dice_below(dice, processes_count)], dice);
+        pass(dice_below(dice, 100) * MILLISECONDS);
+    }
+}
+
+/*
+ * Approvals, rejections and deadlines meet while leaders die, or are cut off and go on ending waits
+ * that their successors decide otherwise.
+ */
+static void approvals(struct dice *dice)
+{
+    const uint32_t all = (1U << processes_count) - 1;
+    approvals_begin();
+    for (uint32_t round = 0; round < ROUNDS; round++) {
+        approve_for(dice, dice_between(dice, 2000, 4000));
+        struct process *leader = leader_of(all);
+        if (dice_chance(dice, 50)) {
+            kill_one(leader);
+        } else {
+            only_among(all & ~bit(leader));
+        }
+        approve_for(dice, dice_between(dice, 500, 4000));
+        wire_heal();
+        revive(leader);
+    }
+    pass(WAIT_S * SECONDS);
+    approvals_end();
+}
+
 static const struct scenario {
     const char *name;
     uint32_t nodes; /* at least */
@@ -423,6 +457,7 @@ static const struct scenario {
                  {"old-leader-tail", 3, old_leader_tail},
                  {"gone-and-fetching", 3, gone_and_fetching},
                  {"one-wrong-clock", 3, one_wrong_clock},
+                 {"approvals", 3, approvals},
                  {"old-copy", 3, old_copy},
                  {"old-machine", 3, old_machine},
                  {"old-and-away", 3, old_and_away},

@@ -63,5 +63,9 @@ void forms_payment_shown(struct forms *forms, struct payment_shown *view)
         view->taken[i] = forms_coin(forms) ? view->payment.legs[i].amount : 0;
     }
     view->by = forms_coin(forms) ? (struct sender_shown){"app"} : (struct sender_shown){""};
+    view->wait = (struct wait_shown){.first_seq = 7,
+                                     .ends_ns = 9,
+                                     .count = 2,
+                                     .rules = {{"big", 2, 1, {TEXT("anna")}}, {"fraud", 1, 0}}};
     view->original_reference = forms_coin(forms) ? TEXT("order 7") : TEXT("");
 }

@@ -83,8 +83,9 @@ static const char *who_may(enum method_kind method, bool *partly)
     const enum command_kind kind =
         method == METHOD_PAYMENT_BATCH ? COMMAND_PAYMENT : (enum command_kind)method;
     const struct rpc_request request = {.has_method = true, .method = method};
-    *partly = method == METHOD_CLUSTER_CLOCK;
-    if (method_executes(method)) {
+    const bool is_step = method == METHOD_PAYMENT_APPROVE || method == METHOD_PAYMENT_REJECT;
+    *partly = method == METHOD_CLUSTER_CLOCK || is_step;
+    if (method_executes(method) && !is_step) {
         const struct command_row *row = command_row(kind);
         *partly = row->allowed != NULL;
         return row->roles == FOR_PAY       ? "pay"

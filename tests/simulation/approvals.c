@@ -1,0 +1,115 @@
+#include "tests/simulation/approvals.h"
+
+#include "base/check.h"
+#include "gateway/params.h"
+#include "tests/simulation/door.h"
+#include "tests/support/model_office.h"
+
+#include <string.h>
+
+enum { SEQS_MAX = 1 << 14 };
+
+static struct office office;
+static bool begun;
+static uint32_t opened; /* commands of the opening that are in the log */
+static struct {
+    int64_t posted, held;
+} money[SEQS_MAX][OFFICE_SHOP + 1];
+
+void approvals_begin(void)
+{
+    begun = true;
+}
+
+bool approvals_begun(void)
+{
+    return begun;
+}
+
+void approvals_ask(struct process *process, struct dice *dice)
+{
+    const struct command command =
+        opened < OFFICE_OPENING
+            ? office_opening(opened)
+            : office_draw(&office, dice_below(dice, UINT64_MAX), clock_wall_ns(&process->clock));
+    const bool pays = command.kind == COMMAND_PAYMENT;
+    char id[UUID_TEXT_BYTES] = "none"; /* of the request: that of its payment */
+    struct buffer text;
+    buffer_init(&text, REQUEST_BYTES_MAX);
+    if (pays) {
+        uuid_format(&command.payment.id, id);
+    }
+    write_format(&text, "{\"jsonrpc\":\"2.0\",\"id\":\"%s\",\"method\":", id);
+    if (pays && command.payment.step != STEP_NONE) {
+        write_format(&text, "\"payment.%s\",\"params\":{\"id\":\"%s\"}",
+                     command.payment.step == STEP_APPROVE ? "approve" : "reject", id);
+    } else {
+        write_format(&text, "\"%s\",\"params\":", command_row(command.kind)->method);
+        struct json_writer writer = json_writer_of(&text);
+        command_params_write(&writer, &command);
+    }
+    write_bytes(&text, "}", sizeof("}"));
+    assert(!text.failed);
+    world_say("  %s", (const char *)text.data);
+    door_send_as(process, command.sender, (const char *)text.data);
+    buffer_deinit(&text);
+}
+
+void approvals_receive(const char *text)
+{
+    struct uuid id;
+    const char *at = strstr(text, "\"id\":\"");
+    world_say("  %s", text);
+    if (at == NULL || strstr(text, "\"code\":-326") != NULL) {
+        world_fail("a request was not understood: %s", text);
+    }
+    at += strlen("\"id\":\"");
+    if (!uuid_parse((struct text){at, strcspn(at, "\"")}, &id)) {
+        return;
+    }
+    const struct office_payment *one = office_payment(&office, &id);
+    const bool posted = one->known && one->code == CODE_OK && one->wait != PAYMENT_PENDING;
+    if ((strstr(text, "\"status\":\"posted\"") != NULL && !posted) ||
+        (strstr(text, "\"status\":\"pending\"") != NULL && one->wait == PAYMENT_PLAIN) ||
+        (strstr(text, "\"recorded\":true") != NULL && (!one->known || one->code == CODE_OK))) {
+        world_fail("the log says something else than %s", text);
+    }
+}
+
+enum code approvals_logged(const struct command *command, uint64_t seq, int64_t time_ns)
+{
+    bool recorded = false;
+    assert(seq < SEQS_MAX);
+    if (opened < OFFICE_OPENING) {
+        opened += command->kind == COMMAND_LEVEL_RAISE ? 0 : 1;
+        return CODE_OK;
+    }
+    const enum code code = office_run(&office, command, time_ns, &recorded);
+    if (!recorded) {
+        world_fail("seq %llu: the model takes no seq for it (code %d)", (unsigned long long)seq,
+                   (int)code);
+    }
+    for (uint32_t account = OFFICE_SELLER; account <= OFFICE_SHOP; account++) {
+        money[seq][account].posted = office_posted(&office, account);
+        money[seq][account].held = office_held(&office, account);
+    }
+    return code;
+}
+
+bool approvals_account_is(const struct account *account, uint64_t seq)
+{
+    assert(account->number <= OFFICE_SHOP && seq < SEQS_MAX);
+    return account_posted(account) == money[seq][account->number].posted &&
+           account_held(account) == (u128)money[seq][account->number].held;
+}
+
+void approvals_end(void)
+{
+    if (office_count(&office, PAYMENT_PENDING) > 0) {
+        world_fail("a payment waits long after its deadline");
+    }
+    if (office_count(&office, PAYMENT_APPROVED) == 0 ||
+        office_count(&office, PAYMENT_LAPSED) == 0) {
+        world_fail("scenario: no payment was approved, or none ran out");
+    }
+}

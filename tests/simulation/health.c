@@ -1,0 +1,36 @@
+#include "tests/simulation/health.h"
+
+#include "base/check.h"
+
+enum { TERMS_MAX = 1 << 16 };
+
+static uint32_t leaders[TERMS_MAX]; /* by term */
+
+void health_watch(struct process *process, struct oracle_figures *figures)
+{
+    const struct metrics *metrics = &process->node->metrics;
+    uint64_t term = raft_current_term(process->consensus->raft);
+    assert(term < TERMS_MAX);
+    if (figures->terms < term) {
+        figures->terms = term;
+    }
+    if (raft_state(process->consensus->raft) == RAFT_LEADER) {
+        if (leaders[term] == 0) {
+            leaders[term] = process->id;
+            figures->elections++;
+            world_note("leader", process->id, term);
+        } else if (leaders[term] != process->id) {
+            world_fail("nodes %u and %u lead in term %llu", leaders[term], process->id,
+                       (unsigned long long)term);
+        }
+    }
+    if (metric_get(metrics, METRIC_OUTCOME_DIFFERENCES) != 0) {
+        world_fail("node %u: an outcome was not the expected one", process->id);
+    }
+    if (metric_get(metrics, METRIC_ENTRIES_VOID) != 0) {
+        world_fail("node %u: a void entry", process->id);
+    }
+    if (process->node->divergence.asking) {
+        world_fail("node %u: the digest in the log is not its own", process->id);
+    }
+}

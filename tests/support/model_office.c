@@ -1,0 +1,409 @@
+/* What the office asks for, and what must come of it. */
+#include "tests/support/model_office.h"
+
+#include "base/check.h"
+#include "ledger/rule.h"
+
+#define SECOND_NS ((int64_t)1000000000)
+
+static const char *const accounts[] = {"", "seller", "shop"};
+static const char *const users[] = {"", "clerk", "anna", "ben", "cleo", "friend", "clerk:bot"};
+static const char *const references[] = {"", "a", "b", "c", "d", "e", "f", "g"};
+
+static const struct {
+    const char *id, *debit;
+    enum period per;
+    int64_t max;
+    uint32_t need, seconds;
+    bool names[OFFICE_BOT + 1];
+} rules[OFFICE_RULES] = {{"each",
+                          "seller",
+                          PERIOD_PAYMENT,
+                          100,
+                          2,
+                          4,
+                          {[OFFICE_CLERK] = true,
+                           [OFFICE_ANNA] = true,
+                           [OFFICE_BEN] = true,
+                           [OFFICE_CLEO] = true,
+                           [OFFICE_BOT] = true}},
+                         {"total",
+                          "*",
+                          PERIOD_TOTAL,
+                          1500,
+                          1,
+                          2,
+                          {[OFFICE_CLERK] = true, [OFFICE_CLEO] = true, [OFFICE_FRIEND] = true}}};
+
+static uint32_t other(uint32_t account)
+{
+    return account == OFFICE_SELLER ? OFFICE_SHOP : OFFICE_SELLER;
+}
+
+struct uuid office_id(uint32_t number)
+{
+    struct uuid id = {{0x0f}};
+    put_u64(id.bytes + 8, number);
+    return id;
+}
+
+struct office_payment *office_payment(struct office *office, const struct uuid *id)
+{
+    const uint64_t number = get_u64(id->bytes + 8);
+    assert(number >= 1 && number <= office->count);
+    return &office->payments[number];
+}
+
+/* ---- what is asked for ---------------------------------------------------------------------- */
+
+static struct command user_of(uint32_t user)
+{
+    struct command command = {.kind = COMMAND_USER_CREATE,
+                              .user_create = {.id = text_of(users[user]),
+                                              .has_role = true,
+                                              .role = user == OFFICE_CLERK ? ROLE_PAY : ROLE_READ,
+                                              .has_fingerprint = true,
+                                              .fingerprint = digest_of(&user, sizeof(user))}};
+    if (user == OFFICE_CLERK) {
+        command.user_create.accounts = (struct patterns){2, {TEXT("seller"), TEXT("shop")}};
+    } else if (user == OFFICE_BOT) {
+        command.sender = (struct sender){OFFICE_CLERK, 1};
+    }
+    return command;
+}
+
+static struct command rule_of(uint32_t i)
+{
+    struct command command = {.kind = COMMAND_RULE_CREATE,
+                              .rule_create = {.id = text_of(rules[i].id),
+                                              .debit = text_of(rules[i].debit),
+                                              .currency = {.text = TEXT("EUR")},
+                                              .max = (u128)rules[i].max,
+                                              .has_max = true,
+                                              .per = (uint8_t)rules[i].per,
+                                              .has_need = true,
+                                              .need = rules[i].need,
+                                              .has_within_seconds = true,
+                                              .within_seconds = rules[i].seconds}};
+    struct patterns *approvers = &command.rule_create.approvers;
+    for (uint32_t user = OFFICE_CLERK; user <= OFFICE_BOT; user++) {
+        if (rules[i].names[user]) {
+            approvers->list[approvers->count++] = text_of(users[user]);
+        }
+    }
+    return command;
+}
+
+struct command office_opening(uint32_t index)
+{
+    enum {
+        USERS_AT = OFFICE_SHOP + 1,
+        RULES_AT = USERS_AT + OFFICE_BOT,
+        MANDATES_AT = RULES_AT + OFFICE_RULES
+    };
+    assert(index < OFFICE_OPENING);
+    if (index == 0) {
+        return (struct command){.kind = COMMAND_CURRENCY_CREATE,
+                                .currency_create = {TEXT("EUR"), 2}};
+    }
+    if (index < USERS_AT) {
+        return (struct command){.kind = COMMAND_ACCOUNT_OPEN,
+                                .account_open = {.id = text_of(accounts[index]),
+                                                 .currency = {.text = TEXT("EUR")},
+                                                 .overdraft = {.limit = OFFICE_OVERDRAFT}}};
+    }
+    if (index < MANDATES_AT) {
+        return index < RULES_AT ? user_of(index - USERS_AT + 1) : rule_of(index - RULES_AT);
+    }
+    const bool first = index == MANDATES_AT;
+    return (struct command){
+        .kind = COMMAND_MANDATE_CREATE,
+        .sender = {OFFICE_CLERK, 1},
+        .rule_create = {.id = text_of(first ? "clerk:1" : "clerk:2"),
+                        .debit = TEXT("seller"),
+                        .holder = {.text = text_of(users[first ? OFFICE_FRIEND : OFFICE_BOT])}}};
+}
+
+static uint32_t below(uint64_t *random, uint32_t bound)
+{
+    const uint32_t drawn = (uint32_t)(*random % bound);
+    *random /= bound;
+    return drawn;
+}
+
+static struct command payment_of(const struct office *office, uint32_t number)
+{
+    const struct office_payment *one = &office->payments[number];
+    return (struct command){
+        .kind = COMMAND_PAYMENT,
+        .sender = {one->sender, 1},
+        .payment = {.id = office_id(number),
+                    .kind = one->original != 0 ? KIND_REFUND : KIND_PLAIN,
+                    .original = office_id(one->original),
+                    .short_form = true,
+                    .has_amounts = true,
+                    .has_reference = one->reference != 0,
+                    .reference = text_of(references[one->reference]),
+                    .has_valid_until = one->valid_until_ns != 0,
+                    .valid_until_ns = one->valid_until_ns,
+                    .legs_count = 1,
+                    .legs = {{.debit = {.text = text_of(accounts[one->from])},
+                              .credit = {.text = text_of(accounts[other(one->from)])},
+                              .amount = (u128)one->amount}}}};
+}
+
+static uint32_t recent(const struct office *office, uint64_t *random, uint32_t reach)
+{
+    return office->count - below(random, office->count < reach ? office->count : reach);
+}
+
+static struct command payment_draw(struct office *office, uint64_t *random, int64_t time_ns)
+{
+    static const uint32_t senders[] = {OFFICE_CLERK, OFFICE_CLERK, OFFICE_CLERK, OFFICE_FRIEND,
+                                       OFFICE_BOT};
+    static const int64_t amounts[] = {7, 100, 101, 150, 300, 700};
+    struct office_payment one = {.sender = senders[below(random, ARRAY_COUNT(senders))],
+                                 .from = OFFICE_SELLER};
+    one.amount = amounts[below(random, ARRAY_COUNT(amounts))];
+    one.reference = below(random, 4) == 0 ? below(random, ARRAY_COUNT(references)) : 0;
+    one.valid_until_ns = below(random, 6) == 0 ? time_ns + SECOND_NS : 0;
+    if (one.sender == OFFICE_CLERK && office->count > 0 && below(random, 2) == 0) {
+        one.original = recent(office, random, 8);
+        one.from = other(office->payments[one.original].from);
+    } else if (one.sender == OFFICE_CLERK && below(random, 4) != 0) {
+        one.from = OFFICE_SHOP;
+    }
+    assert(office->count + 1 < OFFICE_PAYMENTS_MAX);
+    office->payments[++office->count] = one;
+    return payment_of(office, office->count);
+}
+
+struct command office_draw(struct office *office, uint64_t random, int64_t time_ns)
+{
+    const uint32_t what = below(&random, 100);
+    const uint32_t user = OFFICE_CLERK + below(&random, OFFICE_BOT);
+    const bool frozen = below(&random, 6) == 0;
+    if (what < 15 || office->count == 0) {
+        return payment_draw(office, &random, time_ns);
+    }
+    if (what < 20) {
+        return payment_of(office, recent(office, &random, 8));
+    }
+    if (what < 30) {
+        return (struct command){.kind = COMMAND_USER_UPDATE,
+                                .user_update = {.user = {.text = text_of(users[user])},
+                                                .has_frozen = true,
+                                                .frozen = frozen}};
+    }
+    if (what < 35) {
+        return (struct command){
+            .kind = COMMAND_ACCOUNT_UPDATE,
+            .account_update = {.account = {.text = text_of(accounts[1 + user % 2])},
+                               .has_state = true,
+                               .state = frozen ? ACCOUNT_FROZEN : ACCOUNT_OPEN}};
+    }
+    return (struct command){.kind = COMMAND_PAYMENT,
+                            .sender = {user, 1},
+                            .payment = {.id = office_id(recent(office, &random, 3)),
+                                        .step = what < 39 ? STEP_REJECT : STEP_APPROVE}};
+}
+
+/* ---- the books ------------------------------------------------------------------------------ */
+
+/* Posted, or it may still be. */
+static bool stands(const struct office_payment *one)
+{
+    return one->known && one->code == CODE_OK;
+}
+
+static int64_t paid_from(const struct office *office, uint32_t account, bool pending)
+{
+    int64_t sum = 0;
+    for (uint32_t i = 1; i <= office->count; i++) {
+        const struct office_payment *one = &office->payments[i];
+        sum += stands(one) && one->from == account && (one->wait == PAYMENT_PENDING) == pending
+                   ? one->amount
+                   : 0;
+    }
+    return sum;
+}
+
+int64_t office_posted(const struct office *office, uint32_t account)
+{
+    return paid_from(office, other(account), false) - paid_from(office, account, false);
+}
+
+int64_t office_held(const struct office *office, uint32_t account)
+{
+    return paid_from(office, account, true);
+}
+
+uint32_t office_count(const struct office *office, enum payment_status wait)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 1; i <= office->count; i++) {
+        count += office->payments[i].wait == wait ? 1 : 0;
+    }
+    return count;
+}
+
+/* ---- payments ------------------------------------------------------------------------------- */
+
+static bool is_live(const struct office *office, uint32_t user)
+{
+    return !office->user_frozen[user] && (user != OFFICE_BOT || !office->user_frozen[OFFICE_CLERK]);
+}
+
+static enum code payment_judge(const struct office *office, const struct office_payment *one,
+                               int64_t time_ns)
+{
+    const struct office_payment *original = &office->payments[one->original];
+    int64_t refunded = one->amount;
+    bool conflict = false;
+    for (uint32_t i = 1; i <= office->count; i++) {
+        const struct office_payment *earlier = &office->payments[i];
+        refunded += stands(earlier) && earlier->original == one->original ? earlier->amount : 0;
+        conflict = conflict ||
+                   (stands(earlier) && one->reference != 0 && earlier->reference == one->reference);
+    }
+    if (one->original != 0 &&
+        (!stands(original) || original->wait == PAYMENT_PENDING || original->original != 0)) {
+        return original->known ? CODE_ORIGINAL_DIFFERS : CODE_PAYMENT_NOT_FOUND;
+    }
+    const int64_t available =
+        office_posted(office, one->from) - office_held(office, one->from) + OFFICE_OVERDRAFT;
+    return one->original != 0 && refunded > original->amount            ? CODE_EXCEEDS_ORIGINAL
+           : office->user_frozen[OFFICE_CLERK]                          ? CODE_NOT_ALLOWED
+           : conflict                                                   ? CODE_REFERENCE_CONFLICT
+           : one->valid_until_ns != 0 && time_ns >= one->valid_until_ns ? CODE_PAYMENT_EXPIRED
+           : office->account_frozen[one->from]                          ? CODE_ACCOUNT_FROZEN
+           : one->amount > available                                    ? CODE_INSUFFICIENT_FUNDS
+                                                                        : CODE_OK;
+}
+
+static void rules_apply(const struct office *office, struct office_payment *one, int64_t time_ns)
+{
+    int64_t total = one->amount;
+    for (uint32_t i = 1; i <= office->count; i++) {
+        const struct office_payment *earlier = &office->payments[i];
+        total += earlier->counted && earlier->from == one->from ? earlier->amount : 0;
+    }
+    one->beyond[0] = one->from == OFFICE_SELLER && one->amount > rules[0].max;
+    one->beyond[1] = total > rules[1].max;
+    one->counted = !one->beyond[1];
+    one->wait = one->beyond[0] || one->beyond[1] ? PAYMENT_PENDING : PAYMENT_PLAIN;
+    one->ends_ns = time_ns + rules[one->beyond[1] ? 1 : 0].seconds * SECOND_NS;
+    if (one->valid_until_ns != 0 && one->valid_until_ns < one->ends_ns) {
+        one->ends_ns = one->valid_until_ns;
+    }
+}
+
+static enum code payment_run(struct office *office, struct office_payment *one, int64_t time_ns,
+                             bool *recorded)
+{
+    if (one->known) {
+        return one->code;
+    }
+    one->code = payment_judge(office, one, time_ns);
+    if (one->code == CODE_OK) {
+        rules_apply(office, one, time_ns);
+    }
+    one->known = one->code != CODE_NOT_ALLOWED;
+    *recorded = one->known;
+    return one->code;
+}
+
+/* ---- steps ---------------------------------------------------------------------------------- */
+
+static bool has_enough(const struct office *office, const struct office_payment *one)
+{
+    bool enough = true;
+    for (uint32_t i = 0; i < OFFICE_RULES; i++) {
+        uint32_t count = 0;
+        for (uint32_t user = OFFICE_CLERK; user <= OFFICE_BOT; user++) {
+            count += rules[i].names[user] && one->approved[user] && is_live(office, user) ? 1 : 0;
+        }
+        enough = enough && (!one->beyond[i] || count >= rules[i].need);
+    }
+    return enough;
+}
+
+static enum code step_right(const struct office_payment *one, enum payment_step step, uint32_t user,
+                            int64_t time_ns)
+{
+    const bool named =
+        (one->beyond[0] && rules[0].names[user]) || (one->beyond[1] && rules[1].names[user]);
+    /* Whoever sends it, it is the clerk's right that he uses. */
+    const bool counts = named && user != one->sender && user != OFFICE_CLERK && user != OFFICE_BOT;
+    if (step == STEP_DEADLINE) {
+        return time_ns >= one->ends_ns ? CODE_OK : CODE_NOT_ALLOWED;
+    }
+    if (!one->known || (!named && user != one->sender && user != OFFICE_CLERK)) {
+        return CODE_NOT_FOUND;
+    }
+    return (step == STEP_APPROVE ? counts : named || user == one->sender) ? CODE_OK
+                                                                          : CODE_NOT_ALLOWED;
+}
+
+static enum code step_run(struct office *office, const struct command *command, int64_t time_ns,
+                          bool *recorded)
+{
+    struct office_payment *one = office_payment(office, &command->payment.id);
+    const uint32_t user = (uint32_t)command->sender.user;
+    const enum code right = step_right(one, command->payment.step, user, time_ns);
+    if (right != CODE_OK || one->wait != PAYMENT_PENDING) {
+        return right != CODE_OK ? right : one->code;
+    }
+    *recorded = true;
+    if (time_ns >= one->ends_ns || command->payment.step == STEP_REJECT) {
+        one->wait = time_ns >= one->ends_ns ? PAYMENT_LAPSED : PAYMENT_REFUSED;
+        one->code = CODE_NOT_APPROVED;
+        return one->code;
+    }
+    const bool again = one->approved[user];
+    one->approved[user] = true;
+    if (!has_enough(office, one)) {
+        *recorded = !again;
+        return CODE_OK;
+    }
+    one->code = office->user_frozen[one->sender] || office->user_frozen[OFFICE_CLERK]
+                    ? CODE_NOT_APPROVED
+                : office->account_frozen[one->from] ? CODE_ACCOUNT_FROZEN
+                                                    : CODE_OK;
+    one->wait = one->code == CODE_OK ? PAYMENT_APPROVED : PAYMENT_REFUSED;
+    return one->code;
+}
+
+/* Gives whether that is a change. */
+static bool frozen_set(bool *flags, const char *const *names, const struct ref *ref, bool frozen)
+{
+    uint64_t number = ref->number;
+    while (ref->number == 0 && !text_equal(ref->text, text_of(names[number]))) {
+        number++;
+    }
+    const bool before = flags[number];
+    flags[number] = frozen;
+    return before != frozen;
+}
+
+enum code office_run(struct office *office, const struct command *command, int64_t time_ns,
+                     bool *recorded)
+{
+    if (command->kind != COMMAND_PAYMENT) {
+        *recorded =
+            command->kind == COMMAND_USER_UPDATE
+                ? frozen_set(office->user_frozen, users, &command->user_update.user,
+                             command->user_update.frozen)
+                : frozen_set(office->account_frozen, accounts, &command->account_update.account,
+                             command->account_update.state == ACCOUNT_FROZEN);
+        return CODE_OK;
+    }
+    *recorded = false;
+    if (!is_live(office, (uint32_t)command->sender.user)) {
+        return CODE_KEY_UNKNOWN;
+    }
+    return command->payment.step != STEP_NONE
+               ? step_run(office, command, time_ns, recorded)
+               : payment_run(office, office_payment(office, &command->payment.id), time_ns,
+                             recorded);
+}

@@ -1,0 +1,293 @@
+/*
+ * Payments that wait for approval: at random against the office's model, whose clerk, friend and
+ * bot approve for each other; then what that office does not have.
+ */
+#include "base/check.h"
+#include "ledger/internal.h"
+#include "ledger/read.h"
+#include "tests/support/check.h"
+#include "tests/support/follow_rig.h"
+#include "tests/support/model_office.h"
+#include "tests/support/users_rig.h"
+
+#define SECOND_NS ((int64_t)1000000000)
+enum { RUNS = 20, ROUNDS = 300, AT_ONCE_MAX = 5 };
+
+static struct driver driver;
+static struct office office;
+static struct outcome outcome;
+
+static enum code do_it(struct command command)
+{
+    return driver_do(&driver, &command, &outcome);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    office = (struct office){0};
+    driver_open(&driver);
+    driver_lead(&driver);
+    for (uint32_t i = 0; i < OFFICE_OPENING; i++) {
+        assert_int_equal(do_it(office_opening(i)), CODE_OK);
+    }
+    return 0;
+}
+
+/* With a scrub, and the ledger made anew from its records. */
+static int tear_down(void **state)
+{
+    (void)state;
+    driver_close(&driver);
+    return 0;
+}
+
+static void money_is(uint32_t number, int64_t posted, int64_t held)
+{
+    struct account account;
+    check_ok(ledger_begin(driver.ledger));
+    check_ok(store_account(driver.ledger->txn, number, &account));
+    assert_int_equal((int64_t)account_posted(&account), posted);
+    assert_int_equal((int64_t)account_held(&account), held);
+}
+
+/* ---- at random ------------------------------------------------------------------------------ */
+
+/* Gives how many seqs they take. */
+static uint64_t deadlines_run(int64_t time_ns)
+{
+    uint64_t seqs = 0;
+    for (uint32_t i = 1; i <= office.count; i++) {
+        bool recorded = false;
+        if (office.payments[i].wait == PAYMENT_PENDING) {
+            const struct command end = {.kind = COMMAND_PAYMENT,
+                                        .payment = {.id = office_id(i), .step = STEP_DEADLINE}};
+            (void)office_run(&office, &end, time_ns, &recorded);
+        }
+        seqs += recorded ? 1 : 0;
+    }
+    return seqs;
+}
+
+/* Several requests in one entry: the later ones see the earlier ones in the overlay alone. */
+static void round_run(uint64_t *random)
+{
+    static struct command commands[AT_ONCE_MAX];
+    struct call *calls[AT_ONCE_MAX];
+    const uint64_t count = 1 + test_random(random) % AT_ONCE_MAX;
+    uint64_t seq = driver_seq(&driver);
+    driver.now_ns += (int64_t)(1 + test_random(random) % 3) * SECOND_NS / 8;
+    for (uint64_t i = 0; i < count; i++) {
+        commands[i] = office_draw(&office, test_random(random), driver.now_ns);
+        calls[i] = call_make(REQUEST_SINGLE, &commands[i], 1);
+        driver_submit(&driver, calls[i]);
+    }
+    driver_settle(&driver);
+    const int64_t time_ns = calls[0]->request.time_ns;
+    seq += deadlines_run(time_ns);
+    for (uint64_t i = 0; i < count; i++) {
+        bool recorded = false;
+        call_outcome(calls[i], 0, &outcome);
+        assert_int_equal(outcome.code, office_run(&office, &commands[i], time_ns, &recorded));
+        if (commands[i].kind == COMMAND_PAYMENT && outcome.seq != 0) {
+            assert_int_equal(outcome.replayed, !recorded);
+            assert_int_equal(outcome.status == PAYMENT_POSTED ? PAYMENT_PLAIN : outcome.status,
+                             office_payment(&office, &outcome.id)->wait);
+        }
+        seq += recorded ? 1 : 0;
+        call_free(calls[i]);
+    }
+    assert_int_equal(driver_seq(&driver), seq);
+    for (uint32_t account = OFFICE_SELLER; account <= OFFICE_SHOP; account++) {
+        money_is(account, office_posted(&office, account), office_held(&office, account));
+    }
+}
+
+static void the_office_agrees_with_its_model(void **state)
+{
+    uint64_t random = test_seed();
+    uint32_t ends[PAYMENT_STATUS_COUNT] = {0};
+    for (uint32_t run = 0; run < RUNS; run++) {
+        (void)set_up(state);
+        for (uint32_t round = 0; round < ROUNDS; round++) {
+            round_run(&random);
+            if (test_random(&random) % 50 == 0) {
+                driver_resign(&driver);
+                driver_lead(&driver);
+            }
+        }
+        for (uint32_t status = PAYMENT_APPROVED; status <= PAYMENT_LAPSED; status++) {
+            ends[status] += office_count(&office, status);
+        }
+        (void)tear_down(state);
+    }
+    assert_true(ends[PAYMENT_APPROVED] > 0 && ends[PAYMENT_REFUSED] > 0 &&
+                ends[PAYMENT_LAPSED] > 0);
+}
+
+/* ---- one by one ----------------------------------------------------------------------------- */
+
+static struct command step(enum payment_step which, uint64_t id, uint64_t user)
+{
+    return sent_by((struct command){.kind = COMMAND_PAYMENT,
+                                    .payment = {.id = uuid_of(id), .step = (uint8_t)which}},
+                   user, 1);
+}
+
+static void waits(struct command command)
+{
+    assert_int_equal(do_it(command), CODE_OK);
+    assert_int_equal(outcome.status, PAYMENT_PENDING);
+}
+
+static struct command large(uint64_t id, uint64_t user)
+{
+    return sent_by(make_payment(id, "seller", "shop", 200), user, user == 0 ? 0 : 1);
+}
+
+static enum code both_approve(uint64_t id)
+{
+    waits(step(STEP_APPROVE, id, OFFICE_ANNA));
+    return do_it(step(STEP_APPROVE, id, OFFICE_BEN));
+}
+
+/* Judged by itself at this time, as where the leader has not come to the end yet. */
+static enum code last_approval_at(int64_t time_ns)
+{
+    struct ledger *ledger = driver.ledger;
+    struct command command = step(STEP_APPROVE, 1, OFFICE_BEN);
+    struct item item = {0};
+    struct decision decision;
+    overlay_clear(&ledger->trial, &ledger->store_view.view);
+    classify(&ledger->trial.view, &command, &item);
+    ledger_execute(&ledger->trial.view, &(struct execution){.time_ns = time_ns},
+                   driver_seq(&driver) + 1, &command, TEXT("unread"), &decision);
+    overlay_clear(&ledger->trial, &ledger->store_view.view);
+    return decision.code;
+}
+
+static void at_the_deadline_it_is_too_late(void **state)
+{
+    (void)state;
+    waits(large(1, OFFICE_CLERK));
+    const int64_t ends_ns = outcome.time_ns + 4 * SECOND_NS;
+    waits(step(STEP_APPROVE, 1, OFFICE_ANNA));
+    assert_int_equal(last_approval_at(ends_ns - 1), CODE_OK);
+    assert_int_equal(last_approval_at(ends_ns), CODE_NOT_APPROVED);
+    driver.now_ns = ends_ns;
+    driver_settle(&driver); /* nobody asks for anything */
+    money_is(OFFICE_SELLER, 0, 0);
+}
+
+static void nothing_goes_round_the_wait(void **state)
+{
+    (void)state;
+    waits(large(1, OFFICE_CLERK));
+    assert_int_equal(do_it(make_capture(2, 1, 0)), CODE_ORIGINAL_DIFFERS);
+    assert_int_equal(do_it(make_release(3, 1)), CODE_ORIGINAL_DIFFERS);
+    assert_int_equal(do_it(make_refund(4, 1, 0)), CODE_ORIGINAL_DIFFERS);
+    assert_int_equal(do_it(make_hold(5, "seller", "shop", 200, 9)), CODE_APPROVAL_NEEDED);
+    assert_int_equal(do_it(make_update("shop", ACCOUNT_CLOSED)), CODE_ACCOUNT_NOT_EMPTY);
+    const struct command items[] = {make_refund(6, 1, 0), make_refund(7, 1, 0), large(8, 0)};
+    for (uint32_t first = 0; first <= 2; first += 2) {
+        struct call *call = call_make(REQUEST_ATOMIC, items + first, 3 - first);
+        driver_call(&driver, call);
+        assert_int_equal(call_code(call, 0),
+                         first == 0 ? CODE_ORIGINAL_DIFFERS : CODE_APPROVAL_NEEDED);
+        call_free(call);
+    }
+    assert_int_equal(do_it((struct command){.kind = COMMAND_RULE_END, .rule_end = {TEXT("each")}}),
+                     CODE_OK);
+    money_is(OFFICE_SELLER, 0, 200);
+    assert_int_equal(both_approve(1), CODE_OK);
+    money_is(OFFICE_SELLER, -200, 0);
+}
+
+static void a_client_names_nothing_but_the_id(void **state)
+{
+    (void)state;
+    waits(large(1, OFFICE_CLERK));
+    struct command forged[] = {large(1, OFFICE_ANNA), step(STEP_DEADLINE, 1, OFFICE_ANNA),
+                               step(STEP_APPROVE, 1, OFFICE_ANNA)};
+    forged[0].payment.step = STEP_APPROVE;
+    for (uint32_t i = 0; i < ARRAY_COUNT(forged); i++) {
+        struct call *call = call_make(i < 2 ? REQUEST_SINGLE : REQUEST_ATOMIC, &forged[i], 1);
+        driver_call(&driver, call);
+        assert_int_equal(call->request.code, CODE_INVALID_REQUEST);
+        call_free(call);
+    }
+}
+
+static void the_sender_needs_his_right_to_the_end(void **state)
+{
+    (void)state;
+    waits(large(1, OFFICE_FRIEND));
+    waits(large(2, OFFICE_CLERK));
+    waits(large(3, 0));
+    struct command anew = office_opening(OFFICE_OPENING - 2);
+    assert_int_equal(
+        do_it((struct command){.kind = COMMAND_MANDATE_END, .rule_end = {anew.rule_create.id}}),
+        CODE_OK);
+    anew.rule_create.id = TEXT("clerk:3");
+    assert_int_equal(do_it(anew), CODE_OK);
+    assert_int_equal(both_approve(1), CODE_NOT_APPROVED);
+    assert_int_equal(do_it(make_key_end("clerk", 1)), CODE_OK);
+    assert_int_equal(both_approve(2), CODE_NOT_APPROVED);
+    assert_int_equal(do_it(make_user("root", ROLE_ADMIN, NULL)), CODE_OK);
+    assert_int_equal(do_it(sent_by(make_access(true), OFFICE_BOT + 1, 1)), CODE_OK);
+    assert_int_equal(both_approve(3), CODE_NOT_APPROVED);
+    waits(large(4, OFFICE_BOT + 1));
+    driver.now_ns += 5 * SECOND_NS;
+    driver_settle(&driver); /* a deadline needs nobody's key */
+    money_is(OFFICE_SELLER, 0, 0);
+}
+
+static u128 refunded(uint64_t seq)
+{
+    static struct payment_shown view;
+    check_ok(read_payment(driver.ledger->txn, seq, &view));
+    return view.taken[0];
+}
+
+static void a_forced_refund_waits_too(void **state)
+{
+    (void)state;
+    struct command paid = make_payment(1, "shop", "seller", 300);
+    add_leg(&paid, "shop", "seller", 5);
+    assert_int_equal(do_it(paid), CODE_OK);
+    const uint64_t seq = outcome.seq;
+    assert_int_equal(do_it(make_update("seller", ACCOUNT_FROZEN)), CODE_OK);
+    struct command refund = make_refund(2, 1, 0);
+    refund.payment.force = true;
+    waits(refund);
+    assert_true(refunded(seq) == 0);
+    assert_int_equal(do_it(make_refund(3, 1, 0)), CODE_EXCEEDS_ORIGINAL);
+    assert_int_equal(both_approve(2), CODE_OK);
+    assert_true(refunded(seq) == 300);
+    money_is(OFFICE_SELLER, 0, 0);
+}
+
+static void a_chain_through_an_empty_account_can_not_wait(void **state)
+{
+    (void)state;
+    assert_int_equal(do_it(make_account("empty", "EUR", false, 0)), CODE_OK);
+    struct command chain = make_payment(1, "seller", "empty", 200);
+    add_leg(&chain, "empty", "shop", 200);
+    assert_int_equal(do_it(chain), CODE_INSUFFICIENT_FUNDS);
+    money_is(OFFICE_SELLER, 0, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_office_agrees_with_its_model),
+        cmocka_unit_test_setup_teardown(at_the_deadline_it_is_too_late, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nothing_goes_round_the_wait, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_client_names_nothing_but_the_id, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_sender_needs_his_right_to_the_end, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_forced_refund_waits_too, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_chain_through_an_empty_account_can_not_wait, set_up,
+                                        tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
