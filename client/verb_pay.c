@@ -135,7 +135,9 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
                                        : member_amount(row, "available", pay->money.scale, text));
         table_cell(&table, pay->money.currency);
     }
-    table_print(&table, console->out);
+    if (rows != NULL && value_count(rows) > 0) { /* an agent sees none */
+        table_print(&table, console->out);
+    }
     table_deinit(&table);
 }
 

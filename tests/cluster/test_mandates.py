@@ -1,4 +1,5 @@
 """Mandates and rules as people use them: the command line, lists, events, a new day."""
+import asyncio
 import json
 import time
 
@@ -8,6 +9,7 @@ from harness import case
 from test_access import close, new_user
 from test_cli import REFUSED, USAGE, pay_tool
 from test_clocks import DAY_S, clocks
+from test_sight import pushed_until
 
 DAILY = ("--debit", "carol", "--credit", "shop:*", "--max", "50.00 EUR", "--per", "day")
 
@@ -61,7 +63,8 @@ async def a_till_only_takes_payments(run):
     key = pay_tool(cluster, "mandate", "create", "till", "--debit", "customer:*", "--credit",
                    "shop:1").stdout.strip()
     assert "till" not in close(cluster)
-    tool_as(cluster, key, "pay", "customer:7", "shop:1", "19.99 EUR")
+    paid = tool_as(cluster, key, "pay", "customer:7", "shop:1", "19.99 EUR").stdout
+    assert "posted" in paid and "available" not in paid, paid
     for words in (("pay", "shop:1", "customer:7", "1 EUR"), ("pay", "customer:7", "bank", "1 EUR"),
                   ("pay", "carol", "shop:1", "1 EUR"), ("account", "open", "till", "EUR"),
                   ("mandate", "create", "till", "--debit", "carol"), ("mandate", "end", early)):
@@ -109,6 +112,20 @@ async def each_sees_what_concerns_him(run):
         assert await ids(client, "rule") == rules, user
 
 
+@case()
+async def a_follower_is_told_of_a_rule_that_is_not_written_yet(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    client, follower = await run.client(cluster), await run.client(cluster)
+    await follower.call("account.list")  # now the file has the accounts
+    await follower.call("event.subscribe", {"types": ["payment.refused"]})
+    _, reply = await asyncio.gather(
+        client.call("rule.create", {"id": "none", "debit": "*", "currency": "EUR", "max": "0"}),
+        client.reply("payment.create", payment("carol", "shop:1", 1)))
+    (event,) = await pushed_until(follower, reply["error"]["data"]["seq"])
+    assert event["error"]["data"]["rule"] == "none", event
+
+
 @case(90)
 async def an_idle_ledger_knows_that_a_new_day_has_begun(run):
     cluster = run.cluster()
@@ -130,6 +147,8 @@ async def an_idle_ledger_knows_that_a_new_day_has_begun(run):
     async def has(amount):
         return (await bot.settled("mandate.list", {}))["mandates"][0]["available"] == amount
     assert await has("1200")
+    times = {(await bot.call("mandate.list"))["time"] for _ in range(10)}
+    assert len(times) == 10, f"each list is as of now, not of the last write: {times}"
     for number in cluster.nodes:
         shift(number, 2 * DAY_S + DAY_S // 2 - int(time.time()) % DAY_S)
     await wait_until("a new day", 30, lambda: has("5000"))

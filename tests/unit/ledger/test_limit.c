@@ -115,7 +115,7 @@ static void a_hold_does_not_wait_for_approval(void **state)
     EXPECT(ADMIN, rule, OK);
     EXPECT(ADMIN, make_rule("cap", "alice", 20, PERIOD_DAY), OK);
     EXPECT(ALICE, hold(21), LIMIT_EXCEEDED);
-    EXPECT(ALICE, hold(11), APPROVAL_NEEDED);
+    assert_int_equal(do_by(ALICE, hold(11)), CODE_APPROVAL_NEEDED);
     assert_true(text_equal(outcome.subject, TEXT("big")));
     EXPECT(ALICE, hold(10), OK);
 }

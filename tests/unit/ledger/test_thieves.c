@@ -60,6 +60,7 @@ static void mandates_give(void)
             limited_to(make_mandate("carol:tight", "bot", "savings", ""), ALLOWANCE, PERIOD_TOTAL),
             CAROL, 1),
         sent_by(make_mandate("gone:left", "mallory", "*", ""), GONE, 1),
+        make_mandate("unnamed", "bot", "mallory", ""),
         make_mandate("olga:held", "olga", "*", ""),
         make_mandate("ended", "bot", "*", ""),
         make_mandate_end("ended")};
