@@ -153,11 +153,6 @@ static void request_arrives(void *data)
     world_after(MICROSECONDS, process, request_run, request);
 }
 
-void door_send(struct process *process, const char *text)
-{
-    door_send_as(process, (struct sender){0}, text);
-}
-
 void door_send_as(struct process *process, struct sender sender, const char *text)
 {
     struct request *request = malloc(sizeof(*request));

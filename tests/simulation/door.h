@@ -9,9 +9,8 @@
 
 void door_process_up(struct process *process);
 void door_process_down(struct process *process);
-/* Sends a request; replies come to clients_receive, the end of the connection to clients_lost. */
-void door_send(struct process *process, const char *text);
-/* The same as somebody who has logged in: the door asks nothing, his rights are the ledger's. */
+/* Sends a request, as whoever has logged in; user 0: nobody. Replies come to clients_receive, the
+ * end of the connection to clients_lost. */
 void door_send_as(struct process *process, struct sender sender, const char *text);
 
 #endif
