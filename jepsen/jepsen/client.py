@@ -3,12 +3,14 @@
 The threads of the pool are bound to nodes. A thread without a connection takes no operations, so
 that
 the offered load goes to the nodes that take it; a thread whose node hangs is stuck for the time
-limit.
+limit. Operations with a key go over connections that logged in once, and stay when the key ends.
 """
 
 import asyncio
+import base64
 import collections
 import contextlib
+import hashlib
 import itertools
 import json
 
@@ -21,6 +23,16 @@ ERRORS = (OSError, asyncio.TimeoutError, websockets.exceptions.WebSocketExceptio
 MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 RECONNECT_S = 0.15
 PREFERENCE_WAIT_S = 2.0  # so long an operation waits for a thread on the node that it wants
+LOGINS_KEPT = 200  # idle connections with a key
+
+
+def secret(key):
+    """The text of the key that the history calls "USER/NUMBER"."""
+    return "plk1_" + base64.urlsafe_b64encode(hashlib.sha256(key.encode()).digest()).decode()[:-1]
+
+
+def fingerprint(key):
+    return hashlib.sha256(secret(key).encode()).hexdigest()
 
 
 class Lost(Exception):
@@ -87,13 +99,14 @@ class Ask:
     or
     None where it was never sent."""
 
-    __slots__ = ("f", "value", "node", "session", "done", "queued_at")
+    __slots__ = ("f", "value", "node", "session", "key", "done", "queued_at")
 
-    def __init__(self, f, value, node=None, session=None, done=None):
+    def __init__(self, f, value, node=None, session=None, key=None, done=None):
         self.f = f
         self.value = value
         self.node = node
         self.session = session
+        self.key = key
         self.done = done
         self.queued_at = 0.0
 
@@ -118,6 +131,7 @@ class Pool:
         self.busy = 0
         self.sent = self.shed = 0
         self.tasks = []
+        self.logins = {}  # idle Link -> (node, key), the longest idle first
 
     def start(self):
         for thread in range(self.concurrency):
@@ -128,6 +142,8 @@ class Pool:
         for task in self.tasks:
             task.cancel()
         await asyncio.gather(*self.tasks, return_exceptions=True)
+        while self.logins:
+            await self.logins.popitem()[0].close()
 
     @property
     def backlog(self):
@@ -212,11 +228,14 @@ class Pool:
         fields = {"node": node, "phase": self.phase}
         if ask.session is not None:
             fields["session"] = ask.session
+        if ask.key is not None:
+            fields["key"] = ask.key
         self.history.invoke(process, ask.f, ask.value, **fields)
         self.sent += 1
         good = True
         try:
-            reply = await link.call(method, ask.value, self.timeout_s)
+            reply = await (self._call_with_key(node, ask.key, method, ask.value) if ask.key
+                           else link.call(method, ask.value, self.timeout_s))
             if "result" in reply:
                 record = self.history.complete(process, result=reply["result"])
             else:
@@ -229,6 +248,28 @@ class Pool:
             good = False
         ask.finish(record)
         return good
+
+    async def _call_with_key(self, node, key, method, params):
+        """The reply, or that to the login where this is refused. Raises Lost."""
+        link = next((one for one, of in self.logins.items() if of == (node, key) and one.usable),
+                    None)
+        logged_in = self.logins.pop(link, None) is not None
+        link = link or await self._connect(node)
+        if link is None:
+            raise Lost("connect")
+        try:
+            if not logged_in:
+                reply = await link.call("session.login", {"key": secret(key)}, self.timeout_s)
+                if "error" in reply:
+                    return reply
+            reply = await link.call(method, params, self.timeout_s)
+            self.logins[link] = (node, key)
+            link = next(iter(self.logins)) if len(self.logins) > LOGINS_KEPT else None
+            self.logins.pop(link, None)
+            return reply
+        finally:
+            if link is not None:
+                await link.close()
 
     async def settle(self, asks, seconds, seen=None):
         """Executes all until each is answered ok; returns the Asks that were not. seen(ask,

@@ -30,6 +30,7 @@ An operation
     phase    "setup" (currencies, accounts, money), "main", "final" (after healing and a pause)
     session  optional: whoever carries `min_seq` from one operation to the next, across nodes and
              processes; a session's operations follow one another
+    key      optional: "USER/NUMBER", the key that it was sent with
     result   completion: the JSON-RPC result verbatim (seq, term, time, replayed, balances ...)
     error    completion: the JSON-RPC error's `data` verbatim (code, param, recorded, retryable,
              seq, term, time, replayed), or {"code": one of CLIENT_ERRORS}
@@ -59,6 +60,8 @@ Kinds by workload
                  an account whose last answer was lost; list-payments of `account`, `original`,
                  `status`; read-account and list-accounts with `at`; statement. The final phase
                  lists the payments of all payees, where the ends of holds are.
+    authority    transfer, approve, reject with `key`; without one create-user, and create- and end-
+                 of key, mandate, rule.
 
 The final phase, every workload: read-payment of every id attempted, on any one node, linearizable,
 again until it is answered; then on every node list-accounts (all pages), totals, info and digest.
@@ -118,6 +121,15 @@ KINDS = {
     "upgrade": ("cluster.upgrade", True),
     "transfer": ("payment.create", True),
     "batch": ("payment.batch", True),
+    "create-user": ("user.create", True),
+    "create-key": ("key.create", True),
+    "end-key": ("key.end", True),
+    "create-mandate": ("mandate.create", True),
+    "end-mandate": ("mandate.end", True),
+    "create-rule": ("rule.create", True),
+    "end-rule": ("rule.end", True),
+    "approve": ("payment.approve", True),
+    "reject": ("payment.reject", True),
     "read-account": ("account.get", False),
     "read-payment": ("payment.get", False),
     "list-currencies": ("currency.list", False),

@@ -22,6 +22,7 @@ Cell = collections.namedtuple("Cell", "workload faults nodes window_s",
 CI = [
     Cell("transfer", "partition,kill", 3),
     Cell("holds", "tasks", 3),
+    Cell("authority", "partition,kill", 3),
     Cell("set", "power-cut,slow-disk", 3),
     Cell("register", "pause,partition", 3),
     Cell("idempotency", "packet,disk-full,io-error", 3),
@@ -41,6 +42,7 @@ FULL = [Cell(workload, faults, nodes) for nodes, rows in (
         "idempotency": ("partition", "packet", "kill", "power-cut", DISKS, "all"),
         "set": ("partition", "kill", "power-cut", DISKS, "bit-flip", "all", "join", "resize"),
         "session": ("partition", "packet", "kill", "pause", "all"),
+        "authority": ("partition", "kill", "pause", "power-cut", "clock", "all", TASKS),
     }),
     (5, {
         "transfer": ("partition", "kill,pause", "power-cut", "all", TASKS),

@@ -13,7 +13,7 @@ class Op:
     """One operation of a client, invocation and completion together."""
 
     __slots__ = ("index", "end_index", "begin", "end", "told", "type", "process", "f", "value",
-                 "node", "phase", "session", "result", "error", "seq")
+                 "node", "phase", "session", "key", "result", "error", "seq")
 
     def __init__(self, record):
         self.index = record["index"]
@@ -24,6 +24,7 @@ class Op:
         self.node = record.get("node")
         self.phase = record.get("phase", "main")
         self.session = record.get("session")
+        self.key = record.get("key")
         self.end_index = None
         self.end = NEVER
         self.told = NEVER  # when the client stopped waiting, an answer or not
@@ -63,6 +64,7 @@ class Op:
     def __str__(self):
         subject = self.value.get("id") or self.value.get("account") or ""
         mode = "".join(f" {k}={self.value[k]}" for k in ("min_seq", "stale") if k in self.value)
+        mode += f" key={self.key}" if self.key else ""
         answer = self.code or ("no answer" if self.result is None else "ok")
         at = f" at seq {self.seq}" if self.seq is not None else ""
         end = "never answered" if self.end == NEVER else f"{self.end / 1e9:.6f} s"
@@ -134,6 +136,7 @@ class Run:
         self.exits = []  # (time, value)
         self.problems = []  # (time, text)
         self.events = {}  # seq -> the event, as it was first told
+        self.first_told = {}  # seq -> when
         self.feeds = []  # (time, value)
         self.backups = []  # (time, value)
         self.restores = []  # (time, value)
@@ -170,6 +173,7 @@ class Run:
             return
         if f == "event":
             self.events[value["seq"]] = value
+            self.first_told[value["seq"]] = time
             return
         lists = {"status": self.statuses, "digest": self.digests, "node-start": self.starts,
                  "node-exit": self.exits, "problem": self.problems, "feed": self.feeds,

@@ -12,6 +12,7 @@ import time
 import traceback
 
 from . import (
+    authority,
     availability,
     bank,
     events,
@@ -43,6 +44,7 @@ ALL = {
     "linearizable": linearizable,
     "session": session,
     "events": events,
+    "authority": authority,
     "tasks": tasks,
     "replicas": replicas,
     "leaders": leaders,
@@ -52,10 +54,18 @@ ALL = {
 }
 
 
+def fitting(run):
+    """The names of the checkers for a run. The model knows no users, and one seq of a payment:
+    where there are limits and approvals, `authority` goes through the events in its place."""
+    by_model = {"replay", "sequence", "idempotency"}
+    left_out = by_model if run.settings.get("workload") == "authority" else {"authority"}
+    return [name for name in ALL if name not in left_out]
+
+
 def check_all(run, names=None):
     """{"valid": the worst, "checkers": {name: result}}; a checker that breaks is unknown."""
     with without_collector():
-        results = {name: _check(run, name) for name in names or ALL}
+        results = {name: _check(run, name) for name in names or fitting(run)}
     return {"valid": worst(r["valid"] for r in results.values()), "checkers": results}
 
 

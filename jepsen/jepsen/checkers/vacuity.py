@@ -37,6 +37,8 @@ BY_WORKLOAD = {
     "register": {"registers": 3},
     "session": {"session_switches": 50},
     "holds": {"followers": 20, "contested": 100},
+    # Ends are rare, and much is meant to be turned away; authority.py has guards of its own.
+    "authority": {"ok_per_kind": 5, "ok_percent": 45},
 }
 WINDOW_SHORT_S = 2.0  # shorter windows need not have seen payments
 

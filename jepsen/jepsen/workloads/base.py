@@ -88,7 +88,7 @@ class Base:
         if not self.again:
             return None
         ask = self.again.popleft()
-        return self.ask(ask.f, ask.value, session=ask.session)
+        return self.ask(ask.f, ask.value, session=ask.session, key=ask.key)
 
     # ---- the common setup ----------------------------------------------------------------------
 
