@@ -461,6 +461,7 @@ SHOWN = 4  # flips that a proof names
 class BitFlip(Fault):
     name = "bit-flip"
     BITS = {"log": 4, "ledger": 64}
+    MENDED_S = 30
 
     def aim(self):
         self.targets = choose(self.cluster, self.rng, "one")
@@ -485,6 +486,14 @@ class BitFlip(Fault):
         self.cluster.release(node)
         return {"effective": stands, "proof": self.text}
 
+    async def last(self, seconds):
+        """A node that gives its log up has no vote until the others have taken it in anew."""
+        await asyncio.sleep(seconds)
+        node, deadline = self.targets[0], time.monotonic() + self.MENDED_S
+        while node.ended_for_good is None and node.name not in self.cluster.voters(node) \
+                and time.monotonic() < deadline:
+            await asyncio.sleep(0.1)
+
     async def stop(self):
         node = self.targets[0]
         status, runs = node.ended_for_good, node.alive
@@ -500,7 +509,7 @@ class BitFlip(Fault):
             # It may have voted since: only the flipped bytes may be mended.
             for flip in self.flips:
                 flip.undo()
-            end = "it ran with it" if runs else f"it ran, and ended with status {status}"
+            end = "it ran on" if runs else f"it ran, and ended with status {status}"
         shutil.rmtree(self.copy)
         self.cluster.release(node)
         self.excuse(False)

@@ -37,7 +37,8 @@ class Flip:
 def kinds_of_files(directory):
     """{"ledger": [LMDB's data], "log": [raft's segments]} of a data directory."""
     found = {"ledger": [], "log": []}
-    for folder, _, names in os.walk(directory):
+    for folder, below, names in os.walk(directory):
+        below[:] = [name for name in below if "." not in name]  # set aside, as raft.old
         for name in sorted(names):
             path = os.path.join(folder, name)
             if name == "data.mdb":

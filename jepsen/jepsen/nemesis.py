@@ -90,7 +90,7 @@ class Nemesis:
             other = await self._start(window["companion"], fault)
             await asyncio.sleep(COMPANION_S)
             await self._stop(*other)
-            await asyncio.sleep(COMPANION_AFTER_S)
+            await fault.last(COMPANION_AFTER_S)
         else:
             await fault.last(window["duration_s"])
         await self._stop(fault, value, done)

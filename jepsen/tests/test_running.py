@@ -164,7 +164,8 @@ class Files(unittest.TestCase):
 
     def test_raft_segments_and_the_ledger_are_told_apart(self):
         with tempfile.TemporaryDirectory() as directory:
-            for name in ("data.mdb", "lock.mdb", "open-1", "metadata1",
+            os.mkdir(os.path.join(directory, "raft.old"))
+            for name in ("data.mdb", "lock.mdb", "open-1", "metadata1", "raft.old/open-2",
                          "0000000000000001-0000000000000155", "snapshot-1-2-3"):
                 with open(os.path.join(directory, name), "wb"):
                     pass
