@@ -87,6 +87,7 @@ async def install(machine):
     assert (machine.unit("ActiveState"), machine.unit("ExecMainStatus")) == ("failed", "65")
     machine.sh(f"""for n in 1 2 3; do {AS_USER} payledgerd format {NODE} $n; done
         for n in 1 3; do systemd-run --uid payledger payledgerd start {NODE} $n; done
+        {AS_USER} payledgerd test {NODE} 2
         systemctl enable --now payledger
         curl -f http://127.0.0.1:2347/livez
         {PAY} currency create EUR 2
