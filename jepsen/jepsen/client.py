@@ -54,7 +54,8 @@ class Link:
     async def open(cls, url, timeout_s=2):
         socket = await asyncio.wait_for(websockets.connect(
             url, subprotocols=["payledger.v1"], compression=None, max_size=MESSAGE_BYTES_MAX,
-            ping_interval=None, close_timeout=0.2, open_timeout=timeout_s), timeout_s + 1)
+            max_queue=None, ping_interval=None, close_timeout=0.2, open_timeout=timeout_s),
+            timeout_s + 1)
         return cls(socket)
 
     async def __aenter__(self):
