@@ -4,12 +4,27 @@
  */
 #include "base/check.h"
 #include "base/limits.h"
+#include "gateway/route.h"
 #include "gateway/websocket.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_names(const struct http_message *message)
+{
+    static const char *const listed[] = {"https://pay.example", "http://[::1]:8080"};
+    struct origins origins;
+    origins_init(&origins);
+    origins_set(&origins, listed, ARRAY_COUNT(listed));
+    const struct gateway_options options = {.name = "node.example", .origins = &origins};
+    if (route_host_allowed(&options, message->host) && message->origin.data != NULL) {
+        (void)route_origin_own(&options, message->origin, message->host);
+        (void)route_origin_listed(&options, message->origin);
+    }
+    origins_deinit(&origins);
+}
 
 static void check_message(const struct http_message *message)
 {
@@ -27,6 +42,8 @@ static void check_message(const struct http_message *message)
     }
     (void)http_media_type_is(message->content_type, "application/json");
     (void)http_origin_matches_host(message->origin, message->host, false);
+    (void)http_list_has(message->accept, "text/event-stream");
+    check_names(message);
     buffer_deinit(&out);
 }
 
