@@ -2,6 +2,7 @@
 #include "ledger/access.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 #include <string.h>
 
@@ -20,7 +21,8 @@ bool pattern_valid(struct text pattern)
     }
     const struct text prefix = {.data = pattern.data, .size = pattern.size - 1};
     return prefix.size == 0 || (pattern.size <= ACCOUNT_ID_BYTES_MAX && account_id_valid(prefix) &&
-                                memchr(":._-", prefix.data[prefix.size - 1], 4) != NULL);
+                                (memchr(":._-", prefix.data[prefix.size - 1], 4) != NULL ||
+                                 MUTANT("prefix-without-border")));
 }
 
 bool pattern_takes(struct text pattern, struct text account)

@@ -5,6 +5,7 @@
 #include "ledger/commands.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 /* A key that was made before, also one that has ended: making it again changes nothing. */
 bool key_create_seen(struct view *view, const struct command *command, struct seen *seen)
@@ -144,6 +145,9 @@ void key_end_effect(struct view *view, const struct command *command, struct dec
         return;
     }
     key_remove(&user, command->key_end.number);
+    if (MUTANT("key-number-reused") && command->key_end.number == user.keys_made) {
+        user.keys_made--;
+    }
     user.changed_seq = decision->seq;
     state_user_put(view, &user);
 }

@@ -4,6 +4,7 @@
 #include "ledger/read_internal.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/commands.h"
 #include "ledger/record.h"
 #include "ledger/user_shown.h"
@@ -334,7 +335,7 @@ static enum status run_for_asker(struct run *run, struct user *user)
         run->head.code = CODE_KEY_UNKNOWN;
         return STATUS_OK;
     }
-    run->viewer = sight_viewer(user);
+    run->viewer = MUTANT("reads-see-all") ? NULL : sight_viewer(user);
     if (run->viewer != NULL && !heeds_sight(run->query->kind)) {
         run->head.code = CODE_NOT_ALLOWED;
         return STATUS_OK;

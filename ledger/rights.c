@@ -2,6 +2,7 @@
 #include "ledger/rights.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/rule.h"
 
 /* Commands that the leader makes itself have no sender, and need none. */
@@ -17,7 +18,7 @@ bool rights_user(struct view *view, uint64_t number, struct user *user)
     if (!state_user(view, number, user)) {
         return false;
     }
-    if (user_is_lent(user)) {
+    if (user_is_lent(user) && !MUTANT("maker-not-asked")) {
         if (!state_user(view, user->maker, &maker)) {
             return false;
         }
@@ -38,23 +39,24 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
     if (sender_is_local(sender)) {
         return CODE_OK;
     }
-    struct user user;
-    const struct user_key *key =
-        rights_user(view, sender->user, &user) ? user_key_find(&user, sender->key) : NULL;
-    if (key == NULL || time_ns >= key->until_ns) {
+    const bool live = rights_user(view, sender->user, payer);
+    const struct user_key *key = live ? user_key_find(payer, sender->key) : NULL;
+    if (!live || ((key == NULL || time_ns >= key->until_ns) && !MUTANT("key-asked-at-login"))) {
         return CODE_KEY_UNKNOWN;
     }
-    if (user.role == ROLE_ADMIN) {
+    if (payer->role == ROLE_ADMIN) {
+        payer->number = 0;
         return CODE_OK;
     }
     /* Approvers may have any role: the rules that name them are asked (ledger/approval.c). */
-    const bool is_step = command->kind == COMMAND_PAYMENT && command->payment.step != STEP_NONE;
-    if (!is_step && ((row->roles & 1U << user.role) == 0 ||
-                     (row->allowed != NULL && !row->allowed(view, command, &user)))) {
-        return CODE_NOT_ALLOWED;
+    if (command->kind == COMMAND_PAYMENT && command->payment.step != STEP_NONE) {
+        return CODE_OK;
     }
-    *payer = user;
-    return CODE_OK;
+    const bool has_role = (row->roles & 1U << payer->role) != 0 ||
+                          (MUTANT("reader-makes-users") && command->kind == COMMAND_USER_CREATE);
+    return has_role && (row->allowed == NULL || row->allowed(view, command, payer))
+               ? CODE_OK
+               : CODE_NOT_ALLOWED;
 }
 
 /* ---- the finer rights of commands' rows ----------------------------------------------------- */

@@ -22,7 +22,8 @@ bool rights_user(struct view *view, uint64_t number, struct user *user);
 /*
  * The first check of every command: key, user, role, and what its row says of finer rights. Else
  * CODE_LOGIN_REQUIRED, CODE_KEY_UNKNOWN or CODE_NOT_ALLOWED, which are never recorded. *payer is
- * who pays only from his own accounts; its number is 0 where the sender may pay from all.
+ * who pays only from his own accounts; its number is 0 where the sender may pay from all. After a
+ * refusal it means nothing.
  */
 enum code rights_judge(struct view *view, const struct command *command, int64_t time_ns,
                        struct user *payer);

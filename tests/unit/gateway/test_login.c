@@ -239,6 +239,32 @@ static void test_who_comes_from_elsewhere_needs_a_key(void **state)
     atomic_store(&client_address, NULL);
 }
 
+static enum status limited_login(void *data, const struct digest *fingerprint, struct login *login)
+{
+    const enum status status = fake_node_backend(data).login(data, fingerprint, login);
+    login->user = (struct user){.number = login->sender.user, .role = ROLE_PAY};
+    return status;
+}
+
+static void test_the_whole_is_for_who_sees_all(void **state)
+{
+    (void)state;
+    struct rig *rig = closed_rig(ROLE_PAY);
+    rig->options.backend.login = limited_login;
+    rig_start(rig);
+    struct peer peer;
+    atomic_store(&client_address, "192.0.2.7");
+    peer_open(&peer, rig->port, NULL);
+    assert_int_equal(get_metrics(&peer, BEARER(FAKE_KEY)), 403);
+    (void)post(&peer, BEARER(FAKE_KEY),
+               "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"cluster.status\"}");
+    check_has(&peer, "\"not_allowed\"");
+    check_has(&peer, "\"method\":\"cluster.status\"");
+    peer_close(&peer);
+    rig_close(rig);
+    atomic_store(&client_address, NULL);
+}
+
 static void test_insecure_open_ends_when_the_cluster_is_closed(void **state)
 {
     (void)state;
@@ -484,6 +510,7 @@ static void test_the_role_is_looked_at(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_whole_is_for_who_sees_all),
         cmocka_unit_test(test_a_closed_cluster_wants_a_key),
         cmocka_unit_test(test_a_wrong_key_is_refused_by_an_open_cluster_too),
         cmocka_unit_test(test_large_batches_without_a_key_are_counted_too),

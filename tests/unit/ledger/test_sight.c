@@ -111,6 +111,39 @@ static void no_cursor_of_ids_names_anothers_payment(void **state)
     assert_int_equal(ask(BOT + 1, query).code, CODE_CURSOR_INVALID);
 }
 
+/* A cursor comes from outside. A failed scan would make the node take its ledger for damaged. */
+static void no_cursor_fails_a_scan(void **state)
+{
+    (void)state;
+    struct command hold = make_payment(2, "alice", "shop", 5);
+    hold.payment.kind = KIND_HOLD;
+    hold.payment.hold_seconds = 99;
+    assert_int_equal(do_it(hold), CODE_OK);
+    assert_int_equal(do_it(make_payment(3, "alice", "nobody", 5)), CODE_ACCOUNT_NOT_FOUND);
+    assert_int_equal(do_it(make_payment(4, "bank", "bob", 5)), CODE_OK);
+    check_ok(ledger_commit(driver.ledger));
+    const uint64_t beyond = driver_seq(&driver) + 2;
+    uint64_t random = test_seed();
+    for (int i = 0; i < 5000; i++) {
+        uint64_t draws[10];
+        for (size_t k = 0; k < ARRAY_COUNT(draws); k++) {
+            draws[k] = test_random(&random);
+        }
+        const struct query query = {.kind = (enum query_kind)(draws[0] % (QUERY_RULE_LIST + 1)),
+                                    .account = "alice",
+                                    .account_size = 5,
+                                    .id = uuid_of(1 + draws[1] % 5),
+                                    .id_last = uuid_of(5),
+                                    .oldest_first = draws[2] % 2 == 0,
+                                    .from = {(enum point_kind)(draws[3] % 2), draws[4] % beyond},
+                                    .to = {(enum point_kind)(draws[5] % 2), draws[6] % beyond},
+                                    .cursor = draws[7] % (draws[8] % 8 == 0 ? SEQ_MAX : beyond),
+                                    .filters = (struct event_filter *[]){NULL},
+                                    .filters_count = 1};
+        (void)ask(draws[9] % 3, query);
+    }
+}
+
 static void nobody_is_called_as_a_node_is(void **state)
 {
     (void)state;
@@ -120,6 +153,7 @@ static void nobody_is_called_as_a_node_is(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(no_cursor_fails_a_scan, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_answer_has_only_his_balances, set_up, tear_down),
         cmocka_unit_test_setup_teardown(his_accounts_are_listed_once_each, set_up, tear_down),
         cmocka_unit_test_setup_teardown(old_states_are_read_with_the_rights_of_now, set_up,
