@@ -59,7 +59,10 @@ const struct user_key *user_key_find(const struct user *user, uint64_t number)
 bool user_has_pattern(const struct user *user, struct text pattern)
 {
     for (uint32_t i = 0; i < user->patterns_count; i++) {
-        if (pattern_within(pattern, user_pattern(user, i))) {
+        /* Asked for each leg: most patterns are ruled out by their first letter. */
+        const char first = user->patterns[i][0];
+        if (first == '*' || (pattern.size > 0 && first == pattern.data[0] &&
+                             pattern_within(pattern, user_pattern(user, i)))) {
             return true;
         }
     }
