@@ -9,6 +9,36 @@ enum { STANDING_MAX = 6 };
 static struct model_grant grants[MODEL_RULES]; /* by id */
 static int made, ended;
 
+/* The agent's keys: how many were asked for, and what the log has. */
+static struct {
+    uint32_t asked, logged;
+    uint32_t oldest; /* those before it have ended */
+} keys = {.asked = 1, .logged = 1, .oldest = 1};
+
+struct sender agents_sender(void)
+{
+    return (struct sender){.user = 1, .key = keys.oldest};
+}
+
+bool agents_key_ended(const struct sender *sender)
+{
+    return sender->user != 0 && sender->key < keys.oldest;
+}
+
+/* The key that payments are on their way with is ended, once it has a successor. */
+static void key_change(struct operation *operation)
+{
+    write_format(&operation->request, "{\"user\":\"%s\",", model_user_name(0));
+    if (keys.oldest < keys.logged) {
+        operation->method = "key.end";
+        write_format(&operation->request, "\"number\":%u}", keys.oldest);
+        return;
+    }
+    keys.asked += keys.asked == keys.logged && keys.asked < MODEL_KEYS ? 1 : 0;
+    operation->method = "key.create";
+    write_format(&operation->request, "\"fingerprint\":\"%064x\"}", keys.asked);
+}
+
 void agents_hire(struct operation *operation)
 {
     operation->method = "user.create";
@@ -57,6 +87,10 @@ static void grant_write(struct buffer *out, const struct model_grant *grant)
 
 void agents_change(struct operation *operation, struct dice *dice)
 {
+    if (dice_chance(dice, 30)) {
+        key_change(operation);
+        return;
+    }
     const bool ends = (int)dice_below(dice, STANDING_MAX) < made - ended;
     const int id = ends ? ended++ : made++;
     assert(id < MODEL_RULES);
@@ -79,6 +113,14 @@ struct model_command agents_command(const struct command *logged)
                                                  .has_accounts = true,
                                                  .accounts = UINT64_MAX,
                                                  .has_key = true}};
+    }
+    if (logged->kind == COMMAND_KEY_CREATE) {
+        keys.logged = logged->key_create.fingerprint.bytes[DIGEST_BYTES - 1];
+        return (struct model_command){.kind = logged->kind, .change.key = (int)keys.logged - 1};
+    }
+    if (logged->kind == COMMAND_KEY_END) {
+        keys.oldest = (uint32_t)logged->key_end.number + 1;
+        return (struct model_command){.kind = logged->kind, .change.number = keys.oldest - 1};
     }
     for (int id = 0; id < made; id++) {
         if (text_equal(command_text(logged, FIELD_ID), text_of(model_rule_name(id)))) {

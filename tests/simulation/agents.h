@@ -1,6 +1,6 @@
 /*
- * With --mandates an agent sends many of the clients' payments, while mandates and rules come and
- * go. The oracle judges each by the model's recount, in the order of the canonical log.
+ * With --mandates an agent sends many of the clients' payments, while keys, mandates and rules come
+ * and go. The oracle judges each by the model's recount, in the order of the canonical log.
  */
 #ifndef TESTS_SIMULATION_AGENTS_H
 #define TESTS_SIMULATION_AGENTS_H
@@ -9,7 +9,9 @@
 #include "tests/support/model.h"
 
 /* The only user: a reader of all accounts. */
-#define AGENT ((struct sender){.user = 1, .key = 1})
+struct sender agents_sender(void);
+/* Does the canonical log have the end of this key? */
+bool agents_key_ended(const struct sender *sender);
 
 /* Each fills in method and request. */
 void agents_hire(struct operation *operation);

@@ -1,6 +1,7 @@
 #include "tests/simulation/answers.h"
 
 #include "base/check.h"
+#include "tests/simulation/agents.h"
 #include "tests/simulation/oracle.h"
 
 #include <stdlib.h>
@@ -160,8 +161,10 @@ static enum verdict judge_error(const struct attempt *attempt, const struct repl
     }
     /* Who was answered once is told the same again, whatever became of his mandate. */
     const struct model_outcome *logged = oracle_payment(number);
-    if (attempt->operation->sender.user != 0 && text_equal(error->code, TEXT("not_allowed")) &&
-        (logged == NULL || logged->seq > attempt->acknowledged)) {
+    const struct sender *sender = &attempt->operation->sender;
+    if ((agents_key_ended(sender) && text_equal(error->code, TEXT("key_unknown"))) ||
+        (sender->user != 0 && text_equal(error->code, TEXT("not_allowed")) &&
+         (logged == NULL || logged->seq > attempt->acknowledged))) {
         if (attempt->operation->tries == 1) {
             oracle_forbid(number);
         }

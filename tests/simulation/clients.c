@@ -134,7 +134,8 @@ static struct operation *make_payment(void)
     operation->number = number_take(1);
     operation->count = 1;
     operation->once = dice_chance(&dice, 25);
-    operation->sender = options.mandates && dice_chance(&dice, 70) ? AGENT : (struct sender){0};
+    operation->sender =
+        options.mandates && dice_chance(&dice, 70) ? agents_sender() : (struct sender){0};
     operation->method = "payment.create";
     write_payment(&operation->request, operation->number);
     return operation;

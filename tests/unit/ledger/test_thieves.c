@@ -22,7 +22,7 @@ static const char *const accounts[] = {"bank",    "cash",      "carol", "shop", 
                                        "mallory", "mallory:2", "cheat", "savings"};
 
 /* In the order of their making. GONE has been frozen, and has a key that ended before. */
-enum { MALLORY = 1, CHEAT, GONE, OLGA, SHOP, CAROL, BOT, MADE };
+enum { MALLORY = 1, CHEAT, GONE, OLGA, SHOP, CAROL, BOT, GONE_BOT, CAROL_BOT, MADE };
 
 /* What the agent may take of "savings" in all, and what a rule lets anybody take of "cheat". */
 enum { ALLOWANCE = 80, CHEAT_MAX = 150 };
@@ -69,6 +69,18 @@ static void mandates_give(void)
     }
 }
 
+/* Two lent users who may pay from anywhere: one has stopped with GONE, the other one is honest. */
+static void users_lend(void)
+{
+    const struct command lent[] = {sent_by(make_user("gone:bot", ROLE_READ, "*"), GONE, 1),
+                                   sent_by(make_user("carol:bot", ROLE_READ, "carol"), CAROL, 1),
+                                   make_mandate("gone:bot:all", "gone:bot", "*", ""),
+                                   make_mandate("carol:bot:all", "carol:bot", "*", "")};
+    for (size_t i = 0; i < ARRAY_COUNT(lent); i++) {
+        assert_int_equal(do_it(lent[i]), CODE_OK);
+    }
+}
+
 static void world_make(void)
 {
     const struct command made[] = {make_currency("EUR", 2),
@@ -93,6 +105,7 @@ static void world_make(void)
         assert_int_equal(do_it(make_user(users[i].id, users[i].role, users[i].accounts)), CODE_OK);
     }
     mandates_give();
+    users_lend();
     assert_int_equal(do_it(make_key("gone", "gone 2")), CODE_OK);
     assert_int_equal(do_it(make_key_end("gone", 2)), CODE_OK);
     assert_int_equal(do_it(make_frozen("gone", true)), CODE_OK);
@@ -130,8 +143,8 @@ static struct command attack_payment(void)
 /* Anything else that might give them more. */
 static struct command attack_other(void)
 {
-    static const char *const all[] = {"*", "carol,shop", "cash"};
-    const char *user = users[below(ARRAY_COUNT(users))].id;
+    static const char *const all[] = {"*", "carol,shop", "cash", "mallory"};
+    const char *user = below(4) == 0 ? "carol:bot" : users[below(ARRAY_COUNT(users))].id;
     struct command update = make_frozen(user, below(2) == 0);
     switch (below(8)) {
     case 0:
@@ -139,7 +152,7 @@ static struct command attack_other(void)
     case 1:
         return make_update(any_account(), (enum account_state)below(ACCOUNT_STATE_MAX + 1));
     case 2:
-        return make_user("mallory:x", (enum role)below(ROLE_MAX + 1), all[below(3)]);
+        return make_user("mallory:x", (enum role)below(ROLE_MAX + 1), all[below(ARRAY_COUNT(all))]);
     case 3:
         update.user_update.has_role = true;
         update.user_update.role = (uint8_t)below(ROLE_MAX + 1);
@@ -171,10 +184,13 @@ static struct command attack_mandate(void)
 
 static struct command attack(bool pays)
 {
-    const uint64_t attackers[] = {MALLORY, CHEAT, GONE, OLGA, BOT, MADE};
+    const uint64_t attackers[] = {MALLORY, CHEAT, GONE, OLGA, BOT, GONE_BOT, MADE};
     struct command command = pays            ? attack_payment()
                              : below(2) == 0 ? attack_other()
                                              : attack_mandate();
+    if (below(8) == 0) { /* with a second key of an innocent, if they got one made */
+        return sent_by(command, below(2) == 0 ? CAROL : CAROL_BOT, 2);
+    }
     return sent_by(command, attackers[below(ARRAY_COUNT(attackers))],
                    below(2) == 0 ? 1 : 1 + below(3));
 }
