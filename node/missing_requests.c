@@ -234,12 +234,13 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
 
 /*
  * Sent by an administrator, a mandate would be free of its giver and of its end, and have all of
- * its limit again. A rule would count the payments of many days in one.
+ * its limit again. A rule would count the payments of many days in one. A user would be free of his
+ * maker and his rate, and have a key again that may have been ended.
  */
 static bool is_decided_anew(enum command_kind kind)
 {
     return command_row(kind)->taken == CODE_OK || kind == COMMAND_MANDATE_CREATE ||
-           kind == COMMAND_RULE_CREATE;
+           kind == COMMAND_RULE_CREATE || kind == COMMAND_USER_CREATE;
 }
 
 static void rejection_print(struct requests *requests, const char *id)

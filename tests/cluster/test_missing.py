@@ -66,6 +66,7 @@ async def what_a_cluster_lost_comes_back_once(run):
     await client.call("account.update", {"id": late, "state": "frozen"})
     await client.call("account.update", {"id": late, "state": "open"})
     await client.call("mandate.create", {"id": "daily", "holder": "bot", "debit": late})
+    await client.call("user.create", {"id": "later"})
     refused = payment(late, account, 100)
     await client.refused("payment.create", refused, "insufficient_funds")
     many = [payment(book.bank, account, 1) for _ in range(10)]
@@ -88,7 +89,7 @@ async def what_a_cluster_lost_comes_back_once(run):
     assert [one["params"]["id"] for one in requests[2:]] == [one["id"] for one in [refused, *many]]
     # What was decided about an account is for people: it may have been decided anew.
     assert found.stderr.count('"account.update"') == 2 and '"state":"frozen"' in found.stderr
-    assert '"mandate.create"' in found.stderr, found
+    assert '"mandate.create"' in found.stderr and '"user.create"' in found.stderr, found
     same = missing(cluster, os.path.join(kept, "ledger"), 3, check=True)  # as ledger.kept-SEQ
     assert same.stdout == found.stdout
 
