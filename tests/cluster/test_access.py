@@ -293,7 +293,7 @@ async def the_configuration_is_the_way_back_in(run):
 async def keys_survive_all_nodes(run):
     cluster = await run.started()
     close(cluster)
-    key = new_user(cluster, "app")
+    key = new_user(cluster, "app", "--accounts", "*")
     cluster.kill(*cluster.nodes)
     cluster.start()
     await cluster.wait_leader()

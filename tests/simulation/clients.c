@@ -362,7 +362,9 @@ static void attempt_send(struct operation *operation, struct process *process)
     assert(!text.failed);
     world_note("request", process->id, id);
     world_say("  %s", (const char *)text.data);
-    door_send_as(process, operation->sender, (const char *)text.data);
+    /* What became of a payment must be found out also once its key has ended. */
+    door_send_as(process, attempt->asks ? (struct sender){0} : operation->sender,
+                 (const char *)text.data);
     buffer_deinit(&text);
     world_after(TIMEOUT_MS * MILLISECONDS, NULL, timeout_run, attempt);
 }
