@@ -18,11 +18,12 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/mutant.h"
 
 unsigned changes_sendable(const struct raft_append_entries *append)
 {
     for (unsigned i = 1; i < append->n_entries; i++) {
-        if (append->entries[i].type == RAFT_CHANGE) {
+        if (append->entries[i].type == RAFT_CHANGE && !MUTANT("batch-not-cut")) {
             return i;
         }
     }
@@ -65,7 +66,7 @@ static bool change_prepare(const struct consensus *consensus,
     if (raft->last_stored < before) {
         return false;
     }
-    if (changes_are_open(raft, before)) {
+    if (changes_are_open(raft, before) && !MUTANT("change-left-open")) {
         change_close(raft);
     }
     return true;
@@ -103,7 +104,7 @@ void changes_deliver(struct guard *guard, struct raft_message *message)
         message_drop(message);
         return;
     }
-    if (!is_asked_as_a_standby(guard, message)) {
+    if (!is_asked_as_a_standby(guard, message) || MUTANT("standby-never-votes")) {
         guard->recv(guard->io, message);
         return;
     }

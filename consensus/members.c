@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/mutant.h"
 #include "consensus/internal.h"
 
 void consensus_members(const struct consensus *consensus, struct consensus_members *members)
@@ -81,7 +82,7 @@ enum status consensus_change(struct consensus *consensus, enum member_change cha
     raft_index match = 0;
     const bool behind = change == MEMBER_VOTE && (raft_match_index(raft, raft_id, &match) != 0 ||
                                                   match != raft_last_index(raft));
-    if (raft->configuration_uncommitted_index != 0 || behind) {
+    if (raft->configuration_uncommitted_index != 0 || (behind && !MUTANT("votes-while-behind"))) {
         return STATUS_AGAIN; /* raft would begin rounds of its own to bring it up to date */
     }
     const int error = change_submit(consensus, change, raft_id);

@@ -5,6 +5,7 @@
 #include "gateway/upgrade.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/command.h"
 
 #include <stdio.h>
@@ -19,17 +20,28 @@ static uint32_t newest_of(const struct cluster_status *status)
     return newest;
 }
 
+/* Then it has no vote in its present life, and is needed all the same. */
+static bool one_is_replaced(const struct cluster_status *status)
+{
+    uint32_t voters = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        voters += status->nodes[i].votes ? 1 : 0;
+    }
+    return voters < status->members;
+}
+
 /* Who can't: "node 2 runs 0.1.0, which knows level 1; node 3 is not heard". False: all can. */
 static bool missing_write(const struct cluster_status *status, uint64_t to, struct buffer *out)
 {
     bool missing = false;
     for (uint32_t i = 0; i < status->nodes_count; i++) {
         const struct cluster_node *node = &status->nodes[i];
-        if (!node->votes) {
+        if (!node->votes && !one_is_replaced(status)) {
             continue; /* it is not there yet, or not any more */
         }
         const char *and = missing ? "; " : "";
-        missing = missing || !node->reachable || node->level_known < to;
+        missing = missing || (!node->reachable && !MUTANT("raised-without-all")) ||
+                  node->level_known < to;
         if (!node->reachable) {
             write_format(out, "%snode %u is not heard", and, node->id);
         } else if (node->level_known < to) {

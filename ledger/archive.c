@@ -3,6 +3,7 @@
 #include "ledger/archive.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/chain.h"
 #include "ledger/internal.h"
 #include "ledger/level.h"
@@ -59,7 +60,7 @@ static enum status record_add(struct writing *writing, struct store_txn *txn)
     if (!time_read(record, writing->next, &time_ns)) {
         return STATUS_CORRUPT;
     }
-    if (time_ns != writing->chain.time_ns &&
+    if ((time_ns != writing->chain.time_ns || MUTANT("piece-ends-anywhere")) &&
         writing->out->size - writing->begin >= ARCHIVE_PIECE_BYTES) {
         writing->whole = true;
         return STATUS_OK;

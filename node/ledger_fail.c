@@ -4,6 +4,7 @@
 #include "node/ledger_internal.h"
 
 #include "base/log.h"
+#include "base/mutant.h"
 #include "ledger/level.h"
 
 static const char *const PART = "ledger";
@@ -23,6 +24,9 @@ void ledger_thread_fail(struct ledger_thread *thread, enum status status, const 
 void ledger_entry_fail(struct ledger_thread *thread, enum status status, uint64_t index,
                        uint16_t level)
 {
+    if (status == STATUS_NEWER && MUTANT("newer-is-damage")) {
+        status = STATUS_CORRUPT;
+    }
     if (status == STATUS_NEWER) {
         fail_stop(EXIT_NEWER, PART,
                   "the entry at raft index %llu needs level %u, this program knows %u: start a "

@@ -91,12 +91,23 @@ static void a_ledger_that_is_there_needs_nobody(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_node_that_is_being_replaced_counts(void **state)
+{
+    (void)state;
+    uint64_t asked = 0;
+    cluster.members = 3;
+    cluster.nodes[2].votes = false;
+    cluster.nodes[2].reachable = false;
+    assert_int_equal(prepare(0, &asked), CODE_NOT_NOW);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_newest_level_that_all_know),
         TEST(who_can_not_is_named),
         TEST(a_ledger_that_is_there_needs_nobody),
+        TEST(a_node_that_is_being_replaced_counts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
