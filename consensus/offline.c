@@ -177,7 +177,7 @@ static int snapshot_write(struct offline *offline, struct beginning *beginning,
                                            .n_bufs = 1};
     struct raft_io_snapshot_put request = {.data = beginning};
     struct raft_io *io = &offline->io;
-    int failure = io->set_term(io, snapshot.term);
+    int failure = io->set_term(io, snapshot.term + 1); /* a node alone leads without an election */
     if (failure == 0) {
         failure = io->snapshot_put(io, 0, &request, &snapshot, snapshot_written);
     }

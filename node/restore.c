@@ -132,11 +132,13 @@ static enum exit_status pieces_take(struct restore *restore)
                                 : failed(restore, EXIT_DATA, 1, "nothing in it is that old");
 }
 
-/* Changes of what was there, such as an account that was frozen. */
+/* Changes of what was there, such as an account that was frozen; and new rules, which bind it. */
 static void change_print(void *data, const struct decision *decision, const struct command *command)
 {
     struct buffer *request = data;
-    if (decision->code != CODE_OK || command_row(command->kind)->taken != CODE_OK) {
+    const bool changes =
+        command_row(command->kind)->taken == CODE_OK || command->kind == COMMAND_RULE_CREATE;
+    if (decision->code != CODE_OK || !changes) {
         return;
     }
     buffer_clear(request);

@@ -145,7 +145,13 @@ static enum exit_status consensus_start(struct node *node, struct consensus_opti
         node->consensus = NULL;
         return new_life_await(node, options);
     }
+    const bool seemed_alone = node->peers_count == 0;
     told_begin(node);
+    if (seemed_alone && node->peers_count > 0 && doubt_look(node)) {
+        log_error(PART, "the cluster has grown: name the other nodes in cluster.conf, and they "
+                        "take this one in anew");
+        return EXIT_CONFIG;
+    }
     return EXIT_DONE;
 }
 

@@ -146,10 +146,12 @@ async def any_moment_comes_back(run):
     for one in (account, late):
         await client.call("mandate.end", {"id": one})
         await client.call("account.update", {"id": one, "state": "frozen"})
+    await client.call("rule.create", {"id": "cap", "debit": account, "currency": book.currency,
+                                      "max": "1"})
     await cluster.terminate(1)
     last = backup.add(1)  # also of a node that does not run
     batch_end = together["results"][-1]["result"]["seq"]
-    assert last[0] == batch_end + 6, (last, together)
+    assert last[0] == batch_end + 7, (last, together)
     for options, wanted in ((("--until-seq", str(moments[1][0])), moments[1]),
                             (("--until", moments[3][2]), moments[3]),
                             (("--until-seq", str(batch_end - 1)), moments[4])):
@@ -171,7 +173,7 @@ async def any_moment_comes_back(run):
                         "--until-seq", str(batch_end), check=True)  # nothing was left behind
     assert account in done.stdout and '"state":"frozen"' in done.stdout, done
     assert f'"mandate.end","params":{{"id":"{account}"}}' in done.stdout, done
-    assert late not in done.stdout, done
+    assert late not in done.stdout and "rule.create" in done.stdout, done
 
 
 @case(60)

@@ -13,10 +13,11 @@ from client import payment
 from cluster import free_ports, wait_until
 from harness import case
 from test_lagging import SMALL_LOG, Weight
-from test_members import taken_in
+from test_members import add_nodes, join, taken_in
 
 DATA_STATUS = 65
 DIVERGED_STATUS = 76
+CONFIG_STATUS = 78
 
 
 async def filled(run, payments=20, **options):
@@ -148,6 +149,23 @@ async def a_cluster_of_one_goes_on_with_a_warning(run):
     cluster.start(1)
     assert await cluster.wait_exit(1, 10) == DATA_STATUS
     assert "no peer to take this node in" in cluster.log_text(1)
+
+
+@case(60)
+async def a_node_that_only_seems_alone_does_not_vote_with_a_copy(run):
+    cluster, _, _ = await filled(run, 1, nodes=1)
+    alone = cluster.write_config(path=cluster.config + ".alone")
+    add_nodes(cluster, 2, 3)
+    for number in (2, 3):
+        join(cluster, number)
+    cluster.tool("cluster", "add", "2", "3", "--node", f"127.0.0.1:{cluster.nodes[1].client_port}")
+    await rest(cluster, 1)
+    shutil.copytree(cluster.data_dir(1), os.path.join(cluster.dir, "old"))
+    put_back(os.path.join(cluster.dir, "old"), cluster.data_dir(1))
+    cluster.start(1, config=alone)
+    assert await cluster.wait_exit(1, 10) == CONFIG_STATUS
+    cluster.start(1)
+    await cluster.wait_new_life(1)
 
 
 @case(90)

@@ -115,6 +115,8 @@ async def lost_parts_are_65_and_a_damaged_log_is_given_up(run):
             ("raft", lambda path: damage(path, "metadata"), ("/raft",)),
             ("raft", lambda path: [os.truncate(os.path.join(path, f"metadata{n}"), 0)
                                    for n in (1, 2)], ("/raft", "term and vote are lost")),
+            ("raft", lambda path: [os.truncate(file, file.stat().st_size - 9) for file in
+                                   os.scandir(path) if file.name[0] == "0"], ("short read",)),
             ("raft", lambda path: damage(path, "0"), ("/raft",))):
         shutil.copytree(whole, cluster.data_dir(1))
         cluster.vouch(1, check=True)

@@ -17,7 +17,7 @@ static int set_up(void **state)
     driver_open(&rebuilt);
     driver_lead(&source);
     driver_make_bank(&source);
-    buffer_init(&bytes, ARCHIVE_PIECE_BYTES);
+    buffer_init(&bytes, 2 * ARCHIVE_PIECE_BYTES);
     return 0;
 }
 
@@ -99,6 +99,26 @@ static void pieces_make_the_ledger_anew(void **state)
     assert_true(driver_posted(&rebuilt, "bob") == driver_posted(&source, "bob"));
 }
 
+static void a_full_piece_ends_where_an_entry_ends(void **state)
+{
+    (void)state;
+    enum { PAYMENTS = 199 };
+    for (uint64_t id = 1000;
+         ledger_uncommitted_bytes(source.ledger) < ARCHIVE_PIECE_BYTES + 2 * ENTRY_BYTES_MAX;
+         id += PAYMENTS) {
+        struct call *call = call_make_long(REQUEST_INDEPENDENT, id, PAYMENTS);
+        driver_call(&source, call);
+        call_free(call);
+    }
+    check_ok(ledger_commit(source.ledger));
+    struct archive_piece piece = {.first = 1};
+    struct digest digest;
+    check_ok(archive_write(source.ledger, &piece, driver_seq(&source), rest, NULL, &bytes));
+    assert_true(piece.last < driver_seq(&source));
+    check_ok(ledger_digest_at(source.ledger, piece.last, &digest));
+    assert_true(digest_equal(&digest, &piece.digest));
+}
+
 static void an_entry_is_found_by_its_time(void **state)
 {
     (void)state;
@@ -147,6 +167,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(pieces_make_the_ledger_anew),
+        TEST(a_full_piece_ends_where_an_entry_ends),
         TEST(an_entry_is_found_by_its_time),
         TEST(what_was_changed_is_no_piece),
     };
