@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "consensus/internal.h"
 
 #include <stdio.h>
@@ -375,8 +374,7 @@ enum status consensus_start_core(struct consensus *consensus,
                        raft_errmsg(consensus->raft), consensus_hint(raft_errmsg(consensus->raft)));
         return consensus_status(failure);
     }
-    const bool joins = options->identity.raft_id != consensus_number(options->identity.raft_id) ||
-                       MUTANT("old-life-kept");
+    const bool joins = options->identity.raft_id != consensus_number(options->identity.raft_id);
     if (consensus->raft->configuration.n == 0 && !joins) {
         (void)snprintf(error, error_size, "%s holds no log of raft: it was never formatted",
                        options->dir);

@@ -143,12 +143,21 @@ void disk_empty(struct disk *disk)
     list_init(&disk->operations);
 }
 
-void disk_format(struct disk *disk, const struct raft_configuration *configuration)
+void disk_format(struct disk *disk, uint32_t nodes)
 {
     disk_empty(disk);
     disk->term = 1;
+    struct raft_configuration members;
+    raft_configuration_init(&members);
+    for (uint32_t id = 1; id <= nodes; id++) {
+        char address[RAFT_ADDRESS_BYTES];
+        consensus_address(id, address);
+        const int refused = raft_configuration_add(&members, id, address, RAFT_VOTER);
+        assert(refused == 0);
+    }
     struct raft_buffer bytes;
-    int failed = raft_configuration_encode(configuration, &bytes);
+    int failed = raft_configuration_encode(&members, &bytes);
+    raft_configuration_close(&members);
     assert(failed == 0);
     struct disk_entry entry = {.term = 1,
                                .type = RAFT_CHANGE,

@@ -53,7 +53,7 @@ struct disk {
 struct process;
 
 /* The log of a new cluster. */
-void disk_format(struct disk *disk, const struct raft_configuration *configuration);
+void disk_format(struct disk *disk, uint32_t nodes);
 /* A new one, on which no log has begun. */
 void disk_empty(struct disk *disk);
 /* What is left after the process has ended. */

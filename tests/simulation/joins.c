@@ -1,6 +1,7 @@
 #include "tests/simulation/joins.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,6 +66,9 @@ void joins_replace(struct process *process)
     int failed = rename(process->config.data, old);
     assert(failed == 0);
     disk_empty(&process->disk);
+    if (MUTANT("old-life-kept")) {
+        disk_format(&process->disk, processes_count); /* as datadir_join does in a first life */
+    }
     pages_forget(&process->pages);
     const struct digest cluster_id = datadir_cluster_id(&process->config);
     char error[DATADIR_ERROR_BYTES];

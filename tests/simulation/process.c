@@ -565,19 +565,11 @@ void processes_make(const char *root, uint32_t count)
 {
     assert(count >= 1 && count <= PROCESSES_MAX);
     processes_count = count;
-    struct raft_configuration configuration;
-    raft_configuration_init(&configuration);
     for (uint32_t i = 0; i < count; i++) {
         processes[i].place = i;
         processes[i].id = i + 1;
         process_make(&processes[i], root, count);
-        int failed = raft_configuration_add(&configuration, processes[i].id, processes[i].address,
-                                            RAFT_VOTER);
-        assert(failed == 0);
+        disk_format(&processes[i].disk, count);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        disk_format(&processes[i].disk, &configuration);
-    }
-    raft_configuration_close(&configuration);
     wire_begin();
 }
