@@ -9,9 +9,10 @@ from client import new_id, payment
 from cluster import wait_until
 from harness import case
 from test_access import new_user
-from test_cli import REFUSED, pay_tool
+from test_cli import REFUSED, USAGE, pay_tool
 from test_examples import addresses, example
 from test_missing import copied, missing, put_all_back, send
+from test_page import TEXT, page
 
 PENDING = 5  # exit status
 
@@ -202,9 +203,19 @@ async def the_command_line(run):
     said = pay_tool(cluster, *batch, "--again", "--json", stdin=lines, status=PENDING).stdout
     line, = json.loads(said)["payments"]
     assert line["status"] == "pending" and await office.money() == (800, 300), line
+    pay_tool(cluster, *batch, stdin=lines.replace("3.00", "3.01"), status=USAGE)  # both might post
     assert anna in pay_tool(cluster, "reject", line["id"], **by_anna).stdout
     assert "1 refused before" in pay_tool(cluster, *batch, stdin=lines, status=REFUSED).stdout
     assert await office.money() == (800, 0)
+
+
+@case(60)
+async def the_page_says_that_it_waits(run):
+    office = await Office.make(run, await run.common(), need=2)
+    one = await office.waiting(600)
+    async with page(office.cluster, address="#payment/" + one["id"]) as show:
+        await show.until(f"{TEXT.format('found')}.includes('Not paid yet')")
+        assert f"{office.rule}: 0 of 2" in await show(TEXT.format("found"))
 
 
 @case(120)

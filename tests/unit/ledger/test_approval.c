@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "ledger/internal.h"
 #include "ledger/read.h"
+#include "ledger/scrub.h"
 #include "tests/support/check.h"
 #include "tests/support/follow_rig.h"
 #include "tests/support/model_office.h"
@@ -277,10 +278,33 @@ static void a_chain_through_an_empty_account_can_not_wait(void **state)
     money_is(OFFICE_SELLER, 0, 0);
 }
 
+/* As an old page has it: after the first of the last two approvals. */
+static void pending_again(struct store_view *view, struct position *position)
+{
+    const struct followed old = {
+        .status = PAYMENT_PENDING, .newest_seq = position->seq - 1, .legs_count = 1};
+    state_followed_put(&view->view, position->seq - 2, &old);
+}
+
+static void the_scrub_finds_a_posted_payment_that_waits_again(void **state)
+{
+    (void)state;
+    struct position position;
+    waits(large(1, OFFICE_CLERK));
+    assert_int_equal(both_approve(1), CODE_OK);
+    driver_resign(&driver);
+    check_ok(ledger_commit(driver.ledger));
+    driver_change(&driver, pending_again);
+    driver.damaged = true;
+    check_status(scrub_all(driver.ledger, &position), STATUS_CORRUPT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_office_agrees_with_its_model),
+        cmocka_unit_test_setup_teardown(the_scrub_finds_a_posted_payment_that_waits_again, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(at_the_deadline_it_is_too_late, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nothing_goes_round_the_wait, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_client_names_nothing_but_the_id, set_up, tear_down),
