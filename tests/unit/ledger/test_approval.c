@@ -268,6 +268,24 @@ static void a_forced_refund_waits_too(void **state)
     money_is(OFFICE_SELLER, 0, 0);
 }
 
+static void a_refusal_frees_the_original_and_the_reference(void **state)
+{
+    (void)state;
+    assert_int_equal(do_it(make_payment(1, "shop", "seller", 300)), CODE_OK);
+    const uint64_t seq = outcome.seq;
+    struct command refund = make_refund(2, 1, 150);
+    refund.payment.has_reference = true;
+    refund.payment.reference = TEXT("return 7");
+    waits(refund);
+    refund.payment.id = uuid_of(3);
+    assert_int_equal(do_it(refund), CODE_REFERENCE_CONFLICT);
+    assert_int_equal(do_it(step(STEP_REJECT, 2, OFFICE_CLEO)), CODE_NOT_APPROVED);
+    assert_true(refunded(seq) == 0);
+    refund.payment.id = uuid_of(4);
+    refund.payment.legs[0].amount = 300;
+    waits(refund);
+}
+
 static void a_chain_through_an_empty_account_can_not_wait(void **state)
 {
     (void)state;
@@ -303,6 +321,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_office_agrees_with_its_model),
+        cmocka_unit_test_setup_teardown(a_refusal_frees_the_original_and_the_reference, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(the_scrub_finds_a_posted_payment_that_waits_again, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(at_the_deadline_it_is_too_late, set_up, tear_down),
