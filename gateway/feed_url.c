@@ -83,7 +83,9 @@ static void params_write(struct json_writer *writer, const struct http_message *
         buffer_clear(decoded);
         decode(value, decoded);
         field_write(writer, name,
-                    (struct text){.data = (const char *)decoded->data, .size = decoded->size});
+                    decoded->size == 0 ? TEXT("")
+                                       : (struct text){.data = (const char *)decoded->data,
+                                                       .size = decoded->size});
     }
     if (resumes) {
         json_field_text(writer, "cursor", request->last_event_id);
