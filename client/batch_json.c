@@ -71,7 +71,7 @@ static enum status leg_currency(struct batch_parser *parser, const struct value 
     if (given(leg, "currency") == NULL) {
         enum status status = parser->options->currency(parser->options->data, debit, credit, code);
         if (status == STATUS_NOT_FOUND) {
-            return batch_fail(parser, "%scurrency is missing, and there is neither %.*s nor %.*s",
+            return batch_fail(parser, "%scurrency is missing, and you see neither %.*s nor %.*s",
                               path, (int)debit.size, debit.data, (int)credit.size, credit.data);
         }
         return status;

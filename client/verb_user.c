@@ -151,8 +151,9 @@ enum client_exit user_create_run(struct console *console)
 static void user_row(void *data, const struct value *user)
 {
     struct table *table = data;
-    char accounts[512] = "";
-    char keys[64];
+    char accounts[USER_PATTERNS_MAX * (ACCOUNT_ID_BYTES_MAX + 1)] = "";
+    char keys[USER_KEYS_MAX * sizeof("4294967295")] = "";
+    char rate[32];
     const struct value *list = member(user, "accounts");
     for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
          one = value_next(one)) {
@@ -161,15 +162,22 @@ static void user_row(void *data, const struct value *user)
                        (int)value_text(one).size, value_text(one).data);
     }
     list = member(user, "keys");
-    (void)snprintf(keys, sizeof(keys), "%u", list == NULL ? 0U : (unsigned)value_count(list));
+    for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
+         one = value_next(one)) {
+        const size_t used = strlen(keys);
+        (void)snprintf(keys + used, sizeof(keys) - used, "%s%lld", used > 0 ? "," : "",
+                       (long long)member_integer(one, "number"));
+    }
+    (void)snprintf(rate, sizeof(rate), "%lld/s", (long long)member_integer(user, "rate"));
     table_cell(table, member_text(user, "id"));
     table_cell(table, member_text(user, "role"));
     table_string(table, accounts);
     table_string(table, member_boolean(user, "frozen") ? "frozen" : "");
+    table_string(table, member_integer(user, "rate") > 0 ? rate : "");
     table_string(table, keys);
 }
 
-static const char user_heads[] = "user|role|accounts||>keys";
+static const char user_heads[] = "user|role|accounts||>rate|key numbers";
 
 void user_print(struct console *console, const struct value *user)
 {

@@ -73,6 +73,36 @@ static bool rule_message(const struct outcome *outcome, struct buffer *out)
     return false;
 }
 
+/* Who may, where a role allows a part of a command. */
+static const char *const allowed_texts[COMMAND_KINDS] = {
+    [COMMAND_ACCOUNT_OPEN] = "who pays opens only accounts of his own, credit-normal and without "
+                             "an overdraft; others an administrator",
+    [COMMAND_ACCOUNT_UPDATE] =
+        "an operator may freeze an account that is not closed; all else needs an administrator",
+    [COMMAND_USER_CREATE] =
+        "who pays makes only users with role read, an id under his own names (NAME:...), accounts "
+        "among his own and no other rate; others an administrator",
+    [COMMAND_USER_UPDATE] =
+        "an operator may freeze a user who is no administrator; all else needs an administrator",
+    [COMMAND_KEY_CREATE] = "a key is made by an administrator, or by who made its user",
+    [COMMAND_KEY_END] = "a key is ended by an administrator, or by who made its user",
+    [COMMAND_ACCESS_SET] = "only an administrator who has logged in by a key may do this",
+};
+
+/* False: it is not about what a user may or sees. */
+static bool user_message(const struct outcome *outcome, struct buffer *out)
+{
+    const char *text = outcome->code == CODE_NOT_ALLOWED ? allowed_texts[outcome->kind] : NULL;
+    if (outcome->code == CODE_IDEMPOTENCY_MISMATCH && outcome->field == FIELD_NONE) {
+        /* "Other fields" would send who has changed his user to pay again under a new id. */
+        text = "the id is taken by a payment that this user does not see: it may be the same one";
+    }
+    if (text != NULL) {
+        write_format(out, "%s", text);
+    }
+    return text != NULL;
+}
+
 static void other_message(const struct outcome *outcome, struct buffer *out)
 {
     assert(outcome != NULL && out != NULL);
@@ -149,7 +179,7 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
                      outcome->subject.data);
     } else if (outcome->code == CODE_NOT_FOUND && outcome->kind == COMMAND_PAYMENT) {
         write_format(out, "there is no such payment");
-    } else if (!rule_message(outcome, out)) {
+    } else if (!rule_message(outcome, out) && !user_message(outcome, out)) {
         other_message(outcome, out);
     }
 }

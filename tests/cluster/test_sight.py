@@ -82,6 +82,11 @@ async def secrets(run, cluster, ann, world):
     await client.call("rule.create", {"id": boss, "debit": "bank", "currency": "EUR",
                                       "max": str(1000 + more)})
     await client.refused("payment.create", payment("bank", "carol", 9999, id=uid(18)))
+    for credit, approver, number in ((vault, boss, 8 + more), ("shop", "carol", 9)):
+        await client.call("rule.create", {"id": f"ask:{approver}", "debit": "bank", "max": "9",
+                                          "currency": "EUR", "credit": credit,
+                                          "approvers": [approver]})
+        await client.call("payment.create", payment("bank", credit, 10, id=uid(number)))
     await client.call("account.update", {"id": "carol", "overdraft": "1"})
     await client.call("account.update", {"id": "shop", "overdraft": str(1 + more)})
 
@@ -116,7 +121,8 @@ QUESTIONS = {
         {"reference": "vault"}, {"reference": "taken"}],
     "payment.list": [{"account": one} for one in ACCOUNTS] + [
         {"original": uid(10)}, {"original": uid(15)}, {"status": "held"},
-        {"prefix": uid(0)[:8]}] + [
+        {"status": "pending"}, {"prefix": uid(0)[:8]}] + [
+        {"account": one, "status": "held"} for one in ACCOUNTS] + [
         {"prefix": uid(100)[:-2], "cursor": one} for one in CURSORS],
     "account.get": [{"id": one, **when} for one in ACCOUNTS for when in ({}, {"at": 20})],
     "account.list": [{}, {"at": 20}, {"prefix": "v"}, {"prefix": "car", "limit": 1}] + [
@@ -241,6 +247,9 @@ async def the_command_line_and_the_page_serve_her(run):
     lines = tool_as(cluster, "ann", "events", "--user", "carol").splitlines()
     assert [json.loads(line)["type"] for line in lines] == 4 * ["payment.posted"] + [
         "user.created", "key.created"], lines
+    assert "role read" in tool_as(cluster, "carol", "user", "create", "x", status=REFUSED)
+    tool_as(cluster, "carol", "key", "create", "carol:page")
+    assert tool_as(cluster, "carol", "key", "end", "carol:page", "1").split()[-2:] == ["1/s", "2"]
     async with page(cluster, 1, "#account/carol") as look:
         await look.until("document.getElementById('login')?.hidden === false")
         await look("document.getElementById('key').focus()")

@@ -300,7 +300,7 @@ static void test_json_lines_say_their_unit(void **state)
         check_refused(text, rows[i].what);
     }
     check_refused("{\"debit\":\"a\",\"credit\":\"b\",\"amount\":\"1\"}",
-                  "line 1: currency is missing, and there is neither a nor b");
+                  "line 1: currency is missing, and you see neither a nor b");
 }
 
 static void test_errors_name_the_line(void **state)
