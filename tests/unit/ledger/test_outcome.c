@@ -214,7 +214,12 @@ static void messages_are_sentences(void **state)
     conflict.payment.bytes[0] = 1;
     check_message(&conflict,
                   "payment 01000000-0000-0000-0000-000000000000 has this reference: order 7");
-    check_message(&(struct outcome){.code = CODE_IDEMPOTENCY_MISMATCH, .subject = TEXT("bob")},
+    check_message(
+        &(struct outcome){.code = CODE_IDEMPOTENCY_MISMATCH},
+        "the id is taken by a payment that this user does not see: it may be the same one");
+    check_message(&(struct outcome){.code = CODE_IDEMPOTENCY_MISMATCH,
+                                    .field = FIELD_CREDIT,
+                                    .subject = TEXT("bob")},
                   "the id was used before with other fields");
 }
 
