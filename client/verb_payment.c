@@ -222,10 +222,19 @@ static void hold_row(void *data, const struct value *hold)
 static enum client_exit due_run(struct console *console, bool waiting)
 {
     struct shown shown = {.console = console, .waiting = waiting};
+    char params[64 + ACCOUNT_ID_BYTES_MAX];
+    const char *account = args_value(&console->args, "--account", 0);
+    if (account != NULL && !account_id_valid(text_of(account))) {
+        return console_usage(console, "--account: '%s' is no account's id", account);
+    }
+    const int size =
+        snprintf(params, sizeof(params), "\"status\":\"%s\"", waiting ? "pending" : "held");
+    if (account != NULL) {
+        (void)snprintf(params + size, sizeof(params) - (size_t)size, ",\"party\":\"%s\"", account);
+    }
     const struct list list = {.method = "payment.list",
                               .rows = "payments",
-                              .params = waiting ? TEXT("\"status\":\"pending\"")
-                                                : TEXT("\"status\":\"held\""),
+                              .params = text_of(params),
                               .row = hold_row,
                               .data = &shown};
     enum client_exit end = console_currencies(console);

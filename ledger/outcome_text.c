@@ -117,21 +117,8 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
         write_format(out, " has %s available, %s needed", available, needed);
         return;
     }
-    if (outcome->code == CODE_ORIGINAL_DIFFERS && uuid_valid(&outcome->payment)) {
-        char payment[UUID_TEXT_BYTES];
-        uuid_format(&outcome->payment, payment);
-        write_format(out, "it is a hold, captured by %s: refund that one", payment);
-        return;
-    }
-    if (outcome->code == CODE_HOLD_ENDED && outcome->status == PAYMENT_HELD) {
-        write_format(out, "an earlier item of its batch would have ended the hold; none happened");
-        return;
-    }
-    if (outcome->code == CODE_HOLD_ENDED && outcome->status != PAYMENT_PLAIN) {
-        write_format(out, "the hold was %s before",
-                     outcome->status == PAYMENT_CAPTURED   ? "captured"
-                     : outcome->status == PAYMENT_RELEASED ? "released"
-                                                           : "over");
+    if (code_has_misfit(outcome->code)) {
+        misfit_message(outcome, out);
         return;
     }
     if (outcome->code == CODE_EXCEEDS_ORIGINAL) {

@@ -114,8 +114,22 @@ static enum status due_next(struct run *run, struct row_key *place, uint64_t *se
     return table_kinds[TABLE_DUE].decode(row.key, row.value, seq);
 }
 
+/* Adds it where this account pays it or is paid by it. */
+static enum status party_add(struct run *run, uint64_t seq, uint64_t party)
+{
+    struct record record;
+    const enum status status = store_referred(store_record(run->txn, seq, &record));
+    run->looked++;
+    for (uint32_t i = 0; status == STATUS_OK && i < record.decision.sides_count; i++) {
+        if (record.decision.sides[i].account == party) {
+            return run_payment_add(run, seq);
+        }
+    }
+    return status;
+}
+
 /* Holds and waits share the table: only of a wait that is due there is a row in `followed`. */
-static enum status due_add(struct run *run, uint64_t seq)
+static enum status due_add(struct run *run, uint64_t seq, uint64_t party)
 {
     struct followed followed;
     const enum status status = store_followed(run->txn, seq, &followed);
@@ -126,7 +140,7 @@ static enum status due_add(struct run *run, uint64_t seq)
         run->looked++;
         return STATUS_OK;
     }
-    return run_payment_add(run, seq);
+    return party == 0 ? run_payment_add(run, seq) : party_add(run, seq, party);
 }
 
 /* Goes on behind the last one listed, also where that has ended meanwhile. */
@@ -140,12 +154,20 @@ enum status run_hold_list(struct run *run)
         run->head.code = CODE_CURSOR_INVALID;
         return STATUS_OK;
     }
+    uint64_t party = 0;
+    if (status == STATUS_OK && run->query->account_size > 0) {
+        status = run_account(run, &party);
+        if (status == STATUS_OK && party == 0) {
+            run->head.code = CODE_NOT_FOUND;
+            return STATUS_OK;
+        }
+    }
     if (status == STATUS_OK) {
         status = due_next(run, &place, &next);
     }
     while (status == STATUS_OK && !run_full(run)) {
         listed = next;
-        status = due_add(run, listed);
+        status = due_add(run, listed, party);
         if (status == STATUS_OK) {
             status = due_next(run, &place, &next);
         }

@@ -153,6 +153,10 @@ async def at_the_command_line(run):
     assert cli.json("account", "get", cli.alice)["available"] == "5000"
     out = cli.run("holds").stdout
     assert order in out and " 50.00 " in out, out
+    cli.run("account", "open", cli.alice + "-2", eur)
+    for party, listed in ((cli.alice, True), (cli.bank, True), (cli.alice + "-2", False)):
+        assert (order in cli.run("holds", "--account", party).stdout) == listed, party
+    assert "no such account" in cli.run("holds", "--account", "nobody", status=REFUSED).stderr
     out = cli.run("capture", order, f"42.50 {eur}").stdout
     assert "captured" in out and " 42.50 " in out, out
     assert cli.posted(cli.alice) == 5750
