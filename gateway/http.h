@@ -40,6 +40,7 @@ struct http_message {
     struct text authorization;
     struct text accept;
     struct text last_event_id;
+    struct text forwarded, forwarded_for; /* a proxy says whom it asks for */
     struct text body;
 };
 

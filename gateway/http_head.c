@@ -39,6 +39,8 @@ static const struct header_rule header_rules[HEADER_COUNT] = {
     [HEADER_AUTHORIZATION] = RULE("authorization", false, authorization),
     [HEADER_ACCEPT] = RULE("accept", true, accept),
     [HEADER_LAST_EVENT_ID] = RULE("last-event-id", false, last_event_id),
+    [HEADER_FORWARDED] = RULE("forwarded", true, forwarded),
+    [HEADER_FORWARDED_FOR] = RULE("x-forwarded-for", true, forwarded_for),
 };
 
 /* The names of methods and headers (RFC 9110, 5.6.2). */

@@ -211,6 +211,19 @@ static uint16_t get_metrics(struct peer *peer, const char *headers)
     return peer_request(peer, text);
 }
 
+static void test_a_proxy_gets_no_metrics_for_strangers(void **state)
+{
+    (void)state;
+    struct rig *rig = closed_rig(ROLE_ADMIN);
+    struct peer peer;
+    rig_start(rig);
+    peer_open(&peer, rig->port, NULL);
+    assert_int_equal(get_metrics(&peer, "X-Forwarded-For: 192.0.2.1\r\n"), 401);
+    assert_int_equal(get_metrics(&peer, "Forwarded: for=192.0.2.1\r\n"), 401);
+    peer_close(&peer);
+    rig_close(rig);
+}
+
 static void test_who_comes_from_elsewhere_needs_a_key(void **state)
 {
     (void)state;
@@ -528,6 +541,7 @@ int main(void)
         cmocka_unit_test(test_an_ended_key_ends_what_is_open),
         cmocka_unit_test(test_closing_reaches_open_connections),
         cmocka_unit_test(test_the_role_is_looked_at),
+        cmocka_unit_test(test_a_proxy_gets_no_metrics_for_strangers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
