@@ -76,7 +76,6 @@ static enum status parties_name(struct run *run, struct happened *happened)
     for (uint32_t i = 0; i < happened->parties_count && status == STATUS_OK; i++) {
         struct party *party = &happened->parties[i];
         if (party->id.size == 0) {
-            run->looked++;
             status =
                 store_referred(store_account_id(run->txn, party->number, &party->id, &ignored));
             party->ref->text = party->id;
@@ -245,7 +244,8 @@ static void happened_take(struct run *run, struct happened *happened, struct eve
     *last = event_cursor_of(decision->seq, decision->time_ns, decision->code);
     happened->by.id[0] = '\0';
     happened->type = event_type_of(decision, &happened->command.payment);
-    run->looked++;
+    /* Whatever the filter: else where a page ends would tell of events that are not shown. */
+    run->looked += command_cost(&happened->command);
 }
 
 /* ---- from the file -------------------------------------------------------------------------- */
