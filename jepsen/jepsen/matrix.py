@@ -14,17 +14,18 @@ from .totals import Totals
 RUN_OVERHEAD_S = 20  # start, healing, final reads and checking of one run
 AGAIN_SEED = 500  # how far the seed of a second try is from that of the first
 
-# window_s: how long each fault is in force.
-Cell = collections.namedtuple("Cell", "workload faults nodes window_s",
-                              defaults=(nemesis.WINDOW_S,))
+# window_s: how long each fault is in force. pace, length: factors of the rate and of the time.
+Cell = collections.namedtuple("Cell", "workload faults nodes window_s pace length",
+                              defaults=(nemesis.WINDOW_S, 1, 1))
 
-# For CI: each fault and task there is, and as many cells as the budget allows.
+# For CI: each fault and task there is, and as many cells as the budget allows. At twice the
+# rate the log is cut, so that who was away or joins has to copy the state.
 CI = [
-    Cell("transfer", "partition,kill", 3),
-    Cell("holds", "tasks", 3),
+    Cell("transfer", "partition,kill", 3, pace=2),
+    Cell("holds", "tasks", 3, pace=2),
     Cell("authority", "partition,kill", 3),
-    Cell("set", "power-cut,slow-disk", 3),
-    Cell("register", "pause,partition", 3),
+    Cell("set", "power-cut,slow-disk", 3, length=0.65),
+    Cell("register", "pause,partition", 3, length=0.65),
     Cell("idempotency", "packet,disk-full,io-error", 3),
     Cell("session", "bit-flip,clock", 3),
 ]
@@ -60,7 +61,7 @@ def time_of(cell, time_s):
     if "tasks" in names:
         return max(time_s, nemesis.time_for(len(runner.known_faults(names))))
     return max(time_s, nemesis.QUIET_S + 2 * (cell.window_s + nemesis.PAUSE_S)) \
-        if cell.window_s != nemesis.WINDOW_S else time_s
+        if cell.window_s != nemesis.WINDOW_S else time_s * cell.length
 
 
 class Course:
@@ -127,8 +128,8 @@ class Course:
     def _one(self, cell, names, seed):
         options = self.options
         run = runner.Options(cell.workload, runner.known_faults(names), cell.nodes,
-                             time_of(cell, options.time), options.rate, seed, options.build,
-                             window_s=cell.window_s)
+                             time_of(cell, options.time), options.rate * cell.pace, seed,
+                             options.build, window_s=cell.window_s)
         self.say(run.command())
         directory, results = runner.run(run)
         row = row_of(directory, results, {"workload": cell.workload, "faults": names,
