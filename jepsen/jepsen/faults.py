@@ -357,6 +357,7 @@ class PowerCut(Fault):
 class DiskFull(Fault):
     name = "disk-full"
     STEP = bytes(4096)
+    ENDING_S = 2
 
     async def start(self):
         self.excuse(True)
@@ -397,6 +398,11 @@ class DiskFull(Fault):
         for path, fd in zip(self.paths, self.files):
             os.close(fd)
             os.unlink(path)
+        # A start that met the full disk a moment ago has yet to end of it.
+        deadline = time.monotonic() + self.ENDING_S
+        while any(node.alive and not self.cluster.own_row(node) for node in self.targets) \
+                and time.monotonic() < deadline:
+            await asyncio.sleep(0.01)
         self.excuse(False)
         for node in self.targets:
             if node.ended_for_good == 74:
