@@ -135,11 +135,10 @@ static void about_account(struct request_about *about, int side, struct text acc
 
 static void about_fill(struct request_about *about, const struct command *command)
 {
-    if (command->kind == COMMAND_ACCOUNT_OPEN) {
-        about_account(about, 0, command->account_open.id);
-    } else if (command->kind == COMMAND_ACCOUNT_UPDATE) {
-        about_account(about, 0, command->account_update.account.text);
-    } else if (command->kind == COMMAND_PAYMENT) {
+    const struct command_row *row = command_row(command->kind);
+    if (row->shown == SHOWN_ACCOUNT) {
+        about_account(about, 0, field_text(&row->fields[0], &command->payment));
+    } else if (row->shown == SHOWN_PAYMENT) {
         const struct payment *payment = &command->payment;
         about->payment = payment->id;
         if (!payment_follows(payment)) {

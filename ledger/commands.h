@@ -72,6 +72,17 @@ enum roles {
     FOR_READ = 1 << ROLE_READ
 };
 
+/*
+ * What a command does to the object that it names. All but a change happen once: a request that
+ * differs from what stands is refused. It also says what becomes of one that a restore has lost.
+ */
+enum does {
+    DOES_MAKE = 1, /* after a loss it is sent again */
+    DOES_GRANT,    /* makes what gives power: after a loss a person decides */
+    DOES_BIND,     /* makes what takes power: the same, and `restore --until` lists it */
+    DOES_CHANGE    /* is executed where it differs from what stands; listed as DOES_BIND is */
+};
+
 struct command_row {
     const char *method;
     const char *summary;
@@ -83,14 +94,13 @@ struct command_row {
     uint32_t roles; /* enum roles */
     /* And what of it they may; NULL: all. Administrators are not asked. */
     bool (*allowed)(struct view *view, const struct command *command, const struct user *user);
-    /* What a request is told that differs from what stands; CODE_OK: it is executed. */
-    enum code taken;
+    enum does does;
     /* False: nothing stands, or the view has an error. */
     bool (*seen)(struct view *view, const struct command *command, struct seen *seen);
     /*
      * May it happen, at the decision's seq and time? Reads the view, and writes nothing. A refusal
-     * whose code is not `stored` (base/errors.def) never reaches the log. The decision's field says
-     * what a refusal is about.
+     * whose code is not `stored` (base/errors.def) never reaches the log; only payments may have
+     * others. The decision's field says what a refusal is about.
      */
     enum code (*decide)(struct view *view, const struct command *command, struct decision *decision,
                         struct plan *plan);

@@ -28,7 +28,7 @@ enum { NEXT_LEVELS = 1, NEXT_FORMATS = 1 };
                       .fields_count = ARRAY_COUNT(account_open_fields),                            \
                       .event = "account.opened_next",                                              \
                       .shown = SHOWN_ACCOUNT,                                                      \
-                      .taken = CODE_ALREADY_EXISTS,                                                \
+                      .does = DOES_MAKE,                                                           \
                       .seen = account_open_seen,                                                   \
                       .decide = account_open_decide,                                               \
                       .effect = account_open_effect,                                               \

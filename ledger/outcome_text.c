@@ -47,10 +47,10 @@ static const struct {
 /* False: it is none of theirs, or the code's own text says it. */
 static bool rule_message(const struct outcome *outcome, struct buffer *out)
 {
-    if (outcome->kind < COMMAND_MANDATE_CREATE || outcome->kind > COMMAND_RULE_END) {
+    const enum shown shown = command_row(outcome->kind)->shown;
+    if (shown != SHOWN_MANDATE && shown != SHOWN_RULE) {
         return false;
     }
-    const enum shown shown = command_row(outcome->kind)->shown;
     if (outcome->code == CODE_NOT_FOUND) {
         write_format(out, "there is no such %s: ",
                      outcome->field != FIELD_ID ? "user"

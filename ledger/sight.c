@@ -109,24 +109,22 @@ bool sight_hides(struct view *view, const struct user *viewer, const struct uuid
     return viewer != NULL && !sees_id(view, viewer, id, true);
 }
 
-/* A new kind of command is nobody's who does not see all, until it is named here. */
+/* What is neither a payment nor about an account is for those who see all. */
 static bool sees_command(struct view *view, const struct user *viewer,
                          const struct command *command, const struct wait *wait)
 {
-    const struct ref *updated = &command->account_update.account;
-    switch ((int)command->kind) {
-    case COMMAND_PAYMENT:
+    const struct command_row *row = command_row(command->kind);
+    const struct field_spec *first = &row->fields[0];
+    if (row->shown == SHOWN_PAYMENT) {
         /* Nobody has sent the end of a hold: it is seen with the hold. */
         return takes_part(view, viewer, command, wait) ||
                (command->payment.kind == KIND_END &&
                 sees_id(view, viewer, &command->payment.id, false));
-    case COMMAND_ACCOUNT_OPEN:
-        return sight_account(viewer, command->account_open.id);
-    case COMMAND_ACCOUNT_UPDATE:
-        return sight_account(viewer, updated->text) || has_nameless(view, viewer, updated);
-    default:
-        return false;
     }
+    return row->shown == SHOWN_ACCOUNT &&
+           (sight_account(viewer, field_text(first, &command->payment)) ||
+            (first->type == TYPE_ACCOUNT &&
+             has_nameless(view, viewer, field_value(first, &command->payment))));
 }
 
 enum sight sight_record(struct view *view, const struct user *viewer, const struct command *command,

@@ -19,7 +19,10 @@
 static_assert(sizeof(size_t) == 8, "numbers are MDB_INTEGERKEY keys of 8 bytes");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "keys are little-endian on disk");
 
-enum { STORE_FORMAT_VERSION = 9 + NEXT_FORMATS, STORE_FILE_MODE = 0600, NEEDS_BYTES = 80 };
+/* Format 9 had 19 tables. Each further one makes a new format by itself: else an older file, which
+ * lacks it, would be taken for damaged. */
+enum { STORE_FORMAT_VERSION = 9 + (TABLE_COUNT - 19) + NEXT_FORMATS };
+enum { STORE_FILE_MODE = 0600, NEEDS_BYTES = 80 };
 
 static const char store_format_key[] = "format";
 static const char store_position_key[] = "position";

@@ -239,8 +239,7 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
  */
 static bool is_decided_anew(enum command_kind kind)
 {
-    return command_row(kind)->taken == CODE_OK || kind == COMMAND_MANDATE_CREATE ||
-           kind == COMMAND_RULE_CREATE || kind == COMMAND_USER_CREATE;
+    return command_row(kind)->does != DOES_MAKE;
 }
 
 static void rejection_print(struct requests *requests, const char *id)

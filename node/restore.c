@@ -136,8 +136,8 @@ static enum exit_status pieces_take(struct restore *restore)
 static void change_print(void *data, const struct decision *decision, const struct command *command)
 {
     struct buffer *request = data;
-    const bool changes =
-        command_row(command->kind)->taken == CODE_OK || command->kind == COMMAND_RULE_CREATE;
+    const enum does does = command_row(command->kind)->does;
+    const bool changes = does == DOES_CHANGE || does == DOES_BIND;
     if (decision->code != CODE_OK || !changes) {
         return;
     }

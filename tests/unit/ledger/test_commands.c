@@ -23,6 +23,7 @@ static const char *column_missing(uint32_t kind, const struct command_row *row)
            : row->fields == NULL || row->fields_count < 1 ? "fields"
            : row->event == NULL                           ? "event"
            : (int)row->shown == 0                         ? "shown"
+           : (int)row->does == 0                          ? "does"
            : row->seen == NULL                            ? "seen"
            : row->decide == NULL                          ? "decide"
            : row->effect == NULL                          ? "effect"
