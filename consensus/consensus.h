@@ -143,7 +143,8 @@ enum status MUST_CHECK consensus_format(const char *dir, const struct consensus_
 /*
  * Asks the peers one after the other for their cluster's id, for a node that has none yet: its own
  * in the options is zero. Runs the loop. Of the options only loop, identity, peers, TLS and metrics
- * are used. STATUS_NOT_FOUND: nobody answers; STATUS_TLS, STATUS_NO_MEMORY. error gets a sentence.
+ * are used. STATUS_NOT_FOUND: nobody answers; STATUS_FOREIGN: they differ; STATUS_TLS,
+ * STATUS_NO_MEMORY. error gets a sentence.
  */
 enum status MUST_CHECK consensus_ask_cluster(const struct consensus_options *options,
                                              struct digest *cluster_id, char *error,

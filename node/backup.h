@@ -19,9 +19,10 @@ struct backup_until {
 };
 
 /* Makes the data directory of this node, of a new cluster, from a backup; until the node first
- * starts, another run goes on where it ends. */
+ * starts, another run goes on where it ends. only_continues: it never begins one, which would give
+ * a lost voter its old vote without its log. */
 enum exit_status restore_run(const struct config *config, const char *from,
-                             const struct backup_until *until);
+                             const struct backup_until *until, bool only_continues);
 
 /* The same from the data directory of a stopped node, where the majority is lost for good. */
 enum exit_status restore_survivor(const struct config *config, const char *from);

@@ -60,12 +60,28 @@ static enum status newer(const struct config *config, const char *name, char *er
                 config->data, name);
 }
 
+static bool stands_by(int fd)
+{
+    return faccessat(fd, DATADIR_STANDBY, F_OK, 0) == 0;
+}
+
+static enum status unfinished(const struct config *config, char *error, size_t error_size)
+{
+    return fail(STATUS_AGAIN, error, error_size,
+                "%s: a restore has not finished there: try again when it has. If it was "
+                "interrupted, give `payledgerd restore` again",
+                config->data);
+}
+
 /* Is the directory this node's of this cluster? */
 static enum status identity_check(int fd, const struct config *config, struct identity *identity,
                                   char *error, size_t error_size)
 {
     struct identity found;
     enum status status = identity_read(fd, &found);
+    if (status == STATUS_NOT_FOUND && stands_by(fd)) {
+        return unfinished(config, error, error_size);
+    }
     if (status == STATUS_NOT_FOUND) {
         return fail(STATUS_FOREIGN, error, error_size,
                     "%s: holds no node (empty, or its format was not finished): is the disk "
@@ -144,6 +160,12 @@ static enum status datadir_check(struct datadir *dir, const struct config *confi
     if (status == STATUS_OK) {
         status = directory_lock(dir->fd, config->data, &dir->lock_fd, error, error_size);
     }
+    if (status == STATUS_LOCKED && stands_by(dir->fd)) {
+        return unfinished(config, error, error_size);
+    }
+    if (status == STATUS_OK) { /* until the lock was taken, a restore could replace it */
+        status = identity_check(dir->fd, config, &dir->identity, error, error_size);
+    }
     if (status == STATUS_OK) {
         status = part_check(dir->raft_path, "raft's log", error, error_size);
     }
@@ -209,6 +231,7 @@ enum exit_status datadir_exit(enum status status)
 {
     return status == STATUS_IO || status == STATUS_FULL ? EXIT_DISK
            : status == STATUS_NEWER                     ? EXIT_NEWER
+           : status == STATUS_AGAIN                     ? EXIT_AGAIN
                                                         : EXIT_DATA;
 }
 

@@ -38,6 +38,7 @@ struct datadir;
  * the log must reach, and its complement; or less, where a signal handler could not write it.
  */
 #define DATADIR_DAMAGED "damaged"
+#define DATADIR_STANDBY "standby"
 
 enum { DATADIR_MARK_BYTES = 16, DATADIR_ERROR_BYTES = CONFIG_ERROR_BYTES + PATH_BYTES_MAX };
 
@@ -51,12 +52,15 @@ enum status MUST_CHECK datadir_format(const struct config *config, char *error, 
 /* What a new ledger begins with. */
 struct datadir_origin {
     /* Can the ledger in this directory, of an earlier restore, be continued? It changes nothing.
-     * NULL: none can. Of both, any status but STATUS_OK: a sentence is in `error`. */
-    enum status (*fits)(void *data, const char *path, char *error, size_t error_size);
+     * It sets *end only where there is nothing to add. NULL: none can. Of both, any status but
+     * STATUS_OK: a sentence is in `error`. */
+    enum status (*fits)(void *data, const char *path, struct position *end, char *error,
+                        size_t error_size);
     /* Fills or continues it, and says where it ends: at LOG_RESTORED_INDEX. */
     enum status (*fill)(void *data, const char *path, struct position *end, char *error,
                         size_t error_size);
     void *data;
+    bool only_continues; /* STATUS_NOT_FOUND, and nothing is made, where there is no standby */
 };
 
 /*
@@ -79,7 +83,8 @@ enum status MUST_CHECK datadir_join(const struct config *config, const struct di
 /*
  * Locks and checks it. STATUS_LOCKED: another process runs on it (the error names it).
  * STATUS_FOREIGN: absent, empty, damaged, without raft/ or ledger/, or of another cluster or node.
- * STATUS_NEWER: a later program wrote there. STATUS_IO, STATUS_NO_MEMORY.
+ * STATUS_AGAIN: a restore has not finished there. STATUS_NEWER: a later program wrote there.
+ * STATUS_IO, STATUS_NO_MEMORY.
  */
 enum status MUST_CHECK datadir_open(struct datadir **dir, const struct config *config, char *error,
                                     size_t error_size);

@@ -15,7 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-static const struct note_kind note_standby = {.name = "standby", .magic = "paylSTBY", .version = 1};
+static const struct note_kind note_standby = {
+    .name = DATADIR_STANDBY, .magic = "paylSTBY", .version = 1};
 
 struct making {
     const struct config *config;
@@ -72,7 +73,19 @@ static enum status ledger_make(struct making *making, struct position *end)
     return status;
 }
 
-/* Identity and log belong to the ledger's end: they go before that moves. */
+/* Is the identity there that a ledger with this end would get? Then so is its log. */
+static bool is_finished(const struct making *making, const struct position *end)
+{
+    struct identity found;
+    struct identity wanted = making->identity;
+    identity_restore(&wanted, end->seq, &end->digest);
+    return identity_read(making->fd, &found) == STATUS_OK &&
+           identity_look(making->fd, &found) != IDENTITY_COPIED &&
+           found.self.raft_id == wanted.self.raft_id &&
+           digest_equal(&found.self.cluster_id, &wanted.self.cluster_id);
+}
+
+/* Identity and log belong to the ledger's end: they go before that moves, and only then. */
 static enum status ledger_continue(struct making *making, struct position *end)
 {
     const struct datadir_origin *origin = making->origin;
@@ -80,8 +93,8 @@ static enum status ledger_continue(struct making *making, struct position *end)
         return not_empty(making); /* a node ran there before the lock was taken */
     }
     const enum status status =
-        origin->fits(origin->data, making->ledger_path, making->error, making->error_size);
-    if (status != STATUS_OK) {
+        origin->fits(origin->data, making->ledger_path, end, making->error, making->error_size);
+    if (status != STATUS_OK || is_finished(making, end)) {
         return status;
     }
     if (identity_remove(making->fd) != STATUS_OK) {
@@ -117,9 +130,10 @@ static enum status contents_make(struct making *making, bool is_empty)
 {
     struct position end = {0};
     enum status status = is_empty ? ledger_make(making, &end) : ledger_continue(making, &end);
-    if (status == STATUS_OK) {
-        status = log_make(making, &end);
+    if (status != STATUS_OK || is_finished(making, &end)) {
+        return status;
     }
+    status = log_make(making, &end);
     if (status != STATUS_OK) {
         return status;
     }
@@ -165,6 +179,15 @@ enum status datadir_format(const struct config *config, char *error, size_t erro
 enum status datadir_restore(const struct config *config, const struct datadir_origin *origin,
                             char *error, size_t error_size)
 {
+    char note[PATH_BYTES_MAX + sizeof("/" DATADIR_STANDBY)];
+    (void)snprintf(note, sizeof(note), "%s/" DATADIR_STANDBY, config->data);
+    if (origin->only_continues && access(note, F_OK) != 0) {
+        (void)snprintf(error, error_size,
+                       "%s: holds no standby to continue. Once its cluster has run, restore no "
+                       "more: a lost node comes back with `payledgerd join`",
+                       config->data);
+        return STATUS_NOT_FOUND;
+    }
     struct making making = {.config = config, .origin = origin, .identity = identity_of(config)};
     return make(&making, error, error_size);
 }

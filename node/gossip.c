@@ -230,13 +230,25 @@ static void node_fill_peer(const struct node *node, const struct peer_state *pee
     memcpy(out->counters, peer->status.counters, sizeof(out->counters));
 }
 
+/* Raft tells a node that is no member of no leader: then who says that it leads. 0: nobody. */
+static uint32_t leader_heard(const struct node *node, uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < node->peers_count && node->leader == 0 && !node->votes; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && peer->status.role == ROLE_LEADER) {
+            return peer->id;
+        }
+    }
+    return node->leader;
+}
+
 /* What this node sees of it: a leader that is cut off may still think that it leads. */
 static bool payments_accepted(struct node *node, uint64_t now_ns)
 {
     if (node->leader == node->id) {
         return node->role == ROLE_LEADER && node->epoch_runs && node->room != ROOM_REFUSES;
     }
-    const struct peer_state *leader = node_peer(node, node->leader);
+    const struct peer_state *leader = node_peer(node, leader_heard(node, now_ns));
     return leader != NULL && peer_reachable(leader, now_ns) && leader->status.room != ROOM_REFUSES;
 }
 
@@ -276,6 +288,8 @@ static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t 
             why = "nothing is heard from the leader";
         } else if (leader->status.room == ROOM_REFUSES) {
             why = FULL;
+        } else if (!node->votes) {
+            why = "the node is being taken in: its ledger may be far behind";
         }
     } else if (node->room == ROOM_REFUSES) {
         why = FULL;
@@ -407,12 +421,20 @@ static void leader_watch(struct node *node, uint64_t now_ns)
         return;
     }
     atomic_store(&node->admission.alone, true);
+    node->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
+    const uint32_t leader = leader_heard(node, now_ns);
+    if (leader != 0) {
+        log_warn(PART,
+                 "node %u leads without this one, which is no member: `payledger cluster add` "
+                 "takes a new node in; stop one that was removed",
+                 leader);
+        return;
+    }
     char silent[8 * NODES_MAX];
     silent_peers(node, now_ns, silent, sizeof(silent));
     log_warn(PART, "no leader for %llu s: %s%s",
              (unsigned long long)((now_ns - node->leaderless_since_ns) / 1000000000),
              silent[0] != '\0' ? "unreachable peers: " : "all peers are reachable", silent);
-    node->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
 }
 
 /*

@@ -31,6 +31,8 @@ static const char *const USAGE =
     "       payledgerd check  --from DIR [--full]   read a whole backup\n"
     "       payledgerd restore --config FILE --node N --from DIR [--until TIME | --until-seq N]\n"
     "                                                  make a node of a new cluster from a backup\n"
+    "       payledgerd restore --config FILE --node N --from DIR --continue\n"
+    "                                                  only add to one that has never started\n"
     "       payledgerd restore --config FILE --node N --from DIR --accept-loss\n"
     "                                                  the same from a survivor's data directory\n"
     "       payledgerd moved  --config FILE --node N   vouch for a data directory that was copied\n"
@@ -56,6 +58,7 @@ struct arguments {
     uint32_t node;
     bool full;
     bool accept_loss;
+    bool only_continues;
     struct backup_until until;
 };
 
@@ -89,7 +92,8 @@ static bool option_known(const struct verb *verb, const char *name)
                            : strcmp(name, "--to") == 0   ? TAKES_TO
                            : strcmp(name, "--from") == 0 ? TAKES_FROM
                            : strcmp(name, "--until") == 0 || strcmp(name, "--until-seq") == 0 ||
-                                   strcmp(name, "--accept-loss") == 0
+                                   strcmp(name, "--accept-loss") == 0 ||
+                                   strcmp(name, "--continue") == 0
                                ? TAKES_UNTIL
                                : 0;
     return takes != 0 ? (verb->takes & takes) != 0
@@ -130,6 +134,9 @@ static const char *arguments_lack(const struct verb *verb, const struct argument
         (arguments->until.seq != SEQ_MAX || arguments->until.time_ns != INT64_MAX)) {
         return "--accept-loss takes all that is there: it excludes --until and --until-seq";
     }
+    if (arguments->accept_loss && arguments->only_continues) {
+        return "--continue adds from a backup: it excludes --accept-loss";
+    }
     return !has_node ? "--config and --node are required"
            : (verb->takes & TAKES_TO) != 0 && arguments->to == NULL      ? "--to is required"
            : (verb->takes & TAKES_UNTIL) != 0 && arguments->from == NULL ? "--from is required"
@@ -164,6 +171,10 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
         }
         if (strcmp(name, "--accept-loss") == 0) {
             arguments->accept_loss = true;
+            continue;
+        }
+        if (strcmp(name, "--continue") == 0) {
+            arguments->only_continues = true;
             continue;
         }
         const char *value = ++i < argc ? argv[i] : NULL;
@@ -327,9 +338,9 @@ int main(int argc, char **argv)
         return EXIT_CONFIG;
     }
     if (strcmp(arguments.verb, "restore") == 0) {
-        return (int)(arguments.accept_loss
-                         ? restore_survivor(&config, arguments.from)
-                         : restore_run(&config, arguments.from, &arguments.until));
+        return (int)(arguments.accept_loss ? restore_survivor(&config, arguments.from)
+                                           : restore_run(&config, arguments.from, &arguments.until,
+                                                         arguments.only_continues));
     }
     if (strcmp(arguments.verb, "test") == 0) {
         return (int)preflight_run(&config);

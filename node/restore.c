@@ -194,7 +194,8 @@ static bool target_open(struct restore *restore, const char *path, char *error, 
 }
 
 /* All that is new is looked at first: a standby stays ready where the backup is of no use to it. */
-static enum status ledger_fits(void *data, const char *path, char *error, size_t error_size)
+static enum status ledger_fits(void *data, const char *path, struct position *end, char *error,
+                               size_t error_size)
 {
     struct restore *restore = data;
     if (!target_open(restore, path, error, error_size)) {
@@ -211,6 +212,10 @@ static enum status ledger_fits(void *data, const char *path, char *error, size_t
             ? pieces_take(restore)
             : failed(restore, EXIT_DATA, begin->seq,
                      "the data directory is that far already, and never goes back: move it away");
+    if (restore->status == EXIT_DONE && restore->end.seq == begin->seq) {
+        restore->end = *begin;
+        *end = *begin;
+    }
     (void)snprintf(error, error_size, "%s", restore->files.error);
     return restore->status == EXIT_DONE ? STATUS_OK : STATUS_IO;
 }
@@ -268,15 +273,17 @@ static enum exit_status restore_end(struct restore *restore, const char *error)
 }
 
 enum exit_status restore_run(const struct config *config, const char *from,
-                             const struct backup_until *until)
+                             const struct backup_until *until, bool only_continues)
 {
     struct restore restore = {.until = *until, .map_bytes = config->map_bytes};
     char error[DATADIR_ERROR_BYTES + BACKUP_ERROR_BYTES];
     if (restore_open(&restore, from) != EXIT_DONE) {
         return restore_end(&restore, restore.files.error);
     }
-    const struct datadir_origin origin = {
-        .fits = ledger_fits, .fill = ledger_fill, .data = &restore};
+    const struct datadir_origin origin = {.fits = ledger_fits,
+                                          .fill = ledger_fill,
+                                          .data = &restore,
+                                          .only_continues = only_continues};
     const enum status status = datadir_restore(config, &origin, error, sizeof(error));
     if (status != STATUS_OK && restore.status == EXIT_DONE) {
         restore.status = status == STATUS_LOCKED ? EXIT_AGAIN : datadir_exit(status);

@@ -160,6 +160,27 @@ static bool is_followed(const struct node *node, uint32_t leader, uint64_t now_n
     return followed;
 }
 
+static void accusation_tell(const struct node *node, const struct peer_state *accuser)
+{
+    const struct consensus_end end = own_end(node);
+    if (end.index == first_index(node)) {
+        log_error(PART,
+                  "node %u says that this node's log once reached further than `format` or "
+                  "`restore` left it: this cluster has run before. This node stays out until that "
+                  "is clear. Do not restart it while node %u is down: payments may be lost "
+                  "(docs/recovery.md)",
+                  accuser->id, accuser->id);
+        return;
+    }
+    log_error(PART,
+              "node %u says that this node's log once reached term=%llu index=%llu; it ends at "
+              "term=%llu index=%llu. Nobody else says so yet: this node stays out until that is "
+              "clear. Do not restart it while node %u is down: payments may be lost",
+              accuser->id, (unsigned long long)accuser->log.accuses.term,
+              (unsigned long long)accuser->log.accuses.index, (unsigned long long)end.term,
+              (unsigned long long)end.index, accuser->id);
+}
+
 /* Ends this life where two say that its log was longer: it was at least as long as both say. */
 static void accusers_look(struct node *node)
 {
@@ -186,18 +207,10 @@ static void accusers_look(struct node *node)
         condemn(node, &first->log.accuses, first->id);
     }
     if (first != NULL && !node->accused) {
-        const struct consensus_end end = own_end(node);
         node->accused = true;
         node->accused_ticks = 0;
         node_pause_peers(node);
-        log_error(
-            PART,
-            "node %u says that this node's log once reached term=%llu index=%llu; it ends at "
-            "term=%llu index=%llu. Nobody else says so yet: this node stays out until that is "
-            "clear. Do not restart it while node %u is down: payments may be lost",
-            first->id, (unsigned long long)first->log.accuses.term,
-            (unsigned long long)first->log.accuses.index, (unsigned long long)end.term,
-            (unsigned long long)end.index, first->id);
+        accusation_tell(node, first);
     }
 }
 

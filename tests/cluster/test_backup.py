@@ -1,6 +1,7 @@
 """`payledgerd backup` beside nodes that are paid through; `restore` makes a new cluster from it,
 which has the same ledger and goes on."""
 import asyncio
+import fcntl
 import os
 import pathlib
 import re
@@ -221,7 +222,22 @@ async def a_standby_goes_on_where_it_ends(run):
                 for _ in range(3)]
         end = await backup.reach(1, seqs[-1])
         assert backup.restore(standby, "--until-seq", str(seqs[0]))[0] == seqs[0]
-        assert backup.restore(standby) == backup.restore(standby) == end
+        assert backup.restore(standby, "--continue") == end
+    identity = pathlib.Path(standby.data_dir(1), "identity")
+    written = identity.stat().st_mtime_ns
+    assert backup.restore(standby) == end
+    assert identity.stat().st_mtime_ns == written, "with nothing new it stays ready to start"
+
+    def start_is_put_off():
+        done = standby.daemon("start", "--config", standby.config, "--node", "1")
+        assert done.returncode == AGAIN_STATUS and "restore has not finished" in done.stderr, done
+    lock = os.open(identity.parent, os.O_RDONLY)
+    fcntl.flock(lock, fcntl.LOCK_EX)  # as a restore that runs
+    start_is_put_off()
+    os.close(lock)
+    identity.unlink()  # as one that was killed
+    start_is_put_off()
+    assert backup.restore(standby, "--continue") == end
     done = standby.daemon(*restore, backup.dir, "--until-seq", str(seqs[0]))
     assert done.returncode == DATA_STATUS and "never goes back" in done.stderr, done
 
@@ -239,6 +255,44 @@ async def a_standby_goes_on_where_it_ends(run):
     await standby.terminate(1)
     done = standby.daemon(*restore, backup.dir)
     assert done.returncode == DATA_STATUS and "not empty" in done.stderr, done
+    # A cron job that was forgotten does not make a lost voter anew.
+    shutil.rmtree(identity.parent)
+    done = standby.daemon(*restore, backup.dir, "--continue")
+    assert done.returncode == DATA_STATUS and "payledgerd join" in done.stderr, done
+    assert not identity.parent.exists()
+
+
+@case(60)
+async def who_joins_is_not_misled_by_an_old_node_nor_ready_too_early(run):
+    cluster = await run.started()
+    await Book.make(await run.client(cluster, 1))
+    backup = Backup(cluster)
+    end = await backup.reach(1, (await cluster.wait_equal())[0])
+
+    def restored(number):
+        cluster.kill(number)
+        shutil.rmtree(cluster.data_dir(number))
+        backup.restore(cluster, numbers=[number])
+        cluster.start(number)
+    cluster.kill(3)
+    shutil.rmtree(cluster.data_dir(3))
+    restored(2)
+    await logged(cluster, 2, "another cluster")
+    done = cluster.daemon("join", "--config", cluster.config, "--node", "3")
+    assert done.returncode == AGAIN_STATUS and "different clusters" in done.stderr, done
+    restored(1)
+    await cluster.wait_leader()
+    join(cluster, 3)
+
+    async def runs_without_it():
+        status = await cluster.status(3)
+        return not status["leader"] and "Node 3 has no vote yet" in status["summary"]
+    await wait_until("node 3 to know that payments go on", 10, runs_without_it)
+
+    async def ready():
+        status = await cluster.status(3)
+        return status["ready"] and status["nodes"][2]
+    assert (await wait_until("node 3 to be ready", 40, ready))["seq"] == end[0]
 
 
 @case(90)
@@ -299,4 +353,4 @@ async def two_disks_are_lost_and_the_third_begins_a_new_cluster(run):
     shutil.rmtree(other.data_dir(3))
     other.daemon(*restore, "3", "--accept-loss", check=True)
     other.start(1, 3)
-    await logged(other, 3, "this node's log once reached")
+    await logged(other, 3, "this cluster has run before")

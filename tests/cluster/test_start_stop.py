@@ -162,7 +162,7 @@ async def formatted_again_it_is_told_what_it_lost(run):
     cluster.start(others[0], victim)  # the two could elect a leader
 
     async def told():
-        return "this node's log once reached term=1 index=2" in cluster.log_text(victim)
+        return "this node's log once reached further than `format`" in cluster.log_text(victim)
     await wait_until("the node to hear of it", 10, told)
     await asyncio.sleep(3)
     assert await cluster.leader() is None, "a node that has forgotten its votes elects"
