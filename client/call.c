@@ -467,6 +467,11 @@ bool caller_doubtful(const struct caller *caller)
     return caller->doubtful;
 }
 
+struct text caller_put_off(const struct caller *caller)
+{
+    return caller->answer.size > 0 ? caller->reply.code : TEXT("");
+}
+
 struct text caller_text(const struct caller *caller)
 {
     return (struct text){(const char *)caller->answer.data, caller->answer.size};

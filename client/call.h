@@ -65,6 +65,9 @@ bool caller_keyless(const struct caller *caller);
  * may then be this very call's. */
 bool caller_doubtful(const struct caller *caller);
 
+/* Of CALL_UNREACHABLE: the code with which a node last put it off; empty where none answered. */
+struct text caller_put_off(const struct caller *caller);
+
 /* The last reply as it came; empty where there was none. Borrowed until the next call. */
 struct text caller_text(const struct caller *caller);
 /* "127.0.0.1:2346: connection refused; ..." of all nodes that were tried. As caller_text(). */

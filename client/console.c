@@ -196,6 +196,10 @@ enum client_exit console_end(struct console *console, enum call_end end, const s
     case CALL_UNREACHABLE:
         if (console->json) {
             error_print_json(console, -32014, text_of(reason), TEXT("unreachable"), NULL);
+        } else if (caller_put_off(console->caller).size > 0) {
+            const struct text code = caller_put_off(console->caller);
+            (void)fprintf(console->errors, "not possible now (%.*s); nothing was executed.\n%s\n",
+                          (int)code.size, code.data, reason);
         } else {
             (void)fprintf(console->errors,
                           "unreachable: no node could answer; nothing was executed.\n%s\n", reason);

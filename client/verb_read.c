@@ -266,6 +266,34 @@ static void status_head(const struct console *console, const struct value *statu
                   reason.data);
 }
 
+enum { STATUS_OTHER_MS = 1000 };
+
+/* The node that answered may be cut off: one that sees payments go on knows better. Its reply then
+ * replaces this one, and its caller the console's. */
+static void status_ask_others(struct console *console, struct reply *reply)
+{
+    struct client_options one = console->options;
+    one.nodes_count = 1;
+    one.timeout_ms = STATUS_OTHER_MS;
+    one.refused_ms = 0;
+    one.notices = NULL;
+    for (uint32_t i = 0; i < console->options.nodes_count; i++) {
+        char error[512];
+        struct caller *caller = NULL;
+        struct reply other;
+        one.nodes[0] = console->options.nodes[i];
+        if (caller_open(&caller, &one, error, sizeof(error)) == STATUS_OK &&
+            caller_call(caller, "cluster.status", TEXT("{}"), &other) == CALL_DONE &&
+            member_boolean(other.result, "payments_accepted")) {
+            caller_close(console->caller);
+            console->caller = caller;
+            *reply = other;
+            return;
+        }
+        caller_close(caller);
+    }
+}
+
 enum client_exit status_run(struct console *console)
 {
     struct json_writer writer = console_params(console);
@@ -274,6 +302,9 @@ enum client_exit status_run(struct console *console)
     const enum client_exit end = console_call(console, "cluster.status", &reply);
     if (end != CLIENT_DONE) {
         return end;
+    }
+    if (console->options.nodes_count > 1 && !member_boolean(reply.result, "payments_accepted")) {
+        status_ask_others(console, &reply);
     }
     if (!console_json(console, &reply)) {
         status_head(console, reply.result);

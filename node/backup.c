@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "gateway/http_ask.h"
 #include "ledger/archive.h"
 #include "node/backup_files.h"
 #include "node/directory.h"
@@ -18,7 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { BACKUP_BYTES_PER_US = 20, NICE_LOWEST = 19 };
+enum { BACKUP_BYTES_PER_US = 20, NICE_LOWEST = 19, READY_ASK_MS = 10000 };
 
 struct backup {
     const struct config *config;
@@ -146,6 +147,42 @@ static enum exit_status pieces_write(struct backup *backup, struct archive_piece
     return status;
 }
 
+/* A ledger that does not grow may be idle, or left behind: only its running node can tell. */
+static bool source_is_current(const struct config *config)
+{
+    if (config->nodes_count == 1) {
+        return true;
+    }
+    const struct config_node *self = config_self(config);
+    const struct http_ask ask = {.host = self->client_host,
+                                 .port = self->client_port,
+                                 .tls = config->tls_clients,
+                                 .timeout_ms = READY_ASK_MS,
+                                 .path = "/readyz"};
+    struct buffer body;
+    buffer_init(&body, MESSAGE_BYTES_MAX);
+    const enum status status = http_ask(&ask, &body);
+    buffer_deinit(&body);
+    return status == STATUS_OK;
+}
+
+static enum exit_status end_tell(const struct backup *backup, const char *to,
+                                 const struct archive_piece *end, uint64_t added)
+{
+    const bool is_current = source_is_current(backup->config);
+    char time[TIME_TEXT_BYTES];
+    char digest[DIGEST_HEX_BYTES];
+    time_format(backup->position.time_ns, time);
+    digest_format(&end->digest, digest);
+    (void)printf("%s %s seq %llu, time %s, digest %s: %llu new\n", to,
+                 is_current ? "has all up to" : "ends at", (unsigned long long)end->last, time,
+                 digest, (unsigned long long)added);
+    return is_current ? EXIT_DONE
+                      : tell(EXIT_AGAIN, to,
+                             "has what this node has, but the cluster may be further: the node "
+                             "does not run, or is not ready (/readyz). Back up beside another one");
+}
+
 enum exit_status backup_run(const struct config *config, const char *to)
 {
     struct backup backup = {.config = config, .lock_fd = -1};
@@ -156,15 +193,7 @@ enum exit_status backup_run(const struct config *config, const char *to)
     status = status == EXIT_DONE ? end_find(&backup, &end) : status;
     const uint64_t before = status == EXIT_DONE ? end.last : 0;
     status = status == EXIT_DONE ? pieces_write(&backup, &end) : status;
-    if (status == EXIT_DONE) {
-        char time[TIME_TEXT_BYTES];
-        char digest[DIGEST_HEX_BYTES];
-        time_format(backup.position.time_ns, time);
-        digest_format(&end.digest, digest);
-        (void)printf("%s has all up to seq %llu, time %s, digest %s: %llu new\n", to,
-                     (unsigned long long)end.last, time, digest,
-                     (unsigned long long)(end.last - before));
-    }
+    status = status == EXIT_DONE ? end_tell(&backup, to, &end, end.last - before) : status;
     ledger_close(backup.ledger);
     backup_files_close(&backup.files);
     if (backup.lock_fd >= 0) {

@@ -188,8 +188,8 @@ enum status datadir_open(struct datadir **opened, const struct config *config, c
         bool absent = errno == ENOENT || errno == ENOTDIR;
         return fail(absent ? STATUS_FOREIGN : STATUS_IO, error, error_size, "%s: %s%s",
                     config->data, strerror(errno),
-                    absent ? " (payledgerd format makes a new cluster's, join that of a node "
-                             "which lost it)"
+                    absent ? ": is the disk mounted? If it is lost: payledgerd join. Only for a "
+                             "cluster that has never run: payledgerd format"
                            : "");
     }
     struct datadir *dir = calloc(1, sizeof(*dir));

@@ -21,17 +21,12 @@ enum {
     HEIR_ENTRIES_MAX = RAFT_SNAPSHOT_TRAILING /* an heir is at most so far behind */
 };
 
-/* The map is as full as it may be before what is in the log could no longer be applied. */
 static bool map_is_short(struct node *node)
 {
     const uint64_t room = ledger_room(node->ledger);
-    uint64_t reserve = node->config->map_bytes / 8;
-    if (reserve > MAP_RESERVE_BYTES) {
-        reserve = MAP_RESERVE_BYTES;
-    }
     metric_set(&node->metrics, METRIC_LEDGER_MAP_BYTES, node->config->map_bytes);
     metric_set(&node->metrics, METRIC_LEDGER_BYTES, node->config->map_bytes - room);
-    return room < reserve;
+    return problems_map_is_short(node->config->map_bytes, room);
 }
 
 static bool disk_is_short(struct node *node, uint64_t now_ns)

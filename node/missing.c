@@ -121,6 +121,11 @@ enum exit_status missing_run(int count, char **words)
     if (status == EXIT_DONE) {
         status = missing_write(&missing);
     }
+    if (missing.lacks_key) {
+        (void)fprintf(stderr, "payledgerd: this needs an administrator's key: export "
+                              "PAYLEDGER_KEY=$(cat ~/.config/payledger/key)\n");
+        status = EXIT_CONFIG;
+    }
     message_reader_close(missing.reader);
     ledger_close(missing.ledger);
     buffer_deinit(&missing.request);

@@ -23,7 +23,7 @@ const struct value *missing_answer(struct missing *missing)
 {
     struct failure failure = {0};
     const struct value *root = NULL;
-    struct reply reply;
+    struct reply reply = {.result = NULL};
     missing->ask.json = (struct text){(const char *)missing->request.data, missing->request.size};
     buffer_clear(&missing->answer);
     const enum status status = http_ask(&missing->ask, &missing->answer);
@@ -38,6 +38,9 @@ const struct value *missing_answer(struct missing *missing)
         (reply.result == NULL && !text_equal(reply.code, TEXT("not_found")))) {
         (void)fprintf(stderr, "payledgerd: %s:%u answers: %.*s\n", missing->host, missing->ask.port,
                       (int)answer.size, answer.data);
+        missing->lacks_key = text_equal(reply.code, TEXT("login_required")) ||
+                             text_equal(reply.code, text_of(code_info(CODE_KEY_UNKNOWN)->name)) ||
+                             text_equal(reply.code, TEXT("not_allowed"));
         return NULL;
     }
     return root;

@@ -243,6 +243,28 @@ static bool is_up(const struct cluster_node *node)
     return node->reachable && node->takes_part;
 }
 
+bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes)
+{
+    return room_bytes < map_bytes / 8 && room_bytes < MAP_RESERVE_BYTES;
+}
+
+/* As a leader it would refuse payments. */
+static bool lacks_room(const struct problems_now *now, const struct cluster_node *node)
+{
+    const uint64_t map = node->counters[METRIC_LEDGER_MAP_BYTES]; /* 0: not told yet */
+    return map != 0 && (node->counters[METRIC_DISK_FREE] < now->disk_reserve_bytes ||
+                        problems_map_is_short(map, map - node->counters[METRIC_LEDGER_BYTES]));
+}
+
+static uint32_t voters_unheard(const struct cluster_status *status)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        count += status->nodes[i].votes && !status->nodes[i].reachable ? 1 : 0;
+    }
+    return count;
+}
+
 /* A node in a new life has left its vote behind. */
 static uint32_t voters_left(const struct cluster_status *status)
 {
@@ -266,6 +288,9 @@ static void stopped_write(const struct seen *seen, char *text)
             append(
                 text, SUMMARY_BYTES,
                 " Too many lost their disks: put one back, or payledgerd restore --accept-loss.");
+        } else if (voters_unheard(status) >= needed) {
+            append(text, SUMMARY_BYTES, " Or node %u is cut off, and the others go on: ask them.",
+                   status->node);
         }
     } else if (leader == NULL || !leader->reachable || !leader->refuses) {
         append(text, SUMMARY_BYTES, "The nodes are choosing one that leads.");
@@ -292,6 +317,8 @@ static void missing_write(const struct seen *seen, char *text)
             append(text, SUMMARY_BYTES, ".");
         } else if (!node->takes_part) {
             append(text, SUMMARY_BYTES, " Node %u is up and takes no part yet.", node->id);
+        } else if (lacks_room(seen->now, node)) {
+            append(text, SUMMARY_BYTES, " Node %u has no room to lead.", node->id);
         }
     }
 }
@@ -322,9 +349,11 @@ static void nodes_count_up(struct problems *problems, const struct problems_now 
     const uint32_t left = voters_left(status);
     status->members = now->voters > left ? now->voters : left;
     status->up = 0;
+    uint32_t may_lead = 0;
     for (uint32_t i = 0; i < status->nodes_count; i++) {
         struct cluster_node *node = &status->nodes[i];
         status->up += node->votes && is_up(node) ? 1 : 0;
+        may_lead += node->votes && is_up(node) && !lacks_room(now, node) ? 1 : 0;
         if (leader == NULL || !leader->reachable || node->index >= leader->index) {
             problems->even_ns[i] = now->now_ns;
             continue;
@@ -338,6 +367,9 @@ static void nodes_count_up(struct problems *problems, const struct problems_now 
     }
     const uint32_t majority = status->members / 2 + 1;
     status->spare = status->up > majority ? status->up - majority : 0;
+    if (status->spare >= may_lead) { /* one of these must be left */
+        status->spare = may_lead > 0 ? may_lead - 1 : 0;
+    }
 }
 
 /* ---- beginning and ending ------------------------------------------------------------------ */

@@ -52,6 +52,9 @@ struct problems_now {
 void problems_look(struct problems *problems, const struct problems_now *now,
                    struct cluster_status *status);
 
+/* The map is as full as it may be before what is in the log could no longer be applied. */
+bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes);
+
 /* payledger_problem for each code and node, as Prometheus text. */
 void problems_render(const struct cluster_status *status, struct buffer *out);
 

@@ -272,6 +272,20 @@ static enum exit_status restore_end(struct restore *restore, const char *error)
     return restore->status;
 }
 
+/* No error: a ledger in which nothing happened until that time has the same backup. */
+static void shortfall_tell(const struct restore *restore, const char *from)
+{
+    const struct backup_until *until = &restore->until;
+    const bool is_limited = until->seq != SEQ_MAX || until->time_ns != INT64_MAX;
+    if (is_limited && !restore->stopped && restore->end.seq < until->seq &&
+        restore->end.time_ns < until->time_ns) {
+        (void)fprintf(stderr,
+                      "payledgerd: warning: %s ends before the moment that was asked for: what "
+                      "was paid in between is not restored\n",
+                      from);
+    }
+}
+
 enum exit_status restore_run(const struct config *config, const char *from,
                              const struct backup_until *until, bool only_continues)
 {
@@ -290,6 +304,7 @@ enum exit_status restore_run(const struct config *config, const char *from,
     }
     if (status == STATUS_OK) {
         end_print(&restore.end, config->data);
+        shortfall_tell(&restore, from);
     }
     return restore_end(&restore, error);
 }

@@ -37,7 +37,9 @@ class Backups:
 
     async def take(self, node):
         """Adds what is new; returns the last seq. Raises ProgramFailed."""
-        end = _position(await self.cluster.insist(node, "backup", "--to", self.folder))
+        # That of a node which was killed or cut off says "try again", and must be right, too.
+        end = _position(await self.cluster.insist(node, "backup", "--to", self.folder,
+                                                  enough=" ends at seq "))
         number = len(self.seqs)
         shutil.copytree(self.folder, f"{self.folder}.{number}")
         self.seqs.append(end["seq"])

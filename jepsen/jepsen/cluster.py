@@ -36,6 +36,7 @@ SERVING = b"serves clients at"  # the log line of a node that takes part
 class ProgramFailed(RuntimeError):
     def __init__(self, done):
         self.status = done.returncode
+        self.output = done.stdout
         super().__init__(f"{' '.join(done.args)}: status {self.status}\n{done.stdout}{done.stderr}")
 
 
@@ -157,14 +158,17 @@ class Cluster:
             raise ProgramFailed(done)
         return done.stdout
 
-    async def insist(self, node, verb, *arguments):
-        """Executes a command of payledgerd at a node, again while it says "try again"."""
+    async def insist(self, node, verb, *arguments, enough=None):
+        """Executes a command of payledgerd at a node, again while it says "try again" and has
+        not printed `enough`."""
         deadline = time.monotonic() + TRY_AGAIN_S
         while True:
             try:
                 return await asyncio.to_thread(self.execute, *_enter(node), *_command(node, verb),
                                                *arguments)
             except ProgramFailed as failed:
+                if failed.status == TRY_AGAIN and enough and enough in failed.output:
+                    return failed.output
                 if failed.status != TRY_AGAIN or time.monotonic() > deadline:
                     raise
             await asyncio.sleep(0.2)

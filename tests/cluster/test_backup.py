@@ -96,6 +96,9 @@ async def a_restored_cluster_has_the_same_ledger_and_goes_on(run):
         assert done.returncode == 0 and where(done.stdout) == end, done
     for number in cluster.nodes:
         await cluster.terminate(number)
+    done = backup.add(2, check=False)  # for all that it knows, the others go on
+    assert done.returncode == AGAIN_STATUS and "may be further" in done.stderr, done
+    assert where(done.stdout) == end and "has all" not in done.stdout, done
 
     other = prepared(run)
     assert backup.restore(other) == end
@@ -174,7 +177,10 @@ async def any_moment_comes_back(run):
                         "--until-seq", str(batch_end), check=True)  # nothing was left behind
     assert account in done.stdout and '"state":"frozen"' in done.stdout, done
     assert f'"mandate.end","params":{{"id":"{account}"}}' in done.stdout, done
-    assert late not in done.stdout and "rule.create" in done.stdout, done
+    assert late not in done.stdout and "rule.create" in done.stdout and not done.stderr, done
+    done = other.daemon("restore", "--config", other.config, "--node", "1", "--from", backup.dir,
+                        "--until", "2200-01-01T00:00:00Z", check=True)
+    assert "ends before the moment" in done.stderr, done
 
 
 @case(60)
@@ -264,7 +270,7 @@ async def a_standby_goes_on_where_it_ends(run):
 
 @case(60)
 async def who_joins_is_not_misled_by_an_old_node_nor_ready_too_early(run):
-    cluster = await run.started()
+    cluster = await run.started(tls=True)
     await Book.make(await run.client(cluster, 1))
     backup = Backup(cluster)
     end = await backup.reach(1, (await cluster.wait_equal())[0])

@@ -13,6 +13,7 @@ from test_doubt import filled, pay, put_back, rest
 
 DATA_STATUS = 65
 AGAIN_STATUS = 75
+CONFIG_STATUS = 78
 
 
 def missing(cluster, folder, number, **options):
@@ -284,3 +285,17 @@ async def a_file_of_requests_is_sent_in_its_order(run):
     assert await posted(client, poor) == 5
     assert send(cluster, text + "\nno request\n", check=False) == (2, 1)
     assert await posted(client, poor) == 5
+
+
+@case()
+async def it_says_how_a_key_is_given(run):
+    cluster = await run.started(nodes=1)
+    await Book.make(await run.client(cluster, 1))
+    _, then = await copied(run, cluster)
+    home = {"HOME": cluster.dir, "XDG_CONFIG_HOME": os.path.join(cluster.dir, ".config")}
+    cluster.tool("access", "close", "--node", f"127.0.0.1:{cluster.nodes[1].client_port}", env=home)
+    done = missing(cluster, os.path.join(then, "1"), 1)
+    assert done.returncode == CONFIG_STATUS and "PAYLEDGER_KEY" in done.stderr, done
+    with open(os.path.join(cluster.dir, ".config/payledger/key"), encoding="ascii") as file:
+        key = file.read().strip()
+    missing(cluster, os.path.join(then, "1"), 1, env={"PAYLEDGER_KEY": key}, check=True)

@@ -1,7 +1,7 @@
 """What every node says of the cluster: one sentence, and the problems."""
 import asyncio
 
-from cluster import wait_until
+from cluster import free_ports, wait_until
 from harness import case
 from test_cli import REFUSED, pay_tool
 
@@ -67,6 +67,26 @@ async def without_a_majority_payments_have_stopped(run):
     assert not status["payments_accepted"] and status["problems"][0]["severity"] == "error"
     done = await asyncio.to_thread(pay_tool, cluster, "status", node=left, status=REFUSED)
     assert done.stdout.startswith("Payments have stopped."), done.stdout
+
+
+@case(60)
+async def a_node_that_is_cut_off_does_not_speak_for_all(run):
+    cluster = await run.started(nodes=3)
+    cluster.kill(1)
+    for node, port in zip(cluster.nodes.values(), free_ports(3)):
+        node.peer_port = port
+    cluster.start(1, config=cluster.write_config(path=cluster.config + ".apart"))
+
+    async def apart():
+        return "Or node 1 is cut off" in (await cluster.status(1))["summary"] and \
+            "One more failure" in (await cluster.status(2))["summary"]
+    await wait_until("the others to go on without node 1", 20, apart)
+    nodes = ",".join(f"127.0.0.1:{node.client_port}" for node in cluster.nodes.values())
+    done = cluster.tool("status", check=False, env={"PAYLEDGER_NODES": nodes})
+    assert done.stdout.startswith("One more failure"), done.stdout
+    done = cluster.daemon("backup", "--config", cluster.config, "--node", "1", "--to",
+                          cluster.dir + "/backup")
+    assert done.returncode != 0 and "may be further" in done.stderr, done
 
 
 @case()

@@ -94,7 +94,7 @@ async def there_and_back(run, cluster, book, stream, new):
     gone = await cluster.follower()
     cluster.kill(gone)
     done = pay_tool(cluster, "cluster", "upgrade", "--timeout", "1500", status=UNREACHABLE)
-    assert f"node {gone} is not heard" in done.stderr, done.stderr
+    assert f"node {gone} is not heard" in done.stderr and "(not_now)" in done.stderr, done.stderr
     cluster.start(gone, build=new)
     await cluster.wait_leader()
     assert "done" in pay_tool(cluster, "cluster", "upgrade").stdout

@@ -203,6 +203,19 @@ static void a_silent_node_is_named_and_its_figures_are_not_judged(void **state)
     assert_non_null(strstr(status.summary, "since 2026-12-17 15:00 UTC."));
 }
 
+static void a_node_with_room_must_be_left(void **state)
+{
+    (void)state;
+    status.nodes[1].counters[METRIC_DISK_FREE] = GB - 1;
+    pass(1);
+    assert_int_equal(status.spare, 1);
+    status.nodes[2].counters[METRIC_LEDGER_BYTES] = 10 * GB - 1;
+    pass(1);
+    assert_true(status.up == 3 && status.spare == 0);
+    assert_string_equal(status.summary, "One more failure and payments stop. Node 2 has no room to "
+                                        "lead. Node 3 has no room to lead.");
+}
+
 /* It votes for nobody and stores nothing: no majority may be made with it. */
 static void a_node_that_takes_no_part_is_no_spare_one(void **state)
 {
@@ -277,7 +290,8 @@ static void it_says_why_payments_have_stopped(void **state)
     status.leader = 0;
     expect_stopped("Payments have stopped. The nodes are choosing one that leads.");
     status.nodes[1].reachable = status.nodes[2].reachable = false;
-    expect_stopped("Payments have stopped. 1 of 3 nodes is up, 2 are needed.");
+    expect_stopped("Payments have stopped. 1 of 3 nodes is up, 2 are needed. Or node 1 is cut off, "
+                   "and the others go on: ask them.");
 }
 
 static void how_many_may_fail_depends_on_the_cluster(void **state)
@@ -406,6 +420,7 @@ int main(void)
         TEST(it_begins_after_two_seconds_and_ends_after_ten),
         TEST(a_node_that_has_just_started_waits),
         TEST(a_silent_node_is_named_and_its_figures_are_not_judged),
+        TEST(a_node_with_room_must_be_left),
         TEST(a_node_that_takes_no_part_is_no_spare_one),
         TEST(who_is_behind_is_told_by_log_time),
         TEST(the_fewer_with_another_digest_are_wrong),
