@@ -117,3 +117,8 @@ bool loaded_cut_short(const char *dir)
     (void)closedir(stream);
     return found;
 }
+
+bool loaded_says_cut(const char *error)
+{
+    return strstr(error, "short read") != NULL || strstr(error, "file has only") != NULL;
+}

@@ -33,4 +33,7 @@ void loaded_free(struct raft_snapshot *snapshot, struct raft_entry *entries, siz
  * where the disk can not be read. */
 bool loaded_cut_short(const char *dir);
 
+/* Are these raft's words for a closed segment that lacks its end? */
+bool loaded_says_cut(const char *error);
+
 #endif

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "consensus/internal.h"
 #include "consensus/loaded.h"
+#include "consensus/segment.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -251,5 +252,10 @@ static int log_read(struct offline *offline, void *data)
 enum status consensus_log_read(const char *dir, struct log_reading *reading, char *error,
                                size_t error_size)
 {
-    return offline_run(dir, log_read, reading, error, error_size);
+    enum status status = segments_prepare(dir, error, error_size);
+    if (status == STATUS_OK) {
+        status = offline_run(dir, log_read, reading, error, error_size);
+    }
+    return status == STATUS_IO && (loaded_says_cut(error) || loaded_cut_short(dir)) ? STATUS_CORRUPT
+                                                                                    : status;
 }

@@ -360,12 +360,11 @@ static enum status index_write(struct datadir *dir, const struct note_kind *kind
 }
 
 /* 0 where there is no such note. */
-static enum status index_read(const struct datadir *dir, const struct note_kind *kind,
-                              uint64_t *index)
+static enum status index_read(int dir_fd, const struct note_kind *kind, uint64_t *index)
 {
     struct buffer bytes;
     buffer_init(&bytes, NOTE_BYTES_MAX);
-    enum status status = note_read(dir->fd, kind, &bytes);
+    enum status status = note_read(dir_fd, kind, &bytes);
     if (status == STATUS_OK && bytes.size != 8) {
         status = STATUS_CORRUPT;
     }
@@ -386,7 +385,7 @@ enum status datadir_copy_index_write(struct datadir *dir, uint64_t index)
 
 enum status datadir_copy_index_read(const struct datadir *dir, uint64_t *index)
 {
-    return index_read(dir, &note_copy_index, index);
+    return index_read(dir->fd, &note_copy_index, index);
 }
 
 enum status datadir_log_index_write(struct datadir *dir, uint64_t index)
@@ -396,7 +395,24 @@ enum status datadir_log_index_write(struct datadir *dir, uint64_t index)
 
 enum status datadir_log_index_read(const struct datadir *dir, uint64_t *index)
 {
-    return index_read(dir, &note_log_index, index);
+    return index_read(dir->fd, &note_log_index, index);
+}
+
+enum status datadir_log_due(const char *path, uint64_t ledger_index, uint64_t *index)
+{
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return STATUS_IO;
+    }
+    uint64_t copied = 0;
+    uint64_t had = 0;
+    enum status status = index_read(fd, &note_copy_index, &copied);
+    status = status == STATUS_OK ? index_read(fd, &note_log_index, &had) : status;
+    (void)close(fd);
+    if (status == STATUS_OK) {
+        *index = ledger_index > copied && ledger_index > had ? ledger_index : had;
+    }
+    return status;
 }
 
 static enum status end_write(struct datadir *dir, const struct note_kind *kind,

@@ -160,6 +160,9 @@ enum status MUST_CHECK datadir_copy_index_read(const struct datadir *dir, uint64
 enum status MUST_CHECK datadir_log_index_write(struct datadir *dir, uint64_t index);
 enum status MUST_CHECK datadir_log_index_read(const struct datadir *dir, uint64_t *index);
 
+/* How far the log in a directory that is not open must reach, by its ledger and those two notes. */
+enum status MUST_CHECK datadir_log_due(const char *path, uint64_t ledger_index, uint64_t *index);
+
 /* Up to this entry a leader had the end of the own log cut off: peers may have been told of it.
  * Unchanged where there is no such note. */
 enum status MUST_CHECK datadir_log_cut_write(struct datadir *dir, const struct consensus_end *end);

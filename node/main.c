@@ -8,6 +8,7 @@
 #include "node/check.h"
 #include "node/copy_check.h"
 #include "node/datadir.h"
+#include "node/fault.h"
 #include "node/join.h"
 #include "node/missing.h"
 #include "node/node.h"
@@ -237,17 +238,21 @@ static enum exit_status check(const struct config *config, bool full)
         (void)fprintf(stderr, "payledgerd: %s\n", text);
         return status;
     }
+    struct consensus_end end;
+    const enum status found = survivor_end(config->data, &position, &end, text, sizeof(text));
+    if (found != STATUS_OK) {
+        (void)fprintf(
+            stderr,
+            "payledgerd: %s: its log can not be used: %s. Its ledger is sound, at seq %llu\n",
+            config->data, text, (unsigned long long)position.seq);
+        return datadir_exit(found);
+    }
     (void)printf("%s is whole: seq %llu, raft index %llu, %llu accounts, %llu payments\n",
                  config->data, (unsigned long long)position.seq, (unsigned long long)position.index,
                  (unsigned long long)position.accounts_count,
                  (unsigned long long)position.payments_count);
-    struct consensus_end end;
-    if (survivor_end(config->data, &position, &end, text, sizeof(text)) == STATUS_OK) {
-        (void)printf("log end: term %llu index %llu\n", (unsigned long long)end.term,
-                     (unsigned long long)end.index);
-    } else {
-        (void)printf("its log can not be read: %s\n", text);
-    }
+    (void)printf("log end: term %llu index %llu\n", (unsigned long long)end.term,
+                 (unsigned long long)end.index);
     return EXIT_DONE;
 }
 
@@ -302,6 +307,7 @@ int main(int argc, char **argv)
         return EXIT_DONE;
     }
     if (argc >= 2 && strcmp(argv[1], "missing") == 0) {
+        fault_watch();
         return (int)missing_run(argc - 2, argv + 2);
     }
     struct arguments arguments = {0};
@@ -338,6 +344,7 @@ int main(int argc, char **argv)
         return EXIT_CONFIG;
     }
     if (strcmp(arguments.verb, "restore") == 0) {
+        fault_watch();
         return (int)(arguments.accept_loss ? restore_survivor(&config, arguments.from)
                                            : restore_run(&config, arguments.from, &arguments.until,
                                                          arguments.only_continues));
@@ -349,6 +356,7 @@ int main(int argc, char **argv)
         return (int)moved(&config);
     }
     if (strcmp(arguments.verb, "backup") == 0) {
+        fault_watch();
         return (int)backup_run(&config, arguments.to);
     }
     const enum exit_status status = node_run(&config, argv);

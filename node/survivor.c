@@ -10,7 +10,9 @@
 #include "consensus/offline.h"
 #include "ledger/replay.h"
 #include "node/convert.h"
+#include "node/datadir.h"
 #include "node/directory.h"
+#include "node/fault.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -56,9 +58,28 @@ static bool files_copy(const char *from, const char *to)
     return to_dir >= 0 && close(to_dir) == 0 && copied;
 }
 
+static enum status log_end_check(const char *path, uint64_t ledger_index, uint64_t last,
+                                 char *error, size_t error_size)
+{
+    uint64_t due = 0;
+    const enum status status = datadir_log_due(path, ledger_index, &due);
+    if (status != STATUS_OK) {
+        (void)snprintf(error, error_size, "the note copy-index or log-index: %s",
+                       status_text(status));
+        return status;
+    }
+    if (last < due) {
+        (void)snprintf(error, error_size,
+                       "the log lost its tail: it ends at index %llu, and once reached %llu",
+                       (unsigned long long)last, (unsigned long long)due);
+        return STATUS_CORRUPT;
+    }
+    return STATUS_OK;
+}
+
 /* raft changes what it loads, and this may be the last log there is: it gets a copy, in `room`. */
-static enum status log_read(const char *path, const char *room, struct log_reading *reading,
-                            char *error, size_t error_size)
+static enum status log_read(const char *path, const char *room, uint64_t ledger_index,
+                            struct log_reading *reading, char *error, size_t error_size)
 {
     char log[PART_PATH_BYTES];
     char copy[PART_PATH_BYTES];
@@ -73,7 +94,9 @@ static enum status log_read(const char *path, const char *room, struct log_readi
                        strerror(errno));
     }
     directory_remove(copy);
-    return status;
+    return status == STATUS_OK
+               ? log_end_check(path, ledger_index, reading->end.index, error, error_size)
+               : status;
 }
 
 enum status survivor_end(const char *path, const struct position *ledger, struct consensus_end *end,
@@ -81,7 +104,7 @@ enum status survivor_end(const char *path, const struct position *ledger, struct
 {
     struct log_reading reading = {.on_entry = NULL};
     const struct consensus_end applied = {ledger->term, ledger->index};
-    const enum status status = log_read(path, path, &reading, error, error_size);
+    const enum status status = log_read(path, path, ledger->index, &reading, error, error_size);
     if (status == STATUS_OK) {
         *end = consensus_end_before(&reading.end, &applied) ? applied : reading.end;
     }
@@ -130,8 +153,8 @@ static enum status tail_apply(const struct survivor *survivor, struct log_tail *
 {
     char why[PATH_BYTES_MAX];
     struct log_reading reading = {.on_entry = entry_apply, .data = tail};
-    enum status status =
-        log_read(survivor->path, survivor->config->data, &reading, why, sizeof(why));
+    enum status status = log_read(survivor->path, survivor->config->data, tail->at.index, &reading,
+                                  why, sizeof(why));
     if (status == STATUS_OK && (tail->status != STATUS_OK || tail_lacks(tail, reading.end))) {
         status = tail->status != STATUS_OK ? tail->status : STATUS_NOT_FOUND;
         (void)snprintf(why, sizeof(why), "at index %llu: %s", (unsigned long long)tail->at.index,
@@ -139,8 +162,9 @@ static enum status tail_apply(const struct survivor *survivor, struct log_tail *
     }
     if (status != STATUS_OK) {
         (void)snprintf(error, error_size,
-                       "%s: its log does not continue its ledger (%s). To go on with the ledger "
-                       "alone: payledgerd backup of that node, and restore from the backup",
+                       "%s: its log does not continue its ledger (%s). Try another copy or "
+                       "survivor. To go on with the ledger alone: payledgerd backup of that node, "
+                       "and restore from the backup",
                        survivor->path, why);
     }
     return status;
@@ -152,8 +176,10 @@ static enum status ledger_make(struct survivor *survivor, const char *path, char
     char from[PART_PATH_BYTES];
     (void)snprintf(from, sizeof(from), "%s/ledger", survivor->path);
     struct remade remade;
+    fault_suspect(true);
     enum status status =
         convert_remake(from, path, survivor->config->map_bytes, &remade, error, error_size);
+    fault_suspect(false);
     if (status != STATUS_OK) {
         return status;
     }

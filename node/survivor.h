@@ -12,7 +12,7 @@
 /*
  * How far the node in this directory had come: the end of its log, or that of its ledger where a
  * copy brought that further. Of several survivors the furthest has all that the others
- * acknowledged. STATUS_CORRUPT, STATUS_IO.
+ * acknowledged. STATUS_CORRUPT: the log is damaged, or has lost its tail; STATUS_IO.
  */
 enum status MUST_CHECK survivor_end(const char *path, const struct position *ledger,
                                     struct consensus_end *end, char *error, size_t error_size);
