@@ -26,6 +26,7 @@ TOPICS = ["start_stop", "boot", "envelope", "values", "payments", "refunds", "ho
           "http", "frames", "hostile", "metrics", "cli", "cli_money", "cli_batch", "docs",
           "interop", "examples", "certificates", "peers", "links", "thief", "forwarding",
           "overload", "overdraft", "bench", "clocks", "disk", "starved", "damage", "doubt",
+          "segments",
           "missing", "backup", "upkeep", "lagging", "kill_all", "kill_leader", "upgrade",
           "problems", "page", "alarms", "log", "members", "mandates", "approvals", "package",
           "berka"]
