@@ -175,9 +175,10 @@ static void user_row(void *data, const struct value *user)
     table_string(table, member_boolean(user, "frozen") ? "frozen" : "");
     table_string(table, member_integer(user, "rate") > 0 ? rate : "");
     table_string(table, keys);
+    table_cell(table, member_text(user, "maker"));
 }
 
-static const char user_heads[] = "user|role|accounts||>rate|key numbers";
+static const char user_heads[] = "user|role|accounts||>rate|key numbers|maker";
 
 void user_print(struct console *console, const struct value *user)
 {

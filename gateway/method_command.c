@@ -47,6 +47,7 @@ static const struct field_spec user_results[] = {
     {"accounts", TYPE_PATTERNS, true, "from which accounts"},
     {"frozen", TYPE_BOOLEAN, true, "his keys let nobody in"},
     {"rate", TYPE_INTEGER, true, "requests a second at each node; 0: any number"},
+    {"maker", TYPE_ACCOUNT_ID, false, "the payer who made him, and may have his keys"},
     {"keys", TYPE_ARRAY, true, "keys that were not ended: number, until (null: without an end)"},
     {"changed_seq", TYPE_INTEGER, true, "seq of the newest change of the user or his keys"},
     FIELDS_POSITION,

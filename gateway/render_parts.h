@@ -65,7 +65,7 @@ void outcome_error_write(struct json_writer *writer, const struct outcome *outco
                          const char *prefix, const struct position_shown *state, bool terse);
 
 /* The same of a user, and of the ledger's access. */
-void user_write(struct json_writer *writer, const struct user *user);
+void user_write(struct json_writer *writer, const struct user *user, struct text maker);
 void access_write(struct json_writer *writer, const struct access_shown *access);
 /* Fields of a mandate or rule, without braces; and a whole one of a list. */
 void rule_write(struct json_writer *writer, const struct rule_shown *shown);

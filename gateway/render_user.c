@@ -25,7 +25,7 @@ static void keys_write(struct json_writer *writer, const struct user *user)
     json_array_close(writer);
 }
 
-void user_write(struct json_writer *writer, const struct user *user)
+void user_write(struct json_writer *writer, const struct user *user, struct text maker)
 {
     json_field_text(writer, "id", (struct text){.data = user->id, .size = user->id_size});
     json_field_string(writer, "role", role_names[user->role]);
@@ -37,6 +37,9 @@ void user_write(struct json_writer *writer, const struct user *user)
     json_array_close(writer);
     json_field_boolean(writer, "frozen", user->frozen);
     json_field_unsigned(writer, "rate", user->rate);
+    if (maker.size > 0) {
+        json_field_text(writer, "maker", maker);
+    }
     keys_write(writer, user);
     json_field_unsigned(writer, "changed_seq", user->changed_seq);
 }

@@ -2,6 +2,7 @@
 #include "gateway/request_log.h"
 
 #include "base/check.h"
+#include "base/key.h"
 #include "base/log.h"
 #include "gateway/method.h"
 
@@ -92,9 +93,17 @@ static void add_number(struct fields_list *list, const char *name, uint64_t valu
     add(list, name, text_of(text), true);
 }
 
+/* A key has the form of an id, and is sent as one when arguments are mixed up. */
+static struct text id_shown(const char *data, size_t size)
+{
+    const struct text id = {.data = data, .size = size};
+    struct digest fingerprint;
+    return key_fingerprint(id, &fingerprint) ? TEXT("plk1_...") : id;
+}
+
 static struct text account_of(const struct request_about *about, int side)
 {
-    return (struct text){.data = about->accounts[side], .size = about->accounts_size[side]};
+    return id_shown(about->accounts[side], about->accounts_size[side]);
 }
 
 /* What the request was about, as far as it was understood. */
@@ -115,8 +124,7 @@ static void about_add(struct fields_list *list, const struct rpc_request *reques
     add(list, pays ? "debit" : "account", account_of(about, 0), false);
     add(list, "credit", account_of(about, 1), false);
     if (reads) {
-        add(list, "account",
-            (struct text){.data = call->query.account, .size = call->query.account_size}, false);
+        add(list, "account", id_shown(call->query.account, call->query.account_size), false);
     }
 }
 

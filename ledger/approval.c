@@ -177,18 +177,10 @@ static bool sender_may_still(struct view *view, const struct command *first,
 {
     struct user payer;
     struct covers mandates = {0};
-    struct decision trial = {.time_ns = time_ns};
-    if (rights_judge(view, first, time_ns, &payer) != CODE_OK ||
-        (payer.number != 0 && !rights_on_legs(view, &payer, &first->payment, &trial, &mandates))) {
-        return false;
-    }
-    uint64_t legs = 0;
-    uint64_t legs_then = 0;
-    for (uint32_t i = 0; i < mandates.count; i++) {
-        legs |= mandates.list[i].legs;
-        legs_then |= mandates.list[i].seq < wait->first_seq ? mandates.list[i].legs : 0;
-    }
-    return legs == legs_then;
+    struct decision trial = {.seq = wait->first_seq, .time_ns = time_ns};
+    return rights_judge(view, first, time_ns, &payer) == CODE_OK &&
+           (payer.number == 0 ||
+            rights_on_legs(view, &payer, &first->payment, NULL, &trial, &mandates));
 }
 
 /* At its end it is too late, whether the leader has come to it yet or not. */

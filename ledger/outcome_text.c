@@ -40,7 +40,8 @@ static const struct {
     {CODE_MISSING_FIELD, FIELD_APPROVERS, "are needed with need and within_seconds"},
     {CODE_FIELD_INVALID, FIELD_NEED, "must be 1 to the number of approvers"},
     {CODE_FIELD_INVALID, FIELD_WITHIN_SECONDS, "must be 1 to 34560000 (400 days)"},
-    {CODE_TOO_MANY, FIELD_HOLDER, "the holder has 64 mandates: end one first"},
+    {CODE_TOO_MANY, FIELD_HOLDER,
+     "the holder has 64 mandates, or 16 from this payer: end one first"},
     {CODE_TOO_MANY, FIELD_ID, "there are 64 rules: end one first"},
 };
 
@@ -60,8 +61,12 @@ static bool rule_message(const struct outcome *outcome, struct buffer *out)
         return true;
     }
     if (outcome->code == CODE_NOT_ALLOWED && shown == SHOWN_MANDATE) {
-        write_format(out, "a mandate is given and ended by an administrator, or by who pays from "
-                          "all of `debit`, with an id under his own names (NAME:...)");
+        write_format(out,
+                     "a mandate is given and ended by an administrator, or by who pays from "
+                     "all of `debit`, with an id under his own names (NAME:...)%s",
+                     outcome->kind == COMMAND_MANDATE_END
+                         ? "; not by him where its end might let more pass than he may pay"
+                         : "");
         return true;
     }
     for (size_t i = 0; i < ARRAY_COUNT(rule_texts); i++) {
@@ -96,6 +101,11 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
     if (outcome->code == CODE_IDEMPOTENCY_MISMATCH && outcome->field == FIELD_NONE) {
         /* "Other fields" would send who has changed his user to pay again under a new id. */
         text = "the id is taken by a payment that this user does not see: it may be the same one";
+    }
+    if (outcome->code == CODE_NOT_ALLOWED &&
+        (outcome->field == FIELD_CAPTURE || outcome->field == FIELD_RELEASE)) {
+        text = "a hold is released, or captured in part, by who has all its credit accounts; who "
+               "may pay its legs may capture it in full";
     }
     if (text != NULL) {
         write_format(out, "%s", text);

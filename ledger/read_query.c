@@ -84,6 +84,17 @@ static enum status currency_add(struct run *run, uint32_t number)
     return STATUS_OK;
 }
 
+/* Who has none of its accounts, an approver for one, need not have seen what it follows. */
+static bool has_an_account(const struct user *viewer, const struct payment *payment)
+{
+    bool found = viewer == NULL;
+    for (uint32_t i = 0; i < payment->legs_count && !found; i++) {
+        found = sight_account(viewer, payment->legs[i].debit.text) ||
+                sight_account(viewer, payment->legs[i].credit.text);
+    }
+    return found;
+}
+
 enum status run_payment_add(struct run *run, uint64_t seq)
 {
     const enum sight sight = run_sight(run, seq);
@@ -93,7 +104,9 @@ enum status run_payment_add(struct run *run, uint64_t seq)
     }
     struct payment_shown view;
     enum status status = store_referred(read_payment(run->txn, seq, &view));
-    if (status == STATUS_OK && view.outcome.code == CODE_OK) {
+    if (status == STATUS_OK && view.outcome.code == CODE_OK &&
+        (has_an_account(run->viewer, &view.payment) ||
+         sight_sender(run->viewer, text_of(view.by.id)))) {
         status = read_original_reference(run->txn, &view.payment, &view.original_reference);
     }
     if (status != STATUS_OK) {
@@ -183,13 +196,18 @@ static enum status currency_list_add(struct run *run, uint64_t number)
 static enum status user_add(struct run *run, uint64_t number)
 {
     struct user user;
-    const enum status status =
+    struct user maker = {0};
+    enum status status =
         store_referred(store_value(run->txn, TABLE_USERS, key_of_number(&number), &user));
+    if (status == STATUS_OK && user.maker != 0) {
+        status =
+            store_referred(store_value(run->txn, TABLE_USERS, key_of_number(&user.maker), &maker));
+    }
     if (status != STATUS_OK) {
         return status;
     }
     const size_t size_before = run->answer->size;
-    user_shown_write(run->answer, &user);
+    user_shown_write(run->answer, &user, text_of(maker.id));
     run_view_added(run, size_before, 0);
     return STATUS_OK;
 }

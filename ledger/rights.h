@@ -32,13 +32,14 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
  * May this user do that with all legs of the payment? A leg needs the right on its debit account,
  * and on its credit account, too, where that is debit-normal: else anybody takes money out of
  * `cash`. A hold is a promise to the payee: who has its credit accounts may capture and release it,
- * the payer only capture it. Else the decision names the account.
+ * the payer only capture it in full. held: the amounts of the hold, read only for a capture. After
+ * a refusal the decision names the account.
  *
- * Legs that are not his own need mandates that are live at the decision's time: *mandates has all
- * that cover any of them. Their limits are judged later (ledger/limit.h).
+ * Legs that are not his own need mandates that are older than the decision's seq and live at its
+ * time: *mandates has all that bind any of them. Their limits are judged later (ledger/limit.h).
  */
 bool rights_on_legs(struct view *view, const struct user *payer, const struct payment *payment,
-                    struct decision *decision, struct covers *mandates);
+                    const u128 *held, struct decision *decision, struct covers *mandates);
 
 /* ---- the finer rights of commands' rows ----------------------------------------------------- */
 

@@ -65,44 +65,55 @@ struct legs {
     uint64_t foreign;   /* that the payer may not pay by himself */
     uint64_t covered;   /* of these: by a mandate */
     uint64_t debitable; /* of these: the debit account is not what he lacks */
+    uint64_t collected; /* of these: by a till's mandate */
     struct parties list[LEGS_MAX];
 };
 
+/* A till acts for the payee. Only an administrator can say so: a payer would name his friend. */
+static bool is_of_till(const struct rule *mandate)
+{
+    return !mandate->lent && !text_equal(name_text(&mandate->credit), TEXT("*"));
+}
+
+/* While its giver is frozen it allows nothing, but binds: else to freeze him would lift a limit. */
 static void mandate_cover(struct view *view, const struct rule *mandate, struct legs *legs,
                           struct covers *mandates)
 {
     const bool lent = mandate->lent && !MUTANT("giver-not-asked");
     struct user giver;
     uint64_t covered = 0;
-    if (lent && !rights_user(view, mandate->giver, &giver)) {
+    if (lent && !state_user(view, mandate->giver, &giver)) {
         return;
     }
+    const uint64_t allowing = lent && giver.frozen ? 0 : UINT64_MAX;
     for (uint32_t i = 0; i < legs->count; i++) {
         const struct parties *leg = &legs->list[i];
         if ((legs->foreign & leg_bit(i)) == 0 || !lends_debit(mandate, &leg->debit) ||
             (lent && !owns(&giver, &leg->debit))) {
             continue;
         }
-        legs->debitable |= leg_bit(i);
+        legs->debitable |= leg_bit(i) & allowing;
         if (lends_credit(mandate, &leg->credit) && (!lent || may_pay(&giver, leg))) {
             covered |= leg_bit(i);
         }
     }
     if (covered != 0) {
         covers_add(mandates, mandate->seq, covered);
-        legs->covered |= covered;
+        legs->covered |= covered & allowing;
+        legs->collected |= is_of_till(mandate) ? covered : 0;
     }
 }
 
-static void mandates_cover(struct view *view, const struct user *payer, int64_t time_ns,
-                           struct legs *legs, struct covers *mandates)
+static void mandates_cover(struct view *view, const struct user *payer,
+                           const struct decision *decision, struct legs *legs,
+                           struct covers *mandates)
 {
     struct in_force held;
     (void)state_in_force(view, payer->number, &held);
-    for (uint32_t i = 0; i < held.count; i++) {
+    for (uint32_t i = 0; i < held.count && held.seqs[i] < decision->seq; i++) {
         struct rule mandate;
         if (state_rule_of(view, TABLE_MANDATES, held.seqs[i], &mandate) &&
-            rule_is_live(&mandate, time_ns)) {
+            rule_is_live(&mandate, decision->time_ns)) {
             mandate_cover(view, &mandate, legs, mandates);
         }
     }
@@ -118,14 +129,35 @@ static bool refuse(struct decision *decision, uint64_t lacking, uint64_t debitab
     return false;
 }
 
+/*
+ * The legs of which a capture gives a part back, and its sender is no till. Whatever he holds, the
+ * payer is none, nor a user whose keys the payer draws.
+ */
+static uint64_t legs_cut(struct view *view, const struct user *sender,
+                         const struct payment *capture, const u128 *held, const struct legs *legs)
+{
+    struct user maker;
+    const struct user *principal =
+        user_is_lent(sender) && state_user(view, sender->maker, &maker) ? &maker : sender;
+    uint64_t cut = 0;
+    assert(held != NULL);
+    for (uint32_t i = 0; i < legs->count; i++) {
+        const bool is_till =
+            (legs->collected & leg_bit(i)) != 0 &&
+            (!owns(principal, &legs->list[i].debit) || owns(principal, &legs->list[i].credit));
+        cut |= capture->legs[i].amount < held[i] && !is_till ? leg_bit(i) : 0;
+    }
+    return cut;
+}
+
 bool rights_on_legs(struct view *view, const struct user *payer, const struct payment *payment,
-                    struct decision *decision, struct covers *mandates)
+                    const u128 *held, struct decision *decision, struct covers *mandates)
 {
     const bool ends_hold = payment->kind == KIND_CAPTURE || payment_releases(payment);
     uint64_t to_others = 0;
     struct legs legs; /* not zeroed: it is large */
     legs.count = payment->legs_count;
-    legs.foreign = legs.covered = legs.debitable = 0;
+    legs.foreign = legs.covered = legs.debitable = legs.collected = 0;
     mandates->count = 0;
     for (uint32_t i = 0; i < legs.count; i++) {
         struct parties *leg = &legs.list[i];
@@ -144,8 +176,13 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
         return refuse(decision, to_others, to_others);
     }
     if (legs.foreign != 0 && payer->role != ROLE_OPERATE) {
-        mandates_cover(view, payer, decision->time_ns, &legs, mandates);
+        mandates_cover(view, payer, decision, &legs, mandates);
     }
-    return legs.foreign == legs.covered ||
-           refuse(decision, legs.foreign & ~legs.covered, legs.debitable);
+    if (legs.foreign != legs.covered) {
+        return refuse(decision, legs.foreign & ~legs.covered, legs.debitable);
+    }
+    const uint64_t cut = ends_hold && !MUTANT("payer-captures-less")
+                             ? legs_cut(view, payer, payment, held, &legs) & to_others
+                             : 0;
+    return cut == 0 || refuse(decision, cut, cut);
 }

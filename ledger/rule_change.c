@@ -139,6 +139,30 @@ static enum code approvers_check(struct view *view, const struct rule_create *cr
     return CODE_OK;
 }
 
+static bool is_lent_by(const struct rule *mandate, const struct user *user)
+{
+    return mandate->lent && mandate->giver == user->number;
+}
+
+/* A holder is not asked, so no stranger may take all his places. */
+static bool giver_has_room(struct view *view, const struct command *command,
+                           const struct in_force *live)
+{
+    struct user giver;
+    struct user holder;
+    struct rule mandate;
+    uint32_t given = 0;
+    if (!lender_find(view, &command->sender, &giver) ||
+        !state_user(view, command->rule_create.holder.number, &holder) ||
+        (user_is_lent(&holder) && holder.maker == giver.number)) {
+        return true;
+    }
+    for (uint32_t i = 0; i < live->count && state_rule(view, live->seqs[i], &mandate); i++) {
+        given += is_lent_by(&mandate, &giver) ? 1 : 0;
+    }
+    return given < LENT_TO_OTHER_MAX;
+}
+
 enum code rule_create_decide(struct view *view, const struct command *command,
                              struct decision *decision, struct plan *plan)
 {
@@ -161,7 +185,8 @@ enum code rule_create_decide(struct view *view, const struct command *command,
         return refuse(decision, CODE_CURRENCY_NOT_FOUND, FIELD_CURRENCY);
     }
     in_force_live(view, is_mandate ? create->holder.number : 0, decision->time_ns, &in_force);
-    return in_force.count < IN_FORCE_MAX
+    return in_force.count < IN_FORCE_MAX &&
+                   (!is_mandate || giver_has_room(view, command, &in_force))
                ? CODE_OK
                : refuse(decision, CODE_TOO_MANY, is_mandate ? FIELD_HOLDER : FIELD_ID);
 }
@@ -214,16 +239,43 @@ void rule_create_effect(struct view *view, const struct command *command, struct
 
 /* ---- mandate.end, rule.end ------------------------------------------------------------------ */
 
-/* Does it allow what this user may not pay himself, though the debited accounts are his? */
+/* Has its holder another one, not from this user, that names some of the same payees? */
+static bool binds_another(struct view *view, const struct rule *mandate, const struct user *user)
+{
+    const struct text credit = name_text(&mandate->credit);
+    struct in_force held;
+    struct rule other;
+    (void)state_in_force(view, mandate->holder, &held);
+    for (uint32_t i = 0; i < held.count && state_rule(view, held.seqs[i], &other); i++) {
+        const struct text named = name_text(&other.credit);
+        if (other.seq != mandate->seq && !is_lent_by(&other, user) &&
+            rule_touches(&other, name_text(&mandate->debit)) && !text_equal(named, TEXT("*")) &&
+            (pattern_within(named, credit) || pattern_within(credit, named))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/*
+ * Does it limit what this user may not pay himself, though the debited accounts are his? A prefix,
+ * or a name that is still free, may come to mean a debit-normal account.
+ */
 static bool reaches_beyond(struct view *view, const struct rule *mandate, const struct user *user)
 {
     const struct text credit = name_text(&mandate->credit);
     uint64_t number = 0;
     struct account account;
-    return mandate->holder == user->number ||
-           (account_id_valid(credit) && !user_has_account(user, credit) &&
-            state_account_number(view, credit, &number) && state_account(view, number, &account) &&
-            account.debit_normal);
+    if (mandate->holder == user->number) {
+        return true;
+    }
+    if (text_equal(credit, TEXT("*")) || user_has_pattern(user, credit)) {
+        return false;
+    }
+    if (account_id_valid(credit) && state_account_number(view, credit, &number)) {
+        return state_account(view, number, &account) && account.debit_normal;
+    }
+    return mandate->ended_seq == 0 && binds_another(view, mandate, user);
 }
 
 /* Its giver, and whoever could have given it. Nobody else: to end the tighter of two gives more. */
@@ -233,10 +285,9 @@ bool mandate_end_allowed(struct view *view, const struct command *command, const
     if (!rule_find(view, command, command->rule_end.id, &mandate)) {
         return true; /* he is told that there is none */
     }
-    return (mandate.lent && mandate.giver == user->number) ||
-           (user_has_name(user, name_text(&mandate.id)) &&
-            user_has_pattern(user, name_text(&mandate.debit)) &&
-            !reaches_beyond(view, &mandate, user));
+    return is_lent_by(&mandate, user) || (user_has_name(user, name_text(&mandate.id)) &&
+                                          user_has_pattern(user, name_text(&mandate.debit)) &&
+                                          !reaches_beyond(view, &mandate, user));
 }
 
 /* It has been ended already. */

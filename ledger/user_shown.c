@@ -5,19 +5,24 @@
 #include "ledger/codec.h"
 #include "ledger/user_row.h"
 
-void user_shown_write(struct buffer *out, const struct user *user)
+void user_shown_write(struct buffer *out, const struct user *user, struct text maker)
 {
     uint8_t row[USER_ROW_BYTES_MAX];
     const struct text bytes = {.data = (const char *)row, .size = user_row_write(row, user)};
     write_varint(out, user->number);
     write_text(out, bytes);
+    if (user->maker != 0) {
+        write_text(out, maker);
+    }
 }
 
-enum status user_shown_read(struct reader *reader, struct user *user)
+enum status user_shown_read(struct reader *reader, struct user *user, struct text *maker)
 {
     const uint64_t number = read_varint(reader);
     const struct text row = read_text(reader, USER_ROW_BYTES_MAX);
-    return !reader->failed && number > 0 && user_row_read(row, number, user) == STATUS_OK
+    *maker = TEXT("");
+    return !reader->failed && number > 0 && user_row_read(row, number, user) == STATUS_OK &&
+                   (user->maker == 0 || read_account_id(reader, maker))
                ? STATUS_OK
                : STATUS_INVALID;
 }

@@ -12,9 +12,11 @@ struct access_shown {
     struct text mandates[LIST_ITEMS_MAX]; /* ids of the oldest of them */
 };
 
-void user_shown_write(struct buffer *out, const struct user *user);
-/* STATUS_INVALID on any damage. */
-enum status MUST_CHECK user_shown_read(struct reader *reader, struct user *user);
+/* maker: the id of user->maker, empty where there is none. */
+void user_shown_write(struct buffer *out, const struct user *user, struct text maker);
+/* STATUS_INVALID on any damage. *maker is borrowed from the reader's bytes. */
+enum status MUST_CHECK user_shown_read(struct reader *reader, struct user *user,
+                                       struct text *maker);
 
 void access_shown_write(struct buffer *out, const struct access_shown *access);
 /* Texts are borrowed from the reader's bytes. */

@@ -3,7 +3,7 @@ import asyncio
 import json
 import time
 
-from client import payment
+from client import new_id, payment
 from cluster import wait_until
 from harness import case
 from test_access import close, new_user
@@ -87,6 +87,38 @@ async def a_customer_lends_and_it_stops_with_her(run):
     pay_tool(cluster, "user", "freeze", "carol")
     for key in (bot, friend):
         tool_as(cluster, key, "pay", "carol", "shop:1", "0.01 EUR", status=REFUSED)
+
+
+@case(60)
+async def a_name_taken_beforehand_gets_no_power_unasked(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    tool_as(cluster, new_user(cluster, "shop"), "user", "create", "shop:refunds", "--role", "read")
+    admin = await run.client(cluster)
+    assert [one.get("maker") for one in (await admin.call("user.list"))["users"]] == [None, "shop"]
+    for words in (("mandate", "create", "shop:refunds", "--debit", "bank"),
+                  ("rule", "create", "big", *DAILY, "--approvers", "shop,shop:refunds")):
+        for more in ((), ("--maker", "carol")):
+            assert "--maker shop" in pay_tool(cluster, *words, *more, status=USAGE).stderr
+        assert await ids(admin, words[0]) == []
+        pay_tool(cluster, *words, "--maker", "shop")
+
+
+@case(60)
+async def who_approves_a_refund_is_not_shown_the_original(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    anna, carol = [await client_as(run, cluster, new_user(cluster, name))
+                   for name in ("anna", "carol")]
+    pay_tool(cluster, "rule", "create", "each", "--debit", "shop:1", "--max", "0 EUR",
+             "--approvers", "anna")
+    paid = await carol.call("payment.create", payment("carol", "shop:1", 9, reference="secret"))
+    refund = {"id": new_id()}
+    await (await run.client(cluster)).call("payment.create", {**refund, "refund": paid["id"]})
+    assert "secret" not in str(await anna.call("payment.get", refund))
+    assert "secret" not in str(await anna.call("payment.approve", refund))
+    assert "secret" not in str(await anna.call("payment.get", refund))
+    assert (await carol.call("payment.get", refund))["original_reference"] == "secret"
 
 
 @case(60)

@@ -249,7 +249,8 @@ async def the_command_line_and_the_page_serve_her(run):
         "user.created", "key.created"], lines
     assert "role read" in tool_as(cluster, "carol", "user", "create", "x", status=REFUSED)
     tool_as(cluster, "carol", "key", "create", "carol:page")
-    assert tool_as(cluster, "carol", "key", "end", "carol:page", "1").split()[-2:] == ["1/s", "2"]
+    ended = tool_as(cluster, "carol", "key", "end", "carol:page", "1")
+    assert ended.split()[-3:] == ["1/s", "2", "carol"], ended
     async with page(cluster, 1, "#account/carol") as look:
         await look.until("document.getElementById('login')?.hidden === false")
         await look("document.getElementById('key').focus()")

@@ -45,14 +45,15 @@ static void outcome_in_words(const struct outcome *outcome)
 static bool copy_user(uint8_t kind, struct reader *reader, struct buffer *again)
 {
     struct user user;
+    struct text maker;
     struct access_shown access;
     struct rule_shown rule;
     if (kind == ANSWER_RULE && rule_shown_read(reader, &rule) == STATUS_OK) {
         rule_shown_write(again, &rule);
         return true;
     }
-    if (kind == ANSWER_USER && user_shown_read(reader, &user) == STATUS_OK) {
-        user_shown_write(again, &user);
+    if (kind == ANSWER_USER && user_shown_read(reader, &user, &maker) == STATUS_OK) {
+        user_shown_write(again, &user, maker);
         return true;
     }
     if (kind == ANSWER_ACCESS && access_shown_read(reader, &access) == STATUS_OK) {

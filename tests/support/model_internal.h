@@ -48,6 +48,9 @@ bool model_payer_gives(const struct model *model, const struct model_command *co
 /* The side of a leg that a user has no right on, not even by a mandate; or FIELD_NONE. */
 enum field model_leg_lack(const struct model *model, int sender, const struct model_leg *leg,
                           int64_t time_ns);
+/* May a user take less of this leg than was held? */
+bool model_takes_less(const struct model *model, int sender, const struct model_leg *leg,
+                      int64_t time_ns);
 /* Does it fit into all limits? */
 bool model_rules_allow(const struct model *model, int sender, const struct model_payment *payment,
                        struct model_outcome *outcome);

@@ -60,10 +60,10 @@ static enum field own_lack(const struct model *model, int sender, const struct m
         return FIELD_NONE;
     }
     const struct model_user *user = &model->users.users[sender - 1];
-    if (user->role == ROLE_ADMIN && !user->frozen) {
+    if (user->role == ROLE_ADMIN) {
         return FIELD_NONE;
     }
-    if (user->role != ROLE_PAY || user->frozen || !has(user, leg->debit)) {
+    if (user->role != ROLE_PAY || !has(user, leg->debit)) {
         return FIELD_DEBIT;
     }
     return model->books.accounts[leg->credit].debit_normal && !has(user, leg->credit) ? FIELD_CREDIT
@@ -94,11 +94,33 @@ enum field model_leg_lack(const struct model *model, int sender, const struct mo
     for (int i = 0; i < model->rules.standing_count && lack != FIELD_NONE; i++) {
         const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
         if (rule->grant.holder == sender - 1 && is_live(rule, time_ns) &&
+            (rule->lender == 0 || !model->users.users[rule->lender - 1].frozen) &&
             rule_lack(model, rule, leg) != FIELD_DEBIT) {
             lack = rule_lack(model, rule, leg);
         }
     }
     return lack;
+}
+
+static bool is_owner(const struct model_user *user, int account)
+{
+    return user->role == ROLE_ADMIN || (user->role == ROLE_PAY && has(user, account));
+}
+
+bool model_takes_less(const struct model *model, int sender, const struct model_leg *leg,
+                      int64_t time_ns)
+{
+    const struct model_user *user = &model->users.users[sender - 1];
+    const struct model_user *behind =
+        user->role == ROLE_READ && user->maker != 0 ? &model->users.users[user->maker - 1] : user;
+    const bool is_debtor = is_owner(behind, leg->debit) && !is_owner(behind, leg->credit);
+    bool may = is_owner(user, leg->credit);
+    for (int i = 0; i < model->rules.standing_count && !may && !is_debtor; i++) {
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        may = rule->grant.holder == sender - 1 && rule->lender == 0 && is_live(rule, time_ns) &&
+              rule->grant.credit == leg->credit && rule_lack(model, rule, leg) == FIELD_NONE;
+    }
+    return may;
 }
 
 static bool counts(const struct model *model, const struct model_rule *rule, int sender,
@@ -212,6 +234,29 @@ static bool is_known(const struct model *model, const struct model_command *comm
             has(&model->users.users[sender - 1], rule->grant.debit));
 }
 
+static void sweep(struct model_rules *rules, int holder, int64_t time_ns)
+{
+    for (int i = 0; i < rules->standing_count; i++) {
+        struct model_rule *rule = &rules->by_id[rules->standing[i]];
+        rule->swept = rule->swept || (rule->grant.holder == holder && !is_live(rule, time_ns));
+    }
+}
+
+/* Would a mandate to the same payee be left, which the sender did not give? */
+static bool has_twin(const struct model *model, const struct model_rule *rule, int sender)
+{
+    const struct model_grant *a = &rule->grant;
+    bool found = false;
+    for (int i = 0; i < model->rules.standing_count && !found && !rule->ended; i++) {
+        const struct model_rule *other = &model->rules.by_id[model->rules.standing[i]];
+        const struct model_grant *b = &other->grant;
+        found = other != rule && !other->swept && other->lender != sender &&
+                a->holder == b->holder && a->credit == b->credit &&
+                (a->debit == b->debit || a->debit == MODEL_NONE || b->debit == MODEL_NONE);
+    }
+    return found;
+}
+
 bool model_payer_gives(const struct model *model, const struct model_command *command)
 {
     const int index = command->sender - 1;
@@ -224,8 +269,9 @@ bool model_payer_gives(const struct model *model, const struct model_command *co
     const int credit = rule->grant.credit;
     return !is_known(model, command) || rule->lender == command->sender ||
            (named && has(user, rule->grant.debit) && rule->grant.holder != index &&
-            (credit == MODEL_NONE || !model->books.accounts[credit].debit_normal ||
-             has(user, credit)));
+            (credit == MODEL_NONE || has(user, credit) ||
+             (model->books.accounts[credit].exists ? !model->books.accounts[credit].debit_normal
+                                                   : !has_twin(model, rule, command->sender))));
 }
 
 static enum field grants_differ(const struct model_grant *a, const struct model_grant *b)
@@ -241,10 +287,11 @@ static enum field grants_differ(const struct model_grant *a, const struct model_
                                                                : FIELD_NONE;
 }
 
-static bool may_be_made(const struct model *model, const struct model_grant *grant, int64_t time_ns,
-                        struct model_outcome *outcome)
+static bool may_be_made(const struct model *model, int sender, const struct model_grant *grant,
+                        int64_t time_ns, struct model_outcome *outcome)
 {
     int live = 0;
+    int his = 0;
     if (grant->holder != MODEL_NONE && !model->users.users[grant->holder].exists) {
         return model_refuse(outcome, CODE_NOT_FOUND, FIELD_HOLDER, 0);
     }
@@ -254,9 +301,17 @@ static bool may_be_made(const struct model *model, const struct model_grant *gra
     for (int i = 0; i < model->rules.standing_count; i++) {
         const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
         live += rule->grant.holder == grant->holder && is_live(rule, time_ns) ? 1 : 0;
+        his +=
+            rule->grant.holder == grant->holder && is_live(rule, time_ns) && rule->lender == sender
+                ? 1
+                : 0;
     }
-    return live < 64 || model_refuse(outcome, CODE_TOO_MANY,
-                                     grant->holder != MODEL_NONE ? FIELD_HOLDER : FIELD_ID, 0);
+    const bool is_stranger =
+        is_payer(model, sender) && (model->users.users[grant->holder].maker != sender ||
+                                    model->users.users[grant->holder].role != ROLE_READ);
+    return (live < 64 && (!is_stranger || his < 16)) ||
+           model_refuse(outcome, CODE_TOO_MANY,
+                        grant->holder != MODEL_NONE ? FIELD_HOLDER : FIELD_ID, 0);
 }
 
 void model_run_rule(struct model *model, const struct model_command *command, uint64_t term,
@@ -274,8 +329,9 @@ void model_run_rule(struct model *model, const struct model_command *command, ui
         }
         *outcome = (struct model_outcome){
             .replayed = true, .seq = rule->seq, .term = rule->term, .time_ns = rule->time_ns};
-    } else if (may_be_made(model, grant, time_ns, outcome)) {
+    } else if (may_be_made(model, command->sender, grant, time_ns, outcome)) {
         model_begin(model, term, time_ns, outcome);
+        sweep(rules, grant->holder, time_ns);
         *rule =
             (struct model_rule){.grant = *grant,
                                 .lender = is_payer(model, command->sender) ? command->sender : 0,
@@ -306,6 +362,7 @@ void model_run_rule_end(struct model *model, const struct model_command *command
     }
     model_begin(model, term, time_ns, outcome);
     rule->ended = true;
+    sweep(rules, rule->grant.holder, time_ns);
     spent_cut(rule, 0);
     int kept = 0;
     for (int i = 0; i < rules->standing_count; i++) {

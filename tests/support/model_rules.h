@@ -31,6 +31,7 @@ struct model_rule {
     struct model_grant grant;
     int lender; /* 1 + index of the payer who gave it; 0: none did */
     bool ended;
+    bool swept;         /* its time was past when another of its holder was made or ended */
     uint64_t seq, term; /* seq 0: the id is free */
     int64_t time_ns;
     struct model_spent *spent; /* owned */

@@ -171,6 +171,11 @@ bool model_may_pay(const struct model *model, const struct model_command *comman
         if (leg->amount == 0 && whole->follows == FIELD_REFUND) {
             continue;
         }
+        if (ends_hold &&
+            leg->amount < model_posted_payment(model, whole->original - 1)->legs[i].amount &&
+            !model_takes_less(model, command->sender, leg, outcome->time_ns)) {
+            return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_CAPTURE, 0);
+        }
         const enum field field = model_leg_lack(model, command->sender, leg, outcome->time_ns);
         if (field != FIELD_NONE) {
             return model_refuse(outcome, CODE_NOT_ALLOWED,

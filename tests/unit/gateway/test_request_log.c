@@ -132,6 +132,20 @@ static void what_is_no_request_has_a_line_too(void **state)
     has(" account=carol");
 }
 
+static void a_key_sent_as_an_id_is_left_out(void **state)
+{
+    (void)state;
+    const struct talk talk = {
+        .lines_max = 100,
+        .times = 1,
+        .message =
+            "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"payment.create\",\"params\":{\"id\":\"" ID
+            "\",\"amount\":\"1\",\"credit\":\"shop\","
+            "\"debit\":\"plk1_BBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBB\"}}"};
+    assert_int_equal(lines_of(talk), 1);
+    has("debit=plk1_... ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +153,7 @@ int main(void)
         cmocka_unit_test(a_client_is_told_the_trace_of_what_only_the_log_explains),
         cmocka_unit_test(successes_use_half_of_the_lines),
         cmocka_unit_test(what_is_no_request_has_a_line_too),
+        cmocka_unit_test(a_key_sent_as_an_id_is_left_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

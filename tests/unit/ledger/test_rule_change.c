@@ -90,6 +90,32 @@ static void what_has_ended_makes_room(void **state)
     EXPECT(ADMIN, make_mandate_end("m7"), OK);
 }
 
+static void an_owner_lifts_no_limit_on_what_he_may_not_pay(void **state)
+{
+    (void)state;
+    EXPECT(ADMIN, make_mandate("wide", "bot", "*", "out:*"), OK);
+    EXPECT(ADMIN, make_mandate("alice:tight", "bot", "alice", "out:*"), OK);
+    EXPECT(ADMIN, make_mandate("alice:unopened", "bot", "alice", "out:1"), OK);
+    EXPECT(ADMIN, make_mandate("alice:alone", "bot", "alice", "shop:*"), OK);
+    EXPECT(ALICE, make_mandate_end("alice:tight"), NOT_ALLOWED);
+    EXPECT(ALICE, make_mandate_end("alice:unopened"), NOT_ALLOWED);
+    EXPECT(ALICE, make_mandate_end("alice:alone"), OK);
+}
+
+static void a_stranger_leaves_room_for_others(void **state)
+{
+    (void)state;
+    EXPECT(ALICE, make_user("alice:bot", ROLE_READ, NULL), OK);
+    for (int i = 0; i < 2 * LENT_TO_OTHER_MAX; i++) {
+        char id[32];
+        (void)snprintf(id, sizeof(id), "alice:%d", i);
+        EXPECT(ALICE, make_mandate(id, i % 2 == 0 ? "bot" : "alice:bot", "alice", ""), OK);
+    }
+    EXPECT(ALICE, make_mandate("alice:m", "bot", "alice", ""), TOO_MANY);
+    EXPECT(ALICE, make_mandate("alice:m", "alice:bot", "alice", ""), OK);
+    EXPECT(BOB, make_mandate("bob:m", "bot", "bob", ""), OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -97,6 +123,8 @@ int main(void)
         LIMIT_TEST(a_payer_lends_and_ends_only_what_is_his),
         LIMIT_TEST(fields_must_fit_each_other),
         LIMIT_TEST(what_has_ended_makes_room),
+        LIMIT_TEST(an_owner_lifts_no_limit_on_what_he_may_not_pay),
+        LIMIT_TEST(a_stranger_leaves_room_for_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -54,12 +54,12 @@ static enum code do_it(struct command command)
 static void mandates_give(void)
 {
     const struct command given[] = {
-        sent_by(limited_to(make_mandate("carol:wide", "bot", "savings", ""), 5000, PERIOD_DAY),
-                CAROL, 1),
+        limited_to(make_mandate("wide", "bot", "savings", ""), 5000, PERIOD_DAY),
         sent_by(
             limited_to(make_mandate("carol:tight", "bot", "savings", ""), ALLOWANCE, PERIOD_TOTAL),
             CAROL, 1),
         sent_by(make_mandate("gone:left", "mallory", "*", ""), GONE, 1),
+        sent_by(make_mandate("cheat:till", "bot", "cheat", "shop"), CHEAT, 1),
         make_mandate("unnamed", "bot", "mallory", ""),
         make_mandate("olga:held", "olga", "*", ""),
         make_mandate("ended", "bot", "*", ""),
@@ -136,6 +136,11 @@ static struct command attack_payment(void)
                                                         : KIND_RELEASE,
                                     .force = kind == 1,
                                     .original = uuid_of(below(4) == 0 ? deposit : below(next_id))};
+        if (payment->kind != KIND_RELEASE && below(2) == 0) {
+            payment->has_amounts = true;
+            payment->legs_count = 1;
+            payment->legs[0].amount = 1;
+        }
     }
     return command;
 }
@@ -231,6 +236,17 @@ static void the_deposit_is_there(void)
     /* cheat may pay it by himself, and they may have stopped his account or the shop's user. */
     assert_true(code == CODE_OK || code == CODE_ACCOUNT_FROZEN || code == CODE_KEY_UNKNOWN ||
                 (code == CODE_HOLD_ENDED && outcome.status == PAYMENT_CAPTURED));
+    if (code == CODE_HOLD_ENDED) { /* then all of it was paid, and can be paid back */
+        const struct command refund = {.kind = COMMAND_PAYMENT,
+                                       .payment = {.id = uuid_of(next_id++),
+                                                   .kind = KIND_REFUND,
+                                                   .force = true,
+                                                   .original = outcome.payment,
+                                                   .has_amounts = true,
+                                                   .legs_count = 1,
+                                                   .legs = {{.amount = 100}}}};
+        assert_int_equal(do_it(refund), CODE_OK);
+    }
 }
 
 static void attackers_steal_nothing(void **state)

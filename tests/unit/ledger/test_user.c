@@ -117,17 +117,18 @@ static void answers_show_users_and_access(void **state)
     struct access_shown access_back;
     struct buffer out;
     buffer_init(&out, 4096);
-    user_shown_write(&out, &user);
+    struct text maker = TEXT("carol");
+    user_shown_write(&out, &user, maker);
     const size_t user_size = out.size;
     access_shown_write(&out, &access);
     struct reader reader = reader_of(out.data, out.size);
-    check_ok(user_shown_read(&reader, &back));
+    check_ok(user_shown_read(&reader, &back, &maker));
     check_ok(access_shown_read(&reader, &access_back));
     assert_true(back.number == 7 && back.keys_count == 2 && reader_left(&reader) == 0);
     assert_true(access_back.closed && text_equal(access_back.admins[1], TEXT("ben")));
     for (size_t size = 0; size < out.size; size++) {
         reader = reader_of(out.data, size);
-        const enum status status = user_shown_read(&reader, &back);
+        const enum status status = user_shown_read(&reader, &back, &maker);
         check_status(status, size < user_size ? STATUS_INVALID : STATUS_OK);
         if (status == STATUS_OK) {
             check_status(access_shown_read(&reader, &access_back), STATUS_INVALID);
