@@ -12,7 +12,7 @@ import subprocess
 from book import Book
 from client import RpcError, payment
 from cluster import wait_until
-from harness import TREE, case, require_program
+from harness import TREE, Skip, case, require_program
 from preload import preloaded
 
 FOLDER = os.path.join(TREE, "monitoring")
@@ -124,7 +124,6 @@ async def alarms_ring_by_their_causes(run):
     await wait_until("the problem", 20, lambda: has_problem(cluster, leader, "no_spare"))
     missing = await scrape(cluster)
     rings(run, "PayledgerNoSpare", [well, missing])
-    rings(run, "PayledgerProblem", [well, missing])
     rings(run, "PayledgerNotice", [well, await silent(cluster, leader)])
 
     before = await scrape(cluster)
@@ -144,6 +143,18 @@ async def alarms_ring_by_their_causes(run):
         await wait_until("its metrics", 20, lambda: cluster.metrics(leader))
         starts.append(await scrape(cluster))
     rings(run, "PayledgerRestarts", starts, hold=8)
+
+
+@case(60)
+async def a_full_disk_rings(run):
+    require_program("promtool", "prometheus")
+    cluster = run.cluster(nodes=1, top="disk_reserve_mb = 1048576")
+    if shutil.disk_usage(cluster.dir).free >= 2**40:
+        raise Skip("this disk has more room than any reserve")
+    cluster.format()
+    cluster.start()
+    await wait_until("the problem", 30, lambda: has_problem(cluster, 1, "disk_low"))
+    rings(run, "PayledgerProblem", [{}, await scrape(cluster)])
 
 
 async def has_problem(cluster, number, code):
