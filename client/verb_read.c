@@ -225,6 +225,11 @@ static void status_problem(const struct console *console, const struct value *pr
     const struct text text = member_text(problem, "text");
     const struct text help = member_text(problem, "help");
     const struct text since = member_time(problem, "since");
+    if (member_boolean(problem, "over")) {
+        (void)fprintf(console->out, "was %s, %.*s\n", is_error ? "an error" : "a notice",
+                      (int)text.size, text.data);
+        return;
+    }
     (void)fprintf(console->out, "%s since %.*s: %.*s (%.*s)\n", is_error ? "ERROR " : "notice",
                   (int)since.size, since.data, (int)text.size, text.data, (int)help.size,
                   help.data);
@@ -250,11 +255,13 @@ static void status_head(const struct console *console, const struct value *statu
     const struct text summary = member_text(status, "summary");
     const struct text name = member_text(status, "cluster");
     const struct text reason = member_text(status, "reason");
+    const struct text version = member_text(status, "version");
     const int64_t leader = member_integer(status, "leader");
     (void)fprintf(console->out, "%.*s\n", (int)summary.size, summary.data);
     (void)status_problems(console, status, true);
-    (void)fprintf(console->out, "cluster %.*s as node %lld sees it: ", (int)name.size, name.data,
-                  (long long)member_integer(status, "node"));
+    (void)fprintf(console->out, "cluster %.*s at level %lld, as node %lld (version %.*s) sees it: ",
+                  (int)name.size, name.data, (long long)member_integer(status, "level"),
+                  (long long)member_integer(status, "node"), (int)version.size, version.data);
     if (leader != 0) {
         (void)fprintf(console->out, "node %lld leads in term %lld", (long long)leader,
                       (long long)member_integer(status, "term"));

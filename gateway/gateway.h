@@ -47,8 +47,15 @@ struct cluster_problem {
     const char *help; /* where to read on: "docs/operations.md#certificates" */
     uint32_t node;    /* whom it is about; 0: the cluster */
     bool is_error;    /* else a notice */
+    bool is_over;     /* it is gone, but not yet for long enough to end */
     int64_t since_ns;
     char text[PROBLEM_TEXT_BYTES];
+};
+
+/* Requests that could not be served. */
+struct cluster_errors {
+    uint64_t all;
+    uint64_t overloaded, unknown; /* of them */
 };
 
 /* The ledger's clock, as the asked node knows it. */
@@ -79,6 +86,7 @@ struct cluster_status {
     char summary[SUMMARY_BYTES]; /* the same in words */
     uint32_t problems_count;
     struct cluster_problem problems[PROBLEMS_MAX]; /* errors first */
+    struct cluster_errors errors;                  /* of the last minute, at all nodes */
 };
 
 struct gateway_backend {

@@ -95,7 +95,8 @@ static const struct field_spec status_results[] = {
     {"members", TYPE_INTEGER, true, "nodes that vote"},
     {"up", TYPE_INTEGER, true, "of them those that do"},
     {"spare", TYPE_INTEGER, true, "so many may fail, and payments go on"},
-    {"problems", TYPE_ARRAY, true, "each: code, node, severity, since, text, help"},
+    {"problems", TYPE_ARRAY, true, "each: code, node, severity, since, over, text, help"},
+    {"errors_last_minute", TYPE_OBJECT, true, "requests not served: all, overloaded, unknown"},
     {"nodes", TYPE_ARRAY, true,
      "per node: id, role, term, seq, index, digest, votes, reachable, clock_offset_ns, client, "
      "version, level_known, heard, behind_seconds, disk_free_bytes, memory_bytes, "

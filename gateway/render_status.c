@@ -111,11 +111,22 @@ static void problems_write(struct json_writer *writer, const struct cluster_stat
         json_field_unsigned(writer, "node", problem->node);
         json_field_string(writer, "severity", problem->is_error ? "error" : "notice");
         time_write(writer, "since", problem->since_ns);
+        json_field_boolean(writer, "over", problem->is_over);
         json_field_string(writer, "text", problem->text);
         json_field_string(writer, "help", problem->help);
         json_object_close(writer);
     }
     json_array_close(writer);
+}
+
+static void errors_write(struct json_writer *writer, const struct cluster_errors *errors)
+{
+    json_key(writer, "errors_last_minute");
+    json_object_open(writer);
+    json_field_unsigned(writer, "all", errors->all);
+    json_field_unsigned(writer, "overloaded", errors->overloaded);
+    json_field_unsigned(writer, "unknown", errors->unknown);
+    json_object_close(writer);
 }
 
 void status_write(struct json_writer *writer, const struct cluster_status *status)
@@ -142,6 +153,7 @@ void status_write(struct json_writer *writer, const struct cluster_status *statu
     json_field_unsigned(writer, "up", status->up);
     json_field_unsigned(writer, "spare", status->spare);
     problems_write(writer, status);
+    errors_write(writer, &status->errors);
     json_key(writer, "nodes");
     json_array_open(writer);
     for (uint32_t i = 0; i < status->nodes_count; i++) {

@@ -451,8 +451,9 @@ static void show(const struct problems *problems, const struct seen *seen, enum 
                                                 .help = rows[kind].help,
                                                 .node = state->node,
                                                 .is_error = severity == SEVERITY_ERROR,
+                                                .is_over = state->judged == SEVERITY_NONE,
                                                 .since_ns = state->since_ns};
-            if (state->judged == SEVERITY_NONE) {
+            if (problem->is_over) {
                 append(problem->text, PROBLEM_TEXT_BYTES, "gone since ");
                 moment_append(problem->text, PROBLEM_TEXT_BYTES, seen, state->gone_ns);
                 append(problem->text, PROBLEM_TEXT_BYTES, ": ");
@@ -471,6 +472,7 @@ void problems_look(struct problems *problems, const struct problems_now *now,
         problems->look_at_ns = now->now_ns + (uint64_t)PROBLEM_START_MS * NS_PER_MS;
     }
     nodes_count_up(problems, now, status);
+    recent_errors_look(&problems->errors, now->now_ns, status);
     summary_write(&seen, status->summary);
     if (now->now_ns >= problems->look_at_ns) {
         problems->look_at_ns = now->now_ns + (uint64_t)PROBLEM_PERIOD_MS * NS_PER_MS;

@@ -7,6 +7,7 @@
 #define NODE_PROBLEMS_H
 
 #include "gateway/gateway.h"
+#include "node/recent_errors.h"
 
 enum {
     PROBLEM_KINDS = 12, /* rows of the table in problems.c */
@@ -36,6 +37,7 @@ struct problems {
     uint64_t look_at_ns;
     uint64_t even_ns[NODES_MAX]; /* when each node last had all that the leader has */
     struct problem_state states[PROBLEM_KINDS][NODES_MAX];
+    struct recent_errors errors;
 };
 
 struct problems_now {
@@ -47,7 +49,7 @@ struct problems_now {
 
 /*
  * Reads what the status says of the nodes, and fills the rest: who is up, how many may fail, the
- * summary, and the problems, errors first.
+ * summary, the last minute's errors, and the problems, errors first.
  */
 void problems_look(struct problems *problems, const struct problems_now *now,
                    struct cluster_status *status);

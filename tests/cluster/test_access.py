@@ -135,6 +135,7 @@ async def the_page_asks_for_a_key_and_forgets_it(run):
     close(cluster)
     async with page(cluster) as look:
         await look.until("!document.getElementById('login').hidden")
+        await look.until("document.getElementById('summary').innerText.startsWith('Log in with')")
         await look("document.getElementById('key').focus()")
         await look.type(cluster.key)
         await look.key("Enter", 13)

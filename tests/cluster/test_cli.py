@@ -98,9 +98,11 @@ async def history_and_totals(run):
     listed = [json.loads(line) for line in
               pay_tool(cluster, "account", "list", "--json").stdout.splitlines()]
     assert any(account["id"] == alice for page in listed for account in page["accounts"])
-    assert "leads in term" in pay_tool(cluster, "status").stdout
+    said = pay_tool(cluster, "status").stdout
     status = json.loads(pay_tool(cluster, "call", "cluster.status").stdout)
     assert len(status["nodes"]) == len(cluster.nodes), status
+    for part in ("leads in term", f"at level {status['level']},", f"(version {status['version']})"):
+        assert part in said, said
 
 
 @case()

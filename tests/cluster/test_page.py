@@ -77,7 +77,7 @@ async def press(browser, session, key, code):
 
 @case(120)
 async def it_finds_by_keyboard_alone(run):
-    cluster = await run.common()
+    cluster = await run.started(nodes=1)
     client = await run.client(cluster, 1)
     book = await Book.make(client)
     alice = await book.customer(client)
@@ -86,6 +86,11 @@ async def it_finds_by_keyboard_alone(run):
     await client.call("payment.create", {**posted, "reference": name})
     refused = payment(alice, book.bank, "99999999999999999999999")
     await client.refused("payment.create", refused, "insufficient_funds")
+    bob = await book.customer(client)
+    for _ in range(5):  # more behind the refusal than the node looks at for a page
+        items = [payment(book.bank, bob, 1) for _ in range(1000)]
+        await client.call("payment.batch", {"mode": "independent", "items": items}, 30)
+    await client.refused("payment.create", payment(bob, book.bank, 12345), "insufficient_funds")
     async with page(cluster) as show:
         await show.until(f"{TEXT.format('summary')}.includes('Payments run')")
         for _ in range(10):  # to the field, whatever stands before it
@@ -100,8 +105,10 @@ async def it_finds_by_keyboard_alone(run):
         assert "123\u2009456\u2009789\u2009012\u2009345\u2009678\u2009901.23" in found, found
         assert await show("location.hash") == "#payment/" + posted["id"]
         assert await show("document.activeElement.tagName") == "H2"
+        await show.until(f"{TEXT.format('refusals')}.includes('{bob}')")
         await show(f"location.hash = '#account/{alice}'")
-        await show.until(f"{TEXT.format('found')}.includes('available')")
+        await show.until(f"{TEXT.format('found')}.includes('not enough available: 123')")
+        assert "out of date" not in await show("document.body.innerText")
         assert await show("document.querySelectorAll('#found tbody tr').length") == 2, \
             "one payment, one refusal"
         await show(f"location.hash = '#account/{book.bank}'")
@@ -109,10 +116,9 @@ async def it_finds_by_keyboard_alone(run):
         await show(f"location.hash = '#payment/{refused['id']}'")
         await show.until(f"{TEXT.format('found')}.includes('Refused at')")
         assert "not enough available" in await show(TEXT.format("found"))
-        await show.until(f"{TEXT.format('refusals')}.includes('{alice}')")
         await show("location.hash = document.querySelector('#refusals a').hash")
         await show.until(f"{TEXT.format('found')}.includes('Refused, newest first')")
-        assert "not enough available: 123" in await show(TEXT.format("found"))
+        assert "not enough available: 50.00" in await show(TEXT.format("found"))
         await show("location.hash = '#payment/nothing'")
         await show.until("document.querySelector('#found .bad') !== null")
 
@@ -137,7 +143,7 @@ async def all_of_it_fits_and_can_be_read(run):
 
 @case(120)
 async def it_says_what_is_at_risk(run):
-    cluster = await run.started(nodes=3)
+    cluster = await run.started(nodes=3, top="request_timeout_ms = 1500")
     first, *others = cluster.nodes
     async with page(cluster) as show:
         await show.until(f"{TEXT.format('summary')} === 'Payments run; any one node may fail.'")
@@ -147,5 +153,34 @@ async def it_says_what_is_at_risk(run):
         cluster.kill(others[1])
         await show.until(f"{TEXT.format('summary')}.startsWith('Payments have stopped.')")
         assert (await show("document.title")).startswith("! ")
+        await show.until(f"{TEXT.format('doubt')}.includes('may be out of date')")
+        assert "error" in cluster.post(first, "ledger.info", timeout_s=20)
+    async with page(cluster, address="#account/carol") as show:  # who comes after the error
+        await show.until(f"{TEXT.format('found')}.includes('may be out of date')")
+        await show.until(f"/unknown 0, others [1-9]/.test({TEXT.format('rates')})")
         cluster.kill(first)
         await show.until(f"{TEXT.format('summary')}.startsWith('No answer from this node')")
+
+
+@case(120)
+async def an_event_source_outlives_its_node(run):
+    cluster = await run.started(nodes=3)
+    followed = await cluster.follower()
+    client = await run.client(cluster, await cluster.wait_leader())
+    book = await Book.make(client)
+    alice = await book.customer(client)
+
+    async def pay():
+        return [await client.call("payment.create", payment(book.bank, alice, 1))
+                for _ in range(10)][-1]["seq"]
+    async with page(cluster, followed) as show:
+        await show.until(f"{TEXT.format('summary')}.includes('Payments run')")
+        await show("window.seqs = []; new EventSource('/v1/events?from=0').onmessage = "
+                   "(event) => seqs.push(JSON.parse(event.data).seq); 0")
+        await show.until(f"seqs.includes({await pay()})")
+        cluster.kill(followed)
+        await pay()
+        cluster.start(followed)
+        last = await pay()
+        await show.until(f"seqs.includes({last})")
+        assert await show("seqs.join()") == ",".join(map(str, range(1, last + 1)))

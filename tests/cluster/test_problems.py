@@ -46,7 +46,13 @@ async def one_node_dies_and_comes_back(run):
     assert done.stdout.startswith("One more failure and payments stop."), done.stdout
     assert f": node {dead} has not been heard since" in done.stdout, done.stdout
 
+    witness = f"127.0.0.1:{cluster.nodes[min(cluster.running())].client_port}"
     cluster.start(dead)
+
+    async def over():
+        said = cluster.tool("status", check=False, env={"PAYLEDGER_NODES": witness}).stdout
+        return "was an error, gone since" in said and "ERROR" not in said
+    await wait_until("status to say that it is over", 20, over, pause_s=0.3)
     await cluster.wait_leader()
     for number in numbers:
         await expect(cluster, number, "Payments run; any one node may fail.")
