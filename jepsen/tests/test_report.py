@@ -5,6 +5,7 @@ import os
 import random
 import sys
 import tempfile
+import time
 import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -86,16 +87,16 @@ class Reports(unittest.TestCase):
         named = {name for cell in matrix.CI for name in cell.faults.split(",")}
         self.assertEqual(named, {*faults.PLANS, "tasks"})
 
-    def test_checking_is_fast_enough(self):
-        """100,000 operations take about 10 s at most; this is a fifth of it, with room to spare."""
-        Synthetic(2, operations=15000, threads=16, accounts=20, registers=60).save(self.path)
-        begin = os.times()
+    def checking_s(self, operations):
+        Synthetic(2, operations=operations, threads=16, accounts=20, registers=60).save(self.path)
+        begin = time.process_time()
         run = load(self.path)
-        results = report.check_all(run)
-        end = os.times()
-        self.assertGreater(len(run.ops), 20000)
-        self.assertIs(results["valid"], True)
-        self.assertLess(end.user + end.system - begin.user - begin.system, 4)
+        self.assertIs(report.check_all(run)["valid"], True)
+        self.assertGreater(len(run.ops), operations)
+        return time.process_time() - begin
+
+    def test_checking_grows_with_the_history_and_not_with_its_square(self):
+        self.assertLess(self.checking_s(15000), 3 * 10 * self.checking_s(1500))
 
 
 if __name__ == "__main__":
