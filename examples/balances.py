@@ -4,10 +4,12 @@
     examples/balances.py balances.db 127.0.0.1:2346 127.0.0.1:2347 127.0.0.1:2348
 
 The cursor is written in the same transaction as what was made of the event. So this may be killed at
-any moment, or begun again on another node: it goes on where it was, and misses nothing.
+any moment, or begun again on another node: it goes on where it was, and misses nothing. With a key
+in PAYLEDGER_KEY it keeps the balances that this key sees.
 """
 import http.client
 import json
+import os
 import sqlite3
 import sys
 import time
@@ -16,13 +18,16 @@ import urllib.parse
 import urllib.request
 
 SILENCE_S = 60  # then the connection may be dead: the next one begins where this one ended
+KEY = os.environ.get("PAYLEDGER_KEY")  # a closed cluster wants one
+LOGIN = {} if KEY is None else {"Authorization": "Bearer " + KEY}
 
 
 def events(node, cursor):
     """Yields the events behind the cursor as they come; None: from the beginning."""
     fields = {"from": 0} if cursor is None else {"cursor": cursor}
     url = f"http://{node}/v1/events?{urllib.parse.urlencode(fields)}"
-    with urllib.request.urlopen(url, timeout=SILENCE_S) as answer:
+    request = urllib.request.Request(url, headers=LOGIN)
+    with urllib.request.urlopen(request, timeout=SILENCE_S) as answer:
         for line in answer:
             yield json.loads(line)
 
@@ -33,8 +38,9 @@ def keep(database, event):
         if event["type"] == "payment.posted":  # no other event moves money
             for leg in event["legs"]:
                 for side in ("debit", "credit"):
-                    database.execute("REPLACE INTO balances VALUES (?, ?, ?)",
-                                     (leg[side], leg[f"{side}_balance"], leg["currency"]))
+                    if f"{side}_balance" in leg:  # else the key does not see this account
+                        database.execute("REPLACE INTO balances VALUES (?, ?, ?)",
+                                         (leg[side], leg[f"{side}_balance"], leg["currency"]))
         database.execute("REPLACE INTO cursors VALUES (1, ?)", (event["cursor"],))
 
 
@@ -49,7 +55,7 @@ def main(path, *nodes):
                 for event in events(node, row and row[0]):
                     keep(database, event)
             except urllib.error.HTTPError as error:
-                if error.code < 500:  # the cursor is of another ledger: somebody must look at it
+                if error.code < 500:  # a wrong key, or another ledger's cursor: somebody must look
                     sys.exit(f"{node}: {error.read().decode()}")
             except (OSError, http.client.HTTPException):
                 pass  # the node ended, or was silent: the next one knows as much

@@ -5,23 +5,27 @@
 
 The amount is in minor units: 1999 is 19.99 EUR. What makes it safe is three rules: the payment has its
 id before it is sent for the first time; where nobody knows what became of it, the same request goes
-out again, to any node; and an error that is not retryable is final.
+out again, to any node; and an error that is not retryable is final. Its key is PAYLEDGER_KEY.
 """
 import http.client
 import json
+import os
 import sys
 import time
+import urllib.error
 import urllib.request
 import uuid
 
 TIMEOUT_S = 10
+KEY = os.environ.get("PAYLEDGER_KEY")  # a closed cluster wants one
+LOGIN = {} if KEY is None else {"Authorization": "Bearer " + KEY}
 
 
 def ask(node, method, params):
     """One request to one node: the whole reply."""
     body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).encode()
     request = urllib.request.Request(f"http://{node}/v1", body,
-                                     {"Content-Type": "application/json"})
+                                     {"Content-Type": "application/json", **LOGIN})
     with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:
         return json.load(answer)
 
@@ -33,6 +37,8 @@ def call(nodes, method, params):
             try:
                 reply = ask(node, method, params)
             except (OSError, http.client.HTTPException) as error:
+                if isinstance(error, urllib.error.HTTPError) and error.code in (401, 403):
+                    sys.exit(f"{node}: {error.read().decode()}")  # no waiting mends a key
                 # The node is gone, perhaps after it took the payment: the next one knows.
                 print(f"{node}: {error}", file=sys.stderr)
                 continue

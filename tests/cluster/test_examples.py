@@ -9,6 +9,8 @@ import tempfile
 from book import Book
 from client import payment
 from harness import TREE, case
+from test_access import close, new_user
+from test_mandates import town
 
 
 def example(name, *words):
@@ -103,3 +105,21 @@ async def an_agent_spends_its_allowance_and_no_more(run):
     cluster.start(killed)
     await cluster.wait_equal()
     run.note("; ".join(done.stdout.splitlines()))
+
+
+@case(60)
+async def they_take_a_key(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    close(cluster)
+    carol = {"PAYLEDGER_KEY": new_user(cluster, "carol", "--accounts", "carol")}
+    pay = example("pay.py", "carol", "shop:1", "1", *addresses(cluster))
+    done = subprocess.run(pay, env={}, capture_output=True, text=True, timeout=20, check=False)
+    assert done.returncode == 1 and "login_required" in done.stderr, done
+    subprocess.run(pay, env=carol, capture_output=True, timeout=20, check=True)
+    path = os.path.join(cluster.dir, "balances.db")
+    with subprocess.Popen(example("balances.py", path, *addresses(cluster)), env=carol) as copy:
+        try:
+            await reaches(path, "carol", "49999")
+        finally:
+            copy.kill()
