@@ -67,7 +67,12 @@ enum status own_key_find(struct own_key *key, char *error, size_t error_size)
             key->path[0] = '\0';
         }
     }
-    if (given != NULL && given[0] != '\0') {
+    if (given != NULL && given[0] == '\0') {
+        /* What a failed KEY=$(...) leaves. The file's key may do far more than the one meant. */
+        (void)snprintf(error, error_size, "PAYLEDGER_KEY: is empty: give it a key, or unset it");
+        return STATUS_INVALID;
+    }
+    if (given != NULL) {
         char text[LOGIN_KEY_TEXT_BYTES + 2];
         (void)snprintf(text, sizeof text, "%s", given);
         return text_take(key, "PAYLEDGER_KEY", text, error, error_size);

@@ -69,6 +69,8 @@ static void test_the_environment_comes_first(void **state)
     assert_int_equal(setenv("PAYLEDGER_KEY", "hunter2", 1), 0);
     check_status(own_key_find(&key, error, sizeof error), STATUS_INVALID);
     assert_null(strstr(error, "hunter2"));
+    assert_int_equal(setenv("PAYLEDGER_KEY", "", 1), 0);
+    check_status(own_key_find(&key, error, sizeof error), STATUS_INVALID);
     assert_int_equal(unsetenv("PAYLEDGER_KEY"), 0);
 }
 
