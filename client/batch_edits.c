@@ -13,9 +13,9 @@
 enum {
     SHOWN_MAX = 50, /* a whole column may have been edited */
     SHOWN_BYTES = 512,
-    PREFIX_TEXT_BYTES = 13 /* "5a5a5a5a-5a5a" */
+    PREFIX_TEXT_BYTES = 15 /* "5a5a5a5a-5a5a-8" */
 };
-static_assert(PREFIX_TEXT_BYTES == 2 * IDENTIFIER_PREFIX_BYTES + 1, "a dash stands in it");
+static_assert(PREFIX_TEXT_BYTES == 2 * IDENTIFIER_PREFIX_BYTES + 3, "two dashes, the version");
 
 /* So many lines of the file pay this; of them so many have no payment yet. */
 struct wanted {
@@ -111,8 +111,8 @@ static void payment_take(struct edits *edits, const struct value *payment)
 {
     struct digest content;
     const struct text status = member_text(payment, "status");
-    if ((!text_equal(status, TEXT("posted")) && !text_equal(status, TEXT("pending"))) ||
-        !content_of(edits, payment, &content)) {
+    if (text_equal(status, TEXT("refused")) || text_equal(status, TEXT("released")) ||
+        text_equal(status, TEXT("expired")) || !content_of(edits, payment, &content)) {
         return;
     }
     struct wanted *wanted = wanted_find(edits, &content);
@@ -125,6 +125,25 @@ static void payment_take(struct edits *edits, const struct value *payment)
         }
         edits->gone_count += 1;
     }
+}
+
+static enum client_exit page_ask(struct console *console)
+{
+    struct reply reply;
+    enum call_end sent = CALL_REFUSED;
+    const enum client_exit end = console_send(console, "payment.list", &sent, &reply);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    if (sent != CALL_REFUSED || !text_equal(reply.code, TEXT("not_allowed"))) {
+        return console_end(console, sent, &reply);
+    }
+    (void)fprintf(console->errors,
+                  "nothing was sent: another user has sent payments under this name that you do "
+                  "not see, so\nlines of this file may be paid already. Let him send it, or "
+                  "somebody who sees its accounts.\nAnother name would pay everything again. Only "
+                  "if his file has nothing to do with yours: the\nsame command with --as-new\n");
+    return CLIENT_USAGE;
 }
 
 /* Reads all payments whose ids begin as those of the file. */
@@ -146,10 +165,9 @@ static enum client_exit payments_read(struct edits *edits)
             json_field_signed(&writer, "min_seq", seq);
         }
         json_object_close(&writer);
-        struct reply reply;
         struct failure failure;
         const struct value *root = NULL;
-        const enum client_exit end = console_call(console, "payment.list", &reply);
+        const enum client_exit end = page_ask(console);
         if (end != CLIENT_DONE) {
             return end;
         }
@@ -222,7 +240,7 @@ static enum client_exit gone_show(struct edits *edits)
     enum client_exit end = CLIENT_DONE;
     const char *at = (const char *)edits->gone.data;
     const char *last = at + edits->gone.size;
-    table_init(&table, "paid, and not in the file|time (UTC)|id");
+    table_init(&table, "paid, and not in the file|time (UTC)|id|status");
     while (at < last && end == CLIENT_DONE) {
         const char *line_end = memchr(at, '\n', (size_t)(last - at));
         const struct value *payment = NULL;
@@ -231,6 +249,7 @@ static enum client_exit gone_show(struct edits *edits)
         if (end == CLIENT_DONE) {
             table_cell(&table, member_time(payment, "time"));
             table_cell(&table, member_text(payment, "id"));
+            table_cell(&table, member_text(payment, "status"));
         }
         at = line_end + 1;
     }

@@ -19,6 +19,25 @@ struct chunk {
     uint64_t pause_ms; /* 0: nothing is worth another request */
 };
 
+const char *batch_state_name(enum batch_state state)
+{
+    static const char *const names[] = {
+        [BATCH_OPEN] = "unsent",     [BATCH_POSTED] = "posted",     [BATCH_PENDING] = "pending",
+        [BATCH_HELD] = "held",       [BATCH_CAPTURED] = "captured", [BATCH_RELEASED] = "released",
+        [BATCH_EXPIRED] = "expired", [BATCH_REFUSED] = "refused",   [BATCH_UNKNOWN] = "unknown"};
+    return names[state < ARRAY_COUNT(names) ? state : BATCH_OPEN];
+}
+
+static enum batch_state state_of(const struct value *result)
+{
+    const struct text status = member_text(result, "status");
+    enum batch_state state = BATCH_EXPIRED;
+    while (state > BATCH_POSTED && !text_equal(status, text_of(batch_state_name(state)))) {
+        state--;
+    }
+    return state;
+}
+
 struct text batch_error(const struct batch_run *run, const struct batch_outcome *outcome)
 {
     if (outcome->error_size == 0) {
@@ -31,6 +50,9 @@ static void error_keep(struct batch_run *run, struct batch_outcome *outcome,
                        const struct value *error)
 {
     const struct text source = error == NULL ? TEXT("") : value_source(error);
+    const struct value *data = member(error, "data");
+    outcome->taken = text_equal(member_text(data, "code"), TEXT("idempotency_mismatch")) &&
+                     !text_equal(member_text(member(data, "original"), "status"), TEXT("refused"));
     outcome->error = run->errors.size;
     write_bytes(&run->errors, source.data, source.size);
     outcome->error_size = run->errors.size - outcome->error;
@@ -128,8 +150,7 @@ static void judge(struct batch_run *run, struct chunk *chunk, uint32_t index,
     if (outcome->state == BATCH_POSTED) {
         return; /* an atomic request has all items each time */
     }
-    outcome->state =
-        text_equal(member_text(result, "status"), TEXT("pending")) ? BATCH_PENDING : BATCH_POSTED;
+    outcome->state = (uint8_t)state_of(result);
     /* Since this run began it was posted by a request of its own whose answer was lost; where none
      * was, by another run that is at work beside it. */
     const bool own = outcome->doubtful || caller_doubtful(run->console->caller);

@@ -19,6 +19,11 @@ enum batch_state {
     BATCH_OPEN, /* surely not executed */
     BATCH_POSTED,
     BATCH_PENDING, /* waits for approval: no further attempt is made at it */
+    /* A hold as it stands now, or its release: */
+    BATCH_HELD,
+    BATCH_CAPTURED,
+    BATCH_RELEASED,
+    BATCH_EXPIRED,
     BATCH_REFUSED,
     BATCH_UNKNOWN, /* maybe executed: sent again it has an outcome */
     /* While a request is judged: */
@@ -30,6 +35,7 @@ struct batch_outcome {
     uint8_t state;        /* enum batch_state */
     bool before;          /* posted or refused before this run */
     bool doubtful;        /* an earlier request with this id may have been executed */
+    bool taken;           /* refused since its id is that of another payment, which may be posted */
     struct batch_try try; /* whose outcome this is */
     uint32_t refused;     /* so many attempts under the item's own number were refused before */
     uint32_t followed;    /* of the first of equal items: how many dropped ones were looked at */
@@ -59,6 +65,14 @@ struct batch_run {
  */
 enum client_exit batch_send(struct batch_run *run);
 void batch_run_deinit(struct batch_run *run);
+
+/* As a line's `status` is printed: "posted", "held", "unsent". */
+const char *batch_state_name(enum batch_state state);
+
+static inline bool batch_state_of_hold(enum batch_state state)
+{
+    return state >= BATCH_HELD && state <= BATCH_EXPIRED;
+}
 
 /* The error of a refused or unknown item; "" where there is none. Borrowed from the run. */
 struct text batch_error(const struct batch_run *run, const struct batch_outcome *outcome);

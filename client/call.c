@@ -454,7 +454,9 @@ enum call_end caller_call_many(struct caller *caller, const char *method, struct
 
 bool reply_wants_fewer(const struct reply *reply)
 {
-    return text_equal(reply->code, TEXT("overloaded")) && text_equal(reply->param, TEXT("items"));
+    return (text_equal(reply->code, TEXT("overloaded")) ||
+            text_equal(reply->code, TEXT("too_many_items"))) &&
+           text_equal(reply->param, TEXT("items"));
 }
 
 bool caller_keyless(const struct caller *caller)

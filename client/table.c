@@ -45,12 +45,21 @@ void table_deinit(struct table *table)
     buffer_deinit(&table->cells);
 }
 
-/* Cells with a comma, a quote or a line's end stand in quotes. */
+/* Would a spreadsheet compute it? Payers write references. Columns of numbers are our own. */
+static bool is_formula(const struct table *table, struct text cell)
+{
+    return !table->right[table->cells_count % table->columns] && cell.size > 0 &&
+           strchr("=+-@", cell.data[0]) != NULL;
+}
+
+/* Cells with a quote, or with what some spreadsheet parts cells by, stand in quotes. */
 static void csv_write(struct table *table, struct text cell)
 {
-    const bool quoted =
-        memchr(cell.data, ',', cell.size) != NULL || memchr(cell.data, '"', cell.size) != NULL;
+    const bool quoted = memchr(cell.data, ',', cell.size) != NULL ||
+                        memchr(cell.data, ';', cell.size) != NULL ||
+                        memchr(cell.data, '"', cell.size) != NULL;
     (void)fputs(quoted ? "\"" : "", table->csv);
+    (void)fputs(is_formula(table, cell) ? "'" : "", table->csv);
     for (size_t i = 0; i < cell.size; i++) {
         (void)fputs(cell.data[i] == '"' ? "\"" : "", table->csv);
         (void)fputc(cell.data[i], table->csv);

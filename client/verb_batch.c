@@ -200,8 +200,9 @@ static enum client_exit batch_notice(struct console *console, const struct batch
 /* ---- what became of it -------------------------------------------------------------------- */
 
 struct counts {
-    uint64_t posted, posted_before, pending, refused, refused_before, unknown, unsent;
+    uint64_t posted, posted_before, pending, holds, refused, refused_before, unknown, unsent;
     uint64_t refused_derived; /* of the refused ones: what --again tries */
+    uint64_t taken;           /* and what must not be tried under another id */
 };
 
 static struct counts batch_count(const struct batch_run *run)
@@ -218,18 +219,12 @@ static struct counts batch_count(const struct batch_run *run)
         counts.pending += outcome->state == BATCH_PENDING ? 1 : 0;
         counts.unknown += outcome->state == BATCH_UNKNOWN ? 1 : 0;
         counts.unsent += outcome->state == BATCH_OPEN ? 1 : 0;
-        counts.refused_derived += refused && batch_file_item(run->file, i).derived ? 1 : 0;
+        counts.holds += batch_state_of_hold((enum batch_state)outcome->state) ? 1 : 0;
+        counts.taken += refused && outcome->taken ? 1 : 0;
+        counts.refused_derived +=
+            refused && !outcome->taken && batch_file_item(run->file, i).derived ? 1 : 0;
     }
     return counts;
-}
-
-static const char *state_name(enum batch_state state)
-{
-    return state == BATCH_POSTED    ? "posted"
-           : state == BATCH_PENDING ? "pending"
-           : state == BATCH_REFUSED ? "refused"
-           : state == BATCH_UNKNOWN ? "unknown"
-                                    : "unsent";
 }
 
 /* One document: a row for each line, and the sums. */
@@ -251,7 +246,7 @@ static void batch_print_json(const struct batch_run *run, const struct counts *c
         json_object_open(&writer);
         json_field_unsigned(&writer, "line", item.line);
         json_field_string(&writer, "id", id);
-        json_field_string(&writer, "status", state_name((enum batch_state)outcome->state));
+        json_field_string(&writer, "status", batch_state_name((enum batch_state)outcome->state));
         json_field_boolean(&writer, "replayed", outcome->before);
         if (error.size > 0) {
             json_key(&writer, "error");
@@ -267,6 +262,9 @@ static void batch_print_json(const struct batch_run *run, const struct counts *c
     json_field_unsigned(&writer, "posted_before", counts->posted_before);
     if (counts->pending > 0) {
         json_field_unsigned(&writer, "pending", counts->pending);
+    }
+    if (counts->holds > 0) {
+        json_field_unsigned(&writer, "holds", counts->holds);
     }
     json_field_unsigned(&writer, "refused", counts->refused);
     json_field_unsigned(&writer, "refused_before", counts->refused_before);
@@ -292,7 +290,9 @@ static enum client_exit refusals_print(const struct batch_run *run)
         const struct batch_item item = batch_file_item(run->file, i);
         const struct value *error = NULL;
         struct failure failure;
-        if (outcome->state != BATCH_PENDING && outcome->error_size == 0) {
+        const bool accepted = outcome->state == BATCH_PENDING ||
+                              batch_state_of_hold((enum batch_state)outcome->state);
+        if (!accepted && outcome->error_size == 0) {
             continue;
         }
         if (outcome->error_size > 0 &&
@@ -308,9 +308,9 @@ static enum client_exit refusals_print(const struct batch_run *run)
         const struct uuid uuid = batch_item_id(&item, outcome->try);
         (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)item.line);
         table_string(&table, text);
-        table_string(&table, outcome->state != BATCH_PENDING && outcome->before
+        table_string(&table, !accepted && outcome->before
                                  ? "refused before"
-                                 : state_name((enum batch_state)outcome->state));
+                                 : batch_state_name((enum batch_state)outcome->state));
         table_cell(&table, member_time(data, "time"));
         table_cell(&table, member_text(data, "code"));
         console_refusal(run->console, member_text(error, "message"), data, text);
@@ -344,7 +344,11 @@ static void advice_print(const struct batch_run *run, const struct counts *count
                       "refused lines stay refused; the same command with --again tries them "
                       "once more, and pays nothing twice\n");
     }
-    if (counts->refused + counts->refused_before > counts->refused_derived) {
+    if (counts->taken > 0) {
+        (void)fprintf(errors, "lines with idempotency_mismatch may be paid already, with other "
+                              "fields or by another user: a new id or name would pay them again\n");
+    }
+    if (counts->refused + counts->refused_before > counts->refused_derived + counts->taken) {
         (void)fprintf(errors, "an id that was refused stays refused: a line with an id of its own "
                               "needs a new one\n");
     }
@@ -362,6 +366,9 @@ static enum client_exit batch_end(const struct batch_run *run)
         }
         if (counts.pending > 0) {
             (void)fprintf(out, "%llu pending, ", (unsigned long long)counts.pending);
+        }
+        if (counts.holds > 0) {
+            (void)fprintf(out, "%llu holds, ", (unsigned long long)counts.holds);
         }
         (void)fprintf(out, "%llu posted, %llu posted before, %llu refused, ",
                       (unsigned long long)counts.posted, (unsigned long long)counts.posted_before,

@@ -121,6 +121,10 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
                   status.data, before ? " before" : "", pay->from, pay->to, amount,
                   (int)pay->money.currency.size, pay->money.currency.data,
                   (long long)member_integer(result, "seq"), (int)time.size, time.data);
+    if (text_equal(status, TEXT("held"))) {
+        const struct text ends = member_time(result, "ends_at");
+        (void)fprintf(console->out, "it ends by itself at %.*s UTC\n", (int)ends.size, ends.data);
+    }
     struct table table;
     table_init(&table, "account|>posted|>available|currency");
     const struct value *rows = member(result, "balances");

@@ -193,6 +193,10 @@ enum client_exit payment_get_run(struct console *console)
     const bool captured = payment_captured(reply.result);
     payment_print(&shown, reply.result);
     legs_print(&shown, reply.result);
+    const struct text by = member_text(reply.result, "by");
+    if (by.size > 0) {
+        (void)fprintf(console->out, "sent by: %.*s\n", (int)by.size, by.data);
+    }
     if (member(reply.result, "approvals") != NULL) {
         char approvals[APPROVALS_TEXT_BYTES];
         (void)fprintf(console->out, "approvals: %s\n", approvals_text(reply.result, approvals));

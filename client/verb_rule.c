@@ -390,11 +390,73 @@ static enum client_exit give(struct console *console, struct giving *giving)
     return end;
 }
 
+/* Is it for the same accounts, currency and period as the one to be given? */
+static bool is_twin(const struct console *console, const struct giving *giving,
+                    const struct value *mandate)
+{
+    static const struct {
+        const char *option, *unsaid;
+    } fields[] = {{"--debit", "*"}, {"--credit", "*"}, {"--per", "payment"}};
+    bool same = text_equal(member_text(mandate, "currency"), giving->limit.currency);
+    for (size_t i = 0; i < ARRAY_COUNT(fields) && same; i++) {
+        const char *given = args_value(&console->args, fields[i].option, 0);
+        const struct text has = member_text(mandate, fields[i].option + 2);
+        same = text_equal(has.size > 0 ? has : text_of(fields[i].unsaid),
+                          text_of(given != NULL ? given : fields[i].unsaid));
+    }
+    return same;
+}
+
+/*
+ * A command that is run twice must not leave a twin, which pays on when the other one is ended.
+ * *others: how many mandates the holder has, as far as the giver sees them.
+ */
+static enum client_exit twin_refuse(struct console *console, const struct giving *giving,
+                                    uint32_t *others)
+{
+    struct text cursor = TEXT("");
+    do {
+        struct reply reply;
+        enum call_end sent = CALL_REFUSED;
+        struct json_writer writer = console_params(console);
+        json_field_string(&writer, "holder", giving->holder);
+        if (cursor.size > 0) {
+            json_field_text(&writer, "cursor", cursor);
+        }
+        json_object_close(&writer);
+        const enum client_exit end = console_send(console, "mandate.list", &sent, &reply);
+        if (end != CLIENT_DONE ||
+            (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_found")))) {
+            return end;
+        }
+        if (sent != CALL_DONE) {
+            return console_end(console, sent, &reply);
+        }
+        const struct value *list = member(reply.result, "mandates");
+        for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
+             one = value_next(one)) {
+            const struct text id = member_text(one, "id");
+            if (giving->id == giving->drawn && is_twin(console, giving, one)) {
+                return console_fail(
+                    console,
+                    "%s has mandate %.*s for these accounts already, and a second one would not "
+                    "replace it: end it first (mandate end), or name the new one with --id",
+                    giving->holder, (int)id.size, id.data);
+            }
+            *others += text_equal(id, text_of(giving->id)) ? 0 : 1;
+        }
+        cursor = member_text(reply.result, "cursor");
+    } while (cursor.size > 0);
+    return CLIENT_DONE;
+}
+
 enum client_exit mandate_create_run(struct console *console)
 {
     struct giving giving;
+    uint32_t others = 0;
     enum client_exit end = giving_read(console, &giving);
     end = end == CLIENT_DONE ? makers_check(console, giving.holder) : end;
+    end = end == CLIENT_DONE ? twin_refuse(console, &giving, &others) : end;
     end = end == CLIENT_DONE ? give(console, &giving) : end;
     if (end != CLIENT_DONE) {
         if (giving.has_key) {
@@ -402,6 +464,12 @@ enum client_exit mandate_create_run(struct console *console)
                           giving.key.text);
         }
         return end;
+    }
+    if (others > 0) {
+        (void)fprintf(console->errors,
+                      "%s has %u more, and a payment must fit each that covers it: payledger "
+                      "mandate list %s\n",
+                      giving.holder, others, giving.holder);
     }
     if (!console->json) {
         rule_print(console, giving.reply.result, giving.has_key ? console->errors : console->out);

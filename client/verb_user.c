@@ -195,7 +195,7 @@ enum client_exit user_freeze_run(struct console *console)
     struct reply reply;
     struct json_writer writer = console_params(console);
     json_field_string(&writer, "id", console->args.words[0]);
-    json_field_boolean(&writer, "frozen", true);
+    json_field_boolean(&writer, "frozen", strcmp(console->verb->name, "user freeze") == 0);
     json_object_close(&writer);
     const enum client_exit end = console_call(console, "user.update", &reply);
     if (end == CLIENT_DONE && !console_json(console, &reply)) {

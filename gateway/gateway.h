@@ -80,6 +80,7 @@ struct cluster_status {
     struct cluster_node nodes[NODES_MAX];
     int64_t wall_ns;             /* when this was made */
     bool payments_accepted;      /* as far as this node knows */
+    bool closed;                 /* to all without a key */
     uint32_t members;            /* nodes that vote */
     uint32_t up;                 /* of them those that do */
     uint32_t spare;              /* so many may fail, and payments go on */

@@ -87,8 +87,11 @@ static enum code rate_admit(const struct session *session, const struct call *ca
         message, sizeof message,
         "%s has a rate of %llu requests or batch items a second, and %llu at once: send fewer",
         user->id, (unsigned long long)user->rate, (unsigned long long)user->rate * RATE_BURST_S);
-    failure_set(failure, CODE_OVERLOADED, count > 1 ? "items" : NULL, message);
-    return CODE_OVERLOADED;
+    /* No waiting helps a batch that is larger than the burst. */
+    const enum code code =
+        count > user->rate * RATE_BURST_S ? CODE_TOO_MANY_ITEMS : CODE_OVERLOADED;
+    failure_set(failure, code, count > 1 ? "items" : NULL, message);
+    return code;
 }
 
 struct sender login_sender(const struct session *session)

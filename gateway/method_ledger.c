@@ -95,6 +95,7 @@ static const struct field_spec status_results[] = {
     {"members", TYPE_INTEGER, true, "nodes that vote"},
     {"up", TYPE_INTEGER, true, "of them those that do"},
     {"spare", TYPE_INTEGER, true, "so many may fail, and payments go on"},
+    {"closed", TYPE_BOOLEAN, true, "nobody may do anything without a key"},
     {"problems", TYPE_ARRAY, true, "each: code, node, severity, since, over, text, help"},
     {"errors_last_minute", TYPE_OBJECT, true, "requests not served: all, overloaded, unknown"},
     {"nodes", TYPE_ARRAY, true,

@@ -73,10 +73,7 @@ static void original_write(struct json_writer *writer, const struct standing *or
 {
     json_key(writer, "original");
     json_object_open(writer);
-    json_field_string(writer, "status",
-                      original->pending  ? "pending"
-                      : original->posted ? "posted"
-                                         : "refused");
+    json_field_string(writer, "status", payment_status_text(original->status));
     json_field_unsigned(writer, "seq", original->seq);
     json_field_time(writer, "time", original->time_ns);
     json_object_close(writer);

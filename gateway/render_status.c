@@ -152,6 +152,7 @@ void status_write(struct json_writer *writer, const struct cluster_status *statu
     json_field_unsigned(writer, "members", status->members);
     json_field_unsigned(writer, "up", status->up);
     json_field_unsigned(writer, "spare", status->spare);
+    json_field_boolean(writer, "closed", status->closed);
     problems_write(writer, status);
     errors_write(writer, &status->errors);
     json_key(writer, "nodes");

@@ -30,6 +30,18 @@ static enum status spanned_next(struct run *run, struct row_key *place, uint64_t
 }
 
 /*
+ * Is the span that of a file's name: six bytes of a hash, then version 8? Who asks for it is about
+ * to pay what he does not find, so he is given all of it or nothing. No shorter or longer prefix
+ * says as much: he learns that a name which he knows is in use, and no digit of an id.
+ */
+static bool spans_a_name(const struct query *query)
+{
+    enum { VERSION_AT = 6 };
+    return memcmp(query->id.bytes, query->id_last.bytes, VERSION_AT) == 0 &&
+           query->id.bytes[VERSION_AT] == 0x80 && query->id_last.bytes[VERSION_AT] == 0x8f;
+}
+
+/*
  * The next that the asker sees, unless too many were looked at. A cursor never names another's
  * payment: whether a span takes it would spell its id out, digit by digit.
  */
@@ -38,6 +50,10 @@ static enum status seen_next(struct run *run, struct row_key *place, uint64_t *s
     enum status status = spanned_next(run, place, seq);
     while (status == STATUS_OK && run->looked < LIST_RECORDS_MAX &&
            run_sight(run, *seq) == SIGHT_NONE) {
+        if (spans_a_name(run->query)) {
+            run->head.code = CODE_NOT_ALLOWED;
+            return STATUS_NOT_FOUND;
+        }
         run->looked++;
         status = spanned_next(run, place, seq);
     }
@@ -68,6 +84,7 @@ enum status run_id_list(struct run *run)
         }
     }
     row_key_set(&place, last);
+    const size_t empty = run->answer->size;
     enum status status = seen_next(run, &place, &next);
     while (status == STATUS_OK && !run_full(run)) {
         listed = next;
@@ -78,6 +95,10 @@ enum status run_id_list(struct run *run)
     }
     if (status == STATUS_OK && listed == 0) {
         run->head.code = CODE_NOT_ALLOWED; /* no page could get past the others' */
+    }
+    if (run->head.code != CODE_OK) {
+        buffer_truncate(run->answer, empty);
+        run->head.count = 0;
     }
     run->head.cursor = status == STATUS_OK ? listed : 0;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;

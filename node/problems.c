@@ -193,6 +193,14 @@ static int64_t runs_twice(const struct seen *seen, const struct cluster_node *no
     return node->runs_twice ? 1 : 0;
 }
 
+static int64_t not_closed(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)node;
+    append(text, PROBLEM_TEXT_BYTES,
+           "there are users, but who has no key may do everything: payledger access close");
+    return seen->now->has_users && !seen->status->closed ? 1 : 0;
+}
+
 /* ---- the table ----------------------------------------------------------------------------- */
 
 #define HELP "docs/operations.md#"
@@ -224,6 +232,7 @@ static const struct problem_row {
      -CERTIFICATE_WARN_DAYS *DAY_S, -CERTIFICATE_ERROR_DAYS *DAY_S, certificate_ends},
     {"digest_differs", HELP "problems", ABOUT_HEARD, 0, NEVER, 1, digest_differs},
     {"runs_twice", HELP "problems", ABOUT_HEARD, 0, NEVER, 1, runs_twice},
+    {"not_closed", HELP "problems", ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
 };
 
 /* ---- the sentence -------------------------------------------------------------------------- */

@@ -10,7 +10,7 @@
 #include "node/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 12, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 13, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     PROBLEM_BEGIN_MS = 2000,
     PROBLEM_END_MS = 10000,
@@ -45,6 +45,7 @@ struct problems_now {
     uint64_t now_ns; /* monotonic */
     int64_t wall_ns;
     uint64_t disk_reserve_bytes;
+    bool has_users;
 };
 
 /*

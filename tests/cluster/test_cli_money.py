@@ -8,6 +8,8 @@ from book import fresh, fresh_currency
 from client import new_id, payment
 from cluster import free_ports
 from harness import case
+from test_cli import pay_tool
+from test_mandates import town
 
 DONE, REFUSED, USAGE, UNKNOWN, UNREACHABLE = range(5)
 
@@ -141,3 +143,33 @@ async def a_broken_batch_run_is_simply_repeated(run):
         write(bad)
         assert cli.run("batch", path, status=USAGE).stderr.strip()
     assert cli.posted(cli.alice) == 2500
+
+
+@case(60)
+async def a_hold_is_never_called_posted(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    client = await run.client(cluster, 1)
+    plain = payment("carol", "shop:1", 5)
+    path = os.path.join(cluster.dir, "hold.json")
+    with open(path, "w", encoding="ascii") as file:
+        json.dump({**plain, "hold_seconds": 600}, file)
+    for status in ("held", "released"):
+        told = json.loads(pay_tool(cluster, "batch", path, "--json").stdout)
+        assert told["payments"][0]["status"] == status and told["holds"] == 1, told
+        assert told["posted"] + told["posted_before"] == 0, told
+        assert status in pay_tool(cluster, "batch", path).stdout
+        reply = await client.reply("payment.create", plain)
+        assert reply["error"]["data"]["original"]["status"] == status, reply
+        if status == "held":
+            pay_tool(cluster, "release", plain["id"])
+
+
+@case(60)
+async def a_reference_is_no_formula(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    pay_tool(cluster, "account", "open", "debtor", "EUR", "--overdraft", "unlimited")
+    pay_tool(cluster, "pay", "debtor", "carol", "1 EUR", "--reference", "=1+1")
+    lines = pay_tool(cluster, "statement", "debtor", "--csv").stdout
+    assert ",'=1+1," in lines and ",-1.00," in lines, lines

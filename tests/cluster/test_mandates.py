@@ -1,6 +1,7 @@
 """Mandates and rules as people use them: the command line, lists, events, a new day."""
 import asyncio
 import json
+import pathlib
 import time
 
 from client import new_id, payment
@@ -53,7 +54,8 @@ async def ids(client, kind, **params):
 async def a_till_only_takes_payments(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    early, gone = (give(cluster, "early", "--debit", "*")["id"] for _ in range(2))
+    early, gone = (give(cluster, "early", "--debit", "*", "--id", f"early:{number}")["id"]
+                   for number in range(2))
     pay_tool(cluster, "mandate", "end", gone)
     said = close(cluster)
     assert early in said and gone not in said, said
@@ -193,3 +195,40 @@ async def an_idle_ledger_knows_that_a_new_day_has_begun(run):
     assert [event["type"] for event in events] == types, events
     assert (events[0]["holder"], events[0]["max"]) == ("bot", "5000"), events
     assert events[1]["error"]["data"]["mandate"] == events[2]["id"] == made["id"], events
+
+
+@case(60)
+async def a_second_clerk_does_not_pay_a_file_again(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    first, second = (give(cluster, clerk, "--debit", "carol")["key"] for clerk in ("a", "b"))
+    path = pathlib.Path(cluster.dir, "lines.csv")
+    batch = ("batch", str(path), "--name", "december")
+    path.write_text("debit,credit,amount,currency\ncarol,shop:1,5.00,EUR\n")
+    tool_as(cluster, first, *batch)
+    said = tool_as(cluster, second, *batch, "--as-new", status=REFUSED).stderr
+    assert "may be paid already" in said and "--again" not in said, said
+    path.write_text(path.read_text().replace("5.00", "5.50"))
+    assert "another user" in tool_as(cluster, second, *batch, status=USAGE).stderr
+    assert "not in the file" in tool_as(cluster, first, *batch, status=USAGE).stderr
+    # Nor where his own payments stand among the other's.
+    path.write_text(path.read_text() + 20 * "carol,shop:1,0.01,EUR\n")
+    tool_as(cluster, second, *batch, "--as-new")
+    assert "another user" in tool_as(cluster, second, *batch, status=USAGE).stderr
+    tool_as(cluster, second, *batch[:-1], "january")
+
+
+@case(60)
+async def a_command_that_is_run_twice_leaves_no_twin(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    for words in (DAILY, DAILY[:-2], ("--debit", "customer:*")):
+        first = give(cluster, "bot", *words)["id"]
+        again = pay_tool(cluster, "mandate", "create", "bot", *words, status=USAGE)
+        assert first in again.stderr and again.stdout == "", again
+    assert "has 3 more" in pay_tool(cluster, "mandate", "create", "bot", *DAILY, "--id", "b").stderr
+    # What it left in $key is not taken for "no key".
+    tool_as(cluster, "", "pay", "bank", "carol", "1 EUR", status=USAGE)
+    for verb, frozen in (("freeze", True), ("unfreeze", False)):
+        user = json.loads(pay_tool(cluster, "user", verb, "bot", "--json").stdout)
+        assert user["frozen"] == frozen, user

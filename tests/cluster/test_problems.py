@@ -3,6 +3,7 @@ import asyncio
 
 from cluster import free_ports, wait_until
 from harness import case
+from test_access import close, new_user
 from test_cli import REFUSED, pay_tool
 
 
@@ -101,3 +102,17 @@ async def a_cluster_of_one_has_no_spare_and_no_problem(run):
     status = await expect(cluster, 1, "Payments run on one node. If it fails they stop.")
     assert status["members"] == 1 and status["spare"] == 0
     assert pay_tool(cluster, "status").returncode == 0
+
+
+@case(60)
+async def users_of_an_open_cluster_are_a_notice(run):
+    cluster = await run.started(nodes=1)
+    new_user(cluster, "app", "--accounts", "shop")
+    status = await expect(cluster, 1, "Payments run", ("not_closed", 0))
+    assert not status["closed"] and status["problems"][0]["severity"] == "notice", status
+    close(cluster)
+
+    async def over():
+        now = await cluster.status(1)
+        return now["closed"] and all("gone since" in one["text"] for one in now["problems"])
+    await wait_until("the notice's end", 20, over)

@@ -278,6 +278,6 @@ async def a_rate_binds_all_connections_of_a_user(run):
     # Items count, and the command line sends as many at once as pass.
     await ann.call("user.update", {"id": "carol", "rate": 10})
     items = [payment("carol", "shop", 1) for _ in range(601)]
-    await carol.refused("payment.batch", {"mode": "independent", "items": items}, "overloaded")
+    await carol.refused("payment.batch", {"mode": "independent", "items": items}, "too_many_items")
     tool_as(cluster, "carol", "batch", batch_file(cluster, 601), "--name", "many")
     assert (await ann.call("account.get", {"id": "shop"}))["posted"] == "601"

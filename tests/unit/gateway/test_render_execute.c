@@ -70,7 +70,7 @@ static void mismatches_show_the_state(void **state)
     outcome.term = 0;
     outcome.time_ns = 0;
     outcome.field = FIELD_AMOUNT;
-    outcome.original = (struct standing){.seq = 6, .time_ns = the_time(), .posted = true};
+    outcome.original = (struct standing){.seq = 6, .time_ns = the_time(), .status = PAYMENT_PLAIN};
     outcome_write(&call.answer, &outcome);
     assert_false(render_answer(&call, &out));
     assert_out("{\"jsonrpc\":\"2.0\",\"id\":7,\"error\":{\"code\":-32011,"

@@ -48,7 +48,7 @@ static void a_mismatch_takes_no_seq(void **state)
     struct outcome original;
     const struct command same = make_payment(1, "bank", "alice", 1000);
     assert_int_equal(driver_do(&driver, &same, &original), CODE_OK);
-    assert_true(outcome.original.posted && outcome.original.seq == original.seq);
+    assert_true(outcome.original.status == PAYMENT_PLAIN && outcome.original.seq == original.seq);
     assert_true(outcome.original.time_ns == original.time_ns);
 }
 
