@@ -266,6 +266,41 @@ static bool waits_still(struct requests *requests, const struct payment *payment
     return now == PAYMENT_PENDING;
 }
 
+/* The cluster may have lost only the approval, and have refused the payment at its deadline. */
+static void approved_use(struct requests *requests, uint64_t seq, const char *id,
+                         const struct command *command)
+{
+    struct json_writer writer = missing_question(requests->missing, "payment.get");
+    json_field_string(&writer, "id", id);
+    json_object_close(&writer);
+    json_object_close(&writer);
+    const struct value *answer = missing_answer(requests->missing);
+    if (answer == NULL) {
+        requests->failed = true;
+        return;
+    }
+    const struct value *there = value_member(answer, "result");
+    const bool refused =
+        there != NULL && text_equal(missing_text(there, "status"), TEXT("refused"));
+    (void)fprintf(stderr, "payledgerd: seq %llu: payment %s was approved and posted: %s",
+                  (unsigned long long)seq, id,
+                  refused ? "the cluster has refused it, so it is left out; unless somebody has, "
+                            "pay it under a new id: "
+                          : "if it waits again, it must be approved anew, before its deadline\n");
+    if (!refused) {
+        posted_use(requests, seq, command);
+        return;
+    }
+    struct command again = in_time(command);
+    again.payment.has_amounts =
+        again.payment.kind == KIND_REFUND; /* not all that is left by then */
+    buffer_clear(&requests->request);
+    writer = json_writer_of(&requests->request);
+    command_request_write(&writer, &again);
+    request_print(requests, stderr);
+    requests->left_out++;
+}
+
 /*
  * Only what was approved is sent again, where it was posted. All else that waited comes back as
  * refused: on another day, or without its rule, it would pass with nobody's approval. Where the
@@ -282,11 +317,7 @@ static void waited_use(struct requests *requests, const struct decision *decisio
         write_bytes(&requests->waited, &refund, sizeof(refund));
     }
     if (decision->wait.status == PAYMENT_APPROVED) {
-        (void)fprintf(stderr,
-                      "payledgerd: seq %llu: payment %s was approved and posted: if it waits "
-                      "again, it must be approved anew\n",
-                      seq, id);
-        posted_use(requests, decision->seq, command);
+        approved_use(requests, decision->seq, id, command);
     } else if (payment_turned_down(decision->wait.status)) {
         rejection_print(requests, id);
         refused_print(requests, command);
