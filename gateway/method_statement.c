@@ -32,12 +32,12 @@ static void span_check(struct fields *fields, const struct query *query)
  * balances of a span up to now would be others on each page. A node that is behind it waits, also
  * where it was asked for its state at once.
  */
-static void cursor_read(struct fields *fields, struct call *call)
+void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call)
 {
-    if (fields->code != CODE_OK || !fields_has(fields, SPAN_CURSOR)) {
+    if (fields->code != CODE_OK || !fields_has(fields, index)) {
         return;
     }
-    const struct text text = value_text(fields->values[SPAN_CURSOR]);
+    const struct text text = value_text(fields->values[index]);
     const char *dash = memchr(text.data, '-', text.size);
     const size_t size = dash == NULL ? 0 : (size_t)(dash - text.data);
     u128 last = 0;
@@ -45,7 +45,7 @@ static void cursor_read(struct fields *fields, struct call *call)
     if (dash == NULL || !u128_parse(text.data, size, &last) ||
         !u128_parse(dash + 1, text.size - size - 1, &to) || last == 0 || last > to ||
         to > SEQ_MAX) {
-        fields_fail(fields, SPAN_CURSOR, CODE_CURSOR_INVALID, NULL);
+        fields_fail(fields, index, CODE_CURSOR_INVALID, NULL);
         return;
     }
     call->query.cursor = (uint64_t)last;
@@ -67,7 +67,7 @@ static enum code parse(const struct value *params, struct call *call, bool *imme
     span_check(&fields, &call->query);
     fields_integer(&fields, SPAN_LIMIT, 1, LIST_ITEMS_MAX, &limit);
     fields_read_mode(&fields, SPAN_MIN_SEQ, call);
-    cursor_read(&fields, call);
+    fields_span_cursor(&fields, SPAN_CURSOR, call);
     memcpy(call->query.account, id.data, id.size);
     call->query.account_size = (uint8_t)id.size;
     call->query.limit = (uint32_t)limit;

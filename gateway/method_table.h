@@ -136,4 +136,7 @@ bool refused_item_read(struct reader *reader, struct refused_item *item);
 /* Writes the OpenRPC document as one JSON value. */
 void discover_write(struct json_writer *writer);
 
+/* The cursor of an account's span, which also says where it ends. After fields_read_mode. */
+void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call);
+
 #endif

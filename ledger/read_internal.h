@@ -40,6 +40,8 @@ enum status MUST_CHECK run_account_read(struct run *run, uint64_t number, struct
                                         struct currency *currency);
 /* As the asker sees it: perhaps not at all. */
 enum status MUST_CHECK run_payment_add(struct run *run, uint64_t seq);
+/* The same as this seq left it. */
+enum status MUST_CHECK run_payment_then_add(struct run *run, uint64_t seq);
 
 /* As it is, or as it was at the point that the query names. */
 enum status MUST_CHECK run_account_show(struct run *run, uint64_t number);

@@ -157,12 +157,16 @@ static enum status span_account(struct run *run, struct account *account, bool *
 
 /* ---- payments ------------------------------------------------------------------------------- */
 
-/* A payment stands in the list once: where its wait has ended, not also where it began. */
+/* A payment stands in the list once: where its wait has ended, not also where it began. For a
+ * span that ends between the two it still waits, so that no page loses it. */
 static enum status history_add(struct run *run, uint64_t seq)
 {
     uint64_t now = seq;
     const enum status status = read_seq_now(run->txn, &now);
     run->looked += now == seq ? 0 : 1;
+    if (status == STATUS_OK && now > run->head.seq) {
+        return run_payment_then_add(run, seq);
+    }
     return status == STATUS_OK && now == seq ? run_payment_add(run, seq) : status;
 }
 

@@ -95,7 +95,18 @@ static bool has_an_account(const struct user *viewer, const struct payment *paym
     return found;
 }
 
-enum status run_payment_add(struct run *run, uint64_t seq)
+static enum status payment_then(struct store_txn *txn, uint64_t seq, struct payment_shown *view)
+{
+    struct record record;
+    struct command command;
+    enum status status = store_command(txn, seq, &record, &command);
+    if (status == STATUS_OK) {
+        status = read_payment_then(txn, &record, &command, view);
+    }
+    return status == STATUS_OK ? read_sender(txn, command.sender.user, &view->by) : status;
+}
+
+static enum status payment_add(struct run *run, uint64_t seq, bool then)
 {
     const enum sight sight = run_sight(run, seq);
     if (sight == SIGHT_NONE) {
@@ -103,7 +114,8 @@ enum status run_payment_add(struct run *run, uint64_t seq)
         return STATUS_OK;
     }
     struct payment_shown view;
-    enum status status = store_referred(read_payment(run->txn, seq, &view));
+    enum status status = store_referred(then ? payment_then(run->txn, seq, &view)
+                                             : read_payment(run->txn, seq, &view));
     if (status == STATUS_OK && view.outcome.code == CODE_OK &&
         (has_an_account(run->viewer, &view.payment) ||
          sight_sender(run->viewer, text_of(view.by.id)))) {
@@ -117,6 +129,16 @@ enum status run_payment_add(struct run *run, uint64_t seq)
     payment_shown_write(run->answer, &view);
     run_view_added(run, size_before, view.payment.metadata.size);
     return STATUS_OK;
+}
+
+enum status run_payment_add(struct run *run, uint64_t seq)
+{
+    return payment_add(run, seq, false);
+}
+
+enum status run_payment_then_add(struct run *run, uint64_t seq)
+{
+    return payment_add(run, seq, true);
 }
 
 enum status run_account(const struct run *run, uint64_t *number)

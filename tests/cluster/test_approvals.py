@@ -246,3 +246,36 @@ async def only_what_was_approved_comes_back(run):
         now = await office.decided(one)
         assert now["status"] == ("posted" if one is approved else "refused"), one
     assert await office.money() == (999, 200)
+
+
+@case(60)
+async def an_approval_between_two_pages_changes_neither(run):
+    office = await Office.make(run, await run.started(nodes=1))
+    anna = await office.login(office.approvers[0])
+    for order in ("newest", "oldest"):
+        span = {"account": office.payee, "order": order,
+                "from": (await office.admin.call("ledger.info"))["seq"]}
+        waits = await office.waiting(200, reference=order, metadata={"a": 1})
+        await office.admin.call("payment.create", office.payment(1))
+        whole = await office.admin.call("payment.list", span)
+        first = await office.admin.call("payment.list", {**span, "limit": 1})
+        await anna.call("payment.approve", {"id": waits["id"]})
+        rest = await office.admin.call("payment.list", {**span, "cursor": first["cursor"]})
+        assert first["payments"] + rest["payments"] == whole["payments"], (first, rest)
+        closed = await office.admin.call("payment.list", {**span, "to": whole["seq"]})
+        assert closed["payments"] == whole["payments"], closed
+
+
+@case(120)
+async def what_was_posted_and_is_refused_now_is_named(run):
+    cluster = await run.started()
+    office = await Office.make(run, cluster)
+    named = {"id": (await office.waiting(101))["id"]}
+    office.admin, then = await copied(run, cluster)
+    await (await office.login(office.approvers[0])).settled("payment.approve", named)
+    await cluster.wait_equal()
+    kept = await put_all_back(cluster, then)
+    await (await office.login(office.approvers[0])).settled("payment.reject", named)
+    done = missing(cluster, kept, 1, check=False)
+    assert done.returncode == 65 and named["id"] not in done.stdout, done
+    assert "under a new id" in done.stderr and '"101"' in done.stderr, done
