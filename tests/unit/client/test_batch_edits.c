@@ -110,7 +110,7 @@ static void all_pages_are_read(void **state)
         PAYMENT("1", "posted", LEG("a", "b", "100") "}"));
     assert_int_equal(find("a,b,2.00,EUR,\n", "yyy", pages), CLIENT_USAGE);
     /* SHA-256 of "n" */
-    assert_non_null(strstr(script_request(&script, 0), "\"prefix\":\"1b16b1df-538b\""));
+    assert_non_null(strstr(script_request(&script, 0), "\"prefix\":\"1b16b1df-538b-8\""));
     assert_non_null(strstr(script_request(&script, 1), "\"cursor\":\"7\",\"min_seq\":9"));
     assert_int_equal(find("a,b,2.00,EUR,\n", "f", pages), CLIENT_REFUSED);
 }
