@@ -48,7 +48,11 @@ static const struct {
 /* False: it is none of theirs, or the code's own text says it. */
 static bool rule_message(const struct outcome *outcome, struct buffer *out)
 {
-    const enum shown shown = command_row(outcome->kind)->shown;
+    const struct command_row *row = command_row(outcome->kind);
+    if (row == NULL) {
+        return false;
+    }
+    const enum shown shown = row->shown;
     if (shown != SHOWN_MANDATE && shown != SHOWN_RULE) {
         return false;
     }
