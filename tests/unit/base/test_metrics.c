@@ -92,7 +92,7 @@ static void test_text_has_help_type_and_value_of_each(void **state)
     for (const char *at = text; *at != '\0'; at++) {
         lines += *at == '\n';
     }
-    enum { LABELS = 2 + 5, NAMES_WITH_LABELS = 2 }; /* certificates, and parts of memory */
+    enum { LABELS = 2 + 6, NAMES_WITH_LABELS = 2 }; /* certificates, and parts of memory */
     assert_int_equal(lines, 3 * METRIC_COUNT - 2 * (LABELS - NAMES_WITH_LABELS));
     buffer_deinit(&out);
 }
