@@ -2,7 +2,7 @@
  * The short way of large batches: payment.batch in its plain form becomes the request form in one
  * pass over the text, without a tree. Plain is: jsonrpc, id, method and params in this order, and
  * payments in the short form with an id and perhaps a currency. Nothing is refused here. What is
- * not plain, or wrong, is left to the long way (method_batch.c); fuzz_batch holds the two equal.
+ * not plain, or wrong, is left to the long way (method_batch.c); fuzz_message holds the two equal.
  */
 #include "gateway/batch_text.h"
 

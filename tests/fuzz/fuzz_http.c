@@ -1,14 +1,18 @@
 /*
  * HTTP heads and bodies: whatever comes, in whatever pieces, ends in a message or a refusal within
- * the bounds. The first byte says how large the pieces are.
+ * the bounds. What a head has goes on to its readers: names, origins, keys, the query of the feed.
+ * The first byte says how large the pieces are.
  */
 #include "base/check.h"
+#include "base/key.h"
 #include "base/limits.h"
+#include "gateway/feed_url.h"
+#include "gateway/method.h"
 #include "gateway/route.h"
 #include "gateway/websocket.h"
 
-#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,6 +28,77 @@ static void check_names(const struct http_message *message)
         (void)route_origin_listed(&options, message->origin);
     }
     origins_deinit(&origins);
+}
+
+/* In memory of its own, at whose end the sanitizer watches. The caller frees it. */
+static char *set_apart(struct text *text)
+{
+    if (text->size == 0) {
+        return NULL;
+    }
+    char *own = malloc(text->size);
+    assert(own != NULL);
+    text->data = memcpy(own, text->data, text->size);
+    return own;
+}
+
+/* A key by itself, as session.login has it, says the same as in a Bearer header. */
+static void check_key(struct text text)
+{
+    struct digest fingerprint;
+    struct digest again;
+    char *own = set_apart(&text);
+    if (key_fingerprint(text, &fingerprint)) {
+        char header[8 + LOGIN_KEY_BYTES] = "Bearer ";
+        assert(text.size == LOGIN_KEY_BYTES);
+        memcpy(header + 7, text.data, text.size);
+        assert(key_authorization((struct text){header, 7 + text.size}, &again));
+        assert(digest_equal(&fingerprint, &again));
+    }
+    if (key_authorization(text, &fingerprint)) {
+        /* One byte less is another header, and no key. */
+        assert(!key_authorization((struct text){text.data, text.size - 1}, &again) ||
+               text.data[text.size - 1] == '=');
+    }
+    free(own);
+}
+
+static void check_subscribe(struct text text)
+{
+    static struct message_reader *reader;
+    struct message message;
+    struct failure failure;
+    struct call call;
+    if (reader == NULL) {
+        const enum status status = message_reader_open(&reader, MESSAGE_BYTES_MAX);
+        assert(status == STATUS_OK);
+    }
+    const enum code code = message_read(reader, text, &message, &failure);
+    assert(code != CODE_INTERNAL);
+    if (code != CODE_OK) {
+        return; /* a name twice, or bytes that are no text */
+    }
+    assert(!message.is_array && value_count(message.first) == 4);
+    call_init(&call);
+    const enum prepared prepared = method_prepare(message.first, &call, &failure);
+    assert(prepared == PREPARED_CALL || prepared == PREPARED_FAILURE);
+    assert(call.rpc.has_method && call.rpc.method == METHOD_EVENT_SUBSCRIBE);
+    call_deinit(&call);
+}
+
+/* Whatever query and Last-Event-ID say stays within the params of one event.subscribe. */
+static void check_query(struct http_message request)
+{
+    char *query = set_apart(&request.query);
+    char *last_event_id = set_apart(&request.last_event_id);
+    struct buffer message;
+    buffer_init(&message, FEED_URL_MESSAGE_BYTES_MAX);
+    const bool whole = feed_url_message(&request, &message);
+    assert(whole);
+    check_subscribe((struct text){(const char *)message.data, message.size});
+    buffer_deinit(&message);
+    free(last_event_id);
+    free(query);
 }
 
 static void check_message(const struct http_message *message)
@@ -44,6 +119,12 @@ static void check_message(const struct http_message *message)
     (void)http_origin_matches_host(message->origin, message->host, false);
     (void)http_list_has(message->accept, "text/event-stream");
     check_names(message);
+    if (message->authorization.data != NULL) {
+        check_key(message->authorization);
+    }
+    if (message->query.size > 0 || message->last_event_id.data != NULL) {
+        check_query(*message);
+    }
     buffer_deinit(&out);
 }
 
