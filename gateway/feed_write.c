@@ -4,6 +4,8 @@
 #include "base/check.h"
 #include "gateway/render_parts.h"
 
+#include <string.h>
+
 static void buffer_text(struct buffer *out, struct text text)
 {
     write_bytes(out, text.data, text.size);
@@ -40,6 +42,29 @@ static void notify(struct feed *feed, const char *method, struct text members)
     session_dirty(session);
 }
 
+/*
+ * Some readers of lines also end one at these characters (Unicode 15, section 5.8). In JSON they
+ * stand only inside strings, where an escape means the same.
+ */
+static void line_write(struct buffer *out, struct text json)
+{
+    static const struct {
+        const char *utf8, *escape;
+    } ends[] = {{"\xc2\x85", "\\u0085"}, {"\xe2\x80\xa8", "\\u2028"}, {"\xe2\x80\xa9", "\\u2029"}};
+    size_t begin = 0;
+    for (size_t at = 0; at < json.size; at++) {
+        for (size_t i = 0; (uint8_t)json.data[at] >= 0xc2 && i < sizeof ends / sizeof *ends; i++) {
+            const struct text end = text_of(ends[i].utf8);
+            if (end.size <= json.size - at && memcmp(json.data + at, end.data, end.size) == 0) {
+                write_bytes(out, json.data + begin, at - begin);
+                buffer_text(out, text_of(ends[i].escape));
+                begin = at + end.size;
+            }
+        }
+    }
+    write_bytes(out, json.data + begin, json.size - begin);
+}
+
 void feed_event_write(struct feed *feed, const struct event_cursor *cursor, struct text members)
 {
     struct session *session = feed->session;
@@ -57,7 +82,7 @@ void feed_event_write(struct feed *feed, const struct event_cursor *cursor, stru
         write_format(&session->output, "id: %s\ndata: ", id);
     }
     buffer_text(&session->output, TEXT("{"));
-    buffer_text(&session->output, members);
+    line_write(&session->output, members);
     buffer_text(&session->output,
                 session->stream_form == STREAM_EVENTS ? TEXT("}\n\n") : TEXT("}\n"));
     session_dirty(session);

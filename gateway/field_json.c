@@ -205,7 +205,7 @@ static void time_write(struct json_writer *writer, const void *value)
 static void metadata_write(struct json_writer *writer, const void *value)
 {
     const struct text *source = value;
-    json_raw(writer, *source);
+    json_raw_line(writer, *source);
 }
 
 static void scale_write(struct json_writer *writer, const void *value)

@@ -97,6 +97,11 @@ void json_i128(struct json_writer *writer, i128 value);
 void json_time(struct json_writer *writer, int64_t time_ns);
 /* A complete JSON value, as it is. */
 void json_raw(struct json_writer *writer, struct text json);
+/*
+ * The same for valid JSON that a client wrote, with blanks in place of its line ends: else he could
+ * put a line of his own among events or answers that others read line by line.
+ */
+void json_raw_line(struct json_writer *writer, struct text json);
 
 /* Key and value in one. */
 void json_field_text(struct json_writer *writer, const char *key, struct text text);

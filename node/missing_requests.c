@@ -40,13 +40,8 @@ struct waited_refund {
     struct uuid id, original;
 };
 
-/* Blanks between the tokens of metadata may be line ends. */
 static void request_print(struct requests *requests, FILE *out)
 {
-    for (size_t i = 0; i < requests->request.size; i++) {
-        uint8_t *byte = &requests->request.data[i];
-        *byte = *byte == '\n' || *byte == '\r' ? ' ' : *byte;
-    }
     (void)fwrite(requests->request.data, 1, requests->request.size, out);
     (void)fputc('\n', out);
     requests->written += out == stdout ? 1 : 0;

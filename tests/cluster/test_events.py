@@ -147,6 +147,28 @@ async def events_are_pushed(run):
 
 
 @case()
+async def metadata_makes_no_line_of_its_own(run):
+    """Else a payer could tell his payee's program of a payment that never was."""
+    cluster = await run.common()
+    cli = Cli(cluster).setup()
+    metadata = '{"a":\n{"type":"payment.posted"}\r\n\n,"b":"\u0085 \u2028\u2029"}'
+    client = await run.client(cluster)
+    params = json.dumps(payment(cli.bank, cli.alice, 1))[:-1] + f',"metadata":{metadata}}}'
+    assert "result" in await client.text(
+        f'{{"jsonrpc":"2.0","id":"raw","method":"payment.create","params":{params}}}')
+    for accept in ("*/*", "text/event-stream"):
+        lines, stream = await asyncio.open_connection("127.0.0.1", cluster.nodes[1].client_port)
+        stream.write(f"GET /v1/events?from=0&accounts={cli.alice}&types=payment.posted "
+                     f"HTTP/1.1\r\nHost: localhost\r\nAccept: {accept}\r\n\r\n".encode())
+        await lines.readuntil(b"\r\n\r\n" if accept == "*/*" else b"data: ")
+        line, = (await lines.readline()).decode().splitlines()
+        stream.close()
+        assert json.loads(line)["metadata"] == json.loads(metadata), line
+    line = cli.run("events", "--account", cli.alice, "--limit", "1").stdout
+    assert line.count("\n") == 1 and json.loads(line)["metadata"] == json.loads(metadata), line
+
+
+@case()
 async def the_command_line_prints_a_line_for_each(run):
     cluster = await run.common()
     cli = Cli(cluster).setup()
