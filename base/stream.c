@@ -389,12 +389,6 @@ void *stream_data(const struct stream *stream)
     return stream->options.data;
 }
 
-void stream_set_data(struct stream *stream, void *data)
-{
-    assert(stream != NULL);
-    stream->options.data = data;
-}
-
 void stream_set_callbacks(struct stream *stream, const struct stream_callbacks *callbacks,
                           void *data)
 {

@@ -27,7 +27,6 @@ struct flow {
     struct flow_peer peers[MEMBERS_MAX];
     uint32_t resend_ms;  /* entries that left our queues are not sent again before */
     struct list dropped; /* requests to be answered by flow_answer */
-    uint64_t dropped_count;
 };
 
 /*

@@ -82,8 +82,6 @@ void websocket_write_close(struct websocket *websocket, uint16_t code, const cha
 uint16_t websocket_check_request(const struct http_message *request);
 /* Appends the 101 to a request that was found good. */
 void websocket_accept_write(const struct http_message *request, struct buffer *out);
-/* Appends the 400 or 426; the connection ends after it. */
-void websocket_refuse_write(uint16_t status, int64_t wall_ns, struct buffer *out);
 
 /* ---- handshake, client side ---------------------------------------------------------------- */
 

@@ -79,19 +79,6 @@ void websocket_accept_write(const struct http_message *request, struct buffer *o
     write_bytes(out, "\r\n", 2);
 }
 
-void websocket_refuse_write(uint16_t status, int64_t wall_ns, struct buffer *out)
-{
-    assert(status == 400 || status == 426);
-    const struct http_response response = {
-        .status = status,
-        .content_type = "text/plain; charset=utf-8",
-        .body = status == 426 ? TEXT("this is a WebSocket, version 13\n")
-                              : TEXT("not a WebSocket handshake that we know\n"),
-        .wall_ns = wall_ns,
-    };
-    http_response_write(out, &response);
-}
-
 void websocket_request_write(struct buffer *out, const char *host, const char *path,
                              char key[WEBSOCKET_KEY_BYTES])
 {

@@ -379,11 +379,6 @@ uint64_t scrub_rows_all(const struct scrub *scrub)
     return scrub->rows_all;
 }
 
-const char *scrub_table(const struct scrub *scrub)
-{
-    return table_kinds[scrub->walk.table].name;
-}
-
 enum status scrub_all(struct ledger *ledger, struct position *position)
 {
     struct scrub *scrub = NULL;

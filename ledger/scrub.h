@@ -78,8 +78,6 @@ enum scrub_verdict scrub_again(struct ledger *ledger, const struct scrub_finding
 /* Rows checked in the present pass, and how many there are, as of its beginning. */
 uint64_t scrub_rows_checked(const struct scrub *scrub);
 uint64_t scrub_rows_all(const struct scrub *scrub);
-/* The table that is walked. */
-const char *scrub_table(const struct scrub *scrub);
 
 /* A whole pass at once; the position that was checked. */
 enum status MUST_CHECK scrub_all(struct ledger *ledger, struct position *position);

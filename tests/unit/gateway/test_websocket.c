@@ -421,10 +421,6 @@ static void test_accepts_as_the_standard_says(void **state)
                         "Connection: Upgrade\r\n"
                         "Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n"
                         "Sec-WebSocket-Protocol: payledger.v1\r\n\r\n");
-    buffer_clear(&out);
-    websocket_refuse_write(426, 0, &out);
-    write_u8(&out, '\0');
-    assert_non_null(strstr((const char *)out.data, "Sec-WebSocket-Version: 13\r\n"));
     buffer_deinit(&out);
 }
 
