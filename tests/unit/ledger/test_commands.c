@@ -140,6 +140,31 @@ static void every_number_is_documented(void **state)
     free(text);
 }
 
+/* A field that is put between others would make old records say something else. */
+static void the_order_of_fields_is_documented(void **state)
+{
+    (void)state;
+    char *document = test_source_read("docs/format.md", NULL);
+    assert_non_null(document);
+    struct buffer line;
+    buffer_init(&line, 1024);
+    for (uint32_t kind = 1; kind < COMMAND_KINDS; kind++) {
+        const struct command_row *row = command_row(kind);
+        buffer_clear(&line);
+        write_format(&line, "\n| %s |", row->method);
+        for (uint32_t i = 0; i < row->fields_count; i++) {
+            write_format(&line, "%s %s%s", i > 0 ? "," : "", row->fields[i].name,
+                         row->fields[i].required ? "" : "?");
+        }
+        write_bytes(&line, " |", sizeof " |");
+        if (kind != COMMAND_PAYMENT && strstr(document, (const char *)line.data) == NULL) {
+            fail_msg("docs/format.md does not have the row:%s", (const char *)line.data);
+        }
+    }
+    buffer_deinit(&line);
+    free(document);
+}
+
 /* Payments have a codec of their own: it must know each field that the table has. */
 static void the_codec_keeps_every_field(void **state)
 {
@@ -237,6 +262,7 @@ int main(void)
         cmocka_unit_test(every_kind_has_all_columns),
         cmocka_unit_test(one_number_is_one_name),
         cmocka_unit_test(every_number_is_documented),
+        cmocka_unit_test(the_order_of_fields_is_documented),
         cmocka_unit_test(the_codec_keeps_every_field),
         cmocka_unit_test(the_fuzz_corpus_has_every_field),
     };
