@@ -7,6 +7,7 @@
 #include "base/check.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 enum { SECONDS_PER_DAY = 86400 };
@@ -120,14 +121,30 @@ static struct date date_of(int64_t time_ns)
     return (struct date){.year = year, .month = month, .day = left + 1};
 }
 
+#define TIME_FORM "0000-00-00T00:00:00.000000000Z"
+
+/* Over the zeros before `end`. Every answer has a time: printf took a fiftieth of a payment's. */
+static void digits_put(char *end, int value)
+{
+    for (; value > 0; value /= 10) {
+        assert(end[-1] == '0');
+        *--end = (char)('0' + value % 10);
+    }
+}
+
 void time_format(int64_t time_ns, char text[TIME_TEXT_BYTES])
 {
     const struct date date = date_of(time_ns);
     int second = (int)(time_ns / NS_PER_SECOND % SECONDS_PER_DAY);
-    int size = snprintf(text, TIME_TEXT_BYTES, "%04d-%02d-%02dT%02d:%02d:%02d.%09dZ", date.year,
-                        date.month, date.day, second / 3600, second / 60 % 60, second % 60,
-                        (int)(time_ns % NS_PER_SECOND));
-    assert(size == TIME_TEXT_BYTES - 1);
+    static_assert(sizeof TIME_FORM == TIME_TEXT_BYTES, "the text has no other size");
+    memcpy(text, TIME_FORM, sizeof TIME_FORM);
+    digits_put(text + 4, date.year);
+    digits_put(text + 7, date.month);
+    digits_put(text + 10, date.day);
+    digits_put(text + 13, second / 3600);
+    digits_put(text + 16, second / 60 % 60);
+    digits_put(text + 19, second % 60);
+    digits_put(text + 29, (int)(time_ns % NS_PER_SECOND));
 }
 
 int64_t time_next_day_ns(int64_t time_ns)
