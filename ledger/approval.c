@@ -171,7 +171,7 @@ static bool all_agree(struct view *view, const struct wait *wait)
     return true;
 }
 
-/* Could he send it now, with the same key? Not by a later mandate alone: that never counted it. */
+/* Could he send it now, with the same key? Not by a mandate that never counted it. */
 static bool sender_may_still(struct view *view, const struct command *first,
                              const struct wait *wait, int64_t time_ns)
 {
@@ -180,7 +180,8 @@ static bool sender_may_still(struct view *view, const struct command *first,
     struct decision trial = {.seq = wait->first_seq, .time_ns = time_ns};
     return rights_judge(view, first, time_ns, &payer) == CODE_OK &&
            (payer.number == 0 ||
-            rights_on_legs(view, &payer, &first->payment, NULL, &trial, &mandates));
+            (rights_on_legs(view, &payer, &first->payment, NULL, &trial, &mandates) &&
+             limits_were_passed(view, &first->payment, wait->first_seq, &mandates)));
 }
 
 /* At its end it is too late, whether the leader has come to it yet or not. */

@@ -112,6 +112,34 @@ bool limits_allow(struct view *view, const struct payment *payment, const struct
     return true;
 }
 
+static uint64_t legs_counted(const struct covers *counted, uint64_t rule_seq)
+{
+    for (uint32_t i = 0; i < counted->count; i++) {
+        if (counted->list[i].seq == rule_seq) {
+            return counted->list[i].legs;
+        }
+    }
+    return 0;
+}
+
+bool limits_were_passed(struct view *view, const struct payment *payment, uint64_t seq,
+                        const struct covers *mandates)
+{
+    struct covers counted;
+    bool passed = state_counted(view, seq, &counted);
+    for (uint32_t i = 0; i < mandates->count && passed; i++) {
+        struct rule mandate;
+        uint64_t legs = mandates->list[i].legs;
+        passed = state_rule_of(view, TABLE_MANDATES, mandates->list[i].seq, &mandate);
+        if (passed && mandate.has_max) {
+            passed = mandate.per == PERIOD_PAYMENT
+                         ? share_take(&mandate, payment, &legs).amount <= mandate.max
+                         : (legs & ~legs_counted(&counted, mandate.seq)) == 0;
+        }
+    }
+    return passed;
+}
+
 void limits_refuse_beyond(const struct beyond *beyond, struct decision *decision)
 {
     assert(beyond->count > 0);

@@ -30,6 +30,13 @@ static inline bool limits_matter(const struct view *view, const struct plan *pla
 bool limits_allow(struct view *view, const struct payment *payment, const struct plan *plan,
                   struct decision *decision, struct beyond *beyond);
 
+/*
+ * Has the payment that took seq passed these mandates, with these legs? Not where its sender paid
+ * them by another right then, and needs the mandates only now.
+ */
+bool limits_were_passed(struct view *view, const struct payment *payment, uint64_t seq,
+                        const struct covers *mandates);
+
 /* Refuses what is beyond a rule and can't wait: CODE_APPROVAL_NEEDED. */
 void limits_refuse_beyond(const struct beyond *beyond, struct decision *decision);
 

@@ -61,6 +61,17 @@ static bool record_at(struct view *view, uint64_t seq, struct decision *decision
     return true;
 }
 
+bool state_counted(struct view *view, uint64_t seq, struct covers *counted)
+{
+    struct decision decision;
+    struct text form;
+    if (!record_at(view, seq, &decision, &form)) {
+        return false;
+    }
+    *counted = decision.counted;
+    return true;
+}
+
 /* The newest record of the payment that began to wait at seq. */
 static bool newest_step(struct view *view, uint64_t seq, const struct followed *followed,
                         struct decision *decision)

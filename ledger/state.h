@@ -106,6 +106,8 @@ bool state_command(struct view *view, uint64_t seq, struct command *command);
  * it. */
 void state_followed(struct view *view, uint64_t seq, uint32_t legs_count,
                     struct followed *followed);
+/* The mandates and rules that counted the payment that took seq. */
+bool state_counted(struct view *view, uint64_t seq, struct covers *counted);
 /* How the wait of the payment that took seq stands now; zeroed where it never waited. */
 bool state_wait(struct view *view, uint64_t seq, struct wait *wait);
 /* The next hold or wait that ends, in the order of (end, seq), behind *key, which it moves there.

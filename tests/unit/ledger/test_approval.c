@@ -243,6 +243,34 @@ static void the_sender_needs_his_right_to_the_end(void **state)
     money_is(OFFICE_SELLER, 0, 0);
 }
 
+/* He sent them from his own account, so that no mandate has counted them. */
+static void a_mandate_that_he_needs_only_now_is_not_overspent(void **state)
+{
+    (void)state;
+    const uint64_t user = OFFICE_BOT + 1;
+    assert_int_equal(do_it(make_user("cashier", ROLE_PAY, "seller")), CODE_OK);
+    const struct command limits[] = {
+        limited_to(make_mandate("c:total", "cashier", "seller", ""), 199, PERIOD_TOTAL),
+        limited_to(make_mandate("c:each", "cashier", "seller", ""), 199, PERIOD_PAYMENT),
+        limited_to(make_mandate("c:wide", "cashier", "seller", ""), 200, PERIOD_PAYMENT)};
+    for (uint32_t i = 0; i < ARRAY_COUNT(limits); i++) {
+        assert_int_equal(do_it(limits[i]), CODE_OK);
+    }
+    for (uint64_t id = 1; id <= 3; id++) {
+        waits(large(id, user));
+    }
+    struct command demoted = make_frozen("cashier", false);
+    demoted.user_update.has_role = true;
+    demoted.user_update.role = ROLE_READ;
+    assert_int_equal(do_it(demoted), CODE_OK);
+    assert_int_equal(both_approve(1), CODE_NOT_APPROVED);
+    assert_int_equal(do_it(make_mandate_end("c:total")), CODE_OK);
+    assert_int_equal(both_approve(2), CODE_NOT_APPROVED);
+    assert_int_equal(do_it(make_mandate_end("c:each")), CODE_OK);
+    assert_int_equal(both_approve(3), CODE_OK);
+    money_is(OFFICE_SELLER, -200, 0);
+}
+
 static u128 refunded(uint64_t seq)
 {
     static struct payment_shown view;
@@ -329,6 +357,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(nothing_goes_round_the_wait, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_client_names_nothing_but_the_id, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_sender_needs_his_right_to_the_end, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_mandate_that_he_needs_only_now_is_not_overspent, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_forced_refund_waits_too, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_chain_through_an_empty_account_can_not_wait, set_up,
                                         tear_down),
