@@ -262,7 +262,7 @@ static void judge(struct node *node, struct peer_state *peer, const struct conse
     /* That a log has begun is noted without a term, and a restored one begins in a late term. */
     const bool lacks =
         end.index == first_index(node) ? end.index < told->index : consensus_end_before(&end, told);
-    if (end.term != 0 && lacks && consensus_end_before(&cut, told) && !MUTANT("old-life-kept")) {
+    if (lacks && consensus_end_before(&cut, told) && !MUTANT("old-life-kept")) {
         peer->log.accuses = *told;
         accusers_look(node);
     }

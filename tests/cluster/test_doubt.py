@@ -193,6 +193,25 @@ async def a_machine_put_back_to_a_snapshot_is_told_so(run):
 
 
 @case(90)
+async def a_machine_put_back_to_its_join_is_told_so(run):
+    """Its log is empty then, as that of every node that is about to be taken in."""
+    cluster, _, _ = await filled(run, 2)
+    victim = await cluster.follower()
+    folder, old = cluster.data_dir(victim), os.path.join(cluster.dir, "old")
+    cluster.kill(victim)
+    shutil.rmtree(folder)
+    cluster.daemon("join", "--config", cluster.config, "--node", str(victim), check=True)
+    shutil.copytree(folder, old)
+    cluster.start(victim)
+    await taken_in(cluster, victim)
+    cluster.kill(victim)
+    rewind(old, folder)
+    cluster.start(victim)
+    assert "but this node told node" in await cluster.wait_new_life(victim)
+    await cluster.wait_equal(40)
+
+
+@case(90)
 async def who_has_the_payments_leads_after_a_power_cut(run):
     """One was away, the disk of another went back, and nobody runs on who remembers it."""
     cluster, book, account = await filled(run, 20)
