@@ -27,6 +27,7 @@ struct cluster_node {
     uint64_t index;
     struct digest digest;
     bool votes;                              /* in its present life, as the asked node knows it */
+    bool is_member;                          /* in any life, with a vote or without */
     bool reachable;                          /* heard of within PEER_SILENT_MS (itself: always) */
     int64_t clock_offset_ns;                 /* its clock, ahead of the ledger's */
     char client_address[ADDRESS_TEXT_BYTES]; /* "127.0.0.1:2346" */

@@ -29,19 +29,22 @@ static bool is_named(const struct members_wish *wish, uint32_t id)
     return false;
 }
 
-static bool votes(const struct cluster_status *status, uint32_t id)
+/* A node is added once it votes, and removed only once it does not wait for a vote either. */
+static bool is_so(const struct cluster_status *status, enum members_want want, uint32_t id)
 {
     const struct cluster_node *node = node_of(status, id);
-    return node != NULL && node->votes;
+    if (want == MEMBERS_LEAD) {
+        return status->leader == id;
+    }
+    return want == MEMBERS_ADD ? node != NULL && node->votes
+                               : node == NULL || (!node->votes && !node->is_member);
 }
 
 bool members_are_so(const struct cluster_status *status, const struct members_wish *wish)
 {
     bool so = true;
     for (uint32_t i = 0; i < wish->count; i++) {
-        const uint32_t id = wish->nodes[i];
-        so = so && (wish->want == MEMBERS_LEAD ? status->leader == id
-                                               : votes(status, id) == (wish->want == MEMBERS_ADD));
+        so = so && is_so(status, wish->want, wish->nodes[i]);
     }
     return so;
 }

@@ -331,15 +331,26 @@ static enum code request_refusal(struct node *node, enum request_mode mode, uint
 }
 
 /* A broken node may send as many as the wire takes: the log gets one line a second. */
-static void request_damaged(struct node *node, uint32_t peer, const struct link_item *item,
-                            uint64_t now_ns, const char *what)
+static void refusal_log(struct node *node, uint32_t peer, uint64_t now_ns, const char *what)
 {
     uint64_t *logged_ns = &node->forwards.damaged_at_ns;
     if (*logged_ns == 0 || now_ns - *logged_ns >= (uint64_t)PEER_REFUSAL_LOG_MS * 1000000) {
         *logged_ns = now_ns;
         log_warn(PART, "node %u forwarded a request that %s", peer, what);
     }
+}
+
+static void request_damaged(struct node *node, uint32_t peer, const struct link_item *item,
+                            uint64_t now_ns, const char *what)
+{
+    refusal_log(node, peer, now_ns, what);
     request_refuse(node, peer, item->ticket, CODE_INTERNAL);
+}
+
+void forward_on_stranger(struct node *node, uint32_t peer, const struct link_item *item)
+{
+    refusal_log(node, peer, clock_monotonic_ns(node->clock), "is refused: that node is no member");
+    request_refuse(node, peer, item->ticket, CODE_NO_LEADER);
 }
 
 void forward_on_request(struct node *node, uint32_t peer, const struct link_item *item)

@@ -186,6 +186,7 @@ static void node_fill_self(struct node *node, struct cluster_node *out)
                                  .index = position.index,
                                  .digest = position.digest,
                                  .votes = node->votes,
+                                 .is_member = membership_has(node, node->id),
                                  .reachable = true,
                                  .version = PAYLEDGER_VERSION,
                                  .level_known = LEVEL_NEWEST,
@@ -210,6 +211,7 @@ static void node_fill_peer(const struct node *node, const struct peer_state *pee
                                  .index = peer->status.index,
                                  .digest = peer->status.digest,
                                  .votes = !peer->is_guest,
+                                 .is_member = membership_has(node, peer->id),
                                  .reachable = peer_reachable(peer, now_ns),
                                  .clock_offset_ns = clocks_peer_offset(node, peer),
                                  .level_known = peer->status.level_known,
@@ -319,7 +321,8 @@ void gossip_refresh(struct node *node)
     for (uint32_t i = 0; i < node->peers_count; i++) {
         struct cluster_node shown;
         node_fill_peer(node, &node->peers[i], now_ns, &shown);
-        if (!shown.votes && !shown.reachable && !config_names(node->config, shown.id)) {
+        if (!shown.votes && !shown.is_member && !shown.reachable &&
+            !config_names(node->config, shown.id)) {
             continue; /* it was removed */
         }
         uint32_t at = status.nodes_count++;

@@ -333,6 +333,8 @@ void forward_link_down(struct node *node, uint32_t peer);
  * the former one was asked is unknown, and need not wait for its deadline. */
 void forward_look(struct node *node, uint64_t now_ns);
 void forward_on_request(struct node *node, uint32_t peer, const struct link_item *item);
+/* The same of a node that is no member: nothing is done. */
+void forward_on_stranger(struct node *node, uint32_t peer, const struct link_item *item);
 void forward_on_answer(struct node *node, uint32_t peer, const struct link_item *item);
 /* The answer of a job of another node; frees the job. */
 void forward_answer(struct node *node, struct job *job, enum code code);
@@ -377,6 +379,8 @@ void membership_tick(struct node *node, uint64_t now_ns);
 void membership_want(void *data, const struct members_wish *wish);
 /* A client of another node wants it of this one, if it leads. */
 void membership_heed(struct node *node, const struct members_wish *wish);
+/* Is the node a member in any life, with a vote or without? A leader knows; others may lag. */
+bool membership_has(const struct node *node, uint32_t id);
 /* Each STATUS_PERIOD_MS, on every node: who votes? */
 void membership_learn(struct node *node);
 

@@ -25,15 +25,13 @@ static bool is_near(const struct members_view *view, const struct consensus_memb
             member->acknowledged + MEMBERS_ENTRIES_BEHIND_MAX >= view->last_index);
 }
 
-/* Is the node a member in some life? */
-static bool is_known(const struct consensus_members *members, uint32_t number)
+uint32_t members_lives(const struct consensus_members *members, uint32_t number)
 {
+    uint32_t lives = 0;
     for (uint32_t i = 0; i < members->count; i++) {
-        if (consensus_number(members->list[i].raft_id) == number) {
-            return true;
-        }
+        lives += consensus_number(members->list[i].raft_id) == number;
     }
-    return false;
+    return lives;
 }
 
 static const struct consensus_member *voter_of(const struct consensus_members *members,
@@ -74,8 +72,8 @@ static bool is_spared(const struct consensus_members *members, const struct memb
 }
 
 /*
- * Ids that their nodes have left behind, and nodes that somebody wants to be gone. The new id is a
- * member first: a standby without another id would only be known by its number.
+ * Ids that their nodes have left behind, and nodes that somebody wants to be gone. A node's last id
+ * stays until the next one is a member: else nobody would know that it belongs here.
  */
 static struct members_step step_remove(const struct consensus_members *members,
                                        const struct members_view *view)
@@ -86,8 +84,8 @@ static struct members_step step_remove(const struct consensus_members *members,
         if (node == NULL || member->raft_id == view->own_id) {
             continue;
         }
-        const bool left = node->raft_id != member->raft_id && node->alone &&
-                          consensus_is_member(members, node->raft_id);
+        const bool left = node->raft_id != 0 && node->raft_id != member->raft_id && node->alone &&
+                          members_lives(members, node->id) > 1;
         if ((member->role != MEMBER_VOTER && (left || node->unwanted)) ||
             (member->role == MEMBER_VOTER && node->unwanted &&
              is_spared(members, view, member->raft_id))) {
@@ -106,7 +104,7 @@ static struct members_step step_add(const struct consensus_members *members,
             consensus_is_member(members, node->raft_id) || members->count >= NODES_MAX) {
             continue;
         }
-        if (is_known(members, consensus_number(node->raft_id)) ? node->alone : node->wanted) {
+        if (members_lives(members, node->id) > 0 ? node->alone : node->wanted) {
             return (struct members_step){true, MEMBER_ADD, node->raft_id};
         }
     }
@@ -121,12 +119,13 @@ static struct members_step step_add(const struct consensus_members *members,
 /*
  * A standby that has the log. Where its node has a vote in an old life, that one goes first: of 3
  * nodes with one dead both others were needed before, and are in between. Where the number of votes
- * is odd two must be ready, so that it is even for a moment only.
+ * is odd two must be ready, so that it is even for a moment only. The newest comes first: an older
+ * one may be left from a `cluster add` that was given up.
  */
 static struct members_step step_vote(const struct consensus_members *members,
                                      const struct members_view *view)
 {
-    const struct consensus_member *first = NULL;
+    const struct consensus_member *newest = NULL;
     uint32_t ready = 0;
     for (uint32_t i = 0; i < members->count; i++) {
         const struct consensus_member *member = &members->list[i];
@@ -135,14 +134,14 @@ static struct members_step step_vote(const struct consensus_members *members,
         }
         const struct consensus_member *old = voter_of(members, consensus_number(member->raft_id));
         if (old == NULL) {
-            first = first == NULL ? member : first;
+            newest = member;
             ready++;
         } else if (is_spared(members, view, old->raft_id)) {
             return (struct members_step){true, MEMBER_REMOVE, old->raft_id};
         }
     }
     if (ready > 0 && (voters_of(members) % 2 == 0 || ready > 1)) {
-        return (struct members_step){true, MEMBER_VOTE, first->raft_id};
+        return (struct members_step){true, MEMBER_VOTE, newest->raft_id};
     }
     return (struct members_step){.is_due = false};
 }

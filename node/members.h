@@ -34,6 +34,9 @@ struct members_step {
     uint64_t raft_id;
 };
 
+/* In how many lives the node with this number is a member, with a vote or without. */
+uint32_t members_lives(const struct consensus_members *members, uint32_t number);
+
 struct members_step members_next(const struct consensus_members *members,
                                  const struct members_view *view);
 

@@ -87,6 +87,13 @@ static struct members_node node_seen(const struct node *node, const struct peer_
                                           (uint64_t)MEMBERS_SILENT_MS * 1000000};
 }
 
+bool membership_has(const struct node *node, uint32_t id)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    return members_lives(&members, id) > 0;
+}
+
 void membership_learn(struct node *node)
 {
     struct consensus_members members;
@@ -165,7 +172,7 @@ static void members_look(struct node *node, uint64_t now_ns)
 
 /*
  * Raft sends a node that was removed nothing more, not even that. Two others must say so, or one
- * that nobody contradicts for a while: a node whose key was stolen ends nobody.
+ * that nobody contradicts for a while: one peer's word alone ends nobody.
  */
 static void removed_look(struct node *node, uint64_t now_ns)
 {

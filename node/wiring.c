@@ -76,6 +76,8 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
     if (node_meet(node, peer) == NULL) {
         return true;
     }
+    /* A certificate may outlive its node's place in the cluster, or never have had one. */
+    const bool is_member = membership_has(node, peer);
     while (reader_left(&reader) > 0) {
         struct link_item item;
         if (link_item_read(&reader, &item) != STATUS_OK) {
@@ -83,7 +85,7 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
         }
         switch (item.kind) {
         case LINK_REQUEST:
-            forward_on_request(node, peer, &item);
+            (is_member ? forward_on_request : forward_on_stranger)(node, peer, &item);
             break;
         case LINK_ANSWER:
             forward_on_answer(node, peer, &item);
@@ -107,7 +109,9 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
             contradiction_on_tell(node, peer, &item);
             break;
         case LINK_MEMBERS:
-            membership_heed(node, &item.members);
+            if (is_member) {
+                membership_heed(node, &item.members);
+            }
             break;
         case LINK_UNKNOWN:
             break;

@@ -218,6 +218,26 @@ async def a_broken_peer_harms_nobody(run):
     await check_cluster(cluster)
 
 
+@case(40)
+async def who_is_no_member_pays_nothing(run):
+    cluster = await run.started()
+    leader = await cluster.leader()
+    client = await run.client(cluster, leader)
+    book = await Book.make(client)
+    account = await book.customer(client, 500)
+    cluster.tool("pki", "add", "--dir", cluster.pki, "--nodes", "4")
+    os.symlink(cluster.data_dir(leader), cluster.data_dir(4))  # for the cluster's id
+    forged = uuid.uuid4()
+    items = forwarded(account, book.bank, forged, b"{}")
+    link = await peer_says(cluster, 4, leader, LINK, struct.pack("<I", len(items)) + items)
+
+    async def said():
+        return "node 4 forwarded a request that is refused" in cluster.log_text(leader)
+    await wait_until("the request to be refused", 10, said)
+    link.close()
+    await client.refused("payment.get", {"id": str(forged)}, "not_found")
+
+
 def snapshot(term, index):
     """A leader's snapshot as raft sends it, of a state that nobody has."""
     sample = os.path.join(os.path.dirname(__file__), "..", "fuzz", "corpus", "heads", "install")

@@ -63,6 +63,14 @@ static void what_is_so_already_is_not_asked_for(void **state)
     assert_int_equal(wished.want, MEMBERS_AS_THEY_ARE);
 }
 
+static void who_waits_for_a_vote_is_removed_too(void **state)
+{
+    (void)state;
+    cluster.nodes[3].is_member = true;
+    assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_OK);
+    assert_int_equal(wished.want, MEMBERS_REMOVE);
+}
+
 static void who_must_be_up_first_is_named(void **state)
 {
     (void)state;
@@ -98,6 +106,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(nodes_come_and_go_in_pairs, set_up),
         cmocka_unit_test_setup(what_is_so_already_is_not_asked_for, set_up),
+        cmocka_unit_test_setup(who_waits_for_a_vote_is_removed_too, set_up),
         cmocka_unit_test_setup(who_must_be_up_first_is_named, set_up),
         cmocka_unit_test_setup(who_knows_no_members_does_not_judge, set_up),
     };

@@ -168,11 +168,46 @@ static void nodes_that_are_added_wait_for_each_other(void **state)
     world.view.nodes[4].wanted = true;
     go(&world);
     go(&world);
-    expect(&world, MEMBER_VOTE, 4);
-    go(&world);
     expect(&world, MEMBER_VOTE, 5);
     go(&world);
+    expect(&world, MEMBER_VOTE, 4);
+    go(&world);
     expect_nothing(&world);
+}
+
+static void an_addition_that_was_given_up_takes_no_new_lifes_vote(void **state)
+{
+    (void)state;
+    struct world world = world_of(3);
+    member(&world, 4, MEMBER_STANDBY);
+    becomes(&world, LIFE(3));
+    go(&world);
+    go(&world);
+    expect(&world, MEMBER_REMOVE, 3);
+    go(&world);
+    expect(&world, MEMBER_VOTE, LIFE(3));
+    go(&world);
+    expect_nothing(&world);
+}
+
+/* With them there are as many members as there may be. */
+static void lives_that_died_while_they_copied_make_room(void **state)
+{
+    (void)state;
+    struct world world = world_of(5);
+    for (uint32_t number = 4; number <= 5; number++) {
+        member(&world, LIFE(number), MEMBER_STANDBY);
+        becomes(&world, LATER(number));
+    }
+    assert_int_equal(world.members.count, NODES_MAX);
+    while (members_next(&world.members, &world.view).is_due) {
+        go(&world);
+    }
+    assert_int_equal(world.members.count, 5);
+    for (uint32_t i = 3; i < 5; i++) {
+        assert_int_equal(world.members.list[i].raft_id, LATER(i + 1));
+        assert_int_equal(world.members.list[i].role, MEMBER_VOTER);
+    }
 }
 
 static void nodes_that_are_removed_go_one_by_one(void **state)
@@ -219,6 +254,8 @@ int main(void)
         cmocka_unit_test(no_vote_goes_that_the_others_need),
         cmocka_unit_test(a_life_that_never_voted_is_followed_by_the_next),
         cmocka_unit_test(nodes_that_are_added_wait_for_each_other),
+        cmocka_unit_test(an_addition_that_was_given_up_takes_no_new_lifes_vote),
+        cmocka_unit_test(lives_that_died_while_they_copied_make_room),
         cmocka_unit_test(nodes_that_are_removed_go_one_by_one),
         cmocka_unit_test(a_node_that_was_never_heard_can_be_removed),
         cmocka_unit_test(a_leader_does_not_remove_itself),
