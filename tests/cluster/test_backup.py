@@ -2,6 +2,7 @@
 which has the same ledger and goes on."""
 import asyncio
 import fcntl
+import json
 import os
 import pathlib
 import re
@@ -360,3 +361,30 @@ async def two_disks_are_lost_and_the_third_begins_a_new_cluster(run):
     other.daemon(*restore, "3", "--accept-loss", check=True)
     other.start(1, 3)
     await logged(other, 3, "this cluster has run before")
+
+
+def says_all_of(new, old):
+    """Members may be added, and messages worded anew."""
+    if isinstance(old, dict):
+        return all(name == "message" or says_all_of(new.get(name), old[name]) for name in old)
+    if isinstance(old, list):
+        return len(new) == len(old) and all(map(says_all_of, new, old))
+    return new == old
+
+
+@case()
+async def what_level_1_wrote_means_the_same_for_ever(run):
+    """level1/ has the backup of a ledger with each command and field of that level, and its events
+    as they were told then. It is never made anew: real backups are not, either."""
+    kept = pathlib.Path(__file__).with_name("level1")
+    cluster = prepared(run, nodes=1)
+    backup = Backup(cluster)
+    shutil.copytree(kept / "backup", backup.dir)
+    backup.restore(cluster)
+    cluster.start()
+    client = await run.client(cluster, await cluster.wait_leader())
+    told = json.loads((kept / "events.json").read_text())
+    events = (await client.call("event.list", {"from": 0, "limit": len(told)}))["events"]
+    assert len(events) == len(told)
+    for new, old in zip(events, told):
+        assert says_all_of(new, old), f"{old} is now {new}"

@@ -80,6 +80,27 @@ static void every_kind_has_all_columns(void **state)
     }
 }
 
+/* A program of level 1 takes what it does not know in an entry of that level for damage. */
+static void nothing_is_added_to_level_1(void **state)
+{
+    (void)state;
+    enum { KINDS = 13, FIELDS = 62 };
+    uint32_t kinds = 0;
+    uint32_t fields = 0;
+    for (uint32_t kind = 1; kind < COMMAND_KINDS; kind++) {
+        const struct command_row *row = command_row(kind);
+        kinds += row->level == 1;
+        for (uint32_t i = 0; i < row->fields_count && row->level == 1; i++) {
+            fields += row->fields[i].level <= 1;
+        }
+    }
+    if (kinds != KINDS || fields != FIELDS) {
+        fail_msg("level 1 has %d commands with %d fields, not %u with %u: what is new needs a "
+                 ".level above it (ledger/level.h)",
+                 KINDS, FIELDS, kinds, fields);
+    }
+}
+
 static void one_number_is_one_name(void **state)
 {
     (void)state;
@@ -260,6 +281,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_kind_has_all_columns),
+        cmocka_unit_test(nothing_is_added_to_level_1),
         cmocka_unit_test(one_number_is_one_name),
         cmocka_unit_test(every_number_is_documented),
         cmocka_unit_test(the_order_of_fields_is_documented),

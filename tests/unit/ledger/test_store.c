@@ -203,7 +203,8 @@ enum version_change { VERSION_RAISED, VERSION_LOWERED, VERSION_FLIPPED };
 static void version_change(const char *path, enum version_change change)
 {
     static uint8_t bytes[256 * 1024];
-    static const uint8_t wanted[] = {'f', 'o', 'r', 'm', 'a', 't', 9, 0, 0, 0};
+    uint8_t wanted[6 + 4] = "format";
+    put_u32(wanted + 6, ledger_store_format());
     FILE *file = fopen(path, "r+b");
     assert_non_null(file);
     const size_t size = fread(bytes, 1, sizeof(bytes), file);
@@ -242,8 +243,10 @@ static void check_version_change(struct store_rig *rig, enum version_change chan
 
 static void a_newer_format_is_not_damage(void **state)
 {
-    check_version_change(*state, VERSION_RAISED, STATUS_NEWER,
-                         "needs store format 10, this program knows 9");
+    char said[64];
+    (void)snprintf(said, sizeof(said), "needs store format %u, this program knows %u",
+                   ledger_store_format() + 1, ledger_store_format());
+    check_version_change(*state, VERSION_RAISED, STATUS_NEWER, said);
 }
 
 static void an_older_format_is_refused(void **state)
