@@ -289,6 +289,14 @@ enum status stream_accept(struct stream **stream, int fd, const struct stream_op
 
 /* --- closing and looking --------------------------------------------------------------------- */
 
+void stream_bound_unsent(struct stream *stream, uint32_t bytes)
+{
+    uv_os_fd_t fd = -1;
+    if (uv_fileno((const uv_handle_t *)&stream->tcp, &fd) == 0) {
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes); /* or closed */
+    }
+}
+
 bool stream_has_input(const struct stream *stream)
 {
     uv_os_fd_t fd = -1;

@@ -74,6 +74,12 @@ enum status MUST_CHECK stream_write(struct stream *stream, const void *data, siz
 /* Bytes queued and not yet taken by the kernel. */
 size_t stream_write_bytes(const struct stream *stream);
 
+/*
+ * The kernel takes no more while it has so many bytes unsent (TCP_NOTSENT_LOWAT). Else it takes
+ * megabytes, and more only once a third of them is gone: a slow reader looks like one that stalls.
+ */
+void stream_bound_unsent(struct stream *stream, uint32_t bytes);
+
 /* Bytes have come that were not read yet. */
 bool stream_has_input(const struct stream *stream);
 

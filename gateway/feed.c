@@ -94,7 +94,9 @@ static struct feed *feed_make(struct session *session)
     list_init(&feed->turn);
     list_push(&session->feeds, &feed->node);
     list_push(&worker->feeds_past, &feed->turn); /* until it is found near */
-    session->feeds_count++;
+    if (session->feeds_count++ == 0) {
+        stream_bound_unsent(session->stream, FEED_UNSENT_BYTES_MAX);
+    }
     worker->feeds_count++;
     metric_add(worker->options->metrics, METRIC_FEEDS, 1);
     if (worker->feeds_count == 1) {

@@ -1,6 +1,7 @@
 """The feed of events: who reads with a cursor misses nothing, whichever nodes he asks."""
 import asyncio
 import json
+import socket
 import subprocess
 import time
 
@@ -166,6 +167,27 @@ async def metadata_makes_no_line_of_its_own(run):
         assert json.loads(line)["metadata"] == json.loads(metadata), line
     line = cli.run("events", "--account", cli.alice, "--limit", "1").stdout
     assert line.count("\n") == 1 and json.loads(line)["metadata"] == json.loads(metadata), line
+
+
+@case(60)
+async def a_slow_reader_is_not_taken_for_a_stalled_one(run):
+    """At 50 kB a second, for longer than a stall may last, with megabytes to go."""
+    cluster = await run.common()
+    client = await run.client(cluster)
+    book = await Book.make(client)
+    account = await book.customer(client)
+    for _ in range(16):
+        items = [payment(book.bank, account, 1, metadata={"a": "b" * 4000}) for _ in range(100)]
+        await client.call("payment.batch", {"mode": "independent", "items": items})
+    with socket.create_connection(("127.0.0.1", cluster.nodes[1].client_port), 10) as stream:
+        stream.sendall(f"GET /v1/events?from=0&accounts={account} HTTP/1.1\r\n"
+                       "Host: localhost\r\n\r\n".encode())
+        lines, end = 0, time.monotonic() + 13
+        while lines < 1600:
+            data = stream.recv(5000)
+            assert data, f"the stream ends after {lines} events"
+            lines += data.count(b"\n")
+            await asyncio.sleep(0.1 if time.monotonic() < end else 0)
 
 
 @case()
