@@ -1,5 +1,6 @@
 /* The store: transactions, what survives a close, and files that are refused. */
 #include "base/crc32c.h"
+#include "ledger/ledger.h"
 #include "tests/support/store_rig.h"
 
 #include <pthread.h>
