@@ -17,6 +17,7 @@ struct feed {
     uint32_t number;
     struct event_filter *filter; /* its own */
     uint64_t told_ms;            /* when it was last told anything */
+    bool unready;                /* the node was, when it last had nothing to tell */
 };
 
 /*

@@ -64,6 +64,7 @@ void stream_answer(struct session *session, struct text json)
                                          browser ? "text/event-stream" : "application/x-ndjson",
                                      .unending = true};
     session_stream(session, &response);
+    session->pinged_ms = session->worker->now_ms;
     if (browser) {
         /* A break before the first event loses nothing: it comes back with this. */
         event_cursor_format(&feed->after, cursor);

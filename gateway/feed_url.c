@@ -77,8 +77,10 @@ static void params_write(struct json_writer *writer, const struct http_message *
     while (rest.size > 0) {
         struct text value = cut(&rest, '&');
         const struct text name = cut(&value, '=');
-        if (name.size == 0 || (resumes && text_equal(name, TEXT("cursor")))) {
-            continue; /* the browser knows better how far it came */
+        /* A browser knows better how far it came; a program has no cursor before its first event.
+         */
+        if (name.size == 0 || ((resumes || value.size == 0) && text_equal(name, TEXT("cursor")))) {
+            continue;
         }
         buffer_clear(decoded);
         decode(value, decoded);

@@ -68,6 +68,7 @@ static void line_write(struct buffer *out, struct text json)
 void feed_event_write(struct feed *feed, const struct event_cursor *cursor, struct text members)
 {
     struct session *session = feed->session;
+    feed->unready = false;
     session_asks(session); /* who is told something does not hold its place for nothing */
     if (session->state == SESSION_WEBSOCKET) {
         notify(feed, "event", members);
@@ -88,21 +89,40 @@ void feed_event_write(struct feed *feed, const struct event_cursor *cursor, stru
     session_dirty(session);
 }
 
+/*
+ * HTTP has one way to send a reader to another node: the end. That waits for a second look, as an
+ * election is no reason. A blank before the next line keeps a proxy from closing a quiet stream.
+ */
+static void stream_progress_write(struct feed *feed, const char *cursor, bool ready)
+{
+    struct session *session = feed->session;
+    const struct gateway_worker *worker = session->worker;
+    if (!ready && feed->unready) {
+        session_finish(session);
+    } else if (session->stream_form == STREAM_EVENTS) {
+        write_format(&session->output, "id: %s\n\n", cursor);
+    } else if (worker->now_ms - session->pinged_ms >= worker->times->ping_ms) {
+        session->pinged_ms = worker->now_ms;
+        write_u8(&session->output, ' ');
+    }
+    feed->unready = !ready;
+    session_dirty(session);
+}
+
 void feed_progress_write(struct feed *feed)
 {
     struct session *session = feed->session;
+    const struct gateway_backend *backend = &session->worker->options->backend;
+    struct cluster_status status = {0};
     char cursor[EVENT_CURSOR_BYTES];
     char members[96];
+    backend->status(backend->data, &status);
     event_cursor_format(&feed->after, cursor);
     session_asks(session);
-    if (session->state == SESSION_STREAMING && session->stream_form == STREAM_EVENTS) {
-        write_format(&session->output, "id: %s\n\n", cursor);
-        session_dirty(session);
+    if (session->state == SESSION_STREAMING) {
+        stream_progress_write(feed, cursor, status.ready);
     }
     if (session->state == SESSION_WEBSOCKET) {
-        const struct gateway_backend *backend = &session->worker->options->backend;
-        struct cluster_status status = {0};
-        backend->status(backend->data, &status);
         (void)snprintf(members, sizeof members, "\"cursor\":\"%s\",\"ready\":%s", cursor,
                        status.ready ? "true" : "false");
         notify(feed, "progress", text_of(members));

@@ -229,6 +229,22 @@ static void a_line_for_each_event(void **state)
     wait_for_metric(&rig->metrics, METRIC_SESSIONS, 0);
 }
 
+static void a_quiet_stream_has_blanks_and_ends_without_a_leader(void **state)
+{
+    (void)state;
+    rig->times.ping_ms = FEED_PROGRESS_MS / 2;
+    rig_start(rig);
+    peer_open(&peer, rig->port, NULL);
+    peer_send_text(&peer, "GET /v1/events?from=6&cursor= HTTP/1.1\r\nHost: a\r\n\r\n");
+    expect_stream("\r\n\r\n");
+    atomic_store(&rig->node.ready, false);
+    assert_true(peer_receive(&peer, FEED_PROGRESS_MS + REPLY_MS));
+    expect_stream("\r\n\r\n ");
+    assert_false(peer_receive(&peer, FEED_PROGRESS_MS + REPLY_MS));
+    assert_true(peer.ended);
+    peer_close(&peer);
+}
+
 static void a_browser_comes_back_with_where_it_was(void **state)
 {
     (void)state;
@@ -304,6 +320,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_is_in_doubt_tells_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_end_of_the_node_is_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_line_for_each_event, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_quiet_stream_has_blanks_and_ends_without_a_leader, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_browser_comes_back_with_where_it_was, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stream_is_refused_with_a_status, set_up, tear_down),
     };
