@@ -53,6 +53,8 @@ static void error_keep(struct batch_run *run, struct batch_outcome *outcome,
     const struct value *data = member(error, "data");
     outcome->taken = text_equal(member_text(data, "code"), TEXT("idempotency_mismatch")) &&
                      !text_equal(member_text(member(data, "original"), "status"), TEXT("refused"));
+    outcome->rejected = text_equal(member_text(data, "code"), TEXT("not_approved")) &&
+                        member_text(data, "by").size > 0;
     outcome->error = run->errors.size;
     write_bytes(&run->errors, source.data, source.size);
     outcome->error_size = run->errors.size - outcome->error;
@@ -314,7 +316,7 @@ static enum client_exit refused_settle(struct batch_run *run, uint32_t index)
         end = try_find(run, index, next, &found, &error);
         first->followed += found ? 1 : 0;
     }
-    if (!found && run->again && outcome->refused < CLIENT_ATTEMPTS_MAX) {
+    if (!found && run->again && !outcome->rejected && outcome->refused < CLIENT_ATTEMPTS_MAX) {
         next = (struct batch_try){item.number, outcome->refused};
         found = true;
     }

@@ -221,8 +221,10 @@ static struct counts batch_count(const struct batch_run *run)
         counts.unsent += outcome->state == BATCH_OPEN ? 1 : 0;
         counts.holds += batch_state_of_hold((enum batch_state)outcome->state) ? 1 : 0;
         counts.taken += refused && outcome->taken ? 1 : 0;
-        counts.refused_derived +=
-            refused && !outcome->taken && batch_file_item(run->file, i).derived ? 1 : 0;
+        counts.refused_derived += refused && !outcome->taken && !outcome->rejected &&
+                                          batch_file_item(run->file, i).derived
+                                      ? 1
+                                      : 0;
     }
     return counts;
 }

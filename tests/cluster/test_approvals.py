@@ -205,7 +205,9 @@ async def the_command_line(run):
     assert line["status"] == "pending" and await office.money() == (800, 300), line
     pay_tool(cluster, *batch, stdin=lines.replace("3.00", "3.01"), status=USAGE)  # both might post
     assert anna in pay_tool(cluster, "reject", line["id"], **by_anna).stdout
-    assert "1 refused before" in pay_tool(cluster, *batch, stdin=lines, status=REFUSED).stdout
+    for options in ((), ("--again",)):
+        done = pay_tool(cluster, *batch, *options, stdin=lines, status=REFUSED)
+        assert "1 refused before" in done.stdout and "--again" not in done.stderr, done
     assert await office.money() == (800, 0)
 
 
