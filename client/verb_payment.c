@@ -94,7 +94,9 @@ static void payment_print(struct shown *shown, const struct value *payment)
     const struct text code = member_text(member(member(payment, "error"), "data"), "code");
     table_init(&shown->table, "payment|what|status|time (UTC)|ends (UTC)|follows|reference");
     table_cell(&shown->table, member_text(payment, "id"));
-    table_cell(&shown->table, kind.size > 0 ? kind : TEXT("payment"));
+    table_cell(&shown->table, member_boolean(payment, "force") ? TEXT("forced refund")
+                              : kind.size > 0                  ? kind
+                                                               : TEXT("payment"));
     table_cell(&shown->table, code.size > 0 ? code : member_text(payment, "status"));
     table_cell(&shown->table, member_time(payment, "time"));
     table_cell(&shown->table, member_time(payment, "ends_at"));

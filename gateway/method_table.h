@@ -88,6 +88,8 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
 #define FIELDS_KIND                                                                                \
     {"kind", TYPE_STRING, false, "hold, capture, release or refund; left out: a plain payment"},   \
         {"original", TYPE_UUID, false, "capture, release, refund: the payment that it follows"},   \
+        {"force", TYPE_BOOLEAN, false,                                                             \
+         "true: a refund that no freeze and no limit of funds stops"},                             \
         {"pending_seq", TYPE_INTEGER, false, "where it began to wait for approval"},               \
         {"approvals", TYPE_ARRAY, false, "per rule that it waits or waited for: rule, need, by"},  \
     {                                                                                              \
