@@ -363,7 +363,8 @@ static void nodes_count_up(struct problems *problems, const struct problems_now 
         struct cluster_node *node = &status->nodes[i];
         status->up += node->votes && is_up(node) ? 1 : 0;
         may_lead += node->votes && is_up(node) && !lacks_room(now, node) ? 1 : 0;
-        if (leader == NULL || !leader->reachable || node->index >= leader->index) {
+        /* Who waits for his vote begins with nothing, and nobody counts on him. */
+        if (leader == NULL || !leader->reachable || node->index >= leader->index || !node->votes) {
             problems->even_ns[i] = now->now_ns;
             continue;
         }

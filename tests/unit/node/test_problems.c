@@ -248,6 +248,11 @@ static void who_is_behind_is_told_by_log_time(void **state)
     pass(15);
     assert_int_equal(node->behind_s, 1);
     expect("node_behind", 2, WELL);
+    /* It is taken in anew. */
+    node->votes = false;
+    node->counters[METRIC_LEDGER_TIME] = 0;
+    pass(70);
+    expect("node_behind", 2, WELL);
 }
 
 static void the_fewer_with_another_digest_are_wrong(void **state)
