@@ -151,6 +151,9 @@ static enum client_exit events_go_on(struct console *console, struct events *eve
             answered = true;
             end = member_boolean(reply.result, "end");
             page_print(console, events, reply.result);
+        } else {
+            (void)fprintf(console->errors, "no node tells events; asking on\n%s\n",
+                          caller_reason(console->caller));
         }
         if (fflush(console->out) != 0) {
             break; /* main says so */

@@ -190,6 +190,22 @@ async def a_slow_reader_is_not_taken_for_a_stalled_one(run):
             await asyncio.sleep(0.1 if time.monotonic() < end else 0)
 
 
+@case(60)
+async def a_follower_says_that_no_node_answers(run):
+    cluster = await run.started(nodes=1)
+    cli = Cli(cluster).setup()
+    words = ["events", "--follow", "--from", "0", "--timeout", "3000", *cli.options]
+    with subprocess.Popen([run.binary("payledger"), *words], stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE) as follower:
+        try:
+            assert follower.stdout.readline()
+            cluster.kill(1)
+            assert b"no node tells events" in follower.stderr.readline()
+            assert follower.poll() is None
+        finally:
+            follower.kill()
+
+
 @case()
 async def the_command_line_prints_a_line_for_each(run):
     cluster = await run.common()
