@@ -1,8 +1,12 @@
-"""What something costs payments: rounds with and without it in turn, and the median of the pairs'
-ratios, since the machine's speed changes more between two minutes than these things cost."""
+"""What something costs payments, as the median of the ratios of pairs of rounds with and without
+it. A shared machine's speed changes more within seconds than these things cost. So for rates and
+processor time twin clusters run both rounds at once, each with half of the machine; latencies,
+which a twin would spoil, are taken in turn."""
 
+import concurrent.futures
 import contextlib
 import dataclasses
+import functools
 import selectors
 import socket
 import threading
@@ -18,6 +22,7 @@ READERS = 1000
 READERS_P99_MAX = 1.5
 KEY_TIME_MAX = 1.03
 NOISE = 1.05
+ARRIVALS = (10_000, 20_000, 30_000)
 READ_BYTES = 1 << 18
 FIGURES = {
     "rate": ("{:,.0f}/s", lambda one: one["payments_per_s"]),
@@ -27,10 +32,18 @@ FIGURES = {
 }
 
 
-def pairs(context, before, after, names):
+def at_once(runs):
+    with concurrent.futures.ThreadPoolExecutor(len(runs)) as pool:
+        return dict(zip(runs, pool.map(lambda run: run(), runs)))
+
+
+def in_turn(runs):
+    return {run: run() for run in runs}
+
+
+def pairs(context, how, before, after, names):
     """A sentence, and {name: ratio} of these FIGURES; before and after each run one round."""
-    found = [{run: run() for run in plan.order((before, after), number)}
-             for number in range(context.rounds)]
+    found = [how(plan.order((before, after), number)) for number in range(context.rounds)]
     words, ratios = [], {}
     for name in names:
         form, figure = FIGURES[name]
@@ -85,17 +98,22 @@ def followed(system, queries, load, rates):
     return result
 
 
-def feed_pairs(context, system, queries, load, names):
+def feed_pairs(context, how, plain, system, queries, load, names):
     rates = []
-    text, ratios = pairs(context, lambda: system.run(load),
+    text, ratios = pairs(context, how, lambda: plain.run(load),
                          lambda: followed(system, queries, load, rates), names)
     return f"{text}; they got {figures.median(rates):,.0f} events/s", ratios
 
 
+def twin(context, build=None):
+    return started(payledger.Payledger(context.space, build or context.build,
+                                       label="payledger-twin"))
+
+
 def subscribers(context):
     queries = [f"accounts=bench-{number:07}" for number in range(SUBSCRIBERS)]
-    with started(context.own()) as system:
-        text, ratios = feed_pairs(context, system, queries, context.timed(SINGLE),
+    with twin(context) as plain, started(context.own()) as system:
+        text, ratios = feed_pairs(context, at_once, plain, system, queries, context.timed(SINGLE),
                                   ("rate", "nodes' time"))
     return Outcome(text, ratios["rate"] >= SUBSCRIBERS_RATE_MIN, ratios)
 
@@ -103,16 +121,16 @@ def subscribers(context):
 def past(context):
     with started(context.own()) as system:
         load = context.timed(OPEN, rate=int(context.peak(system) / 8))
-        text, ratios = feed_pairs(context, system, [f"from={seq}" for seq in range(READERS)], load,
-                                  ("p99",))
+        text, ratios = feed_pairs(context, in_turn, system, system,
+                                  [f"from={seq}" for seq in range(READERS)], load, ("p99",))
     return Outcome(f"at {load.rate:,}/s: {text}", ratios["p99"] <= READERS_P99_MAX, ratios)
 
 
 def key(context):
-    with started(context.own()) as system:
+    with twin(context) as plain, started(context.own()) as system:
         words = system.tool("user", "create", "bench", "--accounts", "bench-*,*").split()
         own = {"PAYLEDGER_KEY": next(word for word in words if word.startswith("plk1_"))}
-        found = {load.payments: pairs(context, lambda load=load: system.run(load),
+        found = {load.payments: pairs(context, at_once, lambda load=load: plain.run(load),
                                       lambda load=load: system.run(load, env=own),
                                       ("nodes' time", "log"))
                  for load in (context.timed(SINGLE), context.timed(BATCH))}
@@ -123,20 +141,19 @@ def key(context):
 def against(context):
     if context.settings.against is None:
         raise Skipped("--against names the folder with the other version's programs")
-    closed = ("rate", "nodes' time", "log")
-    loads = {"one a request": (SINGLE, closed), "1,000 a request": (BATCH, closed),
-             "8,190 a request": (dataclasses.replace(BATCH, in_flight=1, payments=8190), closed),
-             **{f"{rate:,} arrive a second": (dataclasses.replace(OPEN, rate=rate), ("p99",))
-                for rate in (10_000, 20_000, 30_000)}}
-    other = payledger.Payledger(context.space, context.settings.against, label="payledger-other")
-
-    def round_of(system, load):
-        return lambda: rounds.measure(context.space, system, context.timed(load))["result"]
-
-    with started(other) as old, started(context.own()) as new:
+    closed = {"one a request": SINGLE, "1,000 a request": BATCH,
+              "8,190 a request": dataclasses.replace(BATCH, in_flight=1, payments=8190)}
+    found = {}
+    with twin(context, context.settings.against) as old, started(context.own()) as new:
+        for label, load in closed.items():
+            runs = [functools.partial(system.run, context.timed(load)) for system in (old, new)]
+            found[label] = pairs(context, at_once, *runs, ("rate", "nodes' time", "log"))
         old.pause()
         new.pause()
-        found = {label: pairs(context, round_of(old, load), round_of(new, load), names)
-                 for label, (load, names) in loads.items()}
+        for rate in ARRIVALS:
+            load = context.timed(OPEN, rate=rate)
+            runs = [lambda system=system: rounds.measure(context.space, system, load)["result"]
+                    for system in (old, new)]
+            found[f"{rate:,} arrive a second"] = pairs(context, in_turn, *runs, ("p99",))
     return Outcome("; ".join(f"{label}: {text}" for label, (text, _) in found.items()),
                    all(ratios.get("nodes' time", 1) <= NOISE for _, ratios in found.values()))
