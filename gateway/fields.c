@@ -61,7 +61,8 @@ struct fields fields_read(const struct value *object, const struct field_spec *s
     for (; member != NULL; member = value_next(member)) {
         const char *name = value_name(member);
         uint32_t index = 0;
-        while (index < count && strcmp(specs[index].name, name) != 0) {
+        while (index < count &&
+               (specs[index].name[0] != name[0] || strcmp(specs[index].name, name) != 0)) {
             index++;
         }
         if (index == count) {
