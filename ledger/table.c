@@ -255,13 +255,6 @@ int key_compare(enum table table, struct text a, struct text b)
     return a.size < b.size ? -1 : a.size > b.size;
 }
 
-bool key_valid(enum table table, struct text key)
-{
-    assert(table < TABLE_COUNT);
-    return table_kinds[table].key != KEY_BYTES ? key.size == sizeof(uint64_t)
-                                               : key.size >= 1 && key.size <= KEY_BYTES_MAX;
-}
-
 void due_key_write(uint8_t key[DUE_KEY_BYTES], int64_t ends_ns, uint64_t seq)
 {
     const uint64_t parts[2] = {(uint64_t)ends_ns, seq};

@@ -85,7 +85,13 @@ static inline struct text key_of_number(const uint64_t *number)
 
 /* Below, at or above 0, as the keys are ordered in the table. */
 int key_compare(enum table table, struct text a, struct text b);
-bool key_valid(enum table table, struct text key);
+
+static inline bool key_valid(enum table table, struct text key)
+{
+    assert(table < TABLE_COUNT);
+    return table_kinds[table].key != KEY_BYTES ? key.size == sizeof(uint64_t)
+                                               : key.size >= 1 && key.size <= KEY_BYTES_MAX;
+}
 
 /* ---- the scrub's functions of the rows ------------------------------------------------------ */
 
