@@ -192,15 +192,22 @@ enum client_exit pki_renew_run(struct console *console)
     }
     enum client_exit end = CLIENT_DONE;
     uint32_t count = 0;
-    for (struct dirent *file = readdir(files); file != NULL && end == CLIENT_DONE;
-         file = readdir(files)) {
+    while (end == CLIENT_DONE) {
+        errno = 0;
+        const struct dirent *file = readdir(files);
+        if (file == NULL) {
+            end = errno == 0 ? end : console_fail(console, "%s: %s", dir, strerror(errno));
+            break;
+        }
         if (node_of_file(file->d_name, &node)) {
             end = renew(console, dir, node);
             count++;
         }
     }
     (void)closedir(files);
-    return count > 0 ? end : console_fail(console, "%s: there is no nodeN.pem", dir);
+    return count > 0 || end != CLIENT_DONE
+               ? end
+               : console_fail(console, "%s: there is no nodeN.pem", dir);
 }
 
 enum client_exit pki_revoke_run(struct console *console)

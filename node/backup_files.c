@@ -83,16 +83,17 @@ enum exit_status backup_files_open(struct backup_files *files, const char *path)
     if (dir == NULL) {
         return disk_error(files, path);
     }
-    for (struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+    for (const char *name = directory_next(dir); name != NULL; name = directory_next(dir)) {
         struct backup_file file;
-        if (name_read(entry->d_name, &file)) {
+        if (name_read(name, &file)) {
             write_bytes(&files->list, &file, sizeof(file));
             files->count++;
         }
     }
+    const int reason = files->list.failed ? ENOMEM : errno;
     (void)closedir(dir);
-    if (files->list.failed) {
-        errno = ENOMEM;
+    if (reason != 0) {
+        errno = reason;
         return disk_error(files, path);
     }
     if (files->count > 0) {

@@ -63,25 +63,29 @@ bool directory_make_all(const char *path)
     return true;
 }
 
+const char *directory_next(DIR *dir)
+{
+    const struct dirent *entry = NULL;
+    do {
+        errno = 0;
+        entry = readdir(dir);
+    } while (entry != NULL &&
+             (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+    return entry != NULL ? entry->d_name : NULL;
+}
+
 enum status directory_empty(const char *path)
 {
     DIR *dir = opendir(path);
     if (dir == NULL) {
         return STATUS_IO;
     }
-    enum status status = STATUS_OK;
-    errno = 0;
-    for (struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
-        /* A fresh ext4 file system has a folder for what its check finds. */
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-            strcmp(entry->d_name, "lost+found") != 0) {
-            status = STATUS_EXISTS;
-            break;
-        }
+    const char *name = directory_next(dir);
+    /* A fresh ext4 file system has a folder for what its check finds. */
+    while (name != NULL && strcmp(name, "lost+found") == 0) {
+        name = directory_next(dir);
     }
-    if (status == STATUS_OK && errno != 0) {
-        status = STATUS_IO;
-    }
+    const enum status status = name != NULL ? STATUS_EXISTS : errno != 0 ? STATUS_IO : STATUS_OK;
     (void)closedir(dir);
     return status;
 }

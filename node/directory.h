@@ -6,6 +6,7 @@
 
 #include "base/status.h"
 
+#include <dirent.h>
 #include <stddef.h>
 
 /* What was made, renamed or removed in it is so for good. False with errno. */
@@ -16,6 +17,10 @@ bool directory_sync(const char *path);
 bool directory_make(const char *path);
 /* The same with all missing parents. */
 bool directory_make_all(const char *path);
+
+/* The next name but "." and "..", until the next call. NULL with errno 0 at the end, and with
+ * another one where the rest can not be read. */
+const char *directory_next(DIR *dir);
 
 /* STATUS_OK: nothing is in it; STATUS_EXISTS: something; STATUS_IO with errno. */
 enum status MUST_CHECK directory_empty(const char *path);

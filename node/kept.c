@@ -52,8 +52,11 @@ static uint32_t kept_count(const struct node *node)
     if (stream == NULL) {
         fail_stop(EXIT_DISK, PART, "%s: %s", datadir_path(node->dir), strerror(errno));
     }
-    for (const struct dirent *entry = readdir(stream); entry != NULL; entry = readdir(stream)) {
-        count += strncmp(entry->d_name, KEPT_PREFIX, sizeof(KEPT_PREFIX) - 1) == 0;
+    for (const char *name = directory_next(stream); name != NULL; name = directory_next(stream)) {
+        count += strncmp(name, KEPT_PREFIX, sizeof(KEPT_PREFIX) - 1) == 0;
+    }
+    if (errno != 0) {
+        fail_stop(EXIT_DISK, PART, "%s: %s", datadir_path(node->dir), strerror(errno));
     }
     (void)closedir(stream);
     return count;

@@ -50,10 +50,11 @@ static bool files_copy(const char *from, const char *to)
         return false;
     }
     const int to_dir = directory_make(to) ? open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    bool copied = to_dir >= 0;
-    for (struct dirent *entry = readdir(dir); entry != NULL && copied; entry = readdir(dir)) {
-        copied = entry->d_name[0] == '.' || file_copy(dirfd(dir), to_dir, entry->d_name);
+    const char *name = to_dir >= 0 ? directory_next(dir) : NULL;
+    while (name != NULL && (name[0] == '.' || file_copy(dirfd(dir), to_dir, name))) {
+        name = directory_next(dir);
     }
+    const bool copied = name == NULL && errno == 0;
     (void)closedir(dir);
     return to_dir >= 0 && close(to_dir) == 0 && copied;
 }

@@ -3,9 +3,10 @@
  * named by PAYLEDGER_TEST_FAULT exists, writes and syncs of one kind of file fail with EIO: its
  * first letter says which, 'l' for LMDB's data file, 'r' for all others (raft's log, term and
  * vote). With 'h' all of them hang instead, until the file is gone. With 'a' the kernel has no
- * place for further asynchronous writes (fs.aio-max-nr).
+ * place for further asynchronous writes (fs.aio-max-nr). With 'd' no directory can be listed.
  */
 #define _GNU_SOURCE
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -64,7 +65,7 @@ static bool fails(int fd)
     }
     char kind = fault_after_hanging();
     bool ledger = strstr(path, "data.mdb") != NULL;
-    if (kind == 0 || kind == 'a' || ledger != (kind == 'l')) {
+    if (kind == 0 || kind == 'a' || kind == 'd' || ledger != (kind == 'l')) {
         return false;
     }
     errno = EIO;
@@ -111,6 +112,14 @@ int fdatasync(int fd)
 int fsync(int fd)
 {
     return fails(fd) ? -1 : NEXT(fsync)(fd);
+}
+
+struct dirent *readdir(DIR *dir)
+{
+    const int before = errno;
+    const bool is_failing = fault() == 'd';
+    errno = is_failing ? EIO : before;
+    return is_failing ? NULL : NEXT(readdir)(dir);
 }
 
 /* raft submits its appends to the kernel by number (io_submit), past the functions above. */

@@ -12,10 +12,12 @@ from book import Book, Stream, check_stream, posted
 from client import payment
 from cluster import wait_until
 from harness import case
+from preload import preloaded
 from test_doubt import logged
 from test_members import join, taken_in
 
 DATA_STATUS = 65
+DISK_STATUS = 74
 AGAIN_STATUS = 75
 TWO_PEERS_BYTES = 16 + 4 + 2 * 8 + 32  # of the note
 
@@ -213,6 +215,37 @@ async def a_backup_that_lacks_something_says_so(run):
     with open(path, "wb") as file:
         file.write(whole)
     assert backup.check("--full").returncode == 0
+
+
+async def three_files(run):
+    """The backup of a stopped node, and its files; the last of them freezes an account."""
+    cluster = await run.started(nodes=1)
+    client = await run.client(cluster, 1)
+    book = await Book.make(client)
+    account = await book.customer(client)
+    backup = Backup(cluster)
+    for _ in range(2):
+        paid = await client.call("payment.create", payment(book.bank, account, 1))
+        await backup.reach(1, paid["seq"])
+    await client.call("account.update", {"id": account, "state": "frozen"})
+    await cluster.terminate(1)
+    backup.add(1)
+    return backup, sorted(pathlib.Path(backup.dir).glob("*.ledger"))
+
+
+@case(60)
+async def a_folder_that_can_not_be_listed_is_not_empty(run):
+    backup, files = await three_files(run)
+    cluster = backup.cluster
+    fault = pathlib.Path(cluster.dir, "fault")
+    fault.write_text("d")
+    env = {"LD_PRELOAD": preloaded(run, cluster, "tests/cluster/faulty_disk.c"),
+           "PAYLEDGER_TEST_FAULT": str(fault)}
+    done = backup.add(1, check=False, env=env)
+    assert files == sorted(pathlib.Path(backup.dir).glob("*.ledger"))
+    assert done.returncode == DISK_STATUS and "Input/output error" in done.stderr, done
+    done = cluster.daemon("check", "--config", cluster.config, "--node", "1", env=env)
+    assert done.returncode == DISK_STATUS and "Input/output error" in done.stderr, done
 
 
 @case(60)
