@@ -79,7 +79,10 @@ static enum exit_status target_open(struct backup *backup, const char *to)
     if (status != STATUS_OK) {
         return tell(status == STATUS_LOCKED ? EXIT_AGAIN : EXIT_DISK, "", error);
     }
-    const enum exit_status opened = backup_files_open(&backup->files, to);
+    enum exit_status opened = backup_files_open(&backup->files, to);
+    for (uint32_t i = 0; i < backup->files.count && opened == EXIT_DONE; i++) {
+        opened = backup_files_follows(&backup->files, i);
+    }
     return opened == EXIT_DONE ? opened : tell(opened, "", backup->files.error);
 }
 

@@ -57,20 +57,24 @@ static struct backup_file file_at(const struct backup_files *files, uint32_t ind
     return file;
 }
 
-static enum exit_status gaps_find(struct backup_files *files)
+uint64_t backup_files_before(const struct backup_files *files, uint32_t index)
 {
-    uint64_t next = 1;
-    for (uint32_t i = 0; i < files->count; i++) {
-        const struct backup_file file = file_at(files, i);
-        if (file.first != next) {
-            (void)snprintf(files->error, sizeof(files->error),
-                           "%s: a file that begins with seq %llu is missing", files->path,
-                           (unsigned long long)next);
-            return EXIT_DATA;
-        }
-        next = file.last + 1;
+    return index == 0 ? 0 : file_at(files, index - 1).last;
+}
+
+enum exit_status backup_files_follows(struct backup_files *files, uint32_t index)
+{
+    const uint64_t next = backup_files_before(files, index) + 1;
+    const uint64_t first = file_at(files, index).first;
+    if (first > next) {
+        (void)snprintf(files->error, sizeof(files->error),
+                       "%s: a file that begins with seq %llu is missing", files->path,
+                       (unsigned long long)next);
+    } else if (first < next) {
+        (void)snprintf(files->error, sizeof(files->error), "%s: two files have seq %llu",
+                       files->path, (unsigned long long)first);
     }
-    return EXIT_DONE;
+    return first == next ? EXIT_DONE : EXIT_DATA;
 }
 
 enum exit_status backup_files_open(struct backup_files *files, const char *path)
@@ -99,7 +103,7 @@ enum exit_status backup_files_open(struct backup_files *files, const char *path)
     if (files->count > 0) {
         qsort(files->list.data, files->count, sizeof(struct backup_file), file_compare);
     }
-    return gaps_find(files);
+    return EXIT_DONE;
 }
 
 void backup_files_close(struct backup_files *files)

@@ -19,7 +19,7 @@ enum {
 
 struct backup_files {
     char path[PATH_BYTES_MAX + 1];
-    struct buffer list; /* struct backup_file, by seq, without gaps */
+    struct buffer list; /* struct backup_file, by seq */
     uint32_t count;
     struct buffer bytes; /* of the piece that was read last */
     char error[BACKUP_ERROR_BYTES];
@@ -29,13 +29,18 @@ struct backup_file {
     uint64_t first, last;
 };
 
-/* Lists what is there. EXIT_DATA: something is missing between two; EXIT_DISK. Every failure here
- * leaves a sentence in files->error. Closes also after one. */
+/* Lists what is there. EXIT_DISK. Every failure here leaves a sentence in files->error. Closes also
+ * after one. */
 enum exit_status backup_files_open(struct backup_files *files, const char *path);
 void backup_files_close(struct backup_files *files);
 
 /* The index of the first file that reaches this seq; files->count: none does. */
 uint32_t backup_files_find(const struct backup_files *files, uint64_t seq);
+
+/* The last seq of the file before this one, whose index may be files->count; 0: there is none. */
+uint64_t backup_files_before(const struct backup_files *files, uint32_t index);
+/* Does this file begin right behind that? EXIT_DATA: it does not. */
+enum exit_status backup_files_follows(struct backup_files *files, uint32_t index);
 
 /* Reads a file; the piece borrows from it until the next one. EXIT_DATA, EXIT_NEWER, EXIT_DISK. */
 enum exit_status backup_files_read(struct backup_files *files, uint32_t index,

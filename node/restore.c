@@ -38,7 +38,22 @@ static enum exit_status failed(struct restore *restore, enum exit_status status,
     return status;
 }
 
-/* *stopped: the next entry goes beyond what is wanted. */
+/* Adds to the error about a file what can be had without it. */
+static enum exit_status file_failed(struct restore *restore, enum exit_status status,
+                                    uint32_t index)
+{
+    char *error = restore->files.error;
+    const size_t size = strlen(error);
+    const uint64_t before = backup_files_before(&restore->files, index);
+    if (status != EXIT_DISK && before > restore->begin.seq) {
+        (void)snprintf(error + size, sizeof(restore->files.error) - size,
+                       ". `restore --until-seq %llu` does without it", (unsigned long long)before);
+    }
+    return status;
+}
+
+/* Does the records again where there is a ledger. *stopped: the next entry goes beyond what is
+ * wanted. */
 static enum exit_status piece_replay(struct restore *restore, const struct archive_piece *piece,
                                      bool *stopped)
 {
@@ -53,8 +68,9 @@ static enum exit_status piece_replay(struct restore *restore, const struct archi
             return EXIT_DONE;
         }
         for (; seq <= last; seq++) {
+            const struct text record = read_text(&records, RECORD_BYTES_MAX);
             const enum status status =
-                ledger_replay(restore->ledger, read_text(&records, RECORD_BYTES_MAX));
+                restore->ledger != NULL ? ledger_replay(restore->ledger, record) : STATUS_OK;
             if (status != STATUS_OK) {
                 return failed(restore, status == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, seq,
                               status == STATUS_CORRUPT ? "the record can not be done again"
@@ -80,9 +96,12 @@ static void piece_behind(struct archive_piece *piece, uint64_t seq)
 static enum exit_status piece_read(struct restore *restore, uint32_t index,
                                    const struct digest *before, struct archive_piece *piece)
 {
-    const enum exit_status status = backup_files_read(&restore->files, index, piece);
+    enum exit_status status = backup_files_follows(&restore->files, index);
+    if (status == EXIT_DONE) {
+        status = backup_files_read(&restore->files, index, piece);
+    }
     if (status != EXIT_DONE) {
-        return status;
+        return file_failed(restore, status, index);
     }
     const bool overlaps = piece->first <= restore->begin.seq;
     piece_behind(piece, restore->begin.seq);
@@ -94,7 +113,7 @@ static enum exit_status piece_read(struct restore *restore, uint32_t index,
                             : "the records from there on do not lead to their digest");
 }
 
-/* Looks at each piece, and does its records again where there is a ledger. */
+/* Takes each piece up to the moment that is wanted: the later ones may be in any state. */
 static enum exit_status pieces_take(struct restore *restore)
 {
     struct archive_piece piece = {0};
@@ -106,8 +125,12 @@ static enum exit_status pieces_take(struct restore *restore)
     }
     for (uint32_t i = backup_files_find(&restore->files, restore->begin.seq);
          i < restore->files.count && status == EXIT_DONE && !stopped; i++) {
+        stopped = piece.last >= restore->until.seq && piece.last > 0;
+        if (stopped) {
+            break;
+        }
         status = piece_read(restore, i, &before, &piece);
-        if (status == EXIT_DONE && restore->ledger != NULL) {
+        if (status == EXIT_DONE) {
             status = piece_replay(restore, &piece, &stopped);
         }
         before = piece.digest;
@@ -117,6 +140,7 @@ static enum exit_status pieces_take(struct restore *restore)
     }
     restore->end.seq = piece.last;
     restore->end.digest = piece.digest;
+    restore->stopped = stopped;
     if (restore->ledger == NULL) {
         return EXIT_DONE;
     }
@@ -124,10 +148,10 @@ static enum exit_status pieces_take(struct restore *restore)
         return failed(restore, EXIT_DISK, piece.last, "the ledger can not be written");
     }
     restore->end = ledger_written(restore->ledger);
-    if (!stopped && !digest_equal(&restore->end.digest, &piece.digest)) {
+    const bool took_all = !stopped || restore->end.seq == piece.last;
+    if (took_all && !digest_equal(&restore->end.digest, &piece.digest)) {
         return failed(restore, EXIT_DATA, piece.last, "the ledger has another digest");
     }
-    restore->stopped = stopped;
     return restore->end.seq > 0 ? EXIT_DONE
                                 : failed(restore, EXIT_DATA, 1, "nothing in it is that old");
 }
@@ -147,33 +171,50 @@ static void change_print(void *data, const struct decision *decision, const stru
     (void)printf("%.*s\n", (int)request->size, (const char *)request->data);
 }
 
-/* What was decided after the end about something that is in the restored ledger. */
-static enum exit_status later_print(struct restore *restore)
+static enum exit_status later_file_print(struct restore *restore, uint32_t index,
+                                         struct buffer *request)
 {
     struct archive_piece piece;
-    struct buffer request;
-    enum exit_status status = EXIT_DONE;
-    buffer_init(&request, MESSAGE_BYTES_MAX);
-    (void)printf("changes after that, to be decided anew before clients come back:\n");
-    for (uint32_t i = 0; i < restore->files.count && status == EXIT_DONE; i++) {
-        status = backup_files_read(&restore->files, i, &piece);
-        if (status != EXIT_DONE || piece.last <= restore->end.seq) {
-            continue;
-        }
-        struct reader records = reader_of(piece.records.data, piece.records.size);
-        for (uint64_t seq = piece.first; seq <= piece.last && status == EXIT_DONE; seq++) {
-            const struct text record = read_text(&records, RECORD_BYTES_MAX);
-            const enum status found =
-                seq <= restore->end.seq
-                    ? STATUS_NOT_FOUND
-                    : ledger_recall_later(restore->ledger, seq, record, change_print, &request);
-            if (found != STATUS_OK && found != STATUS_NOT_FOUND) {
-                status = failed(restore, EXIT_DATA, seq, status_text(found));
-            }
+    const enum exit_status status = backup_files_read(&restore->files, index, &piece);
+    if (status != EXIT_DONE) {
+        return status;
+    }
+    piece_behind(&piece, restore->end.seq);
+    struct reader records = reader_of(piece.records.data, piece.records.size);
+    for (uint64_t seq = piece.first; seq <= piece.last; seq++) {
+        const struct text record = read_text(&records, RECORD_BYTES_MAX);
+        const enum status found =
+            ledger_recall_later(restore->ledger, seq, record, change_print, request);
+        if (found != STATUS_OK && found != STATUS_NOT_FOUND) {
+            return failed(restore, EXIT_DATA, seq, status_text(found));
         }
     }
+    return EXIT_DONE;
+}
+
+static void later_warn(const struct restore *restore, enum exit_status status)
+{
+    if (status != EXIT_DONE) {
+        (void)fprintf(stderr, "payledgerd: warning: the list of changes is incomplete: %s\n",
+                      restore->files.error);
+    }
+}
+
+/*
+ * What was decided after the end about something that is in the restored ledger. That is whole
+ * without these files, and their damage, or their newer program, may be why it is restored.
+ */
+static void later_print(struct restore *restore)
+{
+    struct buffer request;
+    buffer_init(&request, MESSAGE_BYTES_MAX);
+    (void)printf("changes after that, to be decided anew before clients come back:\n");
+    for (uint32_t i = backup_files_find(&restore->files, restore->end.seq + 1);
+         i < restore->files.count; i++) {
+        later_warn(restore, backup_files_follows(&restore->files, i));
+        later_warn(restore, later_file_print(restore, i, &request));
+    }
     buffer_deinit(&request);
-    return status;
 }
 
 static bool target_open(struct restore *restore, const char *path, char *error, size_t error_size)
@@ -212,7 +253,7 @@ static enum status ledger_fits(void *data, const char *path, struct position *en
             ? pieces_take(restore)
             : failed(restore, EXIT_DATA, begin->seq,
                      "the data directory is that far already, and never goes back: move it away");
-    if (restore->status == EXIT_DONE && restore->end.seq == begin->seq) {
+    if (restore->status == EXIT_DONE && !restore->stopped && restore->end.seq == begin->seq) {
         restore->end = *begin;
         *end = *begin;
     }
@@ -229,7 +270,7 @@ static enum status ledger_fill(void *data, const char *path, struct position *en
     }
     restore->status = pieces_take(restore);
     if (restore->status == EXIT_DONE && restore->stopped) {
-        restore->status = later_print(restore);
+        later_print(restore);
     }
     ledger_close(restore->ledger);
     *end = restore->end;
@@ -247,6 +288,15 @@ static enum exit_status restore_open(struct restore *restore, const char *from)
             restore->files.error, sizeof(restore->files.error),
             "%s: holds no backup (a node's data directory is restored with --accept-loss)", from);
         restore->status = EXIT_DATA;
+    }
+    /* Before all the work, where the names tell which files are needed. */
+    const uint64_t needed = restore->until.time_ns == INT64_MAX ? restore->until.seq : 0;
+    for (uint32_t i = 0; i < restore->files.count && restore->status == EXIT_DONE &&
+                         backup_files_before(&restore->files, i) < needed;
+         i++) {
+        if (backup_files_follows(&restore->files, i) != EXIT_DONE) {
+            restore->status = file_failed(restore, EXIT_DATA, i);
+        }
     }
     return restore->status;
 }

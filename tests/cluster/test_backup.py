@@ -2,6 +2,7 @@
 which has the same ledger and goes on."""
 import asyncio
 import fcntl
+import hashlib
 import json
 import os
 import pathlib
@@ -17,6 +18,7 @@ from test_doubt import logged
 from test_members import join, taken_in
 
 DATA_STATUS = 65
+NEWER_STATUS = 69
 DISK_STATUS = 74
 AGAIN_STATUS = 75
 TWO_PEERS_BYTES = 16 + 4 + 2 * 8 + 32  # of the note
@@ -246,6 +248,33 @@ async def a_folder_that_can_not_be_listed_is_not_empty(run):
     assert done.returncode == DISK_STATUS and "Input/output error" in done.stderr, done
     done = cluster.daemon("check", "--config", cluster.config, "--node", "1", env=env)
     assert done.returncode == DISK_STATUS and "Input/output error" in done.stderr, done
+
+
+@case(60)
+async def what_is_behind_the_moment_may_be_lost(run):
+    backup, files = await three_files(run)
+    end = backup.add(1)
+    seq = int(files[-3].stem.split("-")[1])
+    other = prepared(run, nodes=1)
+    restore = ("restore", "--config", other.config, "--node", "1", "--from", backup.dir)
+    whole = files[-2].read_bytes()
+    newer = whole[:8] + b"\xff" + whole[9:-32]  # its version
+    for content, status, words in ((whole[:-1], DATA_STATUS, "is damaged"),
+                                   (newer + hashlib.sha256(newer).digest(), NEWER_STATUS, "newer"),
+                                   (None, DATA_STATUS, "is missing")):
+        files[-2].unlink()
+        if content:
+            files[-2].write_bytes(content)
+        done = other.daemon(*restore)
+        assert done.returncode == status and f"--until-seq {seq}`" in done.stderr, done
+        for _ in ("anew", "as a standby"):
+            done = other.daemon(*restore, "--until-seq", str(seq), check=True)
+            assert where(done.stdout)[0] == seq and '"state":"frozen"' in done.stdout, done
+            assert "incomplete" in done.stderr and words in done.stderr, done
+        shutil.rmtree(other.data_dir(1))
+    assert backup.add(1, check=False).returncode == DATA_STATUS
+    files[-1].unlink()  # all behind the damage is moved away, and written anew
+    assert backup.add(1) == end == where(backup.check().stdout)
 
 
 @case(60)
