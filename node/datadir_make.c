@@ -53,6 +53,18 @@ static bool stands_by(const struct making *making)
     return may_stand_by(making) && faccessat(making->fd, note_standby.name, F_OK, 0) == 0;
 }
 
+/* As directory_empty. A run that ended before it had written anything of worth does not count. */
+static enum status blank_look(const struct making *making)
+{
+    static const char *const first[] = {"lock", "ledger", DATADIR_STANDBY ".tmp"};
+    const enum status status = directory_empty_but(making->config->data, first, ARRAY_COUNT(first));
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const enum status ledger = directory_empty(making->ledger_path);
+    return ledger == STATUS_IO && errno == ENOENT ? STATUS_OK : ledger;
+}
+
 static enum status ledger_make(struct making *making, struct position *end)
 {
     const struct datadir_origin *origin = making->origin;
@@ -153,7 +165,7 @@ static enum status make(struct making *making, char *error, size_t error_size)
     making->error_size = error_size;
     (void)snprintf(making->ledger_path, sizeof(making->ledger_path), "%s/ledger", path);
     (void)snprintf(making->raft_path, sizeof(making->raft_path), "%s/raft", path);
-    const enum status found = directory_make_all(path) ? directory_empty(path) : STATUS_IO;
+    const enum status found = directory_make_all(path) ? blank_look(making) : STATUS_IO;
     making->fd = found == STATUS_IO ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (making->fd < 0) {
         return disk_failed(making, path);
@@ -163,7 +175,8 @@ static enum status make(struct making *making, char *error, size_t error_size)
                              ? directory_lock(making->fd, path, &lock_fd, error, error_size)
                              : not_empty(making);
     if (status == STATUS_OK) {
-        status = contents_make(making, found == STATUS_OK);
+        /* Until the lock was taken, another run could fill it. */
+        status = contents_make(making, blank_look(making) == STATUS_OK);
         (void)close(lock_fd);
     }
     (void)close(making->fd);

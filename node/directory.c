@@ -74,7 +74,22 @@ const char *directory_next(DIR *dir)
     return entry != NULL ? entry->d_name : NULL;
 }
 
+static bool is_among(const char *name, const char *const *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum status directory_empty(const char *path)
+{
+    return directory_empty_but(path, NULL, 0);
+}
+
+enum status directory_empty_but(const char *path, const char *const *names, size_t count)
 {
     DIR *dir = opendir(path);
     if (dir == NULL) {
@@ -82,7 +97,7 @@ enum status directory_empty(const char *path)
     }
     const char *name = directory_next(dir);
     /* A fresh ext4 file system has a folder for what its check finds. */
-    while (name != NULL && strcmp(name, "lost+found") == 0) {
+    while (name != NULL && (strcmp(name, "lost+found") == 0 || is_among(name, names, count))) {
         name = directory_next(dir);
     }
     const enum status status = name != NULL ? STATUS_EXISTS : errno != 0 ? STATUS_IO : STATUS_OK;

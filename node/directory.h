@@ -24,6 +24,9 @@ const char *directory_next(DIR *dir);
 
 /* STATUS_OK: nothing is in it; STATUS_EXISTS: something; STATUS_IO with errno. */
 enum status MUST_CHECK directory_empty(const char *path);
+/* The same, where these names do not count. */
+enum status MUST_CHECK directory_empty_but(const char *path, const char *const *names,
+                                           size_t count);
 
 /* Removes a directory with LMDB's files and nothing else in it; what is not there is fine. */
 void directory_remove_ledger(const char *path);

@@ -286,6 +286,14 @@ async def a_standby_goes_on_where_it_ends(run):
     backup = Backup(cluster)
     standby = prepared(run, nodes=1)
     restore = ("restore", "--config", standby.config, "--node", "1", "--from")
+    left = pathlib.Path(standby.data_dir(1))  # by a restore that was killed as it began
+    (left / "ledger").mkdir(parents=True)
+    for name in ("lock", "standby.tmp", "ledger/data.mdb"):
+        (left / name).touch()
+    await backup.reach(1, 1)
+    done = standby.daemon(*restore, backup.dir)
+    assert done.returncode == DATA_STATUS and "not empty" in done.stderr, done
+    (left / "ledger/data.mdb").unlink()
     for _ in range(2):
         seqs = [(await client.call("payment.create", payment(book.bank, account, 1)))["seq"]
                 for _ in range(3)]
