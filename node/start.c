@@ -155,6 +155,24 @@ static enum exit_status consensus_start(struct node *node, struct consensus_opti
     return EXIT_DONE;
 }
 
+/* Of a ledger in any store format; 0 where it does not tell. */
+static uint64_t index_peek(struct node *node)
+{
+    char error[DATADIR_ERROR_BYTES];
+    const struct ledger_options options = {.path = datadir_ledger_path(node->dir),
+                                           .map_bytes = node->config->map_bytes,
+                                           .metrics = &node->metrics,
+                                           .read_only = true,
+                                           .records_only = true};
+    struct ledger *ledger = NULL;
+    if (ledger_open(&ledger, &options, error, sizeof(error)) != STATUS_OK) {
+        return 0;
+    }
+    const uint64_t index = ledger_written(ledger).index;
+    ledger_close(ledger);
+    return index;
+}
+
 static enum exit_status format_fit(struct node *node)
 {
     char error[DATADIR_ERROR_BYTES];
@@ -162,6 +180,10 @@ static enum exit_status format_fit(struct node *node)
     fault_suspect(true);
     const enum status status = convert_ledger(datadir_ledger_path(node->dir),
                                               node->config->map_bytes, error, sizeof(error));
+    if (status == STATUS_CORRUPT && node->peers_count > 0) {
+        node->opened_index = index_peek(node); /* the log must still reach it */
+        node_damaged(node, error);
+    }
     fault_suspect(false);
     if (status != STATUS_OK) {
         log_error(PART, "%s. Nothing is changed: the program that wrote it goes on with it", error);

@@ -7,6 +7,7 @@ from book import Book, Stream, check_stream
 from cluster import wait_until
 from harness import Skip, case
 from test_cli import UNREACHABLE, pay_tool
+from test_damage import DAMAGED, flip_text, ledger_file, rest
 
 NEWER = 69
 
@@ -144,3 +145,21 @@ async def a_state_is_copied_between_store_formats(run):
         await cluster.wait_leader(30)
         assert "ledger.new has store format" in cluster.log_text(3)[begin:]
         assert await cluster.wait_equal() == end
+
+
+@case(90)
+async def a_ledger_that_can_not_be_made_anew_is_fetched(run):
+    new = next_build(run)
+    cluster = await run.started()
+    client = await run.client(cluster, await cluster.leader())
+    account = await (await Book.make(client)).customer(client, 500)
+    end = await cluster.wait_equal()
+    victim = await cluster.follower()
+    await rest(cluster, victim)
+    flip_text(ledger_file(cluster, victim), account.encode())
+    cluster.start(victim, build=new)
+    await cluster.wait_leader(30)
+    log = cluster.log_text(victim)
+    assert DAMAGED in log and "can not be made anew" in log, log
+    assert os.path.exists(os.path.join(cluster.data_dir(victim), "log-index"))
+    assert await cluster.wait_equal() == end
