@@ -32,12 +32,11 @@ void config_adopt(struct config *now, const struct config *fresh)
         now->origins[i] = now->origin_texts[i];
     }
     now->origins_count = fresh->origins_count;
-    if (now->self == fresh->self) { /* else its own names, which others borrow, would move */
-        const struct config_node own = *config_self(now);
-        memcpy(now->nodes, fresh->nodes, sizeof(now->nodes));
-        now->nodes_count = fresh->nodes_count;
-        now->nodes[now->self] = own;
-    }
+    const struct config_node own = *config_self(now);
+    memcpy(now->nodes, fresh->nodes, sizeof(now->nodes));
+    now->nodes_count = fresh->nodes_count;
+    now->self = fresh->self;
+    now->nodes[now->self] = own;
 }
 
 static bool same_address(const char *host, uint16_t port, const char *other, uint16_t other_port)

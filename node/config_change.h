@@ -12,7 +12,7 @@ bool config_same_cluster(const struct config *now, const struct config *fresh);
 /*
  * Takes over what takes effect at once: the files of `tls`, `log`, `admin`, `origins`,
  * `disk_reserve_mb`, and the other nodes with their addresses. Both are of the same cluster and
- * node.
+ * node. What config_self() gave before may be another node afterwards.
  */
 void config_adopt(struct config *now, const struct config *fresh);
 

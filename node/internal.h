@@ -182,8 +182,9 @@ struct node {
     const struct config *config;
     struct config *config_own; /* the same, for reload.c alone; NULL: nobody reloads */
     struct consensus_peer addresses[NODES_MAX];
-    struct origins origins; /* any thread */
-    struct admin admin;     /* any thread */
+    char client_host[HOST_BYTES_MAX + 1]; /* for the workers: a reload moves that of `config` */
+    struct origins origins;               /* any thread */
+    struct admin admin;                   /* any thread */
     struct expiry expiry;
     char **argv;
     struct datadir *dir;

@@ -225,7 +225,7 @@ static enum exit_status gateway_start(struct node *node)
                                       .tls = config->tls_clients,
                                       .tls_cert_path = config->tls_cert,
                                       .tls_key_path = config->tls_key,
-                                      .name = self->client_host,
+                                      .name = node->client_host,
                                       .origins = &node->origins,
                                       .sessions_max = node->sessions_max,
                                       .session_requests_max = config->session_requests_max,
@@ -235,6 +235,7 @@ static enum exit_status gateway_start(struct node *node)
                                       .metrics = &node->metrics,
                                       .request_log = &node->request_log,
                                       .clock = node->clock};
+    memcpy(node->client_host, self->client_host, sizeof(node->client_host));
     request_log_init(&node->request_log, node->id, config->log_requests);
     options.backend = (struct gateway_backend){.data = node,
                                                .busy = node_busy,

@@ -48,6 +48,17 @@ static bool reload_connections(struct node *node, const struct config *fresh)
     return true;
 }
 
+/* Who gives a state, and whose voices confirm it, is settled at the start. */
+static void strangers_tell(struct node *node)
+{
+    for (uint32_t i = 0; i < node->config->nodes_count; i++) {
+        const uint32_t id = node->config->nodes[i].id;
+        if (id != node->id && node_peer(node, id) == NULL) {
+            log_warn(PART, "needs a restart: until then node %u is not asked for a state", id);
+        }
+    }
+}
+
 static void reload_adopt(struct node *node, const struct config *fresh, const struct tls_ends *ends)
 {
     char pending[CONFIG_ERROR_BYTES];
@@ -65,6 +76,9 @@ static void reload_adopt(struct node *node, const struct config *fresh, const st
     log_info(PART, "%s and the certificates are read again", node->config->path);
     if (pending[0] != '\0') {
         log_warn(PART, "needs a restart: %s", pending);
+    }
+    if (node->ledger == NULL) {
+        strangers_tell(node);
     }
 }
 

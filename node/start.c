@@ -96,8 +96,31 @@ static void waiting_tell(const struct node *node, bool runs_twice)
                      : "");
 }
 
+/* Asks those that cluster.conf names now: it may have been reloaded. True: this node runs twice. */
+static bool leader_seek(struct node *node)
+{
+    bool runs_twice = false;
+    for (uint32_t i = 0; i < node->config->nodes_count && node->stop == STOP_NO; i++) {
+        const uint32_t peer = node->config->nodes[i].id;
+        if (peer == node->id) {
+            continue;
+        }
+        struct consensus_options options;
+        node_consensus_options(node, node->config, node->addresses, &options);
+        struct copy_question question = {.size = COPY_ASK_BYTES};
+        put_u32(question.bytes, COPY_MAGIC_LEADS);
+        put_u64(question.bytes + 4, node->opened_index);
+        copy_question_ask(node, &options, peer, &question);
+        runs_twice = runs_twice || (question.answered && question.answer[0] == COPY_RUNS_TWICE);
+        if (question.answered && question.answer[0] == COPY_LEADS && node->stop == STOP_NO) {
+            doubt_new_life(node, peer);
+        }
+    }
+    return runs_twice;
+}
+
 /* Returns only where the node shall stop, or has no peers. */
-static enum exit_status new_life_await(struct node *node, const struct consensus_options *options)
+static enum exit_status new_life_await(struct node *node)
 {
     if (node->peers_count == 0) {
         log_error(PART, "there is no peer to take this node in anew. Its ledger goes on after "
@@ -106,17 +129,7 @@ static enum exit_status new_life_await(struct node *node, const struct consensus
     }
     uint64_t tell_at_ms = 0;
     while (node->stop == STOP_NO) {
-        bool runs_twice = false;
-        for (uint32_t i = 0; i < node->peers_count && node->stop == STOP_NO; i++) {
-            struct copy_question question = {.size = COPY_ASK_BYTES};
-            put_u32(question.bytes, COPY_MAGIC_LEADS);
-            put_u64(question.bytes + 4, node->opened_index);
-            copy_question_ask(node, options, node->peers[i].id, &question);
-            runs_twice = runs_twice || (question.answered && question.answer[0] == COPY_RUNS_TWICE);
-            if (question.answered && question.answer[0] == COPY_LEADS && node->stop == STOP_NO) {
-                doubt_new_life(node, node->peers[i].id);
-            }
-        }
+        const bool runs_twice = leader_seek(node);
         if (clock_monotonic_ms(node->clock) >= tell_at_ms) {
             tell_at_ms = clock_monotonic_ms(node->clock) + LEADERLESS_LOG_MS;
             waiting_tell(node, runs_twice);
@@ -129,21 +142,20 @@ static enum exit_status new_life_await(struct node *node, const struct consensus
 static enum exit_status consensus_start(struct node *node, struct consensus_options *options)
 {
     if (doubt_look(node)) {
-        return new_life_await(node, options);
+        return new_life_await(node);
     }
     options->applied_index = doubt_applied_index(node);
     char error[512];
     const enum status status = consensus_open(&node->consensus, options, error, sizeof(error));
     if (status != STATUS_OK) {
         log_error(PART, "%s", error);
-        return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND
-                   ? new_life_await(node, options)
-                   : start_exit(status);
+        return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND ? new_life_await(node)
+                                                                      : start_exit(status);
     }
     if (!node_log_is_whole(node)) {
         consensus_close(node->consensus, NULL, NULL); /* before the loop lets it hear anybody */
         node->consensus = NULL;
-        return new_life_await(node, options);
+        return new_life_await(node);
     }
     const bool seemed_alone = node->peers_count == 0;
     told_begin(node);

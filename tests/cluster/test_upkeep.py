@@ -51,6 +51,31 @@ async def a_node_moves_and_only_its_own_file_says_so(run):
     await cluster.wait_leader(30)
 
 
+@case(60)
+async def a_node_that_waits_learns_of_others_by_a_reload(run):
+    """Its file names nodes that are gone, and has it in another place than the right one."""
+    cluster = await run.started()
+    cluster.kill(3)
+    folder = cluster.data_dir(3)
+    os.rename(folder, folder + ".old")
+    shutil.copytree(folder + ".old", folder)
+    stale = cluster.config_text().replace("node 1 {", "node 4 {").replace("node 2 {", "node 5 {")
+    path = cluster.write_config(stale, cluster.config + ".other")
+    cluster.start(3, config=path)
+    await logged(cluster, 3, "waiting for a leader among the other nodes")
+    cluster.write_config(path=path)
+    cluster.signal(3, signal.SIGHUP)
+    await logged(cluster, 3, "begins a new life")
+
+    cluster.kill(3)
+    pathlib.Path(folder, "damaged").touch()
+    cluster.start(3, config=cluster.write_config(stale, path))
+    await logged(cluster, 3, "copy from node 4")
+    cluster.write_config(path=path)
+    cluster.signal(3, signal.SIGHUP)
+    await logged(cluster, 3, "needs a restart: until then node 1 is not asked")
+
+
 @case(30)
 async def the_files_of_a_node_are_tested(run):
     cluster = run.cluster()
