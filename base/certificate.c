@@ -190,34 +190,54 @@ static int host_kind(const char *host)
     return address != NULL ? GEN_IPADD : GEN_DNS;
 }
 
-static bool names_add(X509 *certificate, uint32_t node_id, const char *const *hosts,
-                      uint32_t hosts_count)
+static GENERAL_NAMES *names_begin(uint32_t node_id)
 {
     char uri[NAME_BYTES];
     (void)snprintf(uri, sizeof uri, "urn:payledger:node:%u", node_id);
     GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
-    bool done = names != NULL && name_add(names, GEN_URI, uri) &&
-                name_add(names, GEN_DNS, "localhost") && name_add(names, GEN_IPADD, "127.0.0.1") &&
-                name_add(names, GEN_IPADD, "::1");
+    if (names != NULL && name_add(names, GEN_URI, uri) && name_add(names, GEN_DNS, "localhost") &&
+        name_add(names, GEN_IPADD, "127.0.0.1") && name_add(names, GEN_IPADD, "::1")) {
+        return names;
+    }
+    GENERAL_NAMES_free(names);
+    return NULL;
+}
+
+static bool names_add(X509 *certificate, uint32_t node_id, X509 *before, const char *const *hosts,
+                      uint32_t hosts_count)
+{
+    GENERAL_NAMES *names = before != NULL
+                               ? X509_get_ext_d2i(before, NID_subject_alt_name, NULL, NULL)
+                               : names_begin(node_id);
+    bool done = names != NULL;
     for (uint32_t i = 0; i < hosts_count && done; i++) {
-        done = name_add(names, host_kind(hosts[i]), hosts[i]);
+        done = (before != NULL && tls_certificate_names(before, hosts[i])) ||
+               name_add(names, host_kind(hosts[i]), hosts[i]);
     }
     done = done && X509_add1_ext_i2d(certificate, NID_subject_alt_name, names, 0, 0) == 1;
     GENERAL_NAMES_free(names);
     return done;
 }
 
-/* The names of a certificate that this one takes the place of. */
-static bool names_copy(X509 *certificate, const X509 *before)
+static enum status hosts_check(const char *dir, const char *const *hosts, uint32_t hosts_count,
+                               struct report report)
 {
-    const int at = X509_get_ext_by_NID(before, NID_subject_alt_name, -1);
-    return at >= 0 && X509_add_ext(certificate, X509_get_ext(before, at), -1) == 1;
+    assert(hosts != NULL || hosts_count == 0);
+    if (hosts_count > CERTIFICATE_HOSTS_MAX) {
+        return report_failure(report, STATUS_LIMIT, dir, "a certificate names at most 16 hosts");
+    }
+    for (uint32_t i = 0; i < hosts_count; i++) {
+        if (host_kind(hosts[i]) != GEN_IPADD && !host_is_name(hosts[i])) {
+            return report_failure(report, STATUS_INVALID, hosts[i],
+                                  "neither a DNS name nor an IP address");
+        }
+    }
+    return STATUS_OK;
 }
 
-/* Its names are those of `before`, or where that is NULL those of the node and the hosts. */
+/* It names the hosts, and all that `before` does; where that is NULL, the node. */
 static X509 *node_certificate_make(EVP_PKEY *key, X509 *ca, EVP_PKEY *ca_key, uint32_t node_id,
-                                   const X509 *before, const char *const *hosts,
-                                   uint32_t hosts_count)
+                                   X509 *before, const char *const *hosts, uint32_t hosts_count)
 {
     char name[NAME_BYTES];
     (void)snprintf(name, sizeof name, "payledger node %u", node_id);
@@ -234,8 +254,7 @@ static X509 *node_certificate_make(EVP_PKEY *key, X509 *ca, EVP_PKEY *ca_key, ui
         extension_add(certificate, &context, NID_ext_key_usage, "serverAuth,clientAuth") &&
         extension_add(certificate, &context, NID_subject_key_identifier, "hash") &&
         extension_add(certificate, &context, NID_authority_key_identifier, "keyid:always") &&
-        (before != NULL ? names_copy(certificate, before)
-                        : names_add(certificate, node_id, hosts, hosts_count)) &&
+        names_add(certificate, node_id, before, hosts, hosts_count) &&
         X509_sign(certificate, ca_key, EVP_sha256()) > 0;
     if (!done) {
         X509_free(certificate);
@@ -400,22 +419,28 @@ static bool node_paths_make(char paths[4][PATH_BYTES_MAX], const char *dir, uint
            path_make(paths[3], dir, "ca.key");
 }
 
+/* What certificate_revoke_node has set aside of this file; NULL: there is none. */
+static X509 *revoked_certificate(const char *path)
+{
+    char aside[PATH_BYTES_MAX + sizeof(".revoked")];
+    (void)snprintf(aside, sizeof aside, "%s.revoked", path);
+    BIO *file = BIO_new_file(aside, "r");
+    X509 *found = file != NULL ? PEM_read_bio_X509(file, NULL, tls_no_pass_phrase, NULL) : NULL;
+    BIO_free(file);
+    ERR_clear_error();
+    return found;
+}
+
 enum status certificate_make_node(const char *dir, uint32_t node_id, const char *const *hosts,
                                   uint32_t hosts_count, char *error, size_t error_size)
 {
     assert(dir != NULL);
     assert(node_id >= 1 && node_id <= NODE_ID_MAX);
-    assert(hosts != NULL || hosts_count == 0);
     assert(error != NULL && error_size > 0);
     struct report report = {.text = error, .size = error_size};
-    if (hosts_count > CERTIFICATE_HOSTS_MAX) {
-        return report_failure(report, STATUS_LIMIT, dir, "a certificate names at most 16 hosts");
-    }
-    for (uint32_t i = 0; i < hosts_count; i++) {
-        if (host_kind(hosts[i]) != GEN_IPADD && !host_is_name(hosts[i])) {
-            return report_failure(report, STATUS_INVALID, hosts[i],
-                                  "neither a DNS name nor an IP address");
-        }
+    enum status status = hosts_check(dir, hosts, hosts_count, report);
+    if (status != STATUS_OK) {
+        return status;
     }
     char paths[4][PATH_BYTES_MAX];
     if (!node_paths_make(paths, dir, node_id)) {
@@ -424,16 +449,18 @@ enum status certificate_make_node(const char *dir, uint32_t node_id, const char 
     ERR_clear_error();
     X509 *ca = NULL;
     EVP_PKEY *ca_key = NULL;
-    enum status status = pair_read(paths[2], paths[3], &ca, &ca_key, report);
+    status = pair_read(paths[2], paths[3], &ca, &ca_key, report);
     if (status != STATUS_OK) {
         return status;
     }
     EVP_PKEY *key = EVP_EC_gen("P-256");
+    X509 *before = revoked_certificate(paths[1]);
     X509 *certificate =
-        key != NULL ? node_certificate_make(key, ca, ca_key, node_id, NULL, hosts, hosts_count)
+        key != NULL ? node_certificate_make(key, ca, ca_key, node_id, before, hosts, hosts_count)
                     : NULL;
     status = certificate == NULL ? report_openssl(report, paths[1])
                                  : pair_write(paths[0], key, paths[1], certificate, report);
+    X509_free(before);
     X509_free(certificate);
     EVP_PKEY_free(key);
     X509_free(ca);
@@ -462,8 +489,8 @@ static enum status certificate_exchange(const char *path, X509 *certificate, str
     return STATUS_OK;
 }
 
-enum status certificate_renew_node(const char *dir, uint32_t node_id, char *error,
-                                   size_t error_size)
+enum status certificate_renew_node(const char *dir, uint32_t node_id, const char *const *hosts,
+                                   uint32_t hosts_count, char *error, size_t error_size)
 {
     assert(dir != NULL);
     assert(node_id >= 1 && node_id <= NODE_ID_MAX);
@@ -478,12 +505,15 @@ enum status certificate_renew_node(const char *dir, uint32_t node_id, char *erro
     X509 *before = NULL;
     EVP_PKEY *ca_key = NULL;
     EVP_PKEY *key = NULL;
-    enum status status = pair_read(paths[1], paths[0], &before, &key, report);
+    enum status status = hosts_check(dir, hosts, hosts_count, report);
+    if (status == STATUS_OK) {
+        status = pair_read(paths[1], paths[0], &before, &key, report);
+    }
     if (status == STATUS_OK) {
         status = pair_read(paths[2], paths[3], &ca, &ca_key, report);
     }
     if (status == STATUS_OK) {
-        X509 *fresh = node_certificate_make(key, ca, ca_key, node_id, before, NULL, 0);
+        X509 *fresh = node_certificate_make(key, ca, ca_key, node_id, before, hosts, hosts_count);
         status = fresh == NULL ? report_openssl(report, paths[1])
                                : certificate_exchange(paths[1], fresh, report);
         X509_free(fresh);

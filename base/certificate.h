@@ -20,7 +20,8 @@ enum status MUST_CHECK certificate_make_ca(const char *dir, char *error, size_t 
  * Writes DIR/node<ID>.pem and DIR/node<ID>.key (mode 0600), signed by DIR/ca.key: SAN =
  * URI:urn:payledger:node:<ID>, DNS:localhost, IP:127.0.0.1, IP:::1 and the given hosts (DNS names
  * or IP addresses, at most CERTIFICATE_HOSTS_MAX). Good for server and client side. node_id is 1 to
- * NODE_ID_MAX. Errors as above, and STATUS_INVALID or STATUS_LIMIT for the hosts.
+ * NODE_ID_MAX. Errors as above, and STATUS_INVALID or STATUS_LIMIT for the hosts. In the place of
+ * one that was revoked it has the names of that one, too.
  */
 enum status MUST_CHECK certificate_make_node(const char *dir, uint32_t node_id,
                                              const char *const *hosts, uint32_t hosts_count,
@@ -28,10 +29,12 @@ enum status MUST_CHECK certificate_make_node(const char *dir, uint32_t node_id,
 
 /*
  * Writes DIR/node<ID>.pem anew, in one step: good from now on for as long as a new one, with the
- * same key and the same names, signed by DIR/ca.key. Errors as above; the old one stays then.
+ * same key, the same names and these hosts, signed by DIR/ca.key. Errors as above; the old one
+ * stays then.
  */
-enum status MUST_CHECK certificate_renew_node(const char *dir, uint32_t node_id, char *error,
-                                              size_t error_size);
+enum status MUST_CHECK certificate_renew_node(const char *dir, uint32_t node_id,
+                                              const char *const *hosts, uint32_t hosts_count,
+                                              char *error, size_t error_size);
 
 /*
  * Adds the key of DIR/node<ID>.pem to DIR/revoked (revoked.h), and renames the node's two files to

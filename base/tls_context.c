@@ -235,6 +235,19 @@ uint32_t tls_context_node(const struct tls_context *context)
     return own == NULL ? 0 : tls_certificate_node(own);
 }
 
+bool tls_certificate_names(X509 *certificate, const char *host)
+{
+    const int found = X509_check_ip_asc(certificate, host, 0); /* below 0: it is no address */
+    return found >= 0 ? found == 1
+                      : X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
+                                        NULL) == 1;
+}
+
+bool tls_context_names(const struct tls_context *context, const char *host)
+{
+    return tls_certificate_names(SSL_CTX_get0_certificate(context->ssl), host);
+}
+
 struct digest tls_context_key(const struct tls_context *context)
 {
     return tls_certificate_key(SSL_CTX_get0_certificate(context->ssl));

@@ -31,5 +31,7 @@ uint32_t tls_certificate_node(const X509 *certificate);
 
 /* SHA-256 of its public key. */
 struct digest tls_certificate_key(const X509 *certificate);
+/* Would a client that asks for this DNS name or IP address find it there? */
+bool tls_certificate_names(X509 *certificate, const char *host);
 
 #endif

@@ -146,7 +146,15 @@ enum client_exit pki_init_run(struct console *console)
 static enum client_exit renew(struct console *console, const char *dir, uint64_t node)
 {
     char error[1024] = "";
-    if (certificate_renew_node(dir, (uint32_t)node, error, sizeof(error)) != STATUS_OK) {
+    const struct pki pki = {.dir = dir, .nodes_count = NODE_ID_MAX};
+    const char *hosts[PKI_HOSTS_MAX];
+    uint32_t count = 0;
+    const enum client_exit end = hosts_of(console, &pki, node, hosts, &count);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    if (certificate_renew_node(dir, (uint32_t)node, hosts, count, error, sizeof(error)) !=
+        STATUS_OK) {
         (void)console_fail(console, "%s", error);
         return CLIENT_REFUSED;
     }

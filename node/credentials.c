@@ -55,6 +55,8 @@ static bool files_check(const struct config *config, bool strictly, struct tls_e
     const struct tls_ends found = tls_context_ends(context);
     const struct digest key = tls_context_key(context);
     const char *objection = strictly ? tls_context_objection(context) : NULL;
+    const char *host = config_self(config)->client_host;
+    const bool names_host = tls_context_names(context, host);
     tls_context_close(context);
     if (objection != NULL) {
         log_error(PART, "%s: is refused by who trusts %s: %s", config->tls_cert, config->tls_ca,
@@ -73,6 +75,12 @@ static bool files_check(const struct config *config, bool strictly, struct tls_e
         log_error(PART, "%s: is the certificate of node %u, and this is node %u", config->tls_cert,
                   named, self);
         return false;
+    }
+    if (config->tls_clients && !names_host) { /* no error: clients may know it by another name */
+        log_warn(PART,
+                 "%s: does not name %s, so clients refuse it there: `payledger pki renew --dir DIR "
+                 "--node %u --host %u=%s`",
+                 config->tls_cert, host, self, self, host);
     }
     key_check(config->tls_key);
     *ends = found;

@@ -77,6 +77,29 @@ async def a_node_that_waits_learns_of_others_by_a_reload(run):
 
 
 @case(30)
+async def a_certificate_gains_names_and_a_new_key_keeps_them(run):
+    cluster = run.cluster(tls=True)
+    cluster.format(1)
+    port = cluster.nodes[1].client_port
+
+    def named(host):
+        text = cluster.config_text().replace(f"127.0.0.1:{port}", f"{host}:{port}")
+        status, said = tested(cluster, 1, cluster.write_config(text, cluster.config + ".other"))
+        assert status == 0, said
+        return f"--host 1={host}" not in said
+    hosts = ("10.1.2.3", "pay.example")
+    for host in hosts:
+        assert not named(host)
+        cluster.tool("pki", "renew", "--dir", cluster.pki, "--node", "1", "--host", f"1={host}")
+    assert all(map(named, hosts))
+    done = cluster.tool("pki", "renew", "--dir", cluster.pki, "--host", "1=a,b", check=False)
+    assert done.returncode != 0 and "neither a DNS name" in done.stderr, done
+    cluster.tool("pki", "revoke", "--dir", cluster.pki, "--node", "1")
+    cluster.tool("pki", "add", "--dir", cluster.pki, "--nodes", "1", "--host", "1=new.example")
+    assert all(map(named, (*hosts, "new.example")))
+
+
+@case(30)
 async def the_files_of_a_node_are_tested(run):
     cluster = run.cluster()
     cluster.format(1, 2)

@@ -177,12 +177,12 @@ static void test_nothing_is_overwritten(void **state)
 static void test_a_renewed_certificate_keeps_key_and_names(void **state)
 {
     static const char *const hosts[] = {"bank.example"};
-    check_status(certificate_renew_node(*state, 7, error, sizeof error), STATUS_IO);
+    check_status(certificate_renew_node(*state, 7, NULL, 0, error, sizeof error), STATUS_IO);
     check_ok(certificate_make_ca(*state, error, sizeof error));
     check_ok(certificate_make_node(*state, 7, hosts, 1, error, sizeof error));
     check_ok(certificate_make_node(*state, 8, NULL, 0, error, sizeof error));
     X509 *before = certificate_read(*state, "node7.pem");
-    check_ok(certificate_renew_node(*state, 7, error, sizeof error));
+    check_ok(certificate_renew_node(*state, 7, NULL, 0, error, sizeof error));
     X509 *after = certificate_read(*state, "node7.pem");
     X509 *ca = certificate_read(*state, "ca.pem");
     assert_int_equal(EVP_PKEY_eq(X509_get0_pubkey(before), X509_get0_pubkey(after)), 1);
@@ -197,7 +197,7 @@ static void test_a_renewed_certificate_keeps_key_and_names(void **state)
     path_make(from, *state, "node8.key");
     path_make(to, *state, "node7.key");
     assert_int_equal(rename(from, to), 0);
-    check_status(certificate_renew_node(*state, 7, error, sizeof error), STATUS_TLS);
+    check_status(certificate_renew_node(*state, 7, NULL, 0, error, sizeof error), STATUS_TLS);
     assert_non_null(strstr(error, "/node7.key: is not the key of node7.pem"));
     X509 *still = certificate_read(*state, "node7.pem");
     assert_int_equal(X509_cmp(still, after), 0);
