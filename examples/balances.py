@@ -29,7 +29,8 @@ def events(node, cursor):
     request = urllib.request.Request(url, headers=LOGIN)
     with urllib.request.urlopen(request, timeout=SILENCE_S) as answer:
         for line in answer:
-            yield json.loads(line)
+            if line.endswith(b"\n"):  # else the connection broke in it: the next one has it whole
+                yield json.loads(line)
 
 
 def keep(database, event):

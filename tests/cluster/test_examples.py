@@ -1,5 +1,6 @@
 """What examples/ promises: the programs there work as they stand, whatever ends meanwhile."""
 import asyncio
+import json
 import os
 import sqlite3
 import subprocess
@@ -66,6 +67,28 @@ async def a_copy_of_the_balances(run):
                     copy.kill()
         state = await client.call("account.get", {"id": alice})
         assert balance(path, alice) == state["posted"] == "876", state
+
+
+@case()
+async def a_stream_may_break_in_a_line(_run):
+    def event(seq):
+        leg = {"debit": "bank", "credit": "bob", "credit_balance": str(seq), "currency": "EUR"}
+        return json.dumps({"cursor": str(seq), "type": "payment.posted", "legs": [leg]}) + "\n"
+
+    async def node(reader, writer):
+        again = b"cursor=1 " in await reader.readuntil(b"\r\n\r\n")
+        body = event(2) if again else event(1) + event(2)[:30]
+        writer.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + body.encode())
+        writer.close()
+    async with await asyncio.start_server(node, "127.0.0.1", 0) as server:
+        address = f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
+        with tempfile.TemporaryDirectory() as folder:
+            path = os.path.join(folder, "balances.db")
+            with subprocess.Popen(example("balances.py", path, address)) as copy:
+                try:
+                    await reaches(path, "bob", "2")
+                finally:
+                    copy.kill()
 
 
 async def half_an_answer(reader, writer):
