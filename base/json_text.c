@@ -76,6 +76,22 @@ uint32_t json_utf8_character(const char *at, const char *end, size_t *size)
     return character;
 }
 
+bool json_is_control(uint32_t character)
+{
+    static const struct {
+        uint32_t first, last;
+    } spans[] = {
+        {0x00, 0x1F},     {0x7F, 0x9F},     {0x061C, 0x061C},
+        {0x200E, 0x200F}, {0x2028, 0x202E}, {0x2066, 0x2069},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(spans); i++) {
+        if (character >= spans[i].first && character <= spans[i].last) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool json_utf8_valid(struct text text)
 {
     const char *at = text.data;

@@ -22,6 +22,9 @@ size_t json_utf8_sequence(const char *at, const char *end);
 /* The character at `at` of a text that is well-formed; *size is its bytes. */
 uint32_t json_utf8_character(const char *at, const char *end, size_t *size);
 
+/* Whether it acts on others: Unicode's categories Cc, Zl and Zp, and the property Bidi_Control. */
+bool json_is_control(uint32_t character);
+
 /*
  * The escape that starts with the backslash at `at`: its length in the source and the character it
  * stands for. 0 where it is none, or where it stands for U+0000 or half a surrogate pair.

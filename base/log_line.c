@@ -58,26 +58,32 @@ static bool put_text(struct line *line, const char *text)
     return put(line, text, strlen(text));
 }
 
+/* Not a control character, nor a byte that is no UTF-8: terminals take some of those for one. */
+static bool is_shown(const char *at, const char *end, size_t *size)
+{
+    if ((unsigned char)*at >= 0x80 && json_utf8_sequence(at, end) == 0) {
+        *size = 1;
+        return false;
+    }
+    return !json_is_control(json_utf8_character(at, end, size));
+}
+
 /* Between quotes, as JSON has it; what does not fit is cut. The closing quote has room. */
 static void put_quoted(struct line *line, struct text text)
 {
     const char *end = text.data + text.size;
     bool fits = put_text(line, "\"");
     for (const char *at = text.data; fits && at < end;) {
-        const size_t sequence = json_utf8_sequence(at, end);
-        const unsigned char byte = (unsigned char)*at;
-        char escaped[8];
-        if (sequence > 0) {
-            fits = put(line, at, sequence);
-        } else if (byte == '"' || byte == '\\') {
-            (void)snprintf(escaped, sizeof escaped, "\\%c", byte);
-            fits = put_text(line, escaped);
-        } else if (byte >= ' ' && byte < 0x7f) {
-            fits = put(line, at, 1);
-        } else {
+        size_t size = 0;
+        if (!is_shown(at, end, &size)) {
             fits = put_text(line, "?");
+        } else if (*at == '"' || *at == '\\') {
+            const char escaped[] = {'\\', *at};
+            fits = put(line, escaped, sizeof escaped);
+        } else {
+            fits = put(line, at, size);
         }
-        at += sequence > 0 ? sequence : 1;
+        at += size;
     }
     line->bytes[line->size++] = '"';
 }
@@ -114,10 +120,9 @@ static size_t line_end(struct line *line, bool json)
 
 static void clean(char *bytes, size_t size)
 {
-    for (size_t i = 0; i < size; i++) {
-        const unsigned char byte = (unsigned char)bytes[i];
-        if (byte < 0x20 || byte == 0x7f) {
-            bytes[i] = '?';
+    for (size_t i = 0, step = 0; i < size; i += step) {
+        if (!is_shown(bytes + i, bytes + size, &step)) {
+            memset(bytes + i, '?', step);
         }
     }
 }

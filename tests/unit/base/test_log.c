@@ -89,12 +89,24 @@ static void log_foreign(void)
     log_warn("gateway", "bad name=%s", "x\n2026 error core: forged\x1b[31m\r\t\x7f");
 }
 
+/* CSI as a character and as a byte, a line separator, a change of direction; and a letter. */
+static void log_foreign_unicode(void)
+{
+    const char *text = "\xc2\x9b \x9b \xe2\x80\xa8 \xe2\x80\x8f \xc3\xa4";
+    const struct log_field field = {.name = "rpc", .value = text_of(text)};
+    log_warn("gateway", "%s", text);
+    log_fields(LOG_WARN, "request", &field, 1);
+}
+
 static void test_foreign_text_stays_on_its_line(void **state)
 {
     (void)state;
     char text[4096];
     assert_int_equal(captured(log_foreign, text, sizeof text), 0);
     assert_string_equal(text + 24, " warn  gateway: bad name=x?2026 error core: forged?[31m???\n");
+    assert_int_equal(captured(log_foreign_unicode, text, sizeof text), 0);
+    assert_non_null(strstr(text, "gateway: ?? ? ??? ??? \xc3\xa4\n"));
+    assert_non_null(strstr(text, "request: rpc=\"? ? ? ? \xc3\xa4\"\n"));
 }
 
 static void log_long(void)
