@@ -40,11 +40,21 @@ enum method_kind {
     METHOD_COUNT
 };
 
-/* Whom a request is about, for its line in the log: a payment with its first leg, or an account. */
+/* For a request's line in the log (gateway/request_about.h). */
 struct request_about {
+    enum code refusal; /* payment.batch: of the item that the rest is about */
     struct uuid payment;
     uint8_t accounts_size[2];
     char accounts[2][ACCOUNT_ID_BYTES_MAX];
+};
+
+/* What an answer has refused. */
+struct refusals {
+    uint32_t items; /* payment.batch: how many, by whomever */
+    enum code code; /* of the one by the ledger that the log tells; CODE_OK: none */
+    bool recorded;
+    uint32_t command; /* its index in the request form */
+    uint32_t leg;
 };
 
 enum { TRACE_BYTES = 16 }; /* "99999-1f3a9c07" and its terminator */
@@ -67,7 +77,7 @@ struct rpc_request {
     struct members_wish members; /* cluster.add, cluster.remove, cluster.lead */
     uint32_t items_count;        /* payment.batch: all items, refused ones included */
     uint32_t refused_count;      /* payment.batch, independent: items refused by the parser */
-    uint32_t items_refused;      /* payment.batch, once answered: by whomever */
+    struct refusals refusals;    /* once answered */
     bool brief;                  /* payment.batch: the answer names refusals only */
     bool terse;                  /* payment.batch: results are shown in few words */
     bool waits;                  /* event.list: answered once there is an event */
@@ -99,7 +109,7 @@ struct call {
     uint64_t deadline_ns; /* monotonic */
     struct sender sender; /* of its commands: who has logged in */
     /* the question */
-    struct buffer request;       /* CALL_EXECUTE: request form */
+    struct buffer request;       /* CALL_EXECUTE: request form; it comes back with outcomes */
     struct query query;          /* CALL_READ, CALL_SCAN */
     struct event_filter *filter; /* that the query has; NULL: none */
     enum read_mode read_mode;

@@ -3,9 +3,8 @@
  */
 #include "base/check.h"
 #include "gateway/method_table.h"
+#include "gateway/request_about.h"
 #include "ledger/rule.h"
-
-#include <string.h>
 
 /* ---- results -------------------------------------------------------------------------------- */
 
@@ -127,28 +126,6 @@ static enum code fields_parse(const struct value *params, struct command *comman
     return fields.code;
 }
 
-static void about_account(struct request_about *about, int side, struct text account)
-{
-    assert(account.size <= ACCOUNT_ID_BYTES_MAX);
-    about->accounts_size[side] = (uint8_t)account.size;
-    memcpy(about->accounts[side], account.data, account.size);
-}
-
-static void about_fill(struct request_about *about, const struct command *command)
-{
-    const struct command_row *row = command_row(command->kind);
-    if (row->shown == SHOWN_ACCOUNT) {
-        about_account(about, 0, field_text(&row->fields[0], &command->payment));
-    } else if (row->shown == SHOWN_PAYMENT) {
-        const struct payment *payment = &command->payment;
-        about->payment = payment->id;
-        if (!payment_follows(payment)) {
-            about_account(about, 0, payment->legs[0].debit.text);
-            about_account(about, 1, payment->legs[0].credit.text);
-        }
-    }
-}
-
 static enum code command_parse(const struct value *params, struct call *call, bool *immediate,
                                struct failure *failure)
 {
@@ -160,9 +137,12 @@ static enum code command_parse(const struct value *params, struct call *call, bo
     command.sender = call->sender;
     const enum code code = fields_parse(params, &command, failure, metadata);
     if (code != CODE_OK) {
+        if (command.kind == COMMAND_PAYMENT) {
+            about_malformed(&call->rpc.about, params, failure);
+        }
         return code;
     }
-    about_fill(&call->rpc.about, &command);
+    about_command(&call->rpc.about, &command, 0);
     call->kind = CALL_EXECUTE;
     request_write_head(&call->request, REQUEST_SINGLE, 1);
     command_write(&call->request, &command);

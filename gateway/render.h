@@ -15,8 +15,8 @@ void render_failure(const struct rpc_request *request, const struct failure *fai
 
 /* What a reply says, for counting. */
 struct told {
-    enum code code;         /* CODE_OK: a result */
-    uint32_t items_refused; /* payment.batch */
+    enum code code; /* CODE_OK: a result */
+    struct refusals refusals;
 };
 
 /* A code without more to say (overloaded, shutting_down ...). */

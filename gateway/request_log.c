@@ -5,6 +5,7 @@
 #include "base/key.h"
 #include "base/log.h"
 #include "gateway/method.h"
+#include "gateway/request_about.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -37,19 +38,21 @@ void request_log_init(struct request_log *log, uint32_t node, uint32_t lines_max
 }
 
 /* Takes a place in this second. Two threads that begin one together may give it a line more. */
-static bool line_take(struct request_log *log, uint64_t now_ms, bool is_error)
+static bool line_take(struct request_log *log, const struct session *session, bool is_error)
 {
+    struct log_allowance *allowance =
+        session->login.refusal == CODE_OK ? &log->admitted : &log->strangers;
     const uint32_t lines_max = atomic_load_explicit(&log->lines_max, memory_order_relaxed);
-    const uint64_t second = now_ms / 1000;
-    if (atomic_load_explicit(&log->second, memory_order_relaxed) != second) {
-        atomic_store_explicit(&log->second, second, memory_order_relaxed);
-        atomic_store_explicit(&log->lines, 0, memory_order_relaxed);
+    const uint64_t second = session->worker->now_ms / 1000;
+    if (atomic_load_explicit(&allowance->second, memory_order_relaxed) != second) {
+        atomic_store_explicit(&allowance->second, second, memory_order_relaxed);
+        atomic_store_explicit(&allowance->lines, 0, memory_order_relaxed);
     }
-    const uint32_t lines = atomic_load_explicit(&log->lines, memory_order_relaxed);
+    const uint32_t lines = atomic_load_explicit(&allowance->lines, memory_order_relaxed);
     if (lines >= (is_error ? lines_max : (lines_max + 1) / 2)) {
         return false;
     }
-    atomic_fetch_add_explicit(&log->lines, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&allowance->lines, 1, memory_order_relaxed);
     return true;
 }
 
@@ -61,12 +64,18 @@ static void trace_give(struct request_log *log, struct rpc_request *request)
 
 void request_trace(struct session *session, struct rpc_request *request, enum code code)
 {
-    struct gateway_worker *worker = session->worker;
-    struct request_log *log = worker->options->request_log;
+    struct request_log *log = session->worker->options->request_log;
     request->trace[0] = '\0';
     if (log != NULL && is_failure(code) && log_takes(is_grave(code) ? LOG_WARN : LOG_INFO) &&
-        line_take(log, worker->now_ms, true)) {
+        line_take(log, session, true)) {
         trace_give(log, request);
+    }
+}
+
+void request_forget(const struct session *session, struct call *call)
+{
+    if (session_write_full(session) || !list_empty(&session->answered)) {
+        buffer_deinit(&call->request);
     }
 }
 
@@ -108,9 +117,9 @@ static struct text account_of(const struct request_about *about, int side)
 
 /* What the request was about, as far as it was understood. */
 static void about_add(struct fields_list *list, const struct rpc_request *request,
-                      const struct call *call, char uuid[UUID_TEXT_BYTES])
+                      const struct call *call, const struct request_about *about,
+                      char uuid[UUID_TEXT_BYTES])
 {
-    const struct request_about *about = &request->about;
     const struct uuid *payment = &about->payment;
     const bool reads = call != NULL && call->kind != CALL_EXECUTE;
     if (reads && uuid_valid(&call->query.id)) {
@@ -120,7 +129,8 @@ static void about_add(struct fields_list *list, const struct rpc_request *reques
         uuid_format(payment, uuid);
         add(list, "payment", text_of(uuid), false);
     }
-    const bool pays = request->has_method && request->method == (enum method_kind)COMMAND_PAYMENT;
+    const bool pays = request->items_count > 0 ||
+                      (request->has_method && request->method == (enum method_kind)COMMAND_PAYMENT);
     add(list, pays ? "debit" : "account", account_of(about, 0), false);
     add(list, "credit", account_of(about, 1), false);
     if (reads) {
@@ -142,6 +152,12 @@ static enum log_level level_of(const struct rpc_request *request, const struct c
         return LOG_WARN;
     }
     return code == CODE_OK && is_watching(request, call) ? LOG_DEBUG : LOG_INFO;
+}
+
+/* A batch without one item fit to be sent has no call. */
+static uint32_t items_refused(const struct rpc_request *request)
+{
+    return request->refusals.items > 0 ? request->refusals.items : request->refused_count;
 }
 
 static void line_write(enum log_level level, const struct session *session,
@@ -167,11 +183,15 @@ static void line_write(enum log_level level, const struct session *session,
         add(&list, "user", text_of(session->login.who.id), false);
     }
     add(&list, "from", text_of(stream_peer_address(session->stream)), false);
-    about_add(&list, request, call, uuid);
+    const struct request_about about = call == NULL ? request->about : about_answered(call);
     if (request->items_count > 0) {
         add_number(&list, "items", request->items_count, numbers[1]);
-        add_number(&list, "refused", request->items_refused, numbers[2]);
+        add_number(&list, "refused", items_refused(request), numbers[2]);
     }
+    if (about.refusal != CODE_OK) {
+        add(&list, "refusal", text_of(code_info(about.refusal)->name), false);
+    }
+    about_add(&list, request, call, &about, uuid);
     if (call != NULL && call->seq != 0) {
         add_number(&list, "seq", call->seq, numbers[3]);
     }
@@ -227,9 +247,9 @@ void request_told(struct session *session, struct rpc_request *request, const st
     if (log == NULL || !log_takes(level)) {
         return;
     }
-    const bool is_error = code != CODE_OK || request->items_refused > 0;
+    const bool is_error = code != CODE_OK || items_refused(request) > 0;
     if (request->trace[0] == '\0') {
-        if (!line_take(log, worker->now_ms, is_error)) {
+        if (!line_take(log, session, is_error)) {
             tally_add(&worker->tally.unlogged, 1);
             return;
         }

@@ -85,6 +85,10 @@ void job_answer(struct job *job)
     call->time_ns = request->time_ns;
     call->outcomes_count = request->outcomes_count;
     buffer_swap(&call->answer, &job->request.outcomes);
+    /* The log names the accounts of what was refused, which only the request has. */
+    atomic_fetch_sub(&job->admission->bytes, job->bytes.size);
+    buffer_deinit(&call->request);
+    buffer_swap(&call->request, &job->bytes);
     job_release_call(job, call);
 }
 

@@ -1,11 +1,13 @@
 """A line in the log for each request: what a customer reads out on the telephone is found."""
+import itertools
 import json
 import signal
 
-from book import Book
-from client import payment
+from book import Book, fresh
+from client import leg, legs_payment, payment
 from cluster import wait_until
 from harness import case
+from test_access import close, new_user, posted_code
 
 
 def lines(cluster, number, *parts):
@@ -31,6 +33,52 @@ async def a_failed_payment_is_found_by_its_account(run):
         assert not lines(cluster, asked, secret), secret
     # Only the node that was asked has it.
     assert not [one for one in cluster.nodes if one != asked and lines(cluster, one, poor)]
+
+
+@case()
+async def the_line_names_what_was_at_fault(run):
+    cluster = await run.started(nodes=1)
+    client = await run.client(cluster, 1)
+    book = await Book.make(client)
+    bank, poor, shop = book.bank, await book.customer(client), await book.customer(client)
+
+    async def told(method, params, one, *parts):
+        await client.reply(method, params)
+        found = await wait_until("the line", 10, lambda: found_by(cluster, 1, one["id"]))
+        assert len(found) == 1 and all(part in found[0] for part in parts), (parts, found)
+
+    def second_leg(amount):
+        return legs_payment(leg(bank, shop, 1), leg(poor, bank, amount))
+    at_fault = f" debit={poor} credit={bank}"
+    for amount, code in ((79, "insufficient_funds"), ("0.79", "amount_invalid")):
+        one = second_leg(amount)
+        await told("payment.create", one, one, f" code={code} ", at_fault)
+        for mode, results in itertools.product(("independent", "atomic"), ("all", "refused")):
+            one = second_leg(amount)
+            batch = {"mode": mode, "results": results, "items": [payment(bank, shop, 1), one]}
+            await told("payment.batch", batch, one, f"={code} ", at_fault)
+    one = payment(poor, bank, "0.79")
+    await told("payment.batch", {"mode": "independent", "items": [one]}, one,
+               " refused=1 refusal=amount_invalid ", at_fault)
+    # What is in no ledger goes before what is.
+    await client.call("session.login", {"key": new_user(cluster, fresh("u"), "--accounts", shop)})
+    one = payment(poor, bank, 1)
+    await told("payment.batch", {"mode": "independent", "items": [payment(shop, bank, 999), one]},
+               one, " refused=2 refusal=not_allowed ", at_fault)
+
+
+@case()
+async def strangers_use_up_only_their_own_lines(run):
+    cluster = await run.started(nodes=1, top="log_requests = 20")
+    close(cluster)
+    key = new_user(cluster, "reader", "--role", "read")
+    stranger = {"Content-Type": "application/json", "Authorization": "Bearer none"}
+    for _ in range(5):
+        cluster.http(1, "POST", "/v1", json.dumps([1] * 64), stranger)
+        one = payment("bank", "shop", 1)
+        assert await posted_code(cluster, 1, key, "payment.create", one) == (200, "not_allowed")
+        await wait_until("its line", 10, lambda one=one: found_by(cluster, 1, one["id"]))
+    assert await cluster.metric_sum("payledger_requests_unlogged_total") > 0
 
 
 async def found_by(cluster, number, *parts):
