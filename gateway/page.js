@@ -6,15 +6,29 @@ const byId = (id) => document.getElementById(id);
 /* Of who looks at the page, and nowhere but here: it is gone with the page. */
 let key = "";
 
+const SILENCE_MS = 3000; /* then the page no longer vouches for what it shows */
+const PATIENCE_MS = 15000; /* and then a request is given up */
+const SILENT = "It is silent; ask another node.";
+
+/* The answer and its text. A machine that freezes or loses its cable closes no connection. */
+async function get(path, options) {
+  try {
+    const response = await fetch(path, { ...options, signal: AbortSignal.timeout(PATIENCE_MS) });
+    return [response, await response.text()];
+  } catch (error) {
+    throw ["TimeoutError", "AbortError"].includes(error.name)
+      ? new Error(SILENT) : error;
+  }
+}
+
 /* The results in the order of the calls; an Error where one was refused. */
 async function ask(...calls) {
-  const response = await fetch("/v1", { method: "POST",
+  const [response, text] = await get("/v1", { method: "POST",
     headers: { "Content-Type": "application/json",
       ...(key && { Authorization: "Bearer " + key }) },
     body: JSON.stringify(calls.map(([method, params], id) =>
       ({ jsonrpc: "2.0", id, method, params }))) });
   byId("login").hidden = response.status !== 401;
-  const text = await response.text();
   if (response.status === 401) {
     throw Object.assign(new Error(key ? "This key is not accepted: log in with another."
       : "Log in with your key to see this cluster."), { needsKey: true });
@@ -37,9 +51,8 @@ let behindSeconds = 0;
 
 /* The page reads this node's own copy. A warning where that may be old, else "". */
 async function doubt() {
-  const response = await fetch("/readyz", { cache: "no-store" });
-  const text = (await response.text()).trim();
-  const why = response.status === 503 ? text
+  const [response, text] = await get("/readyz", { cache: "no-store" });
+  const why = response.status === 503 ? text.trim()
     : behindSeconds > 1 ? span(behindSeconds) + " behind the leader" : "";
   return why && "This may be out of date; compare with another node. This one is " + why + ".";
 }
@@ -131,8 +144,12 @@ const shown = new Map();
 function show(id, value, build) {
   const key = JSON.stringify(value);
   if (shown.get(id) !== key) {
+    const focused = byId(id).querySelector("a:focus");
     shown.set(id, key);
     byId(id).replaceChildren(...build(value));
+    const twin = focused && [...byId(id).querySelectorAll("a")]
+      .find((one) => one.hash === focused.hash);
+    if (twin) { twin.focus({ preventScroll: true }); }
   }
 }
 
@@ -217,7 +234,8 @@ const refusalHeads = ["time", "from", "to", "why", "payment"];
 async function refusalRows(events) {
   await learnScales(events.map((one) => one.error.data && one.error.data.currency));
   return events.map((one) => {
-    const leg = (one.legs || [])[0] || {};
+    const atFault = /^(?:legs|amounts)\[(\d+)\]/.exec(one.error.data.param || "");
+    const leg = (one.legs || [])[atFault ? atFault[1] : 0] || {};
     return [moment(one.time), leg.debit ? link("account", leg.debit) : "-",
       leg.credit ? link("account", leg.credit) : "-", reason(one.error),
       link("payment", one.id, one.reference || one.id)];
@@ -227,6 +245,9 @@ async function refusalRows(events) {
 async function showRefusals(answer) {
   const rows = await refusalRows(answer.events);
   byId("refused").hidden = false;
+  /* New rows would push away the one that somebody has reached by keyboard. */
+  byId("paused").hidden = byId("refusals").querySelector(":focus-visible") === null;
+  if (!byId("paused").hidden) { return; }
   show("refusals", answer.events.map((one) => one.seq), () =>
     [rows.length > 0 ? table(refusalHeads, rows) : make("p", {}, "None.")]);
 }
@@ -235,6 +256,7 @@ async function showRefusals(answer) {
 async function showOwn() {
   const page = await need("account.list", { limit: 25, stale: true });
   page.accounts.forEach((one) => scales.set(one.currency, one.scale));
+  document.title = "payledger";
   byId("about").textContent = "";
   byId("summary").className = "";
   show("summary", "You see your own accounts and payments.", (text) => [text]);
@@ -245,7 +267,17 @@ async function showOwn() {
     ...(more ? [make("p", { className: "soft" }, "Find the others by their ids.")] : [])]);
 }
 
+function showFailure(error) {
+  byId("summary").className = error.needsKey ? "" : "bad";
+  show("summary", (error.needsKey ? "" : "No answer from this node: ") + error.message,
+    (text) => [text]);
+  if (error.needsKey) { byId("about").textContent = ""; }
+  document.title = (error.needsKey ? "" : "! ") + document.title.replace(/^! /, "");
+  document.body.className = "old";
+}
+
 async function refresh() {
+  const silence = setTimeout(showFailure, SILENCE_MS, new Error(SILENT));
   try {
     const [status, totals, refusals] = await ask(["cluster.status", {}],
       ["ledger.totals", { stale: true }],
@@ -265,24 +297,41 @@ async function refresh() {
     show("doubt", await doubt(), (text) => [text]);
     document.body.className = "";
   } catch (error) {
-    byId("summary").className = error.needsKey ? "" : "bad";
-    show("summary", (error.needsKey ? "" : "No answer from this node: ") + error.message,
-      (text) => [text]);
-    if (error.needsKey) { byId("about").textContent = ""; }
-    document.body.className = "old";
+    showFailure(error);
   }
+  clearTimeout(silence);
   /* Such a user may have one request a second, and needs some for finding. */
   setTimeout(refresh, byId("own").hidden ? 1000 : 5000);
 }
 
 /* ---- finding ---- */
 
-const legRow = (leg) => [link("account", leg.debit), link("account", leg.credit),
-  money(leg.amount, leg.currency), money(leg.debit_balance, leg.currency),
-  money(leg.credit_balance, leg.currency)];
+/* With what captures or refunds took of each leg, where any did. */
+function legsTable(legs) {
+  const taken = ["captured", "refunded"].filter((name) => legs.some((leg) => leg[name]));
+  return table(["from", "to", ">amount", ...taken.map((name) => ">" + name),
+    ">payer's balance then", ">payee's balance then"], legs.map((leg) => [
+    link("account", leg.debit), link("account", leg.credit),
+    ...[leg.amount, ...taken.map((name) => leg[name] || "0"), leg.debit_balance, leg.credit_balance]
+      .map((amount) => money(amount, leg.currency))]));
+}
 
-const paymentRow = (payment) => [moment(payment.time), payment.kind || "payment", payment.status,
-  link("payment", payment.id)];
+/* A row for each leg. */
+const followerRows = (payment) => (payment.legs.length > 0 ? payment.legs : [{}]).map((leg) =>
+  [moment(payment.time), payment.kind, payment.status, leg.debit || "-", leg.credit || "-",
+    money(leg.amount, leg.currency), link("payment", payment.id, payment.reference)]);
+
+/* What followed a payment, newest first. Of a hold it is the capture that is refunded. */
+async function followers(id, page) {
+  const capture = page.payments.find((one) => one.kind === "capture" && one.status === "posted");
+  const pages = [...(capture ? [await need("payment.list", { original: capture.id, stale: true })]
+    : []), page];
+  const rows = pages.flatMap((one) => one.payments).flatMap(followerRows);
+  return rows.length === 0 ? [] : [make("h3", {}, "What followed, newest first"),
+    table(["time", "kind", "status", "from", "to", ">amount", "payment"], rows),
+    ...(pages.some((one) => one.cursor !== null) ? [make("p", {}, "These are the newest; ",
+      make("code", {}, "payledger payment get " + id), " has all.")] : [])];
+}
 
 function paymentSentence(payment) {
   const at = " at " + moment(payment.time);
@@ -308,16 +357,15 @@ async function showPayment(id) {
   const notes = [["reference", payment.reference], ["effective at", payment.effective_at],
     ["metadata", payment.metadata && JSON.stringify(payment.metadata)], ["seq", payment.seq],
     ["sent by", payment.by]];
-  const followed = after instanceof Error ? [] : after.payments;
+  const followed = after instanceof Error ? [] : await followers(id, after).catch((error) =>
+    [make("p", { className: "warn" }, "What followed could not be read: " + error.message)]);
   return [make("p", { className: payment.status === "refused" ? "bad" : "" },
     paymentSentence(payment)),
   ...(payment.original ? [make("p", {}, "It follows ", link("payment", payment.original))] : []),
-  table(["from", "to", ">amount", ">payer's balance then", ">payee's balance then"],
-    legs.map(legRow)),
+  legsTable(legs),
   ...notes.filter(([, value]) => value !== undefined).map(([name, value]) =>
     make("p", {}, make("span", { className: "soft" }, name + ": "), String(value))),
-  ...(followed.length > 0 ? [make("h3", {}, "What followed"),
-    table(["time", "kind", "status", "payment"], followed.map(paymentRow))] : [])];
+  ...followed];
 }
 
 /* As the account sees each of its legs. */
@@ -392,10 +440,11 @@ async function showAccount(id) {
     (page) => historyRows(account, page.payments), "payledger history " + id);
   const refusals = await paged("event.list", { ...newestRefusals, accounts: [id] }, refusalHeads,
     (page) => refusalRows(page.events), "payledger events --type payment.refused --account " + id);
-  const amount = (name) => money(account[name], account.currency);
-  return [make("p", {}, make("strong", {}, account.available === null ? "No limit"
-    : amount("available") + " available"), ", " + amount("posted") + " posted, " + amount("held")
-    + " held. The account is " + account.state + "."), make("h3", {}, "Payments, newest first"),
+  const amount = (name) =>
+    make("span", { className: "amount" }, money(account[name], account.currency));
+  return [make("p", {}, make("strong", {}, ...(account.available === null ? ["No limit"]
+    : [amount("available"), " available"])), ", ", amount("posted"), " posted, ", amount("held"),
+  " held. The account is " + account.state + "."), make("h3", {}, "Payments, newest first"),
   ...payments, make("h3", {}, "Refused, newest first"), ...refusals];
 }
 
@@ -425,6 +474,22 @@ async function follow() {
   }
 }
 
+/* Only who is paid keeps his reference, so no index has those of refusals: they are looked through,
+ * the newest first, for SEARCH_MS. Gives the refusal, or what to say of the search. */
+async function refusalOf(reference) {
+  const end = performance.now() + SEARCH_MS;
+  for (let cursor; ;) {
+    const page = await need("event.list", { ...newestRefusals, limit: 1000, stale: true,
+      ...(cursor && { cursor }) });
+    const refusal = page.events.find((one) => one.reference === reference);
+    cursor = page.cursor;
+    if (refusal || cursor === null) { return refusal || ""; }
+    if (performance.now() > end || !byId("own").hidden) { /* such a user may have a rate */
+      return "Of refused payments only the newest were looked at: find the payer\u2019s account. ";
+    }
+  }
+}
+
 async function find(text) {
   if (/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text)) {
     return "#payment/" + text.toLowerCase();
@@ -433,8 +498,12 @@ async function find(text) {
     ["payment.get", { reference: text, stale: true }]);
   if (!(account instanceof Error)) { return "#account/" + encodeURIComponent(text); }
   if (!(payment instanceof Error)) { return "#payment/" + payment.id; }
-  throw [account, payment].find((error) => (error.data || {}).retryable) || new Error(
-    "There is no payment, account or reference \u201c" + text + "\u201d. " + await doubt());
+  const unsure = [account, payment].find((error) => (error.data || {}).retryable);
+  if (unsure) { throw unsure; }
+  const refusal = await refusalOf(text);
+  if (refusal.id) { return "#payment/" + refusal.id; }
+  throw new Error("No payment, account or reference \u201c" + text + "\u201d was found. " + refusal
+    + await doubt());
 }
 
 byId("login").addEventListener("submit", (event) => {
@@ -444,18 +513,24 @@ byId("login").addEventListener("submit", (event) => {
   follow();
 });
 
+let finds = 0; /* one that takes long must not replace what was asked for later */
+
 byId("find").addEventListener("submit", (event) => {
   event.preventDefault();
   const text = byId("wanted").value.trim();
   if (text === "") { return; }
+  const note = (look, words) => {
+    byId("found").hidden = false;
+    byId("found").replaceChildren(make("p", { className: look, role: "alert" }, words));
+  };
+  const mine = ++finds;
+  note("soft", "Looking\u2026");
   find(text).then((hash) => {
+    if (mine !== finds) { return; }
     if (hash === location.hash) { return follow(); }
     location.hash = hash;
-  }).catch((error) => {
-    byId("found").hidden = false;
-    byId("found").replaceChildren(make("p", { className: "bad", role: "alert" }, error.message));
-  });
+  }).catch((error) => mine === finds && note("bad", error.message));
 });
-addEventListener("hashchange", follow);
+addEventListener("hashchange", () => { finds++; follow(); });
 follow();
 refresh();

@@ -77,6 +77,7 @@ bool route_page_policy(struct text page, char policy[ROUTE_POLICY_BYTES])
     assert(page.data != NULL && policy != NULL);
     size_t size = 0;
     return policy_append("default-src 'none'; frame-ancestors 'none'; base-uri 'none'; "
+                         "require-trusted-types-for 'script'; "
                          "form-action 'none'; img-src data:; connect-src 'self'; script-src",
                          &size, policy) &&
            hashes_append(page, "<script>", "</script>", &size, policy) &&

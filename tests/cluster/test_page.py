@@ -4,7 +4,7 @@ import contextlib
 import shutil
 
 from book import Book
-from client import payment
+from client import leg, legs_payment, new_id, payment
 from cluster import wait_until
 from harness import Skip, case
 from test_interop import Browser
@@ -121,6 +121,50 @@ async def it_finds_by_keyboard_alone(run):
         assert "not enough available: 50.00" in await show(TEXT.format("found"))
         await show("location.hash = '#payment/nothing'")
         await show.until("document.querySelector('#found .bad') !== null")
+        assert await show("try { document.body.innerHTML = '' } catch (error) { error.name }") \
+            == "TypeError", "no text becomes markup"
+        await refusals_are_found_and_stay(client, show, book, alice)
+        await what_became_of_a_hold(client, show, book, alice)
+
+
+async def find(show, text):
+    await show("document.getElementById('wanted').select()")
+    await show.type(text)
+    await show.key("Enter", 13)
+
+
+async def refusals_are_found_and_stay(client, show, book, shop):
+    poor = await book.customer(client)
+    one = legs_payment(leg(book.bank, shop, 1), leg(poor, shop, 79), reference="order 9")
+    await client.refused("payment.create", one, "insufficient_funds")
+    await show.until(f"{TEXT.format('refusals')}.includes('order 9')")
+    assert await show("document.querySelector('#refusals a').text") == poor, "the leg at fault"
+    await find(show, "order 9")
+    await show.until(f"{TEXT.format('found')}.includes('{one['id']}')")
+    await find(show, "order 10")
+    await show.until(f"{TEXT.format('found')}.startsWith('No payment, account or reference')")
+    await show("document.querySelector('#refusals a').focus()")
+    await show.key("Tab", 9)
+    await show.until("!document.getElementById('paused').hidden")
+    await client.refused("payment.create", payment(poor, shop, 1, reference="order 11"))
+    await show("window.turns = 0; new PerformanceObserver((seen) => turns += seen.getEntries()"
+               ".filter((one) => one.name.endsWith('/readyz')).length).observe({type: 'resource'})")
+    await show.until("turns >= 2")
+    assert await show("document.activeElement.text") == shop
+    await show("document.activeElement.blur()")
+    await show.until(f"{TEXT.format('refusals')}.includes('order 11')")
+
+
+async def what_became_of_a_hold(client, show, book, shop):
+    hold, capture = payment(book.bank, shop, 9000, hold_seconds=600), new_id()
+    await client.call("payment.create", hold)
+    await client.call("payment.create", {"id": capture, "capture": hold["id"], "amount": "4420"})
+    await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": "1234"})
+    await client.call("payment.list", {"original": capture})  # the file has it from now on
+    await show(f"location.hash = '#payment/{hold['id']}'")
+    await show.until(f"{TEXT.format('found')}.includes('then captured')")
+    found = await show(TEXT.format("found"))
+    assert found.count("44.20 ") == 2 and "12.34 " in found, found
 
 
 @case(120)
@@ -158,6 +202,11 @@ async def it_says_what_is_at_risk(run):
     async with page(cluster, address="#account/carol") as show:  # who comes after the error
         await show.until(f"{TEXT.format('found')}.includes('may be out of date')")
         await show.until(f"/unknown 0, others [1-9]/.test({TEXT.format('rates')})")
+        cluster.pause(first)  # as a machine that is gone: its connections stay
+        await show.until(f"{TEXT.format('summary')}.startsWith('No answer from this node')")
+        assert await show("document.body.className") == "old"
+        cluster.resume(first)
+        await show.until(f"{TEXT.format('summary')}.startsWith('Payments have stopped.')")
         cluster.kill(first)
         await show.until(f"{TEXT.format('summary')}.startsWith('No answer from this node')")
 

@@ -315,6 +315,7 @@ static void test_the_page_may_run_nothing_but_its_own(void **state)
     char policy[ROUTE_POLICY_BYTES];
     assert_true(route_page_policy(TEXT("<style></style><script>alert(1)</script>"), policy));
     check_contains(policy, "script-src 'sha256-bhHHL3z2vDgxUt0W3dWQOrprscmda2Y5pLsLg4GF+pI='");
+    check_contains(policy, "; require-trusted-types-for 'script';");
     check_contains(policy, "style-src 'sha256-47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU='");
     assert_false(route_page_policy(TEXT("<script>unfinished"), policy));
 }
