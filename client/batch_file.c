@@ -16,12 +16,16 @@ enum { ID_FIELD_BYTES = UUID_TEXT_BYTES + 16 };
 
 enum status batch_fail(struct batch_parser *parser, const char *format, ...)
 {
-    int used =
-        snprintf(parser->error, BATCH_ERROR_BYTES, "line %llu: ", (unsigned long long)parser->line);
-    assert(used > 0 && used < BATCH_ERROR_BYTES);
+    assert(parser->faults_count <= BATCH_FAULTS_MAX);
+    char *fault = parser->error + strlen(parser->error);
+    const int used =
+        snprintf(fault, BATCH_FAULT_BYTES, "%sline %llu: ", parser->faults_count > 0 ? "\n" : "",
+                 (unsigned long long)parser->line);
+    assert(used > 0 && used < BATCH_FAULT_BYTES);
+    parser->faults_count += 1;
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(parser->error + used, BATCH_ERROR_BYTES - (size_t)used, format, arguments);
+    (void)vsnprintf(fault + used, BATCH_FAULT_BYTES - (size_t)used, format, arguments);
     va_end(arguments);
     return STATUS_INVALID;
 }
@@ -39,6 +43,7 @@ enum status batch_own_id(struct batch_parser *parser, struct text id, struct bat
         return batch_fail(parser, "id '%.*s': must be a UUID", batch_shown(id), id.data);
     }
     if (parser->options->name != NULL) {
+        parser->hopeless = true;
         return batch_fail(parser, "the payment has an id, and --name would give it another. Send "
                                   "it as it was sent before, by its id or by --name: the other "
                                   "way pays it again");
@@ -49,6 +54,7 @@ enum status batch_own_id(struct batch_parser *parser, struct text id, struct bat
 enum status batch_content_begin(struct batch_parser *parser, uint32_t legs_count)
 {
     if (parser->options->name == NULL) {
+        parser->hopeless = true;
         return batch_fail(parser, "the payment has no id, so that sending the file again would pay "
                                   "again; give each payment an id, or none and --name NAME");
     }
@@ -248,14 +254,18 @@ static enum status line_read(struct batch_parser *parser)
     if (line_blank(parser->text)) {
         return STATUS_OK;
     }
-    const bool first = !parser->csv && parser->file->items_count == 0;
+    const bool first = !parser->begun;
+    parser->begun = true;
     const char *fault = first ? document_fault(parser->text) : NULL;
     if (fault != NULL) {
+        parser->hopeless = true;
         return batch_fail(parser, "%s", fault);
     }
     if (first && parser->text.data[0] != '{' && parser->text.data[0] != ' ') {
         parser->csv = true;
-        return batch_csv_head(parser);
+        const enum status status = batch_csv_head(parser);
+        parser->hopeless = status != STATUS_OK;
+        return status;
     }
     return parser->csv ? batch_csv_line(parser) : batch_json_line(parser);
 }
@@ -267,7 +277,8 @@ static enum status lines_read(struct batch_parser *parser, struct text bytes)
     size_t at =
         bytes.size >= mark.size && memcmp(bytes.data, mark.data, mark.size) == 0 ? mark.size : 0;
     enum status status = STATUS_OK;
-    while (status == STATUS_OK && at < bytes.size) {
+    while ((status == STATUS_OK || status == STATUS_INVALID) && !parser->hopeless &&
+           at < bytes.size) {
         const char *begin = bytes.data + at;
         const char *newline = memchr(begin, '\n', bytes.size - at);
         size_t size = newline != NULL ? (size_t)(newline - begin) : bytes.size - at;
@@ -275,9 +286,12 @@ static enum status lines_read(struct batch_parser *parser, struct text bytes)
         size -= size > 0 && begin[size - 1] == '\r' ? 1 : 0;
         parser->line += 1;
         parser->text = (struct text){begin, size};
+        if (parser->faults_count == BATCH_FAULTS_MAX) {
+            return batch_fail(parser, "from here on the file was not looked at");
+        }
         status = line_read(parser);
     }
-    return status;
+    return parser->faults_count > 0 ? STATUS_INVALID : status;
 }
 
 enum status batch_file_parse(struct batch_file *file, struct text bytes,

@@ -57,9 +57,16 @@ struct batch_options {
     void *data;
 };
 
-enum { BATCH_ERROR_BYTES = 512 };
+enum {
+    BATCH_FAULTS_MAX = 20, /* lines that are named at once: a screen, where a column is wrong */
+    BATCH_FAULT_BYTES = 512,
+    BATCH_ERROR_BYTES = (BATCH_FAULTS_MAX + 1) * BATCH_FAULT_BYTES
+};
 
-/* STATUS_INVALID: `error` names the line; STATUS_AGAIN: a callback said no; STATUS_NO_MEMORY. */
+/*
+ * STATUS_INVALID: `error` has a line for each line that is wrong; STATUS_AGAIN: a callback said no;
+ * STATUS_NO_MEMORY.
+ */
 enum status MUST_CHECK batch_file_parse(struct batch_file *file, struct text bytes,
                                         const struct batch_options *options,
                                         char error[BATCH_ERROR_BYTES]);

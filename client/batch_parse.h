@@ -18,6 +18,9 @@ struct batch_parser {
     uint64_t line;
     struct text text; /* the line, without its end */
     bool csv;
+    bool begun;    /* its form is known */
+    bool hopeless; /* the fault is the whole file's: each further line would have it, too */
+    uint32_t faults_count;
     uint32_t columns_count;
     uint8_t columns[CSV_FIELDS_MAX]; /* of the head: enum column */
     struct buffer unquoted;
@@ -28,7 +31,7 @@ struct batch_parser {
     char *error;
 };
 
-/* STATUS_INVALID, with the line and this sentence as the error. */
+/* STATUS_INVALID, and the line with this sentence is added to the error. */
 enum status batch_fail(struct batch_parser *parser, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -55,6 +55,7 @@ static void error_keep(struct batch_run *run, struct batch_outcome *outcome,
                      !text_equal(member_text(member(data, "original"), "status"), TEXT("refused"));
     outcome->rejected = text_equal(member_text(data, "code"), TEXT("not_approved")) &&
                         member_text(data, "by").size > 0;
+    outcome->conflicts = text_equal(member_text(data, "code"), TEXT("reference_conflict"));
     outcome->error = run->errors.size;
     write_bytes(&run->errors, source.data, source.size);
     outcome->error_size = run->errors.size - outcome->error;

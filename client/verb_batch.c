@@ -203,6 +203,7 @@ struct counts {
     uint64_t posted, posted_before, pending, holds, refused, refused_before, unknown, unsent;
     uint64_t refused_derived; /* of the refused ones: what --again tries */
     uint64_t taken;           /* and what must not be tried under another id */
+    uint64_t conflicts;       /* and what another id does not help */
 };
 
 static struct counts batch_count(const struct batch_run *run)
@@ -221,7 +222,9 @@ static struct counts batch_count(const struct batch_run *run)
         counts.unsent += outcome->state == BATCH_OPEN ? 1 : 0;
         counts.holds += batch_state_of_hold((enum batch_state)outcome->state) ? 1 : 0;
         counts.taken += refused && outcome->taken ? 1 : 0;
-        counts.refused_derived += refused && !outcome->taken && !outcome->rejected &&
+        counts.conflicts += refused && outcome->conflicts ? 1 : 0;
+        counts.refused_derived += refused && !outcome->taken && !outcome->conflicts &&
+                                          !outcome->rejected &&
                                           batch_file_item(run->file, i).derived
                                       ? 1
                                       : 0;
@@ -350,7 +353,15 @@ static void advice_print(const struct batch_run *run, const struct counts *count
         (void)fprintf(errors, "lines with idempotency_mismatch may be paid already, with other "
                               "fields or by another user: a new id or name would pay them again\n");
     }
-    if (counts->refused + counts->refused_before > counts->refused_derived + counts->taken) {
+    if (counts->conflicts > 0) {
+        (void)fprintf(
+            errors,
+            "lines with reference_conflict may be paid already: payledger payment get "
+            "REFERENCE. A payment keeps\nits reference when it is paid back: a line that is "
+            "to be paid beside it needs another one\n");
+    }
+    if (counts->refused + counts->refused_before >
+        counts->refused_derived + counts->taken + counts->conflicts) {
         (void)fprintf(errors, "an id that was refused stays refused: a line with an id of its own "
                               "needs a new one\n");
     }

@@ -165,6 +165,21 @@ async def what_was_refused_or_paid_back_may_be_edited(run):
 
 
 @case()
+async def what_was_paid_back_keeps_its_reference(run):
+    batch = Batch(await run.common()).setup()
+    head, reference = HEAD + ",reference", fresh("salary-")
+    batch.write(batch.row("5.00", tail="," + reference), head=head)
+    assert batch.send() == (1, 0, 0, 0)
+    batch.run("refund", reference)
+    batch.write(batch.row("5.50", tail="," + reference), head=head)
+    advice = batch.run("batch", batch.path, "--name", batch.name, status=REFUSED).stderr
+    assert "needs another one" in advice and "--again" not in advice, advice
+    batch.write(batch.row("5.50", tail=f",{reference} b"), head=head)
+    assert batch.send() == (1, 0, 0, 0)
+    assert batch.posted(batch.alice) == 550
+
+
+@case()
 async def the_file_of_before_an_edit_pays_nothing(run):
     """A refused line was lowered and paid; then somebody tries the first file again."""
     batch = Batch(await run.common()).setup()

@@ -354,11 +354,30 @@ static void test_errors_name_the_line(void **state)
     check_status(parse(text, "n"), STATUS_AGAIN);
 }
 
+static void test_all_wrong_lines_are_named_at_once(void **state)
+{
+    (void)state;
+    check_refused("debit,credit,amount,currency\na,b,5,EUR\na,b,5.00,EUR\na,b\n",
+                  "write 5.00\nline 4: 2 fields");
+    check_refused("{\"debit\":1}\nno head\n", "\nline 2: ");
+    /* What is wrong with all of them is said once. */
+    check_named("debit,credit,amount,currency\na,b,5.00,EUR\na,b,6.00,EUR\n", NULL, "no id");
+    assert_null(strchr(error, '\n'));
+    check_refused("debit,credit\na,b\n", "missing in the head");
+    assert_null(strchr(error, '\n'));
+    char many[64 + 4 * BATCH_FAULTS_MAX] = "debit,credit,amount,currency\n";
+    for (uint32_t i = 0; i < 2 * BATCH_FAULTS_MAX; i++) {
+        memcpy(many + strlen(many), "a\n", 3);
+    }
+    check_refused(many, "line 21: 1 fields, the head has 4\nline 22: from here on");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_csv_amounts_become_minor_units),
         cmocka_unit_test(test_json_lines_go_out_as_they_are),
+        cmocka_unit_test(test_all_wrong_lines_are_named_at_once),
         cmocka_unit_test(test_an_id_of_null_is_none),
         cmocka_unit_test(test_a_line_is_known_by_what_it_pays),
         cmocka_unit_test(test_equal_lines_are_numbered),
