@@ -2,14 +2,18 @@
 import json
 import os
 import re
+import shlex
+import textwrap
 
 from harness import CASES, TREE, Skip, case
 from schema import call_fault, document_faults
+from test_cli import pay_tool
 
 PATH = os.path.join(TREE, "docs", "protocol.md")
 COOKBOOK = os.path.join(TREE, "docs", "cookbook.md")
 ERRORS = os.path.join(TREE, "base", "errors.def")
 BLOCK = re.compile(r"^```json (request|reply)\n(.*?)^```", re.MULTILINE | re.DOTALL)
+COMMAND = re.compile(r"^(?:((?:    debit,.*\n)(?:    .+\n)+)\n)?    payledger (.*)$", re.MULTILINE)
 ANY = "..."
 
 
@@ -68,14 +72,31 @@ def described_fault(document, request, reply):
     return call_fault(document, json.loads(request), reply["result"])
 
 
-async def replay(run, path):
-    """Sends a document's requests to a new cluster, and compares what comes with what it shows."""
+def commands(text):
+    """[(line, the CSV that stands before it or None, words)]: the command lines in their order."""
+    return [(text.count("\n", 0, found.start()) + 1, found.group(1), shlex.split(found.group(2)))
+            for found in COMMAND.finditer(text)]
+
+
+def command_run(cluster, csv, words):
+    if csv:
+        with open(os.path.join(cluster.dir, words[1]), "w", encoding="utf-8") as file:
+            file.write(textwrap.dedent(csv))
+    pay_tool(cluster, *words)
+
+
+async def replay(run, path, typed=()):
+    """Sends a document's requests to a new cluster, and compares what comes with what it shows.
+    The commands of `typed` are run where they stand between them."""
     pairs = examples(document_text(path))
     cluster = await run.started()
     client = await run.client(cluster, 1)
     document = await client.call("rpc.discover")
     problems = document_faults(document)
+    typed = list(typed)
     for line, request, wanted in pairs:
+        while typed and typed[0][0] < line:
+            command_run(cluster, *typed.pop(0)[1:])
         before = len(client.strays)
         await client.socket.send(request.strip())
         got = await client.stray(before, 10)
@@ -84,7 +105,7 @@ async def replay(run, path):
             where = f"{os.path.relpath(path, TREE)}:{line}"
             problems.append(f"{where}: {wrong}\n    {json.dumps(got)[:400]}")
     run.note(f"{len(pairs)} examples")
-    assert len(pairs) > 15, "the examples were not found"
+    assert len(pairs) > 15 and not typed, "the examples were not found"
     assert not problems, "\n".join(problems)
 
 
@@ -95,7 +116,7 @@ async def examples_are_true(run):
 
 @case(60)
 async def recipes_are_true(run):
-    await replay(run, COOKBOOK)
+    await replay(run, COOKBOOK, commands(document_text(COOKBOOK)))
 
 
 @case()
