@@ -5,7 +5,6 @@
  */
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/normal_form.h"
 #include "client/amount.h"
 #include "client/identifier.h"
 #include "client/table.h"
@@ -89,25 +88,18 @@ static enum client_exit follow_read(struct console *console, struct follow *foll
 
 static enum client_exit follow_write(struct console *console, const struct follow *follow)
 {
-    const char *reference = args_value(&console->args, "--reference", 0);
-    if (reference != NULL && !json_utf8_valid(text_of(reference))) {
-        return console_usage(console, "--reference: must be UTF-8");
-    }
-    char form[3 * NORMAL_FORM_BYTES_MAX];
     struct json_writer writer = console_params(console);
     uuid_write(&writer, "id", &follow->id);
     uuid_write(&writer, console->verb->name, &follow->original);
     if (follow->has_money) {
         json_field_u128(&writer, "amount", follow->money.minor);
     }
-    if (reference != NULL) {
-        json_field_text(&writer, "reference", normal_form_of(text_of(reference), form));
-    }
+    const enum client_exit end = notes_write(console, &writer);
     if (args_has(&console->args, "--force")) {
         json_field_boolean(&writer, "force", true);
     }
     json_object_close(&writer);
-    return CLIENT_DONE;
+    return end;
 }
 
 /* The money that moved: a line for each leg. */

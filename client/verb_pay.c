@@ -68,13 +68,11 @@ static bool metadata_valid(const char *metadata)
     return valid;
 }
 
-static enum client_exit pay_write(struct console *console, const struct pay *pay)
+enum client_exit notes_write(struct console *console, struct json_writer *writer)
 {
     const struct args *args = &console->args;
     const char *reference = args_value(args, "--reference", 0);
     const char *metadata = args_value(args, "--metadata", 0);
-    char id[UUID_TEXT_BYTES];
-    uuid_format(&pay->id, id);
     if (metadata != NULL && !metadata_valid(metadata)) {
         return console_usage(console, "--metadata %.80s: must be a JSON object of at most %d bytes",
                              metadata, METADATA_BYTES_MAX);
@@ -82,6 +80,22 @@ static enum client_exit pay_write(struct console *console, const struct pay *pay
     if (reference != NULL && !json_utf8_valid(text_of(reference))) {
         return console_usage(console, "--reference: must be UTF-8");
     }
+    if (reference != NULL) {
+        char form[3 * NORMAL_FORM_BYTES_MAX];
+        json_field_text(writer, "reference", normal_form_of(text_of(reference), form));
+    }
+    if (metadata != NULL) {
+        json_key(writer, "metadata");
+        json_raw(writer, text_of(metadata));
+    }
+    return CLIENT_DONE;
+}
+
+static enum client_exit pay_write(struct console *console, const struct pay *pay)
+{
+    const struct args *args = &console->args;
+    char id[UUID_TEXT_BYTES];
+    uuid_format(&pay->id, id);
     struct json_writer writer = console_params(console);
     json_field_string(&writer, "id", id);
     json_field_string(&writer, "debit", pay->from);
@@ -91,13 +105,9 @@ static enum client_exit pay_write(struct console *console, const struct pay *pay
     if (pay->hold_seconds > 0) {
         json_field_unsigned(&writer, "hold_seconds", pay->hold_seconds);
     }
-    if (reference != NULL) {
-        char form[3 * NORMAL_FORM_BYTES_MAX];
-        json_field_text(&writer, "reference", normal_form_of(text_of(reference), form));
-    }
-    if (metadata != NULL) {
-        json_key(&writer, "metadata");
-        json_raw(&writer, text_of(metadata));
+    const enum client_exit end = notes_write(console, &writer);
+    if (end != CLIENT_DONE) {
+        return end;
     }
     for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
         const char *time = args_value(args, times[i].option, 0);

@@ -199,6 +199,12 @@ enum client_exit payment_get_run(struct console *console)
     if (by.size > 0) {
         (void)fprintf(console->out, "sent by: %.*s\n", (int)by.size, by.data);
     }
+    const struct value *error = member(reply.result, "error");
+    if (error != NULL) {
+        char why[REFUSAL_TEXT_BYTES];
+        console_refusal(console, member_text(error, "message"), member(error, "data"), why);
+        (void)fprintf(console->out, "refused: %s\n", why);
+    }
     if (member(reply.result, "approvals") != NULL) {
         char approvals[APPROVALS_TEXT_BYTES];
         (void)fprintf(console->out, "approvals: %s\n", approvals_text(reply.result, approvals));

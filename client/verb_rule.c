@@ -38,13 +38,28 @@ static void rules_end(struct rules *rules, FILE *out)
     table_deinit(&rules->table);
 }
 
+/* A term is never rounded: it is told in the largest unit of which it is a whole number. */
+static void within_format(int64_t seconds, char text[SPAN_TEXT_BYTES])
+{
+    static const struct {
+        const char *name;
+        int64_t seconds;
+    } units[] = {{"day", 86400}, {"hour", 3600}, {"minute", 60}, {"second", 1}};
+    size_t i = 0;
+    while (seconds % units[i].seconds != 0) {
+        i++;
+    }
+    const int count = (int)(seconds / units[i].seconds);
+    (void)snprintf(text, SPAN_TEXT_BYTES, "%d %s%s", count, units[i].name, count == 1 ? "" : "s");
+}
+
 static void approvers_cell(struct table *table, const struct value *rule)
 {
     char text[APPROVERS_MAX * (ACCOUNT_ID_BYTES_MAX + 1) + 2 * SPAN_TEXT_BYTES] = "refused";
     char span[SPAN_TEXT_BYTES];
     const struct value *list = member(rule, "approvers");
     if (list != NULL) {
-        span_format(member_integer(rule, "within_seconds") * INT64_C(1000000000), span);
+        within_format(member_integer(rule, "within_seconds"), span);
         (void)snprintf(text, sizeof(text), "waits %s for %d of", span,
                        (int)member_integer(rule, "need"));
         for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {

@@ -52,6 +52,8 @@ enum client_exit account_get_run(struct console *console);
 enum client_exit account_list_run(struct console *console);
 enum client_exit account_state_run(struct console *console);
 enum client_exit pay_run(struct console *console);
+/* --reference and --metadata, as fields of a payment. */
+enum client_exit notes_write(struct console *console, struct json_writer *writer);
 /* refund, capture, release */
 enum client_exit follow_run(struct console *console);
 enum client_exit payment_get_run(struct console *console);

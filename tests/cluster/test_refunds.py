@@ -48,7 +48,8 @@ async def at_the_command_line(run):
     other = Cli(cli.cluster).setup()
     done = cli.run("refund", paid, f"1.00 {other.currency}", status=USAGE)
     assert f"the payment is in {eur}" in done.stderr, done.stderr
-    cli.run("refund", paid)
+    rest = cli.json("refund", paid, "--metadata", '{"ticket":7}')["id"]
+    assert cli.json("payment", "get", rest)["metadata"] == {"ticket": 7}
     assert cli.posted(cli.alice) == 0
     cli.run("refund", paid, status=REFUSED)
     order = fresh("order-")
