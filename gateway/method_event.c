@@ -65,9 +65,11 @@ static void types_read(struct fields *fields, uint32_t index, struct event_filte
         const uint32_t type =
             value_kind(one) == VALUE_STRING ? event_type_find(value_text(one)) : 0;
         if (type == 0) {
-            char message[96];
+            char message[FAILURE_MESSAGE_BYTES_MAX];
             const struct text name = value_text(one);
-            (void)snprintf(message, sizeof message, "there are no such events: %.*s",
+            (void)snprintf(message, sizeof message,
+                           "there are no such events: %.*s; types are like payment.posted, "
+                           "payment.refused, account.opened",
                            (int)(name.size < 48 ? name.size : 48), name.data);
             fields_fail(fields, index, CODE_FIELD_INVALID, message);
             return;

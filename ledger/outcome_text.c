@@ -106,6 +106,10 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
         /* "Other fields" would send who has changed his user to pay again under a new id. */
         text = "the id is taken by a payment that this user does not see: it may be the same one";
     }
+    if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
+        outcome->field == FIELD_NONE) {
+        text = "a payment needs the role pay or a mandate; one with force an administrator";
+    }
     if (outcome->code == CODE_NOT_ALLOWED &&
         (outcome->field == FIELD_CAPTURE || outcome->field == FIELD_RELEASE)) {
         text = "a hold is released, or captured in part, by who has all its credit accounts; who "

@@ -173,3 +173,26 @@ async def a_reference_is_no_formula(run):
     pay_tool(cluster, "pay", "debtor", "carol", "1 EUR", "--reference", "=1+1")
     lines = pay_tool(cluster, "statement", "debtor", "--csv").stdout
     assert ",'=1+1," in lines and ",-1.00," in lines, lines
+
+
+@case()
+async def a_refusal_says_what_to_mend(run):
+    cluster = await run.common()
+    cli = Cli(cluster).setup()
+
+    def said(*words):
+        return cli.run(*words, status=REFUSED).stderr
+
+    def sent(**more):
+        params = payment(cli.bank, cli.alice, 1, **more)
+        return cluster.post(1, "payment.create", params)["error"]["message"]
+    assert "from 1 to 34560000" in sent(hold_seconds="60")
+    assert "a hold is made with hold_seconds" in sent(capture=False)
+    assert "at that point" in said("account", "get", cli.alice, "--at", "2020-01-01")
+    assert "without *" in said("account", "list", "--prefix", "shop:*")
+    assert "payment.posted" in said("events", "--type", "paid")
+    paid = cli.json("pay", cli.bank, cli.alice, f"1.00 {cli.currency}")["id"]
+    key = cli.run("user", "create", fresh("u"), "--accounts", cli.alice).stdout.strip()
+    done = pay_tool(cluster, "refund", paid, "--force", node=1, status=REFUSED,
+                    env={"PAYLEDGER_KEY": key})
+    assert "with force an administrator" in done.stderr, done
