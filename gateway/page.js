@@ -117,8 +117,10 @@ function make(tag, traits, ...children) {
   return item;
 }
 
-const link = (kind, id, text) =>
-  make("a", { href: "#" + kind + "/" + encodeURIComponent(id) }, text || id);
+const WORD_MAX = 16; /* a longer text may be broken anywhere, so that its table fits */
+
+const link = (kind, id, text) => make("a", { href: "#" + kind + "/" + encodeURIComponent(id),
+  className: (text || id).length > WORD_MAX ? "long" : "" }, text || id);
 
 /* heads: "name", or ">name" for numbers. A cell: text, element, or [text or element, class]. The
  * roles stay where a narrow screen shows rows as blocks. */
@@ -169,10 +171,11 @@ function nodeRow(node, status) {
   return [name, node.role,
     status.leader === null || node.id === status.leader ? "-"
       : mark(span(node.behind_seconds), "node_behind"),
-    mark(node.digest.slice(0, 8), "digest_differs"),
+    mark(node.digest.slice(0, 8) + " at " + node.seq, "digest_differs"),
     mark(size(node.disk_free_bytes), "disk_low"),
     mark(size(node.memory_bytes) + " of " + size(node.memory_limit_bytes), "memory_high"),
-    mark((clock > 0 ? "+" : "") + clock + " ms", "clock_off"),
+    mark((clock > 0 ? "+" : "") + (Math.abs(clock) < 10000 ? clock + " ms" : span(clock / 1000)),
+      "clock_off"),
     mark(until(node.certificate_ends), "certificate_ends"), node.version || "-",
     moment(node.started)];
 }
@@ -194,7 +197,7 @@ function showStatus(status) {
         one.severity === "error" ? "Error: " : "Notice: "), one.text + " ",
       make("span", { className: "soft" }, "(" + one.help + ")"))));
   show("nodes", status.nodes.map((node) => nodeRow(node, status)), (rows) => [table(["node", "role",
-    ">behind", "digest", ">disk free", ">memory", ">clock", ">certificate", "version",
+    ">behind", "digest at seq", ">disk free", ">memory", ">clock", ">certificate", "version",
     "up since"], rows)]);
 }
 
@@ -292,7 +295,11 @@ async function refresh() {
       showStatus(status);
       showRates(status);
     }
-    if (!(totals instanceof Error)) { showMoney(totals); }
+    if (totals instanceof Error) {
+      show("money", totals.message, (text) => [make("p", {}, "Not known: " + text + ".")]);
+    } else {
+      showMoney(totals);
+    }
     if (!(refusals instanceof Error)) { await showRefusals(refusals); }
     show("doubt", await doubt(), (text) => [text]);
     document.body.className = "";
@@ -318,7 +325,8 @@ function legsTable(legs) {
 
 /* A row for each leg. */
 const followerRows = (payment) => (payment.legs.length > 0 ? payment.legs : [{}]).map((leg) =>
-  [moment(payment.time), payment.kind, payment.status, leg.debit || "-", leg.credit || "-",
+  [moment(payment.time), payment.kind, payment.status,
+    ...[leg.debit, leg.credit].map((account) => account ? link("account", account) : "-"),
     money(leg.amount, leg.currency), link("payment", payment.id, payment.reference)]);
 
 /* What followed a payment, newest first. Of a hold it is the capture that is refunded. */
@@ -499,7 +507,7 @@ async function find(text) {
   if (!(account instanceof Error)) { return "#account/" + encodeURIComponent(text); }
   if (!(payment instanceof Error)) { return "#payment/" + payment.id; }
   const unsure = [account, payment].find((error) => (error.data || {}).retryable);
-  if (unsure) { throw unsure; }
+  if (unsure) { throw new Error("This node can not look it up now: " + unsure.message + "."); }
   const refusal = await refusalOf(text);
   if (refusal.id) { return "#payment/" + refusal.id; }
   throw new Error("No payment, account or reference \u201c" + text + "\u201d was found. " + refusal

@@ -191,6 +191,7 @@ async def it_says_what_is_at_risk(run):
     first, *others = cluster.nodes
     async with page(cluster) as show:
         await show.until(f"{TEXT.format('summary')} === 'Payments run; any one node may fail.'")
+        assert await show(f"/[0-9a-f]{{8}} at [0-9]/.test({TEXT.format('nodes')})")
         cluster.kill(others[0])
         await show.until(f"{TEXT.format('summary')}.startsWith('One more failure and payments ')")
         await show.until(f"{TEXT.format('nodes')}.includes('not heard since')")
