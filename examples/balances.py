@@ -29,7 +29,7 @@ def events(node, cursor):
     request = urllib.request.Request(url, headers=LOGIN)
     with urllib.request.urlopen(request, timeout=SILENCE_S) as answer:
         for line in answer:
-            if line.endswith(b"\n"):  # else the connection broke in it: the next one has it whole
+            if line.endswith(b"\n"):  # else the stream has ended before the line did
                 yield json.loads(line)
 
 

@@ -15,7 +15,7 @@ import time
 import urllib.error
 import urllib.request
 
-TIMEOUT_S = 30
+TIMEOUT_S = 10  # above the nodes' request_timeout_ms, far below the rule's time: a node may hang
 PAUSE_S = 0.2
 
 
