@@ -72,14 +72,21 @@ static const char *right_lacking(const struct session *session, enum right right
     return NULL;
 }
 
-static enum code rate_admit(const struct session *session, const struct call *call,
+/* Somebody has logged in, and has a rate. */
+static bool is_rated(const struct session *session)
+{
+    const struct session_login *login = &session->login;
+    return login->given && login->refusal == CODE_OK && login->who.user.rate != 0;
+}
+
+static enum code rate_admit(const struct session *session, uint32_t items_count,
                             struct failure *failure)
 {
     const struct gateway_worker *worker = session->worker;
     const struct user *user = &session->login.who.user;
-    const uint32_t count = call->rpc.items_count > 1 ? call->rpc.items_count : 1;
-    if (rates_take(worker->rates, user->number, user->rate, count,
-                   clock_monotonic_ns(worker->options->clock))) {
+    const uint32_t count = items_count > 1 ? items_count : 1;
+    if (!is_rated(session) || rates_take(worker->rates, user->number, user->rate, count,
+                                         clock_monotonic_ns(worker->options->clock))) {
         return CODE_OK;
     }
     char message[FAILURE_MESSAGE_BYTES_MAX];
@@ -108,6 +115,43 @@ enum code login_refuse(struct session *session, struct failure *failure)
     return code;
 }
 
+enum code login_admit_bytes(struct session *session, size_t size, struct failure *failure)
+{
+    const struct gateway_worker *worker = session->worker;
+    const struct user *user = &session->login.who.user;
+    if (session->login.refusal != CODE_OK && size > GUEST_MESSAGE_BYTES_MAX) {
+        return login_refuse(session, failure);
+    }
+    if (size < RATE_REQUEST_BYTES || !is_rated(session) ||
+        rates_take_bytes(worker->rates, user->number, user->rate, size,
+                         clock_monotonic_ns(worker->options->clock))) {
+        return CODE_OK;
+    }
+    failure_set(failure, CODE_OVERLOADED, NULL,
+                "these are more bytes than the user's rate allows: send fewer");
+    return CODE_OVERLOADED;
+}
+
+void login_malformed(struct session *session, struct failure *failure)
+{
+    if (failure->code != CODE_OVERLOADED) {
+        (void)rate_admit(session, 1, failure);
+    }
+}
+
+/* The methods are told to anybody, but their text is long. */
+static enum code discover_admit(struct session *session, struct failure *failure)
+{
+    if (session->login.refusal == CODE_OK) {
+        return rate_admit(session, 1, failure);
+    }
+    if (session_guest_discovers(session)) {
+        return CODE_OK;
+    }
+    failure_set(failure, CODE_OVERLOADED, NULL, "too many ask this without a key");
+    return CODE_OVERLOADED;
+}
+
 enum code login_admit(struct session *session, const struct call *call, bool alone,
                       struct failure *failure)
 {
@@ -123,7 +167,7 @@ enum code login_admit(struct session *session, const struct call *call, bool alo
         return CODE_INVALID_REQUEST;
     }
     if (right == RIGHT_ANYBODY) {
-        return CODE_OK;
+        return call->rpc.method == METHOD_RPC_DISCOVER ? discover_admit(session, failure) : CODE_OK;
     }
     if (login->refusal != CODE_OK) {
         return login_refuse(session, failure);
@@ -132,10 +176,11 @@ enum code login_admit(struct session *session, const struct call *call, bool alo
         metric_add(session->worker->options->metrics, METRIC_REQUESTS_WITHOUT_KEY, 1);
         return CODE_OK;
     }
+    const enum code code = rate_admit(session, call->rpc.items_count, failure);
     const char *lacking = right_lacking(session, right);
-    if (lacking != NULL) {
+    if (code == CODE_OK && lacking != NULL) {
         failure_set(failure, CODE_NOT_ALLOWED, NULL, lacking);
         return CODE_NOT_ALLOWED;
     }
-    return login->who.user.rate == 0 ? CODE_OK : rate_admit(session, call, failure);
+    return code;
 }

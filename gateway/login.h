@@ -40,6 +40,15 @@ enum code login_refuse(struct session *session, struct failure *failure);
 enum code login_admit(struct session *session, const struct call *call, bool alone,
                       struct failure *failure);
 
+/*
+ * Whether a message of this size is read at all, as login_refusal said last: a guest's must be
+ * short, and long ones count against a rate. CODE_OK, or the failure's code.
+ */
+enum code login_admit_bytes(struct session *session, size_t size, struct failure *failure);
+
+/* What is no request counts against his rate as one. Above that, *failure says so instead. */
+void login_malformed(struct session *session, struct failure *failure);
+
 /* session.login: the answer goes out now or later, and nothing else is read before. */
 void login_begin(struct session *session, const struct call *call);
 /* It is known now, as far as it can be. */

@@ -170,6 +170,7 @@ void login_answer(struct session *session)
         return;
     }
     session_guest(session);
+    session_asks(session);
     session_reply(session, (struct text){.data = (const char *)reply->data, .size = reply->size});
 }
 

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 
 static const uint64_t SECOND_NS = 1000000000;
+static const uint64_t BYTES_BIT = UINT64_C(1) << 63; /* in no user's number */
 
 void rates_init(struct rates *rates)
 {
@@ -50,4 +51,13 @@ bool rates_take(struct rates *rates, uint64_t user, uint64_t rate, uint32_t coun
     const bool taken = spend(rates, user, count * SECOND_NS / rate);
     (void)pthread_mutex_unlock(&rates->lock);
     return taken;
+}
+
+bool rates_take_bytes(struct rates *rates, uint64_t user, uint64_t rate, size_t size,
+                      uint64_t now_ns)
+{
+    assert((user & BYTES_BIT) == 0 && size <= MESSAGE_BYTES_MAX);
+    const uint64_t count = size / RATE_REQUEST_BYTES;
+    const uint64_t counted = count / RATE_BURST_S < rate ? count : rate * RATE_BURST_S;
+    return count == 0 || rates_take(rates, user | BYTES_BIT, rate, (uint32_t)counted, now_ns);
 }

@@ -24,4 +24,12 @@ void rates_deinit(struct rates *rates);
  */
 bool rates_take(struct rates *rates, uint64_t user, uint64_t rate, uint32_t count, uint64_t now_ns);
 
+/*
+ * The same for a message of this size, on an account of its own: a batch that is sent again and
+ * again uses up nothing that it waits for. Each whole RATE_REQUEST_BYTES count as a request, and
+ * no message as more than a burst.
+ */
+bool rates_take_bytes(struct rates *rates, uint64_t user, uint64_t rate, size_t size,
+                      uint64_t now_ns);
+
 #endif

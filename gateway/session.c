@@ -52,7 +52,8 @@ void session_dirty(struct session *session)
 
 bool session_write_full(const struct session *session)
 {
-    return session->output.size + stream_write_bytes(session->stream) > SESSION_WRITE_MARK_BYTES;
+    const size_t unsent = session->output.size + stream_write_bytes(session->stream);
+    return unsent > (session_is_guest(session) ? GUEST_UNSENT_BYTES_MAX : SESSION_WRITE_MARK_BYTES);
 }
 
 /* True while no further request may be taken. */
@@ -62,7 +63,8 @@ static bool session_blocked(const struct session *session)
     case SESSION_HTTP:
         return session->http_busy || !list_empty(&session->scanning) || session_write_full(session);
     case SESSION_WEBSOCKET:
-        return !list_empty(&session->login.node) || session_write_full(session);
+        return !list_empty(&session->login.node) || session_write_full(session) ||
+               (!list_empty(&session->scanning) && session_is_guest(session));
     case SESSION_OPENING:
     case SESSION_STREAMING: /* what still comes is dropped, so that its end is seen */
     case SESSION_CLOSING:
@@ -146,7 +148,8 @@ void session_respond(struct session *session, struct http_response *response)
      * at our answer would let requests through that it never read.
      */
     response->keep_alive = request->keep_alive && !http_list_has(request->upgrade, "websocket") &&
-                           !atomic_load(&session->worker->draining) && !session->refused;
+                           !atomic_load(&session->worker->draining) && !session->refused &&
+                           !session_guest_leaves(session);
     if (route_origin_listed(session->worker->options, request->origin)) {
         response->reader = request->origin;
     }
@@ -220,6 +223,7 @@ static void session_upgrade(struct session *session, const struct http_message *
 static void session_serve(struct session *session, const struct http_message *request)
 {
     session->unauthorized = false;
+    session_guest(session);
     switch (route(session, request)) {
     case ROUTE_ANSWERED:
         break;
@@ -288,6 +292,7 @@ static size_t http_read(struct session *session, const uint8_t *data, size_t siz
     const enum status status = http_feed(session->http, data, size, &taken);
     if (status == STATUS_OK) {
         session_request(session, http_message(session->http));
+        session_guest_yield(session);
     } else if (status != STATUS_AGAIN) {
         static_assert(MESSAGE_BYTES_MAX == 4 << 20, "as said below");
         const uint16_t code = http_error_status(session->http);
@@ -319,6 +324,7 @@ static size_t websocket_read(struct session *session, const uint8_t *data, size_
         session_asks(session);
         exchange_begin(session, websocket_message(session->websocket));
         websocket_release(session->websocket);
+        session_guest_yield(session);
         return taken;
     }
     session->websocket_ended = true;

@@ -106,14 +106,21 @@ void session_sweep(struct session *session);
  * cut that took nothing for a whole sweep, without waiting for stall_ms.
  */
 void session_sweep_unsent(struct gateway_worker *worker);
-/* It asks for something. */
+/* It asks for something. What a guest asks does not keep his place for him. */
 void session_asks(struct session *session);
-/* All places for connections are taken: who asks for nothing gives up its own, if there is one. */
+/* All places for connections are taken: one that asks for nothing, or lacks a key, gives its up. */
 void session_make_room(struct gateway_worker *worker);
 /* Ends the oldest of those above all places, for one more of them. False: all are being served. */
 bool session_make_way(struct gateway_worker *worker);
-/* Counts a WebSocket among the guests as long as it must log in first. */
+/* Counts it among the guests as long as it must log in first. */
 void session_guest(struct session *session);
+bool session_is_guest(const struct session *session);
+/* A request was taken: if it was a guest's, his next one waits for another turn of the loop. */
+void session_guest_yield(struct session *session);
+/* True for a guest who has had half of his time: HTTP tells him so with its next answer. */
+bool session_guest_leaves(const struct session *session);
+/* Counts an rpc.discover without a key. False: there were too many. */
+bool session_guest_discovers(struct session *session);
 /* It goes. */
 void session_guest_end(struct session *session);
 /* Closes with a WebSocket code and reason (whatever the state; plain HTTP is just ended). */

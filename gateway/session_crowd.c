@@ -1,18 +1,30 @@
 /*
  * Who goes when all places for connections are taken: who holds one and asks nothing. Else idle
  * clients, of which one program can open thousands, would keep out those that want to pay. First
- * goes who never asked for anything, the oldest of them; then who has not for the longest time.
+ * goes who never asked for anything, the oldest of them; then who has not for the longest time;
+ * then the oldest who needs a key and has shown none, however new he is.
  */
 #include "base/check.h"
+#include "gateway/login.h"
 #include "gateway/session.h"
 
 static const char REASON[] = "all connections are taken, and this one asked for nothing";
 
 void session_asks(struct session *session)
 {
+    if (session_is_guest(session)) {
+        return;
+    }
     list_remove(&session->crowd);
     list_push(&session->worker->askers, &session->crowd);
     session->asked_ms = session->worker->now_ms;
+}
+
+/* Its descriptor is free at once, also where it waits for the other side's end. */
+static void session_drop(struct session *session)
+{
+    session_cut(session, STATUS_FULL);
+    stream_close(session->stream, STATUS_FULL, 0);
 }
 
 /*
@@ -34,8 +46,7 @@ bool session_make_way(struct gateway_worker *worker)
             return false;
         }
         list_remove(&session->crowd);
-        session_cut(session, STATUS_FULL);
-        stream_close(session->stream, STATUS_FULL, 0); /* also where it waits for their end */
+        session_drop(session);
         return true;
     }
     return false;
@@ -56,6 +67,19 @@ static struct session *longest(const struct list *sessions, uint64_t before_ms)
     return NULL;
 }
 
+/* Without this, who opens connections faster than they count as silent would keep all out. */
+static struct session *stranger_oldest(const struct gateway_worker *worker)
+{
+    LIST_FOREACH(node, &worker->silent)
+    {
+        struct session *session = CONTAINER_OF(node, struct session, crowd);
+        if (login_refusal(session) != CODE_OK) {
+            return session;
+        }
+    }
+    return NULL;
+}
+
 void session_make_room(struct gateway_worker *worker)
 {
     const uint64_t now_ms = worker->now_ms;
@@ -67,6 +91,8 @@ void session_make_room(struct gateway_worker *worker)
     if (session == NULL && now_ms >= times->quiet_ms) {
         session = longest(&worker->askers, now_ms - times->quiet_ms);
     }
+    const bool idle = session != NULL;
+    session = idle ? session : stranger_oldest(worker);
     if (session == NULL) {
         return;
     }
@@ -74,9 +100,12 @@ void session_make_room(struct gateway_worker *worker)
     list_push(&worker->refused, &session->crowd);
     session->refused = true; /* it has no place any more, and the next one has it */
     worker->refused_count++;
+    /* One whose first request may be on its way is heard, as if it had come last. */
+    const bool heard =
+        !idle && session->state <= SESSION_HTTP && !session->served && !session->http_busy;
     if (worker->refused_count > worker->refused_max) {
-        session_cut(session, STATUS_FULL);
-    } else {
+        session_drop(session);
+    } else if (!heard) {
         session_end(session, WEBSOCKET_TRY_LATER, REASON);
     }
 }

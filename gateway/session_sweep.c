@@ -19,6 +19,20 @@ static bool session_stalled(struct session *session)
     return now_ms - session->progress_ms >= session->worker->times->stall_ms;
 }
 
+/* True: it is a guest whose time is over, and ends. */
+static bool guest_sweep(struct session *session)
+{
+    const struct gateway_worker *worker = session->worker;
+    if (!session_is_guest(session) ||
+        worker->now_ms - session->guest_ms < worker->times->login_ms) {
+        return false;
+    }
+    session_end(session, WEBSOCKET_POLICY,
+                session->state == SESSION_HTTP ? "a connection without a key is not kept"
+                                               : "log in first: session.login");
+    return true;
+}
+
 static void http_sweep(struct session *session)
 {
     const struct session_times *times = session->worker->times;
@@ -26,8 +40,13 @@ static void http_sweep(struct session *session)
     if (session->http_busy) {
         return; /* the node answers every call */
     }
+    if (guest_sweep(session)) {
+        return;
+    }
     if (session->http_answered || http_idle(session->http)) {
-        if (age_ms >= (session->served ? times->idle_ms : times->open_ms)) {
+        /* Empty lines before the first request buy no time. */
+        if (session->served ? age_ms >= times->idle_ms
+                            : session->worker->now_ms - session->state_ms >= times->open_ms) {
             session_finish(session);
         }
         return;
@@ -42,8 +61,7 @@ static void websocket_sweep(struct session *session)
     const struct session_times *times = session->worker->times;
     const uint64_t now_ms = session->worker->now_ms;
     session_guest(session);
-    if (!list_empty(&session->guest) && now_ms - session->guest_ms >= times->login_ms) {
-        session_end(session, WEBSOCKET_POLICY, "log in first: session.login");
+    if (guest_sweep(session)) {
         return;
     }
     if (session->paused) {

@@ -29,7 +29,7 @@ struct session_times {
     uint32_t close_ms;  /* from our close frame to the end */
     uint32_t silent_ms; /* who asked for nothing in so long after coming makes room for others */
     uint32_t quiet_ms;  /* the same after its last request */
-    uint32_t login_ms;  /* a WebSocket that must log in first has so long for it */
+    uint32_t login_ms;  /* a connection that must log in first has so long for it */
     uint32_t sweep_ms;  /* how often the above are looked at */
 };
 
@@ -88,8 +88,10 @@ struct gateway_worker {
     struct list silent;     /* sessions that never asked for anything, the oldest first */
     struct list askers;     /* the others, whose last request is the oldest first */
     struct list refused;    /* sessions: one too many, the oldest first */
-    struct list guests;     /* WebSockets that must log in first, the oldest first */
+    struct list guests;     /* sessions that must log in first, the oldest first */
     uint32_t guests_count;
+    uint32_t discovers_count; /* that guests have got */
+    uint64_t discovers_ms;    /* since then */
     struct logins logins;
     uint64_t scanned_ns; /* spent on scans in this turn */
     uv_timer_t feeding;  /* runs while there are feeds */

@@ -275,6 +275,15 @@ async def a_rate_binds_all_connections_of_a_user(run):
     assert 60 <= len(replies) - len(codes) <= 61 + clock() - began, len(codes)
     await ann.call("user.update", {"id": "carol:bot", "rate": 0})
     await asyncio.gather(*(bot.call("currency.list") for bot in bots))
+    # What is malformed counts, too; and long messages by their bytes, before they are read.
+    for name in ("carol:wrong", "carol:long"):
+        await carol.call("user.create", user_params(name, role="read"))
+    wrong, long = [await logged_in(run, cluster, name) for name in ("carol:wrong", "carol:long")]
+    replies = await asyncio.gather(*(wrong.reply("no.such") for _ in range(160)))
+    assert {one["error"]["data"]["code"] for one in replies} == {"method_not_found", "overloaded"}
+    await long.refused("no.such", {"a": 1000000 * "a"}, "method_not_found")
+    await long.refused("no.such", {"a": 1000000 * "a"}, "overloaded")
+    await long.call("currency.list")
     # Items count, and the command line sends as many at once as pass.
     await ann.call("user.update", {"id": "carol", "rate": 10})
     items = [payment("carol", "shop", 1) for _ in range(601)]
