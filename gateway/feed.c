@@ -1,8 +1,9 @@
 /*
  * All feeds of a worker are looked at together, a few milliseconds after the ledger has told
  * something new. Subscriptions that stand at the same seq are read for once: an event is found and
- * written once, and copied to all that want it. Who is behind is read for by one worker at a time,
- * so that a thousand readers of the whole past leave the processors to payments.
+ * written once, and copied to all that want it. One read is for so many patterns, and its copying
+ * ends with the turn. Who is behind is read for by one worker at a time, so that a thousand readers
+ * of the whole past leave the processors to payments.
  *
  * A client that takes its events slowly is not read for until it has; nothing is kept for it but a
  * cursor. One that takes nothing at all is closed, as every other (session_sweep.c).
@@ -134,24 +135,41 @@ static bool takes_more(const struct session *session)
     return session->output.size + stream_write_bytes(session->stream) <= FEED_UNSENT_BYTES_MAX;
 }
 
-/* The subscriptions that stand where this one does, with their filters in the same order. */
-static void companions_find(const struct turn *turn, const struct feed *feed)
+/* Those with few patterns are not kept to the pace of those with many. */
+static bool is_wide(const struct feed *feed)
+{
+    return feed->filter->accounts_count >= EVENT_PATTERNS_PER_LOOK;
+}
+
+/* Gives its patterns; 0: it is not to be read for. */
+static uint32_t companion_add(struct gateway_worker *worker, struct feed *feed)
+{
+    if (!takes_more(feed->session) || login_refusal(feed->session) != CODE_OK) {
+        return 0;
+    }
+    feed->filter->viewer = login_viewer(feed->session);
+    write_bytes(&worker->companions, (const void *)&feed, sizeof feed);
+    write_bytes(&worker->filters, (const void *)&feed->filter, sizeof feed->filter);
+    return event_filter_patterns(feed->filter);
+}
+
+/* It, and subscriptions that stand where it does, with their filters in the same order. */
+static void companions_find(const struct turn *turn, struct feed *feed)
 {
     struct gateway_worker *worker = turn->worker;
-    uint32_t room = turn->past ? FEED_PAST_COMPANIONS_MAX : WORKER_FEEDS_MAX;
+    const size_t count_max = turn->past ? FEED_PAST_COMPANIONS_MAX : WORKER_FEEDS_MAX;
     buffer_clear(&worker->companions);
     buffer_clear(&worker->filters);
+    uint32_t patterns = companion_add(worker, feed);
     LIST_FOREACH(node, turn_feeds(turn))
     {
         struct feed *other = CONTAINER_OF(node, struct feed, turn);
-        if (other->call == NULL && other->after.seq == feed->after.seq &&
-            takes_more(other->session) && login_refusal(other->session) == CODE_OK) {
-            other->filter->viewer = login_viewer(other->session);
-            write_bytes(&worker->companions, (const void *)&other, sizeof other);
-            write_bytes(&worker->filters, (const void *)&other->filter, sizeof other->filter);
-            if (--room == 0) {
-                return;
-            }
+        if (patterns >= FEED_PATTERNS_MAX || worker->companions.size == count_max * sizeof other) {
+            return;
+        }
+        if (other != feed && other->call == NULL && other->after.seq == feed->after.seq &&
+            is_wide(other) == is_wide(feed)) {
+            patterns += companion_add(worker, other);
         }
     }
 }
@@ -161,44 +179,98 @@ static bool viewers_same(const struct user *a, const struct user *b)
     return a == NULL || b == NULL ? a == b : a->number == b->number;
 }
 
-/* One event, to those who want it, as each sees it. False: the answer is damaged. */
-static bool event_tell(struct gateway_worker *worker, struct reader *reader,
-                       struct feed *const *feeds, size_t feeds_count)
+/* The events of one read, on their way to those whom it was for. */
+struct telling {
+    struct gateway_worker *worker;
+    struct reader reader;
+    struct feed *const *feeds;
+    size_t feeds_count;
+    uint64_t end_ns;
+    struct event_cursor told; /* all have got what they want up to there */
+};
+
+static void feeds_advance(const struct telling *telling, struct event_cursor cursor)
 {
-    const struct reader whole = *reader;
-    struct event_shown event;
-    if (event_shown_read(reader, &event) != STATUS_OK) {
-        return false;
+    for (size_t i = 0; i < telling->feeds_count; i++) {
+        telling->feeds[i]->after = cursor;
     }
+}
+
+/* *whole: it sees the payment that the event names, too. */
+static struct feed *taker_read(struct telling *telling, bool *whole)
+{
+    const uint64_t place = read_varint(&telling->reader);
+    assert(!telling->reader.failed && place < 2 * telling->feeds_count);
+    *whole = place < telling->feeds_count;
+    return telling->feeds[place % telling->feeds_count];
+}
+
+/*
+ * One event, to those who want it, as each sees it. False: the time is over, and each feed stands
+ * where it has come to; one at least has got the event.
+ */
+static bool event_tell(struct telling *telling)
+{
+    struct gateway_worker *worker = telling->worker;
+    const struct reader begin = telling->reader;
+    struct event_shown event;
+    enum status status = event_shown_read(&telling->reader, &event);
+    assert(status == STATUS_OK); /* it was written a moment ago, by this very thread */
     const struct event_cursor cursor = event_cursor_of(event.seq, event.time_ns, event.code);
     const struct user *veiled_for = NULL;
     struct text members = TEXT("");
-    const uint64_t takers = read_varint(reader);
-    metric_add(worker->options->metrics, METRIC_EVENTS_SENT, (int64_t)takers);
-    for (uint64_t left = takers; left > 0; left--) {
-        const uint64_t place = read_varint(reader);
-        if (reader->failed || place >= 2 * feeds_count) {
-            return false;
-        }
-        struct feed *feed = feeds[place % feeds_count];
+    const uint64_t takers = read_varint(&telling->reader);
+    uint64_t left = takers;
+    bool in_time = true;
+    bool whole = false;
+    for (; left > 0 && in_time; left--) {
+        struct feed *feed = taker_read(telling, &whole);
         const struct user *viewer = feed->filter->viewer;
         if (members.size == 0 || !viewers_same(viewer, veiled_for)) {
-            struct reader again = whole;
-            if (veiled_for != NULL && event_shown_read(&again, &event) != STATUS_OK) {
-                return false;
-            }
-            sight_veil_event(viewer, place < feeds_count ? SIGHT_WHOLE : SIGHT_ALONE, &event);
+            struct reader again = begin;
+            status = veiled_for != NULL ? event_shown_read(&again, &event) : STATUS_OK;
+            assert(status == STATUS_OK);
+            sight_veil_event(viewer, whole ? SIGHT_WHOLE : SIGHT_ALONE, &event);
             members = feed_event_render(worker, &event);
             veiled_for = viewer;
         }
         feed->told_ms = worker->now_ms;
         feed_event_write(feed, &cursor, members);
+        in_time = clock_monotonic_ns(worker->options->clock) < telling->end_ns;
     }
-    return !reader->failed;
+    metric_add(worker->options->metrics, METRIC_EVENTS_SENT, (int64_t)(takers - left));
+    if (!in_time) {
+        feeds_advance(telling, cursor);
+    }
+    for (; left > 0; left--) {
+        taker_read(telling, &whole)->after = telling->told;
+    }
+    telling->told = cursor;
+    return in_time;
 }
 
-/* Reads on for all that stand at one seq. Gives the seq that they have come to; 0: none. */
-static uint64_t subscriptions_read(const struct turn *turn, const struct feed *first)
+/* Tells the answer of a read. Gives the seq that the foremost has come to; 0: none. */
+static uint64_t events_tell(struct telling *telling)
+{
+    struct answer_head head = {0};
+    const enum status status = answer_head_read(&telling->reader, &head);
+    assert(status == STATUS_OK);
+    if (head.code != CODE_OK) {
+        return 0; /* what was told from memory stands in the file in a moment */
+    }
+    for (uint32_t i = 0; i < head.count; i++) {
+        if (!event_tell(telling)) {
+            return telling->told.seq;
+        }
+    }
+    const bool read = event_cursor_read(&telling->reader, &telling->told);
+    assert(read);
+    feeds_advance(telling, telling->told);
+    return telling->told.seq;
+}
+
+/* Reads on for this one and its companions, who have had their turn with that. As events_tell. */
+static uint64_t subscriptions_read(const struct turn *turn, struct feed *first)
 {
     struct gateway_worker *worker = turn->worker;
     companions_find(turn, first);
@@ -206,6 +278,10 @@ static uint64_t subscriptions_read(const struct turn *turn, const struct feed *f
     const size_t count = worker->companions.size / sizeof *feeds;
     if (count == 0 || worker->companions.failed || worker->filters.failed) {
         return 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        list_remove(&feeds[i]->turn);
+        list_push(turn_feeds(turn), &feeds[i]->turn);
     }
     const struct query query = {
         .kind = QUERY_EVENT_LIST,
@@ -217,26 +293,22 @@ static uint64_t subscriptions_read(const struct turn *turn, const struct feed *f
         .after = first->after,
         .filters = (struct event_filter *const *)(const void *)worker->filters.data,
         .filters_count = (uint32_t)count};
-    struct answer_head head = {0};
-    struct event_cursor last = first->after;
     buffer_clear(&worker->told);
     if (worker_scan(worker, &query, &worker->told) != STATUS_OK) {
         return 0;
     }
-    struct reader reader = reader_of(worker->told.data, worker->told.size);
-    bool whole = answer_head_read(&reader, &head) == STATUS_OK;
-    if (whole && head.code != CODE_OK) {
-        return 0; /* what was told from memory stands in the file in a moment */
-    }
-    for (uint32_t i = 0; i < head.count && whole; i++) {
-        whole = event_tell(worker, &reader, feeds, count);
-    }
-    whole = whole && event_cursor_read(&reader, &last);
-    assert(whole); /* it was written a moment ago, by this very thread */
-    for (size_t i = 0; i < count; i++) {
-        feeds[i]->after = last;
-    }
-    return last.seq;
+    /* What one read gives to a few is little: they are not parted for it. */
+    const uint64_t end_ns =
+        count <= FEED_PAST_COMPANIONS_MAX
+            ? UINT64_MAX
+            : clock_monotonic_ns(worker->options->clock) + FEED_TURN_US * UINT64_C(1000);
+    struct telling telling = {.worker = worker,
+                              .reader = reader_of(worker->told.data, worker->told.size),
+                              .feeds = feeds,
+                              .feeds_count = count,
+                              .end_ns = end_ns,
+                              .told = first->after};
+    return events_tell(&telling);
 }
 
 /* Ends a feed that is over, tells a silent one how far it is, and moves it to where it belongs. */

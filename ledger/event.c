@@ -56,6 +56,12 @@ uint32_t event_type_of(const struct decision *decision, const struct payment *pa
 
 /* ---- cursors -------------------------------------------------------------------------------- */
 
+uint32_t event_filter_patterns(const struct event_filter *filter)
+{
+    return (filter->accounts_count > 0 ? filter->accounts_count : 1) +
+           (filter->viewer != NULL ? filter->viewer->patterns_count : 0);
+}
+
 struct event_cursor event_cursor_of(uint64_t seq, int64_t time_ns, enum code code)
 {
     uint8_t bytes[CHECKED_BYTES];

@@ -45,6 +45,9 @@ struct event_filter {
 };
 static_assert((int)EVENT_TYPES <= 128, "each type has its bit");
 
+/* With how many patterns it compares each account of an event, its viewer's too; at least 1. */
+uint32_t event_filter_patterns(const struct event_filter *filter);
+
 /* Behind an event; seq 0: before the first. */
 struct event_cursor {
     uint64_t seq;

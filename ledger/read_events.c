@@ -244,8 +244,8 @@ static void happened_take(struct run *run, struct happened *happened, struct eve
     *last = event_cursor_of(decision->seq, decision->time_ns, decision->code);
     happened->by.id[0] = '\0';
     happened->type = event_type_of(decision, &happened->command.payment);
-    /* Whatever the filter: else where a page ends would tell of events that are not shown. */
-    run->looked += command_cost(&happened->command);
+    /* Whatever the filters take: else where a page ends would tell of events that are not shown. */
+    run->looked += command_cost(&happened->command) * (1 + run->patterns / EVENT_PATTERNS_PER_LOOK);
 }
 
 /* ---- from the file -------------------------------------------------------------------------- */
@@ -520,7 +520,10 @@ static enum status events_walk(struct run *run, struct event_cursor *last)
     enum status status = STATUS_OK;
     buffer_init(&run->takers, query->filters_count * (size_t)VARINT128_BYTES_MAX);
     for (uint32_t i = 0; i < query->filters_count && status == STATUS_OK; i++) {
-        status = query->filters[i] == NULL ? STATUS_OK : filter_resolve(run, query->filters[i]);
+        if (query->filters[i] != NULL) {
+            run->patterns += event_filter_patterns(query->filters[i]);
+            status = filter_resolve(run, query->filters[i]);
+        }
     }
     if (status == STATUS_OK) {
         status = query->oldest_first ? oldest_first(run, last) : newest_first(run, last);

@@ -21,6 +21,7 @@ struct run {
     size_t begin;         /* of the answer in the buffer */
     size_t shown;         /* about the bytes that a list will take as JSON */
     uint32_t looked;      /* records that were read to find out what is shown */
+    uint32_t patterns;    /* EVENT_LIST: of all filters */
     struct buffer takers; /* EVENT_LIST: places of the filters that take the present event */
     struct answer_head head;
 };

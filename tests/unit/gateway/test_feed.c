@@ -6,6 +6,7 @@
 #include "tests/support/live_ledger.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { REPLY_MS = 5000, NOTHING_MS = 200 };
@@ -182,6 +183,73 @@ static void who_is_in_doubt_tells_nothing(void **state)
     peer_close(&peer);
 }
 
+static _Atomic uint64_t leap_ns; /* with each look at the clock */
+static _Atomic uint64_t ahead_ns;
+
+static uint64_t leaping_ns(void *data)
+{
+    (void)data;
+    return clock_monotonic_ns(clock_system()) + atomic_fetch_add(&ahead_ns, atomic_load(&leap_ns));
+}
+
+static void clock_leaps(void)
+{
+    static struct clock clock;
+    clock = *clock_system();
+    clock.monotonic_ns = leaping_ns;
+    rig->options.clock = &clock;
+    atomic_store(&leap_ns, 0);
+}
+
+/* Each read is cut short, and there are more patterns than one is for. */
+static void who_is_left_when_the_turn_ends_misses_nothing(void **state)
+{
+    (void)state;
+    enum { FIRST_SEQ = 7, EVENTS = 4 };
+    struct buffer message;
+    buffer_init(&message, GUEST_MESSAGE_BYTES_MAX);
+    write_format(&message, "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"event.subscribe\","
+                           "\"params\":{\"accounts\":[");
+    for (uint32_t i = 1; i < EVENT_ACCOUNTS_MAX; i++) {
+        write_format(&message, "\"nobody%u:*\",", (unsigned)i);
+    }
+    write_bytes(&message, "\"bob\"]}}", sizeof "\"bob\"]}}");
+    clock_leaps();
+    rig->options.backend.doubted = in_doubt;
+    rig_start(rig);
+    struct peer peers[3];
+    for (size_t i = 0; i < ARRAY_COUNT(peers); i++) {
+        peer_open_websocket(&peers[i], rig->port, NULL);
+        for (uint32_t k = 0; k < SESSION_FEEDS_MAX; k++) {
+            peer_message(&peers[i], (const char *)message.data);
+            assert_true(peer_reply(&peers[i], REPLY_MS));
+        }
+    }
+    atomic_store(&doubted, true); /* so that one read finds them all */
+    for (uint32_t i = 0; i < EVENTS; i++) {
+        assert_int_equal(live_ledger_pay(20 + i, "alice", "bob", 1), CODE_OK);
+    }
+    atomic_store(&leap_ns, FEED_TURN_US * 1000 / 3);
+    atomic_store(&doubted, false);
+    for (size_t i = 0; i < ARRAY_COUNT(peers); i++) {
+        unsigned long counts[1 + SESSION_FEEDS_MAX] = {0};
+        for (uint32_t left = EVENTS * SESSION_FEEDS_MAX; left > 0;) {
+            static const char mark[] = "\"event\",\"params\":{\"subscription\":";
+            assert_true(peer_reply(&peers[i], REPLY_MS));
+            char *at = strstr((char *)peers[i].text.data, mark);
+            if (at != NULL) {
+                const unsigned long number = strtoul(at + strlen(mark), &at, 10);
+                assert_in_range(number, 1, SESSION_FEEDS_MAX);
+                assert_int_equal(strtoul(at + strlen(",\"cursor\":\""), NULL, 10),
+                                 FIRST_SEQ + counts[number]++);
+                left--;
+            }
+        }
+        peer_close(&peers[i]);
+    }
+    buffer_deinit(&message);
+}
+
 static void the_end_of_the_node_is_told(void **state)
 {
     (void)state;
@@ -318,6 +386,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(events_are_pushed_to_those_who_want_them, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(who_is_in_doubt_tells_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(who_is_left_when_the_turn_ends_misses_nothing, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(the_end_of_the_node_is_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_line_for_each_event, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_quiet_stream_has_blanks_and_ends_without_a_leader, set_up,

@@ -253,6 +253,23 @@ static void many_filters_are_read_for_together(void **state)
     free(filters[3]);
 }
 
+static void a_read_for_very_many_patterns_ends_early(void **state)
+{
+    (void)state;
+    enum { RECORDS = 4, FILTERS = EVENT_PATTERNS_PER_LOOK * LIST_RECORDS_MAX / RECORDS };
+    static struct event_filter *filters[FILTERS];
+    struct query query = chosen("nobody:*", NULL);
+    EXPECT_PAGE(&query, 0);
+    assert_true(last.seq == 14);
+    for (size_t i = 0; i < FILTERS; i++) {
+        filters[i] = filter;
+    }
+    query.filters = filters;
+    query.filters_count = FILTERS;
+    EXPECT_PAGE(&query, 0);
+    assert_true(last.seq == RECORDS);
+}
+
 /* From the tail: accounts that were just opened, too. Last, since it adds to the ledger. */
 static void what_is_not_written_yet_is_told(void **state)
 {
@@ -321,6 +338,7 @@ int main(void)
         cmocka_unit_test(an_event_is_told_from_its_record),
         cmocka_unit_test(a_cursor_belongs_to_one_history),
         cmocka_unit_test(many_filters_are_read_for_together),
+        cmocka_unit_test(a_read_for_very_many_patterns_ends_early),
         cmocka_unit_test(what_is_not_written_yet_is_told),
         cmocka_unit_test(a_user_who_is_not_written_yet_is_waited_for),
     };
