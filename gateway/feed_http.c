@@ -17,7 +17,7 @@ void stream_request(struct session *session, const struct http_message *request)
     struct buffer message;
     buffer_init(&message, FEED_URL_MESSAGE_BYTES_MAX);
     session->stream_form =
-        http_list_has(request->accept, "text/event-stream") ? STREAM_EVENTS : STREAM_LINES;
+        http_accepts(request->accept, "text/event-stream") ? STREAM_EVENTS : STREAM_LINES;
     if (!feed_url_message(request, &message)) {
         session_end(session, WEBSOCKET_INTERNAL, "out of memory");
     } else {

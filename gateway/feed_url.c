@@ -44,7 +44,43 @@ static bool is_number(struct text text)
     return text.size == 1 || (text.size > 1 && text.data[0] != '0');
 }
 
-/* accounts=carol,shop:* is a list; from=7 a number; all else is text. */
+/* Borrowed from `decoded` until the next call. */
+static struct text value_decode(struct text value, struct buffer *decoded)
+{
+    buffer_clear(decoded);
+    decode(value, decoded);
+    return decoded->size == 0
+               ? TEXT("")
+               : (struct text){.data = (const char *)decoded->data, .size = decoded->size};
+}
+
+/* accounts=carol,shop:* is a list, and so is accounts=carol&accounts=shop:*, as libraries say it.
+ */
+static void list_write(struct json_writer *writer, const char *key, struct text rest,
+                       struct buffer *decoded)
+{
+    bool begun = false;
+    while (rest.size > 0) {
+        struct text value = cut(&rest, '&');
+        if (!text_equal(cut(&value, '='), text_of(key))) {
+            continue;
+        }
+        if (!begun) {
+            json_key(writer, key);
+            json_array_open(writer);
+            begun = true;
+        }
+        value = value_decode(value, decoded);
+        do {
+            json_text(writer, cut(&value, ','));
+        } while (value.size > 0);
+    }
+    if (begun) {
+        json_array_close(writer);
+    }
+}
+
+/* from=7 is a number; all else is text. */
 static void field_write(struct json_writer *writer, struct text name, struct text value)
 {
     /* A key is written as it is: a stranger's must not end its string. */
@@ -55,13 +91,7 @@ static void field_write(struct json_writer *writer, struct text name, struct tex
             (char)(letter < ' ' || letter > '~' || letter == '"' || letter == '\\' ? '?' : letter);
     }
     json_key(writer, key);
-    if (strcmp(key, "accounts") == 0 || strcmp(key, "types") == 0) {
-        json_array_open(writer);
-        do {
-            json_text(writer, cut(&value, ','));
-        } while (value.size > 0);
-        json_array_close(writer);
-    } else if (strcmp(key, "from") == 0 && is_number(value)) {
+    if (strcmp(key, "from") == 0 && is_number(value)) {
         json_raw(writer, value);
     } else {
         json_text(writer, value);
@@ -74,20 +104,19 @@ static void params_write(struct json_writer *writer, const struct http_message *
     struct text rest = request->query;
     const bool resumes = request->last_event_id.size > 0;
     json_object_open(writer);
+    list_write(writer, "accounts", rest, decoded);
+    list_write(writer, "types", rest, decoded);
     while (rest.size > 0) {
         struct text value = cut(&rest, '&');
         const struct text name = cut(&value, '=');
-        /* A browser knows better how far it came; a program has no cursor before its first event.
-         */
-        if (name.size == 0 || ((resumes || value.size == 0) && text_equal(name, TEXT("cursor")))) {
+        /* A browser knows better how far it came; a program has none before its first event. */
+        if (text_equal(name, TEXT("cursor")) && (resumes || value.size == 0)) {
             continue;
         }
-        buffer_clear(decoded);
-        decode(value, decoded);
-        field_write(writer, name,
-                    decoded->size == 0 ? TEXT("")
-                                       : (struct text){.data = (const char *)decoded->data,
-                                                       .size = decoded->size});
+        if (name.size > 0 && !text_equal(name, TEXT("accounts")) &&
+            !text_equal(name, TEXT("types"))) {
+            field_write(writer, name, value_decode(value, decoded));
+        }
     }
     if (resumes) {
         json_field_text(writer, "cursor", request->last_event_id);

@@ -79,6 +79,8 @@ bool http_list_has(struct text list, const char *token);
 bool http_text_equal(struct text text, const char *other);
 /* Whether a media type is this one, whatever its parameters say. */
 bool http_media_type_is(struct text content_type, const char *type);
+/* Whether an Accept header names this type, with any parameters (RFC 9110, 12.5.1). */
+bool http_accepts(struct text accept, const char *type);
 /*
  * The name in "name:port", "127.0.0.1" or "[::1]:port", brackets included; the port may be missing.
  * False where the text has another form (RFC 9110, 7.2).

@@ -64,6 +64,16 @@ bool http_media_type_is(struct text content_type, const char *type)
     return content_type.data != NULL && http_text_equal(text_cut(&content_type, ';'), type);
 }
 
+bool http_accepts(struct text accept, const char *type)
+{
+    while (accept.size > 0) {
+        if (http_media_type_is(text_cut(&accept, ','), type)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* What may stand in a name (RFC 3986, 3.2.2), and in brackets besides. */
 static bool name_has(char c, bool brackets)
 {

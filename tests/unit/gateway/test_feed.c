@@ -342,6 +342,20 @@ static void a_browser_comes_back_with_where_it_was(void **state)
     peer_close(&peer);
 }
 
+static void a_stream_is_asked_for_as_libraries_do(void **state)
+{
+    (void)state;
+    rig_start(rig);
+    peer_open(&peer, rig->port, NULL);
+    peer_send_text(&peer,
+                   "GET /v1/events?accounts=cash&from=6&accounts=shop,bob&cursor= HTTP/1.1\r\n"
+                   "Host: a\r\nAccept: text/html, text/event-stream;q=0.9\r\n\r\n");
+    expect_stream("Content-Type: text/event-stream\r\n");
+    assert_int_equal(live_ledger_pay(20, "alice", "bob", 1), CODE_OK);
+    expect_stream("data: {\"cursor\":\"7-");
+    peer_close(&peer);
+}
+
 static uint16_t refused(const char *target, const char *more)
 {
     char request[512];
@@ -393,6 +407,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_quiet_stream_has_blanks_and_ends_without_a_leader, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_browser_comes_back_with_where_it_was, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_stream_is_asked_for_as_libraries_do, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stream_is_refused_with_a_status, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
