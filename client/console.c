@@ -133,7 +133,10 @@ void console_refusal(const struct console *console, struct text message, const s
 static enum client_exit login_tell(struct console *console)
 {
     const struct own_key *key = &console->own_key;
-    if (key->of_file) {
+    if (key->of_file && console_in_clear(console)) {
+        (void)fprintf(console->errors,
+                      "refused: this needs a key (login_required). " KEY_WITHHELD "\n", key->path);
+    } else if (key->of_file) {
         (void)fprintf(console->errors,
                       "refused: the cluster is closed, and does not know the key in %s "
                       "(login_required)\n",
@@ -230,6 +233,15 @@ bool console_json(struct console *console, const struct reply *reply)
 
 /* ---- calls -------------------------------------------------------------------------------- */
 
+bool console_in_clear(const struct console *console)
+{
+    bool elsewhere = false;
+    for (uint32_t i = 0; i < console->options.nodes_count; i++) {
+        elsewhere = elsewhere || !address_is_loopback(console->options.nodes[i].host);
+    }
+    return elsewhere && !console->options.tls;
+}
+
 enum client_exit console_own_key(struct console *console)
 {
     char error[PATH_BYTES_MAX + 128];
@@ -240,7 +252,9 @@ enum client_exit console_own_key(struct console *console)
         return console_fail(console, "%s", error);
     }
     console->own_key_found = true;
-    console->options.key = console->own_key.text[0] != '\0' ? console->own_key.text : NULL;
+    const bool withheld = console->own_key.of_file && console_in_clear(console);
+    console->options.key =
+        console->own_key.text[0] != '\0' && !withheld ? console->own_key.text : NULL;
     console->options.key_spare = console->own_key.of_file;
     return CLIENT_DONE;
 }

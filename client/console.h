@@ -66,7 +66,17 @@ enum client_exit console_usage(struct console *console, const char *format, ...)
 enum client_exit console_fail(struct console *console, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Looks for the key of who runs this, once. CLIENT_USAGE where it can't be read, and why is told.
+/* Whether a key might cross a network without TLS. */
+bool console_in_clear(const struct console *console);
+
+/* With the path of the key's file. */
+#define KEY_WITHHELD                                                                               \
+    "The key in %s goes to other addresses than loopback only with TLS: give --ca FILE, or put "   \
+    "it into PAYLEDGER_KEY"
+
+/*
+ * Looks for the key of who runs this, once. CLIENT_USAGE where it can't be read, and why is told.
+ * That of the file is not used in clear: nobody has said that it is for these nodes.
  */
 enum client_exit console_own_key(struct console *console);
 /* Which key is sent from now on; NULL: none. Borrowed. Connects anew. */

@@ -48,6 +48,9 @@ static enum client_exit key_have(struct console *console)
     struct own_key *key = &console->own_key;
     char error[PATH_BYTES_MAX + 128];
     enum client_exit end = console_own_key(console);
+    if (end == CLIENT_DONE && key->of_file && console_in_clear(console)) {
+        return console_fail(console, KEY_WITHHELD, key->path);
+    }
     if (end != CLIENT_DONE || key->text[0] != '\0') {
         return end;
     }
@@ -98,6 +101,9 @@ enum client_exit access_close_run(struct console *console)
     if (console->own_key.of_file) {
         (void)fprintf(console->out, "your key is in %s: keep a copy elsewhere\n",
                       console->own_key.path);
+    }
+    if (console->own_key.of_file && console_in_clear(console)) {
+        (void)fprintf(console->out, KEY_WITHHELD "\n", console->own_key.path);
     }
     return CLIENT_DONE;
 }

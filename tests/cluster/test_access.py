@@ -12,7 +12,7 @@ from book import Book, Stream, check_stream, posted
 from client import CONNECT_ERRORS, Client, payment
 from cluster import slow, wait_until
 from harness import Skip, case, require_program
-from test_cli import REFUSED, pay_tool
+from test_cli import REFUSED, USAGE, pay_tool
 from test_page import page
 
 KEY_FILE = os.path.join(".config", "payledger", "key")
@@ -81,6 +81,19 @@ async def one_command_closes_and_leaves_a_working_key(run):
     await cluster.wait_equal()
     cluster.key = None
     assert await posted_code(cluster, 2, None) == (200, None)
+
+
+@case(60)
+async def the_key_of_the_file_crosses_no_network_in_clear(run):
+    cluster = await run.started(nodes=1)
+    close(cluster)
+    # For the command line this is not loopback; the kernel takes it for this machine.
+    elsewhere = ("--node", f"0.0.0.0:{cluster.nodes[1].client_port}")
+    said = pay_tool(cluster, "currency", "list", *elsewhere, status=REFUSED).stderr
+    assert "login_required" in said and "only with TLS" in said, said
+    said = pay_tool(cluster, "access", "close", *elsewhere, status=USAGE).stderr
+    assert "only with TLS" in said, said
+    pay_tool(cluster, "currency", "list", *elsewhere, env={"PAYLEDGER_KEY": cluster.key})
 
 
 @case(60)
