@@ -22,7 +22,8 @@ enum {
     AT_LAST = 56,
     HEAD_BYTES = 64,
     TAIL_BYTES = 2 * DIGEST_BYTES, /* after the last record, and of all before */
-    SLICE_RECORDS = 2000           /* of one read transaction: some milliseconds */
+    SLICE_RECORDS = 2000,          /* of one read transaction: some milliseconds */
+    SLICE_BYTES = 512 * 1024       /* to hash so many takes as long */
 };
 
 /* Log time is above 0: each entry's is later than the one before. */
@@ -99,6 +100,22 @@ static void head_write(const struct archive_piece *piece, struct buffer *out)
     write_u64(out, piece->last);
 }
 
+/* Of all that is there of the piece. */
+static void sum_write(const struct writing *writing, archive_rest rest, void *data)
+{
+    struct hasher *hasher = writing->chain.hasher;
+    struct buffer *out = writing->out;
+    size_t at = writing->begin;
+    hasher_begin(hasher);
+    for (; out->size - at > SLICE_BYTES; at += SLICE_BYTES) {
+        hasher_add(hasher, out->data + at, SLICE_BYTES);
+        rest(data, 0);
+    }
+    hasher_add(hasher, out->data + at, out->size - at);
+    const struct digest sum = hasher_end(hasher);
+    write_bytes(out, sum.bytes, DIGEST_BYTES);
+}
+
 enum status archive_write(struct ledger *ledger, struct archive_piece *piece, uint64_t last,
                           archive_rest rest, void *data, struct buffer *out)
 {
@@ -121,18 +138,16 @@ enum status archive_write(struct ledger *ledger, struct archive_piece *piece, ui
         rest(data, out->size - before);
     }
     chain_end(&writing.chain);
-    hasher_close(writing.chain.hasher);
-    if (status != STATUS_OK) {
-        return status;
+    if (status == STATUS_OK) {
+        piece->last = writing.next - 1;
+        piece->digest = writing.chain.digest;
+        put_u32(out->data + writing.begin + AT_LEVEL, piece->level);
+        put_u64(out->data + writing.begin + AT_LAST, piece->last);
+        write_bytes(out, piece->digest.bytes, DIGEST_BYTES);
+        sum_write(&writing, rest, data);
     }
-    piece->last = writing.next - 1;
-    piece->digest = writing.chain.digest;
-    put_u32(out->data + writing.begin + AT_LEVEL, piece->level);
-    put_u64(out->data + writing.begin + AT_LAST, piece->last);
-    write_bytes(out, piece->digest.bytes, DIGEST_BYTES);
-    const struct digest sum = digest_of(out->data + writing.begin, out->size - writing.begin);
-    write_bytes(out, sum.bytes, DIGEST_BYTES);
-    return out->failed ? STATUS_NO_MEMORY : STATUS_OK;
+    hasher_close(writing.chain.hasher);
+    return status == STATUS_OK && out->failed ? STATUS_NO_MEMORY : status;
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */

@@ -21,7 +21,7 @@ struct archive_piece {
 };
 
 /* Between two short read transactions, which keep LMDB from using old pages again: so many bytes
- * were read in the last one. */
+ * were read in the last one. With 0, between two parts of other work. */
 typedef void (*archive_rest)(void *data, size_t bytes);
 
 /*

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/process.h"
 #include "gateway/http_ask.h"
 #include "ledger/archive.h"
 #include "node/backup_files.h"
@@ -19,7 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { BACKUP_BYTES_PER_US = 20, NICE_LOWEST = 19, READY_ASK_MS = 10000 };
+enum { BACKUP_BYTES_PER_US = 20, CROWDED_RESTS = 5, NICE_LOWEST = 19, READY_ASK_MS = 10000 };
 
 struct backup {
     const struct config *config;
@@ -28,6 +29,7 @@ struct backup {
     struct position position; /* where the backup will end */
     struct backup_files files;
     int lock_fd;
+    uint64_t cpu_us, preemptions; /* at the last rest */
 };
 
 static enum exit_status tell(enum exit_status status, const char *path, const char *what)
@@ -107,10 +109,21 @@ static enum exit_status end_find(struct backup *backup, struct archive_piece *en
     return EXIT_DONE;
 }
 
+/*
+ * Priorities count only within one control group or session, and cron has its own. So where others
+ * have wanted the processor, it rests for a multiple of what it has taken.
+ */
 static void rest(void *data, size_t bytes)
 {
-    (void)data;
-    (void)usleep((useconds_t)(bytes / BACKUP_BYTES_PER_US));
+    struct backup *backup = data;
+    const uint64_t cpu_us = process_cpu_us();
+    const uint64_t preemptions = process_thread_preemptions();
+    const uint64_t crowded_us =
+        preemptions != backup->preemptions ? CROWDED_RESTS * (cpu_us - backup->cpu_us) : 0;
+    const uint64_t paced_us = bytes / BACKUP_BYTES_PER_US;
+    backup->cpu_us = cpu_us;
+    backup->preemptions = preemptions;
+    (void)usleep((useconds_t)(crowded_us > paced_us ? crowded_us : paced_us));
 }
 
 /* The last digest is the ledger's own: all records before it are those that made the ledger. */
@@ -132,7 +145,7 @@ static enum exit_status pieces_write(struct backup *backup, struct archive_piece
         end->first = end->last + 1;
         buffer_clear(&bytes);
         const enum status written =
-            archive_write(backup->ledger, end, backup->position.seq, rest, NULL, &bytes);
+            archive_write(backup->ledger, end, backup->position.seq, rest, backup, &bytes);
         if (written != STATUS_OK) {
             status = tell(written == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, backup->config->data,
                           written == STATUS_CORRUPT ? ledger_damage(backup->ledger)

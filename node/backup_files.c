@@ -169,6 +169,9 @@ enum exit_status backup_files_read(struct backup_files *files, uint32_t index,
     return EXIT_DONE;
 }
 
+enum { WRITE_STEP_BYTES = 512 * 1024 };
+
+/* Little at a time: a node that shares the disk would wait with its log for all of it at once. */
 static bool file_write(const char *path, struct text bytes)
 {
     const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -177,8 +180,14 @@ static bool file_write(const char *path, struct text bytes)
         return false;
     }
     while (done < bytes.size) {
-        const ssize_t count = write(fd, bytes.data + done, bytes.size - done);
+        const size_t left = bytes.size - done;
+        const ssize_t count =
+            write(fd, bytes.data + done, left < WRITE_STEP_BYTES ? left : WRITE_STEP_BYTES);
         if (count < 0 && errno != EINTR) {
+            break;
+        }
+        if (count > 0 && sync_file_range(fd, (off_t)done, count,
+                                         SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0) {
             break;
         }
         done += count > 0 ? (size_t)count : 0;

@@ -8,7 +8,8 @@
 static struct driver source;
 static struct driver rebuilt;
 static struct buffer bytes;
-static uint32_t rests;
+static uint32_t rests;     /* behind a read */
+static uint32_t sum_rests; /* while the piece is hashed */
 
 static int set_up(void **state)
 {
@@ -34,8 +35,7 @@ static int tear_down(void **state)
 static void rest(void *data, size_t size)
 {
     (void)data;
-    assert_true(size > 0);
-    rests++;
+    *(size > 0 ? &rests : &sum_rests) += 1;
 }
 
 /* Payments from alice to bob: one, and three of one batch. */
@@ -114,7 +114,8 @@ static void a_full_piece_ends_where_an_entry_ends(void **state)
     struct archive_piece piece = {.first = 1};
     struct digest digest;
     check_ok(archive_write(source.ledger, &piece, driver_seq(&source), rest, NULL, &bytes));
-    assert_true(piece.last < driver_seq(&source));
+    assert_true(piece.last < driver_seq(&source) && sum_rests > 1);
+    check_ok(archive_read((struct text){(const char *)bytes.data, bytes.size}, &piece));
     check_ok(ledger_digest_at(source.ledger, piece.last, &digest));
     assert_true(digest_equal(&digest, &piece.digest));
 }
