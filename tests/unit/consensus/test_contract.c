@@ -243,7 +243,7 @@ static void trailing_zero_body(void *data)
 static void snapshot_with_trailing_zero_cuts_applied_entries(void **state)
 {
     (void)state;
-#ifdef PAYLEDGER_SANITIZED
+#ifdef PAYLEDGER_THREADS_SANITIZED
     skip(); /* the thread sanitizer lets no child start threads */
 #endif
     char output[4096];
