@@ -204,6 +204,7 @@ struct counts {
     uint64_t refused_derived; /* of the refused ones: what --again tries */
     uint64_t taken;           /* and what must not be tried under another id */
     uint64_t conflicts;       /* and what another id does not help */
+    uint64_t own_ids;         /* and what needs a new id from its sender */
 };
 
 static struct counts batch_count(const struct batch_run *run)
@@ -223,11 +224,10 @@ static struct counts batch_count(const struct batch_run *run)
         counts.holds += batch_state_of_hold((enum batch_state)outcome->state) ? 1 : 0;
         counts.taken += refused && outcome->taken ? 1 : 0;
         counts.conflicts += refused && outcome->conflicts ? 1 : 0;
-        counts.refused_derived += refused && !outcome->taken && !outcome->conflicts &&
-                                          !outcome->rejected &&
-                                          batch_file_item(run->file, i).derived
-                                      ? 1
-                                      : 0;
+        if (refused && !outcome->taken && !outcome->conflicts && !outcome->rejected) {
+            *(batch_file_item(run->file, i).derived ? &counts.refused_derived : &counts.own_ids) +=
+                1;
+        }
     }
     return counts;
 }
@@ -360,8 +360,7 @@ static void advice_print(const struct batch_run *run, const struct counts *count
             "REFERENCE. A payment keeps\nits reference when it is paid back: a line that is "
             "to be paid beside it needs another one\n");
     }
-    if (counts->refused + counts->refused_before >
-        counts->refused_derived + counts->taken + counts->conflicts) {
+    if (counts->own_ids > 0) {
         (void)fprintf(errors, "an id that was refused stays refused: a line with an id of its own "
                               "needs a new one\n");
     }

@@ -208,6 +208,7 @@ async def the_command_line(run):
     for options in ((), ("--again",)):
         done = pay_tool(cluster, *batch, *options, stdin=lines, status=REFUSED)
         assert "1 refused before" in done.stdout and "--again" not in done.stderr, done
+        assert "new one" not in done.stderr, done
     assert f"rejected by {anna}" in pay_tool(cluster, "payment", "get", line["id"]).stdout
     assert await office.money() == (800, 0)
 
