@@ -175,12 +175,13 @@ static bool all_agree(struct view *view, const struct wait *wait)
 static bool sender_may_still(struct view *view, const struct command *first,
                              const struct wait *wait, int64_t time_ns)
 {
-    struct user payer;
+    struct user room = {.number = 0}; /* the view's has the approver */
+    const struct user *payer = NULL;
     struct covers mandates = {0};
     struct decision trial = {.seq = wait->first_seq, .time_ns = time_ns};
-    return rights_judge(view, first, time_ns, &payer) == CODE_OK &&
-           (payer.number == 0 ||
-            (rights_on_legs(view, &payer, &first->payment, NULL, &trial, &mandates) &&
+    return rights_judge(view, first, time_ns, &room, &payer) == CODE_OK &&
+           (payer == NULL ||
+            (rights_on_legs(view, payer, &first->payment, NULL, &trial, &mandates) &&
              limits_were_passed(view, &first->payment, wait->first_seq, &mandates)));
 }
 
@@ -223,11 +224,11 @@ enum code approval_decide(struct view *view, const struct command *step, const s
     /* To say no harms nobody for good: administrators may do so, too. */
     const bool allowed = which == STEP_APPROVE ? word.counts
                          : which == STEP_REJECT
-                             ? word.named || user == first.sender.user || plan->payer.number == 0
+                             ? word.named || user == first.sender.user || plan->payer == NULL
                              : decision->time_ns >= wait.ends_ns;
     if (!allowed) {
-        return sight_hides(view, sight_viewer(&plan->payer), &step->payment.id) ? CODE_NOT_FOUND
-                                                                                : CODE_NOT_ALLOWED;
+        return sight_hides(view, sight_viewer(plan->payer), &step->payment.id) ? CODE_NOT_FOUND
+                                                                               : CODE_NOT_ALLOWED;
     }
     if (wait.status != PAYMENT_PENDING) {
         return CODE_ALREADY_EXISTS;

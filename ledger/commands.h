@@ -34,10 +34,10 @@ enum shown {
  * touches, each once, in the order of the legs, as copies that its legs are posted to.
  */
 struct plan {
-    struct user payer; /* number 0: he may pay from all accounts (ledger/rights.h) */
-    bool atomic;       /* an item of an atomic batch can not wait for approval */
-    bool posted;       /* they are, and the decision's sides are made */
-    uint8_t states;    /* of all accounts, or-ed; 0: all are open */
+    const struct user *payer; /* NULL: he may pay from all (ledger/rights.h); for decide only */
+    bool atomic;              /* an item of an atomic batch can not wait for approval */
+    bool posted;              /* they are, and the decision's sides are made */
+    uint8_t states;           /* of all accounts, or-ed; 0: all are open */
     uint32_t accounts_count;
     uint32_t currencies_count;
     uint8_t side_account[2 * LEGS_MAX]; /* index into accounts */

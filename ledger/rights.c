@@ -27,34 +27,51 @@ bool rights_user(struct view *view, uint64_t number, struct user *user)
     return !user->frozen;
 }
 
+/* *room may have him already. Only who is live stays there. */
+static const struct user *user_in(struct view *view, uint64_t number, struct user *room)
+{
+    assert(number != 0);
+    if (room->number == number || rights_user(view, number, room)) {
+        return room;
+    }
+    room->number = 0;
+    return NULL;
+}
+
+const struct user *rights_sender(struct view *view, uint64_t number)
+{
+    return user_in(view, number, &view->sender);
+}
+
 enum code rights_judge(struct view *view, const struct command *command, int64_t time_ns,
-                       struct user *payer)
+                       struct user *room, const struct user **payer)
 {
     const struct sender *sender = &command->sender;
-    const struct command_row *row = command_row(command->kind);
-    payer->number = 0;
+    *payer = NULL;
     if (sender->user == 0) {
         return view->closed && !is_leaders_own(command) ? CODE_LOGIN_REQUIRED : CODE_OK;
     }
     if (sender_is_local(sender)) {
         return CODE_OK;
     }
-    const bool live = rights_user(view, sender->user, payer);
-    const struct user_key *key = live ? user_key_find(payer, sender->key) : NULL;
-    if (!live || ((key == NULL || time_ns >= key->until_ns) && !MUTANT("key-asked-at-login"))) {
+    const struct user *user = user_in(view, sender->user, room);
+    const struct user_key *key = user != NULL ? user_key_find(user, sender->key) : NULL;
+    if (user == NULL ||
+        ((key == NULL || time_ns >= key->until_ns) && !MUTANT("key-asked-at-login"))) {
         return CODE_KEY_UNKNOWN;
     }
-    if (payer->role == ROLE_ADMIN) {
-        payer->number = 0;
+    if (user->role == ROLE_ADMIN) {
         return CODE_OK;
     }
+    *payer = user;
     /* Approvers may have any role: the rules that name them are asked (ledger/approval.c). */
     if (command->kind == COMMAND_PAYMENT && command->payment.step != STEP_NONE) {
         return CODE_OK;
     }
-    const bool has_role = (row->roles & 1U << payer->role) != 0 ||
+    const struct command_row *row = command_row(command->kind);
+    const bool has_role = (row->roles & 1U << user->role) != 0 ||
                           (MUTANT("reader-makes-users") && command->kind == COMMAND_USER_CREATE);
-    return has_role && (row->allowed == NULL || row->allowed(view, command, payer))
+    return has_role && (row->allowed == NULL || row->allowed(view, command, user))
                ? CODE_OK
                : CODE_NOT_ALLOWED;
 }

@@ -18,15 +18,17 @@ static inline bool rights_matter(const struct view *view, const struct command *
 
 /* A user as he counts now (user_narrow). False: there is none, or he or his maker was stopped. */
 bool rights_user(struct view *view, uint64_t number, struct user *user);
+/* The same, or NULL; in view->sender, until another one is asked for there or a user changes. */
+const struct user *rights_sender(struct view *view, uint64_t number);
 
 /*
  * The first check of every command: key, user, role, and what its row says of finer rights. Else
  * CODE_LOGIN_REQUIRED, CODE_KEY_UNKNOWN or CODE_NOT_ALLOWED, which are never recorded. *payer is
- * who pays only from his own accounts; its number is 0 where the sender may pay from all. After a
- * refusal it means nothing.
+ * who pays only from his own accounts; NULL where the sender may pay from all. After a refusal it
+ * means nothing. He lives in *room: view->sender, or, while that is in use, a user with number 0.
  */
 enum code rights_judge(struct view *view, const struct command *command, int64_t time_ns,
-                       struct user *payer);
+                       struct user *room, const struct user **payer);
 
 /*
  * May this user do that with all legs of the payment? A leg needs the right on its debit account,

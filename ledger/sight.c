@@ -9,7 +9,7 @@
 
 const struct user *sight_viewer(const struct user *user)
 {
-    const bool sees_all = user->number == 0 || user->role == ROLE_ADMIN ||
+    const bool sees_all = user == NULL || user->number == 0 || user->role == ROLE_ADMIN ||
                           user->role == ROLE_OPERATE || user_has_pattern(user, TEXT("*"));
     return sees_all ? NULL : user;
 }
@@ -19,10 +19,12 @@ const struct user *sight_viewer_find(struct view *view, uint64_t number, struct 
     if (number == 0 || number > USER_LOCAL) {
         return NULL;
     }
-    if (!rights_user(view, number, room)) {
+    const struct user *user = rights_sender(view, number);
+    if (user == NULL) {
         *room = (struct user){.number = number, .role = ROLE_READ};
+        user = room;
     }
-    return sight_viewer(room);
+    return sight_viewer(user);
 }
 
 bool sight_account(const struct user *viewer, struct text id)

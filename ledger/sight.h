@@ -19,9 +19,10 @@ enum sight {
     SIGHT_WHOLE
 };
 
-/* The user himself, or NULL where he sees all. So does number 0. */
+/* The user himself, or NULL where he sees all. So do NULL and number 0. */
 const struct user *sight_viewer(const struct user *user);
-/* The same by a sender's number; the result lives in *room. Who is not there has no accounts. */
+/* The same by a sender's number; the result lives as long as rights_sender()'s. Who is not there,
+ * or was stopped, has no accounts, and lives in *room. */
 const struct user *sight_viewer_find(struct view *view, uint64_t number, struct user *room);
 
 /* By its name, whether there is such an account or not. */

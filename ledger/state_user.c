@@ -2,6 +2,7 @@
 #include "ledger/state.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/user_row.h"
 
 static struct text key_of_digest(const struct digest *digest)
@@ -29,6 +30,9 @@ void state_user_put(struct view *view, const struct user *user)
 {
     const bool is_new = user->number > state_users(view);
     assert(user->number >= 1 && user->number <= state_users(view) + 1);
+    if (!MUTANT("sender-remembered")) {
+        view->sender.number = 0; /* it may be he, or his maker */
+    }
     view_put(view, TABLE_USERS, key_of_number(&user->number), user);
     if (is_new) {
         const struct text id = {.data = user->id, .size = user->id_size};

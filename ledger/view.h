@@ -10,6 +10,7 @@
 #ifndef LEDGER_VIEW_H
 #define LEDGER_VIEW_H
 
+#include "ledger/access.h"
 #include "ledger/table.h"
 
 struct view;
@@ -46,6 +47,10 @@ struct view {
     /* Rows of tables with dense keys, and of those written `once`; of others: 0 if it is empty. */
     uint64_t count[TABLE_COUNT];
     struct buffer record; /* the record that was written last (ledger/state.h) */
+    /* Who was asked for last, as he counts now (rights_sender): commands come in runs of one
+     * sender. Number 0: nobody, as after each change of any user, and whenever the view begins
+     * anew. */
+    struct user sender;
 };
 
 /* Remembers an operating error: the first one stays. */

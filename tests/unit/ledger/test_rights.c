@@ -2,6 +2,7 @@
 #include "ledger/rights.h"
 
 #include "base/check.h"
+#include "ledger/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/users_rig.h"
 
@@ -284,6 +285,45 @@ static void who_has_lost_his_key_is_told_nothing_more(void **state)
     assert_int_equal(do_by(0, pay("alice", "shop", 5)), CODE_LOGIN_REQUIRED);
 }
 
+/* The view keeps the last sender at hand. Nobody else logs in here, so he stays the last one. */
+static void a_change_counts_for_who_has_just_sent(void **state)
+{
+    (void)state;
+    const struct command run[] = {
+        sent_by(pay("alice", "shop", 1), PAYER, 1), make_frozen("paul", true),
+        sent_by(pay("alice", "shop", 1), PAYER, 1), make_frozen("paul", false),
+        sent_by(pay("alice", "shop", 1), PAYER, 1), make_key_end("paul", 1),
+        sent_by(pay("alice", "shop", 1), PAYER, 1)};
+    struct call *calls[ARRAY_COUNT(run)];
+    for (size_t i = 0; i < ARRAY_COUNT(run); i++) {
+        calls[i] = call_make(REQUEST_SINGLE, &run[i], 1);
+        driver_submit(&driver, calls[i]);
+    }
+    driver_settle(&driver);
+    for (size_t i = 0; i < ARRAY_COUNT(run); i++) {
+        assert_int_equal(call_code(calls[i], 0), i % 4 == 2 ? CODE_KEY_UNKNOWN : CODE_OK);
+        call_free(calls[i]);
+    }
+    /* The leader has kept those out of the log; each node would refuse them as well. */
+    const struct user *payer = NULL;
+    struct view *view = &driver.ledger->store_view.view;
+    assert_non_null(rights_sender(view, PAYER));
+    assert_int_equal(rights_judge(view, &run[0], 1, &view->sender, &payer), CODE_KEY_UNKNOWN);
+}
+
+/* An overlay that begins anew has not seen what was applied below it meanwhile. */
+static void an_overlay_forgets_its_last_sender(void **state)
+{
+    (void)state;
+    struct ledger *ledger = driver.ledger;
+    overlay_clear(&ledger->trial, &ledger->store_view.view);
+    assert_non_null(rights_sender(&ledger->trial.view, PAYER));
+    assert_int_equal(do_by(0, make_frozen("paul", true)), CODE_OK);
+    overlay_clear(&ledger->trial, &ledger->store_view.view);
+    assert_null(rights_sender(&ledger->trial.view, PAYER));
+    assert_null(rights_sender(&ledger->trial.view, PAYER));
+}
+
 static void an_operator_does_not_open_what_is_closed(void **state)
 {
     (void)state;
@@ -312,6 +352,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(who_has_lost_his_key_is_told_nothing_more, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_change_counts_for_who_has_just_sent, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_overlay_forgets_its_last_sender, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_operator_does_not_open_what_is_closed, set_up,
                                         tear_down),
     };
