@@ -6,11 +6,24 @@
 
 #include "base/check.h"
 
-bool admission_reads(const struct admission *admission, enum read_mode mode)
+/* Who needs no key is the machine's owner, and is not told from others of his kind. */
+static bool is_shared(enum read_mode mode, uint64_t user)
+{
+    return mode == READ_MIN_SEQ && user != 0;
+}
+
+bool admission_reads(const struct admission *admission, enum read_mode mode, uint64_t user)
 {
     assert(mode <= READ_STALE);
+    const bool has_many = is_shared(mode, user) &&
+                          atomic_load(&admission->shares[user % USER_SHARES]) >= USER_READS_MAX;
     return !atomic_load(&admission->full) && !atomic_load(&admission->doubted) &&
-           atomic_load(&admission->reads[mode]) < NODE_READS_MAX;
+           atomic_load(&admission->reads[mode]) < (has_many ? NODE_READS_MAX / 2 : NODE_READS_MAX);
+}
+
+_Atomic uint32_t *admission_share(struct admission *admission, enum read_mode mode, uint64_t user)
+{
+    return is_shared(mode, user) ? &admission->shares[user % USER_SHARES] : NULL;
 }
 
 bool admission_has_room(const struct admission *admission, size_t bytes)

@@ -12,8 +12,9 @@
 enum { READ_MODES = READ_STALE + 1 };
 
 struct admission {
-    _Atomic uint32_t jobs;              /* to execute, and barriers */
-    _Atomic uint32_t reads[READ_MODES]; /* each enum read_mode has places of its own */
+    _Atomic uint32_t jobs;                /* to execute, and barriers */
+    _Atomic uint32_t reads[READ_MODES];   /* each enum read_mode has places of its own */
+    _Atomic uint32_t shares[USER_SHARES]; /* of reads[READ_MIN_SEQ]: admission_share */
     _Atomic uint64_t bytes;
     _Atomic bool closed;     /* stopping: nothing new */
     _Atomic bool full;       /* the apply queue is over its mark */
@@ -35,8 +36,14 @@ void admission_init(struct admission *admission);
 
 /* Room for another request of so many bytes to execute; false: refuse it as overloaded. */
 bool admission_has_room(const struct admission *admission, size_t bytes);
-/* The same for a read: those that wait for a seq leave the places of the others alone. */
-bool admission_reads(const struct admission *admission, enum read_mode mode);
+/*
+ * The same for a read by this user (0: no key). Those that wait for a seq leave the places of the
+ * others alone; and since their asker says how long they wait, no user gets more than half of
+ * theirs.
+ */
+bool admission_reads(const struct admission *admission, enum read_mode mode, uint64_t user);
+/* Where such a read is counted besides; NULL: nowhere. */
+_Atomic uint32_t *admission_share(struct admission *admission, enum read_mode mode, uint64_t user);
 
 /* Room in the window for one more request of a client. */
 bool admission_window_open(const struct admission *admission);

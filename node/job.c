@@ -13,10 +13,14 @@ static void counter_enter(struct job *job, _Atomic uint32_t *counter)
     atomic_fetch_add(counter, 1);
 }
 
-void job_count_read(struct job *job, enum read_mode mode)
+void job_count_read(struct job *job, enum read_mode mode, uint64_t user)
 {
     assert(mode <= READ_STALE && (job->kind == JOB_READ || job->kind == JOB_SCAN));
     counter_enter(job, &job->admission->reads[mode]);
+    job->share = admission_share(job->admission, mode, user);
+    if (job->share != NULL) {
+        atomic_fetch_add(job->share, 1);
+    }
 }
 
 void job_count_window(struct job *job)
@@ -116,6 +120,9 @@ void job_free(struct job *job)
     }
     if (job->counter != NULL) {
         atomic_fetch_sub(job->counter, 1);
+    }
+    if (job->share != NULL) {
+        atomic_fetch_sub(job->share, 1);
     }
     atomic_fetch_sub(&job->admission->bytes, job->bytes.size);
     buffer_deinit(&job->bytes);

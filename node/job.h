@@ -44,13 +44,14 @@ struct job {
     uint64_t ticket_out; /* while forwarded to the leader */
     struct admission *admission;
     _Atomic uint32_t *counter; /* where it is counted until it is freed; NULL: nowhere */
+    _Atomic uint32_t *share;   /* and a read once more, for its user */
 };
 
 /* NULL: no memory. */
 struct job *job_make(enum job_kind kind, struct admission *admission, uint64_t deadline_ns);
 
-/* A read is counted as one of its mode, until it is freed. */
-void job_count_read(struct job *job, enum read_mode mode);
+/* A read is counted as one of its mode, and of its user (0: no key), until it is freed. */
+void job_count_read(struct job *job, enum read_mode mode, uint64_t user);
 /* A client's request is counted in the window, until it is freed. */
 void job_count_window(struct job *job);
 

@@ -64,7 +64,7 @@ static void nobody_is_answered_before_it_is_clear_at_a_start(void **state)
     node_pause_peers(node);
     assert_true(node->consensus->transport.paused);
     assert_false(admission_has_room(&node->admission, 0));
-    assert_false(admission_reads(&node->admission, READ_STALE));
+    assert_false(admission_reads(&node->admission, READ_STALE, 0));
     gossip_refresh(node);
     assert_false(node->status.ready);
     contradiction_tick(node, rig->now_ns);
@@ -77,7 +77,7 @@ static void nobody_is_answered_before_it_is_clear_at_a_start(void **state)
     tell(rig, 2, SCRUB_SAME);
     assert_false(node->consensus->transport.paused);
     assert_true(admission_has_room(&node->admission, 0));
-    assert_true(admission_reads(&node->admission, READ_STALE));
+    assert_true(admission_reads(&node->admission, READ_STALE, 0));
 }
 
 /* What the peers say, until the process restarts. */

@@ -481,12 +481,57 @@ static void reads_that_wait_for_a_seq_take_no_place_of_others(void **state)
     }
 }
 
+static struct call *read_ahead(struct node_rig *rig, uint64_t user, uint64_t min_seq)
+{
+    struct call *call = node_rig_read(rig);
+    call->read_mode = READ_MIN_SEQ;
+    call->min_seq = min_seq;
+    call->sender = (struct sender){.user = user, .key = 1};
+    return call;
+}
+
+/* All places but his own count as taken by others: what he holds is what matters. */
+static void one_user_leaves_half_of_those_places_to_others(void **state)
+{
+    static struct call *waiting[USER_READS_MAX + 2];
+    struct node_rig *rig = *state;
+    _Atomic uint32_t *taken = &rig->node.admission.reads[READ_MIN_SEQ];
+    node_rig_lead(rig);
+    atomic_store(taken, NODE_READS_MAX / 2 - USER_READS_MAX - 1);
+    for (uint32_t i = 0; i <= USER_READS_MAX; i++) {
+        waiting[i] = read_ahead(rig, 7, 1);
+        check_ok(node_submit(&rig->node, waiting[i]));
+    }
+    struct call *late = read_ahead(rig, 7, 1);
+    check_status(node_submit(&rig->node, late), STATUS_FULL);
+    waiting[USER_READS_MAX + 1] = read_ahead(rig, 8, 1);
+    check_ok(node_submit(&rig->node, waiting[USER_READS_MAX + 1]));
+    struct call *call = node_rig_execute(rig, "EUR");
+    submit(rig, call);
+    node_rig_apply(rig, 1);
+    expect_code(rig, call, CODE_OK);
+    for (uint32_t i = 0; i < ARRAY_COUNT(waiting); i++) {
+        expect_code(rig, waiting[i], CODE_OK);
+    }
+    /* What has been answered is his no more. */
+    atomic_store(taken, NODE_READS_MAX - 1);
+    late->min_seq = 2;
+    submit(rig, late);
+    call = node_rig_execute(rig, "USD");
+    submit(rig, call);
+    node_rig_apply(rig, 1);
+    expect_code(rig, call, CODE_OK);
+    expect_code(rig, late, CODE_OK);
+    atomic_store(taken, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_leader_keeps_its_requests),
+        TEST(one_user_leaves_half_of_those_places_to_others),
         TEST(a_follower_forwards_to_the_leader),
         TEST(without_a_leader_a_request_is_refused),
         TEST(a_leader_is_asked_once_it_can_answer),
