@@ -73,7 +73,7 @@ enum client_exit bench_accounts_open(struct console *console, const struct bench
 {
     struct reply reply;
     if (accounts_ready(console, options->accounts)) {
-        return CLIENT_DONE; /* so it runs with a key that may only pay, too */
+        return CLIENT_DONE;
     }
     buffer_clear(&console->params);
     write_format(&console->params, "{\"code\":\"BENCH\",\"scale\":%d}", BENCH_SCALE);

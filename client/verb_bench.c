@@ -15,6 +15,7 @@
 struct bench {
     struct console *console;
     struct bench_options options;
+    struct client_options payer; /* how the load connects */
     struct bench_plan plan;
     struct bench_load load;
     struct bench_totals before;
@@ -129,9 +130,15 @@ static enum client_exit bench_judge(const struct bench *bench)
     return result->run.posted + result->run.reads > 0 ? CLIENT_DONE : CLIENT_UNREACHABLE;
 }
 
+/* The load may have a key of its own: a till's can neither open the accounts nor see the totals. */
 static enum client_exit bench_whole(struct bench *bench)
 {
     struct console *console = bench->console;
+    struct digest fingerprint;
+    const char *key = getenv("PAYLEDGER_BENCH_KEY");
+    if (key != NULL && !key_fingerprint(text_of(key), &fingerprint)) {
+        return console_usage(console, "PAYLEDGER_BENCH_KEY: is no key (plk1_ and 43 characters)");
+    }
     enum client_exit end = bench_accounts_open(console, &bench->options);
     end = end == CLIENT_DONE ? bench_totals_read(console, 0, &bench->before) : end;
     if (end != CLIENT_DONE) {
@@ -140,9 +147,11 @@ static enum client_exit bench_whole(struct bench *bench)
     if (caller_keyless(console->caller)) {
         console->options.key = NULL; /* that of another cluster */
     }
+    bench->payer = console->options;
+    bench->payer.key = key != NULL ? key : console->options.key;
     bench_plan_init(&bench->plan, &bench->options, clock_wall_ns(clock_system()));
     bench->load = (struct bench_load){
-        .options = &bench->options, .client = &console->options, .plan = &bench->plan};
+        .options = &bench->options, .client = &bench->payer, .plan = &bench->plan};
     bench_nodes_read(&console->options, bench->begin);
     bench_aim(bench);
     end = bench_measure(bench);

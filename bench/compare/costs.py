@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import functools
+import itertools
 import selectors
 import socket
 import threading
@@ -127,12 +128,22 @@ def past(context):
 
 
 def key(context):
-    with twin(context) as plain, started(context.own()) as system:
-        words = system.tool("user", "create", "bench", "--accounts", "bench-*,*").split()
-        own = {"PAYLEDGER_KEY": next(word for word in words if word.startswith("plk1_"))}
-        found = {load.payments: pairs(context, at_once, lambda load=load: plain.run(load),
-                                      lambda load=load: system.run(load, env=own),
-                                      ("nodes' time", "log"))
+    """The user sees only his accounts, so answers are veiled, too. The twins swap parts after each
+    round: what differs between them besides the key is then once for it, and once against it."""
+    def payer(system):
+        words = system.tool("user", "create", "bench", "--accounts", "bank,bench-*").split()
+        return {"PAYLEDGER_BENCH_KEY": next(word for word in words if word.startswith("plk1_"))}
+
+    with twin(context) as one, started(context.own()) as other:
+        keys = {system: payer(system) for system in (one, other)}
+        plain, keyed = itertools.cycle((one, other)), itertools.cycle((other, one))
+
+        def by_key(load):
+            system = next(keyed)
+            return system.run(load, env=keys[system])
+
+        found = {load.payments: pairs(context, at_once, lambda load=load: next(plain).run(load),
+                                      functools.partial(by_key, load), ("nodes' time", "log"))
                  for load in (context.timed(SINGLE), context.timed(BATCH))}
     return Outcome("; ".join(f"{count:,} a request: {text}" for count, (text, _) in found.items()),
                    all(ratios["nodes' time"] <= KEY_TIME_MAX for _, ratios in found.values()))

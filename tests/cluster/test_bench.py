@@ -5,9 +5,9 @@ from harness import case
 from test_cli import pay_tool
 
 
-def bench(cluster, *arguments):
+def bench(cluster, *arguments, env=None):
     ended = pay_tool(cluster, "bench", "--json", "--accounts", "50", "--connections", "3",
-                     *arguments, timeout_s=60)
+                     *arguments, timeout_s=60, env=env)
     assert ended.returncode == 0, (ended.returncode, ended.stdout, ended.stderr)
     return json.loads(ended.stdout)
 
@@ -45,3 +45,14 @@ async def open_loop_keeps_its_rate(run):
     sent = counts["posted"] + counts["reads"] + counts["not_sent_requests"] + counts["refused"]
     assert 450 <= sent <= 750, counts
     assert sum(row["posted"] for row in result["series"]) == result["run"]["posted"], result
+
+
+@case(limit_s=90)
+async def the_load_has_a_key_of_its_own(run):
+    cluster = await run.common()
+    key = pay_tool(cluster, "user", "create", "loader", "--accounts", "bench-*").stdout.strip()
+    result = bench(cluster, "--seconds", "1", "--rate", "50", env={"PAYLEDGER_BENCH_KEY": key})
+    is_right(result)
+    assert "payment.posted" in pay_tool(cluster, "events", "--user", "loader", "--json").stdout
+    done = cluster.tool("bench", env={"PAYLEDGER_BENCH_KEY": "hunter2"}, check=False)
+    assert done.returncode == 2 and "PAYLEDGER_BENCH_KEY" in done.stderr, done
