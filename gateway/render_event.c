@@ -25,6 +25,10 @@ void event_write(struct json_writer *writer, const struct event_shown *event)
         return;
     }
     command_fields_write(writer, &event->command, true);
+    if (event->command.kind == COMMAND_USER_CREATE && !event->command.user_create.has_role) {
+        /* Who reads the feed must not have to know a default to see that this user may pay. */
+        json_field_string(writer, "role", role_names[ROLE_DEFAULT]);
+    }
     by_write(writer, &event->by);
     position_write(writer, &(struct position_shown){
                                .seq = event->seq, .term = event->term, .time_ns = event->time_ns});

@@ -40,7 +40,8 @@ enum role {
     ROLE_PAY = 1,     /* and pays from its accounts */
     ROLE_OPERATE = 2, /* sees all, stops what is wrong; never pays */
     ROLE_ADMIN = 3,   /* everything */
-    ROLE_MAX = ROLE_ADMIN
+    ROLE_MAX = ROLE_ADMIN,
+    ROLE_DEFAULT = ROLE_PAY
 };
 /* "read", "pay", "operate", "admin" */
 extern const char *const role_names[]; /* NULL behind the last */

@@ -146,7 +146,7 @@ void user_create_effect(struct view *view, const struct command *command, struct
     const struct user_create *create = &command->user_create;
     struct user user = {.number = state_users(view) + 1,
                         .id_size = (uint8_t)create->id.size,
-                        .role = create->has_role ? create->role : ROLE_PAY,
+                        .role = create->has_role ? create->role : ROLE_DEFAULT,
                         .seq = decision->seq,
                         .term = decision->term,
                         .time_ns = decision->time_ns,

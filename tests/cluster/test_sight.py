@@ -247,6 +247,8 @@ async def the_command_line_and_the_page_serve_her(run):
     lines = tool_as(cluster, "ann", "events", "--user", "carol").splitlines()
     assert [json.loads(line)["type"] for line in lines] == 4 * ["payment.posted"] + [
         "user.created", "key.created"], lines
+    made = tool_as(cluster, "ann", "events", "--type", "user.created").splitlines()
+    assert {event["id"]: event["role"] for event in map(json.loads, made)}["carol"] == "pay"
     assert "role read" in tool_as(cluster, "carol", "user", "create", "x", status=REFUSED)
     tool_as(cluster, "carol", "key", "create", "carol:page")
     ended = tool_as(cluster, "carol", "key", "end", "carol:page", "1")
