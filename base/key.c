@@ -5,15 +5,14 @@
 #include "base/key.h"
 
 #include "base/check.h"
-#include "base/limits.h"
 
 #include <string.h>
 #include <strings.h>
 
 #define KEY_PREFIX "plk1_"
 
-/* A name as long as a user's, a colon, the key. */
-enum { BASIC_BYTES_MAX = ACCOUNT_ID_BYTES_MAX + 1 + LOGIN_KEY_BYTES };
+/* A name, which means nothing and may be a mail address; a colon; the key. */
+enum { BASIC_NAME_BYTES_MAX = 256, BASIC_BYTES_MAX = BASIC_NAME_BYTES_MAX + 1 + LOGIN_KEY_BYTES };
 
 static const char url_digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
@@ -63,12 +62,12 @@ static size_t base64_read(struct text text, uint8_t room[BASIC_BYTES_MAX])
     return size;
 }
 
-/* The first colon ends the name (RFC 7617, 2); a key has none. */
+/* RFC 7617, 2 has no colon in a name, but users are called carol:bot. A key has none. */
 static bool basic_read(struct text text, struct digest *fingerprint)
 {
     uint8_t room[BASIC_BYTES_MAX];
     const size_t size = base64_read(text, room);
-    const uint8_t *colon = size == 0 ? NULL : memchr(room, ':', size);
+    const uint8_t *colon = size == 0 ? NULL : memrchr(room, ':', size);
     bool good = false;
     if (colon != NULL) {
         const size_t begin = (size_t)(colon - room) + 1;

@@ -15,7 +15,7 @@ bool key_fingerprint(struct text key, struct digest *fingerprint);
 
 /*
  * The same from an Authorization header: "Bearer KEY" (RFC 6750, 2.1), or Basic with the key as
- * password, whatever the user's name there is (RFC 7617).
+ * password, behind any name of up to 256 bytes (RFC 7617).
  */
 bool key_authorization(struct text header, struct digest *fingerprint);
 

@@ -2,6 +2,7 @@
 #include "base/key.h"
 #include "tests/support/check.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define KEY "plk1_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
@@ -80,18 +81,21 @@ static void test_basic_has_the_key_as_its_password(void **state)
         header_is("Basic YWI6cGxrMV9BQUVDQXdRRkJnY0lDUW9MREEwT0R4QVJFaE1VRlJZWEdCa2FHeHdkSGg4",
                   FINGERPRINT)); /* without padding */
     assert_true(
-        header_is("Basic "
-                  "bm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5u"
-                  "bm5ubjpwbGsxX0FBRUNBd1FGQmdjSUNRb0xEQTBPRHhBUkVoTVVGUllYR0JrYUd4d2RIaDg=",
-                  FINGERPRINT));
-    assert_false(
-        header_is("Basic "
-                  "bm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5ubm5u"
-                  "bm5ubm46cGxrMV9BQUVDQXdRRkJnY0lDUW9MREEwT0R4QVJFaE1VRlJZWEdCa2FHeHdkSGg4",
-                  FINGERPRINT)); /* no user has so long a name */
-    assert_false(
         header_is("Basic YTpiOnBsazFfQUFFQ0F3UUZCZ2NJQ1FvTERBME9EeEFSRWhNVUZSWVhHQmthR3h3ZEhoOA==",
-                  FINGERPRINT));
+                  FINGERPRINT)); /* a:b */
+    /* Names of 256 and of 257 letters: 85 times three, then one or two. */
+    static const char *const ends[] = {
+        "bjpwbGsxX0FBRUNBd1FGQmdjSUNRb0xEQTBPRHhBUkVoTVVGUllYR0JrYUd4d2RIaDg=",
+        "bm46cGxrMV9BQUVDQXdRRkJnY0lDUW9MREEwT0R4QVJFaE1VRlJZWEdCa2FHeHdkSGg4"};
+    for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
+        char header[512] = "Basic ";
+        size_t used = strlen(header);
+        for (int k = 0; k < 85; k++) {
+            used += (size_t)snprintf(header + used, sizeof header - used, "bm5u");
+        }
+        (void)snprintf(header + used, sizeof header - used, "%s", ends[i]);
+        assert_int_equal(header_is(header, FINGERPRINT), i == 0);
+    }
     /* A digit too many says nothing (RFC 4648, 4). */
     assert_false(
         header_is("Basic YWI6cGxrMV9BQUVDQXdRRkJnY0lDUW9MREEwT0R4QVJFaE1VRlJZWEdCa2FHeHdkSGg4A",
