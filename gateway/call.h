@@ -108,6 +108,8 @@ struct call {
     enum call_kind kind;
     uint64_t deadline_ns; /* monotonic */
     struct sender sender; /* of its commands: who has logged in */
+    int64_t until_ns;     /* the end of his key; INT64_MAX: none */
+    uint64_t principal;   /* in whose share it counts: his maker where he is lent, else he */
     /* the question */
     struct buffer request;       /* CALL_EXECUTE: request form; it comes back with outcomes */
     struct query query;          /* CALL_READ, CALL_SCAN */

@@ -14,20 +14,28 @@
 
 /* ---- who it is ------------------------------------------------------------------------------ */
 
+static bool is_past(const struct session *session, int64_t until_ns)
+{
+    return until_ns != INT64_MAX && clock_wall_ns(session->worker->options->clock) >= until_ns;
+}
+
 static bool login_good(const struct session *session)
 {
-    const struct session_login *login = &session->login;
-    const int64_t until_ns = login->who.until_ns;
-    return login->found &&
-           (until_ns == INT64_MAX || clock_wall_ns(session->worker->options->clock) < until_ns);
+    return session->login.found && !is_past(session, session->login.who.until_ns);
+}
+
+static struct access access_of(const struct session *session)
+{
+    const struct gateway_backend *backend = &session->worker->options->backend;
+    return backend->access == NULL ? (struct access){.closed = false}
+                                   : backend->access(backend->data);
 }
 
 enum code login_refusal(struct session *session)
 {
     const struct gateway_backend *backend = &session->worker->options->backend;
     struct session_login *login = &session->login;
-    const struct access access =
-        backend->access == NULL ? (struct access){.closed = false} : backend->access(backend->data);
+    const struct access access = access_of(session);
     if (!login->given) {
         const bool far = session->elsewhere && !session->worker->options->insecure_open;
         login->refusal = access.closed || far ? CODE_LOGIN_REQUIRED : CODE_OK;
@@ -101,10 +109,34 @@ static enum code rate_admit(const struct session *session, uint32_t items_count,
     return code;
 }
 
-struct sender login_sender(const struct session *session)
+static struct sender sender_of(const struct session *session)
 {
     const struct session_login *login = &session->login;
     return login->given && login->found ? login->who.sender : (struct sender){.user = 0};
+}
+
+void login_stamp(const struct session *session, struct call *call)
+{
+    const struct login *who = &session->login.who;
+    call->sender = sender_of(session);
+    const bool by_key = call->sender.user != 0;
+    call->until_ns = by_key ? who->until_ns : INT64_MAX;
+    call->principal = by_key && user_is_lent(&who->user) ? who->user.maker : call->sender.user;
+}
+
+/* Whether its key was ended, or its user frozen, the ledger says when it reads. */
+enum code login_read_refusal(struct session *session, const struct call *call)
+{
+    const enum code code = login_refusal(session);
+    const struct sender now = sender_of(session);
+    if (code != CODE_OK || (now.user == call->sender.user && now.key == call->sender.key)) {
+        return code;
+    }
+    if (call->sender.user == 0) {
+        return access_of(session).closed ? CODE_LOGIN_REQUIRED : CODE_OK;
+    }
+    return sender_is_local(&call->sender) || is_past(session, call->until_ns) ? CODE_KEY_UNKNOWN
+                                                                              : CODE_OK;
 }
 
 enum code login_refuse(struct session *session, struct failure *failure)

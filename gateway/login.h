@@ -23,8 +23,14 @@ bool login_take(struct session *session, struct text authorization);
  */
 enum code login_refusal(struct session *session);
 
-/* For commands: user 0 where nobody has logged in. */
-struct sender login_sender(const struct session *session);
+/* Notes in a new call who asks: user 0 where nobody has logged in. */
+void login_stamp(const struct session *session, struct call *call);
+
+/*
+ * As login_refusal, for a read that was asked earlier and is executed or shown now. Another key may
+ * have logged in since: that does not keep the first one alive.
+ */
+enum code login_read_refusal(struct session *session, const struct call *call);
 
 /* Whose sight the session has (ledger/sight.h), until login_refusal is asked again. */
 const struct user *login_viewer(const struct session *session);
@@ -51,6 +57,11 @@ void login_malformed(struct session *session, struct failure *failure);
 
 /* session.login: the answer goes out now or later, and nothing else is read before. */
 void login_begin(struct session *session, const struct call *call);
+/*
+ * A session.login was refused before its key was looked for. As after any that is refused, what
+ * follows it is not done in the name of who was there before, or of nobody.
+ */
+void login_spoil(struct session *session);
 /* It is known now, as far as it can be. */
 void login_answer(struct session *session);
 

@@ -150,6 +150,14 @@ void login_begin(struct session *session, const struct call *call)
     }
 }
 
+void login_spoil(struct session *session)
+{
+    if (session->state == SESSION_WEBSOCKET) {
+        const bool known = login_give(session, NULL);
+        assert(known);
+    }
+}
+
 void login_answer(struct session *session)
 {
     struct buffer *reply = &session->worker->reply;
@@ -162,7 +170,6 @@ void login_answer(struct session *session)
         render_login(&request, &session->login.who, reply);
     } else {
         render_code(&request, code, reply);
-        session->login.given = false;
     }
     request_told(session, &request, NULL, code);
     if (reply->failed) {

@@ -29,6 +29,7 @@ static enum code login_parse(const struct value *params, struct call *call, bool
 static const struct field_spec login_results[] = {
     {"user", TYPE_STRING, true, "whose key it is"},
     {"role", TYPE_STRING, true, "read, pay, operate or admin"},
+    {"key_number", TYPE_INTEGER, false, "for key.end; the configuration's key has none"},
 };
 
 const struct method method_session_login = {

@@ -279,6 +279,9 @@ void render_login(const struct rpc_request *request, const struct login *login, 
     json_object_open(&writer);
     json_field_string(&writer, "user", login->id);
     json_field_string(&writer, "role", role_names[login->role]);
+    if (login->sender.key != 0) {
+        json_field_unsigned(&writer, "key_number", login->sender.key);
+    }
     json_object_close(&writer);
     reply_end(&writer);
 }

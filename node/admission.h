@@ -37,9 +37,9 @@ void admission_init(struct admission *admission);
 /* Room for another request of so many bytes to execute; false: refuse it as overloaded. */
 bool admission_has_room(const struct admission *admission, size_t bytes);
 /*
- * The same for a read by this user (0: no key). Those that wait for a seq leave the places of the
- * others alone; and since their asker says how long they wait, no user gets more than half of
- * theirs.
+ * The same for a read in this user's share (0: no key). Those that wait for a seq leave the places
+ * of the others alone; and since their asker says how long they wait, no user gets more than half
+ * of theirs.
  */
 bool admission_reads(const struct admission *admission, enum read_mode mode, uint64_t user);
 /* Where such a read is counted besides; NULL: nowhere. */

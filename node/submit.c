@@ -83,7 +83,7 @@ enum status node_submit(void *data, struct call *call)
     const bool room =
         call->kind == CALL_EXECUTE
             ? admission_has_room(admission, call->request.size) && window_admits(node, cost)
-            : admission_reads(admission, places, call->sender.user);
+            : admission_reads(admission, places, call->principal);
     if (!room) {
         return STATUS_FULL; /* the gateway counts it */
     }
@@ -97,7 +97,7 @@ enum status node_submit(void *data, struct call *call)
         job->cost = cost;
         job_count_window(job);
     } else {
-        job_count_read(job, places, call->sender.user);
+        job_count_read(job, places, call->principal);
     }
     atomic_fetch_add(&admission->bytes, job->bytes.size);
     bool leading = ledger_thread_leading(node->ledger_thread);

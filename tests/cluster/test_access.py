@@ -130,7 +130,7 @@ async def stock_clients_log_in(run):
         await socket.send(json.dumps({"jsonrpc": "2.0", "id": 0, "method": "session.login",
                                       "params": {"key": key}}))
         reply = json.loads(await asyncio.wait_for(socket.recv(), slow(10)))
-        assert reply["result"] == {"user": "app", "role": "read"}, reply
+        assert reply["result"] == {"user": "app", "role": "read", "key_number": 1}, reply
         await socket.send(body)
         assert "result" in json.loads(await asyncio.wait_for(socket.recv(), slow(10)))
     try:

@@ -3,21 +3,14 @@
 #include "base/limits.h"
 #include "gateway/method.h"
 #include "tests/support/check.h"
-#include "tests/support/gateway_rig.h"
+#include "tests/support/login_asks.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
-enum { REPLY_MS = 5000, REQUEST_BYTES = 8192 };
+enum { REQUEST_BYTES = 8192 };
 
-#define ASK "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"ledger.info\"}"
-#define PAYMENT                                                                                    \
-    "{\"jsonrpc\":\"2.0\",\"id\":2,\"method\":\"payment.create\",\"params\":{\"id\":"              \
-    "\"0198d2c4-a0f0-7c3e-9b1f-5a1122334455\",\"debit\":\"a\",\"credit\":\"b\",\"amount\":\"1\"}}"
-#define LOGIN(key)                                                                                 \
-    "{\"jsonrpc\":\"2.0\",\"id\":\"in\",\"method\":\"session.login\",\"params\":{\"key\":\"" key   \
-    "\"}}"
 #define BEARER(key) "Authorization: Bearer " key "\r\n"
 
 /* ---- where clients are ----------------------------------------------------------------------- */
@@ -49,13 +42,6 @@ static struct rig *closed_rig(uint32_t role)
     return rig;
 }
 
-static void check_has(const struct peer *peer, const char *wanted)
-{
-    if (strstr((const char *)peer->text.data, wanted) == NULL) {
-        fail_msg("no '%s' in '%s'", wanted, (const char *)peer->text.data);
-    }
-}
-
 static uint16_t post(struct peer *peer, const char *headers, const char *body)
 {
     char text[REQUEST_BYTES];
@@ -65,20 +51,6 @@ static uint16_t post(struct peer *peer, const char *headers, const char *body)
                               headers, strlen(body), body);
     assert_true(size > 0 && (size_t)size < sizeof text);
     return peer_request(peer, text);
-}
-
-static void check_reply(struct peer *peer, const char *wanted)
-{
-    if (!peer_reply(peer, REPLY_MS)) {
-        fail_msg("no reply, wanted '%s'", wanted);
-    }
-    check_has(peer, wanted);
-}
-
-static void ask(struct peer *peer, const char *message, const char *wanted)
-{
-    peer_message(peer, message);
-    check_reply(peer, wanted);
 }
 
 /* ---- HTTP ----------------------------------------------------------------------------------- */
@@ -315,7 +287,7 @@ static void test_a_key_made_elsewhere_is_found_after_a_read(void **state)
     peer_open_websocket(&other, rig->port, NULL);
     peer_message(&other, LOGIN(FAKE_KEY));
     peer_message(&other, PAYMENT); /* sent before the answer, and read after it */
-    check_reply(&other, "\"id\":\"in\",\"result\":{\"user\":\"app\",\"role\":\"admin\"}");
+    check_reply(&other, "\"id\":\"in\",\"result\":{\"user\":\"app\",\"role\":\"admin\"");
     check_reply(&other, "\"id\":2,\"result\"");
     peer_close(&peer);
     peer_close(&other);

@@ -486,7 +486,7 @@ static struct call *read_ahead(struct node_rig *rig, uint64_t user, uint64_t min
     struct call *call = node_rig_read(rig);
     call->read_mode = READ_MIN_SEQ;
     call->min_seq = min_seq;
-    call->sender = (struct sender){.user = user, .key = 1};
+    call->principal = user;
     return call;
 }
 
