@@ -112,8 +112,33 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
     }
     if (outcome->code == CODE_NOT_ALLOWED &&
         (outcome->field == FIELD_CAPTURE || outcome->field == FIELD_RELEASE)) {
-        text = "a hold is released, or captured in part, by who has all its credit accounts; who "
-               "may pay its legs may capture it in full";
+        text = outcome->field == FIELD_RELEASE
+                   ? "a hold is released only by who has all its credit accounts, by no mandate"
+                   : "a hold is captured in part by who has all its credit accounts, or by their "
+                     "till; who may pay its legs may capture it in full";
+    }
+    if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
+        outcome->subject.size > 0 &&
+        (outcome->field == FIELD_DEBIT || outcome->field == FIELD_CREDIT)) {
+        write_format(
+            out,
+            outcome->field == FIELD_DEBIT
+                ? "the user may not pay from %.*s: that needs the role pay and the "
+                  "account, or a live mandate in its currency (mandate.list)"
+                : "the user may not pay into %.*s: no mandate of his takes it as `credit`, "
+                  "or it is debit-normal, and must be his or named there",
+            (int)outcome->subject.size, outcome->subject.data);
+        return true;
+    }
+    if (outcome->code == CODE_ALREADY_EXISTS && outcome->field == FIELD_FINGERPRINT) {
+        text = outcome->kind == COMMAND_USER_CREATE
+                   ? "this key is another user's, or the user is there with another key "
+                     "(key.create gives him one more)"
+                   : "this key was given before: draw a new one";
+    }
+    if (outcome->code == CODE_NOT_APPROVED && outcome->subject.size == 0 && outcome->seq != 0) {
+        text = "the payment was rejected without a user's key, or its sender could not send it any "
+               "more: he is frozen, or the key or mandate that he sent it by has ended";
     }
     if (text != NULL) {
         write_format(out, "%s", text);
