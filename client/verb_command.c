@@ -302,6 +302,10 @@ enum client_exit command_run(struct console *console)
         break;
     case SHOWN_USER:
         user_print(console, reply.result);
+        if (kind == COMMAND_KEY_END) {
+            (void)fprintf(console->errors, "note: what was sent with it and still waits for "
+                                           "approval can not be posted any more\n");
+        }
         break;
     case SHOWN_MANDATE:
     case SHOWN_RULE:

@@ -227,6 +227,7 @@ static void hold_row(void *data, const struct value *hold)
         if (shown->waiting) {
             char approvals[APPROVALS_TEXT_BYTES];
             table_string(&shown->table, approvals_text(hold, approvals));
+            table_cell(&shown->table, member_text(hold, "by"));
         }
     }
 }
@@ -250,13 +251,19 @@ static enum client_exit due_run(struct console *console, bool waiting)
                               .row = hold_row,
                               .data = &shown};
     enum client_exit end = console_currencies(console);
-    table_init(&shown.table, waiting ? "ends (UTC)|from|to|>amount|currency|id|reference|approvals"
-                                     : "ends (UTC)|from|to|>amount|currency|id|reference");
+    table_init(&shown.table,
+               waiting ? "ends (UTC)|from|to|>amount|currency|id|reference|approvals|sent by"
+                       : "ends (UTC)|from|to|>amount|currency|id|reference");
     if (end == CLIENT_DONE) {
         end = list_run(console, &list);
     }
     if (end == CLIENT_DONE && !console->json) {
         table_print(&shown.table, console->out);
+    }
+    if (end == CLIENT_REFUSED && waiting && account != NULL) {
+        (void)fprintf(console->errors,
+                      "an approver may not see the accounts of what waits for him: "
+                      "without --account he is shown all of it\n");
     }
     table_deinit(&shown.table);
     return end;

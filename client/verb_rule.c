@@ -4,10 +4,12 @@
  * leaves no user behind.
  */
 #include "base/check.h"
+#include "base/clock.h"
 #include "client/amount.h"
 #include "client/list.h"
 #include "client/new_key.h"
 #include "client/point.h"
+#include "client/rule_check.h"
 #include "client/table.h"
 #include "client/verbs.h"
 
@@ -185,69 +187,18 @@ static struct json_writer params_begin(struct console *console, const char *id,
     return writer;
 }
 
-/* list: "anna,ben", or NULL. */
-static bool is_among(const char *list, struct text id)
+/* A retry is answered with what was made, also where that has ended since. It binds no more. */
+static enum client_exit ended_refuse(struct console *console, const struct reply *reply)
 {
-    for (const char *at = list; at != NULL;) {
-        const size_t size = strcspn(at, ",");
-        if (text_equal(id, (struct text){.data = at, .size = size})) {
-            return true;
-        }
-        at = at[size] == ',' ? at + size + 1 : NULL;
+    const struct text id = member_text(reply->result, "id");
+    if (!member_boolean(reply->result, "ended")) {
+        return CLIENT_DONE;
     }
-    return false;
-}
-
-static enum client_exit makers_page_check(struct console *console, const char *ids,
-                                          const struct value *users)
-{
-    for (const struct value *one = users == NULL ? NULL : value_first(users); one != NULL;
-         one = value_next(one)) {
-        const struct text id = member_text(one, "id");
-        const struct text maker = member_text(one, "maker");
-        if (maker.size > 0 && is_among(ids, id) &&
-            !is_among(args_value(&console->args, "--maker", 0), maker)) {
-            return console_usage(console,
-                                 "%.*s was made by %.*s, who can act in his name: take another "
-                                 "name, or agree with --maker %.*s",
-                                 (int)id.size, id.data, (int)maker.size, maker.data,
-                                 (int)maker.size, maker.data);
-        }
-    }
-    return CLIENT_DONE;
-}
-
-/* A payer may have taken a name before an administrator gives it power. Payers can't list users. */
-static enum client_exit makers_check(struct console *console, const char *ids)
-{
-    char cursor[U128_TEXT_BYTES] = "";
-    enum client_exit end = CLIENT_DONE;
-    do {
-        enum call_end sent = CALL_REFUSED;
-        struct reply reply;
-        struct json_writer writer = console_params(console);
-        json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
-        if (cursor[0] != '\0') {
-            json_field_string(&writer, "cursor", cursor);
-        }
-        json_object_close(&writer);
-        end = console_send(console, "user.list", &sent, &reply);
-        if (end != CLIENT_DONE ||
-            (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_allowed")))) {
-            return end;
-        }
-        end = console_end(console, sent, &reply);
-        if (end != CLIENT_DONE) {
-            return end;
-        }
-        const struct text next = member_text(reply.result, "cursor");
-        if (next.size >= sizeof(cursor) || (next.size > 0 && text_equal(next, text_of(cursor)))) {
-            return console_fail(console, "the node's answer does not say where the list goes on");
-        }
-        (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
-        end = makers_page_check(console, ids, member(reply.result, "users"));
-    } while (end == CLIENT_DONE && cursor[0] != '\0');
-    return end;
+    (void)console_json(console, reply);
+    (void)fprintf(console->errors,
+                  "refused: %.*s has ended, and an id is never used again: take a new one\n",
+                  (int)id.size, id.data);
+    return CLIENT_REFUSED;
 }
 
 /* ---- rule create ---------------------------------------------------------------------------- */
@@ -271,7 +222,7 @@ enum client_exit rule_create_run(struct console *console)
         return console_usage(console, "--within %.80s: must be like 7d, 36h, 90m or 30s", within);
     }
     enum client_exit end = limit_read(console, &limit);
-    end = end == CLIENT_DONE && approvers != NULL ? makers_check(console, approvers) : end;
+    end = end == CLIENT_DONE && approvers != NULL ? rule_users_check(console, approvers) : end;
     if (end != CLIENT_DONE) {
         return end;
     }
@@ -287,11 +238,16 @@ enum client_exit rule_create_run(struct console *console)
     }
     json_object_close(&writer);
     end = console_call(console, "rule.create", &reply);
-    if (end == CLIENT_DONE && !console_json(console, &reply)) {
+    end = end == CLIENT_DONE ? ended_refuse(console, &reply) : end;
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    if (!console_json(console, &reply)) {
         done_print(console, reply.result);
         rule_print(console, reply.result, console->out);
     }
-    return end;
+    rule_accounts_note(console, limit.currency);
+    return CLIENT_DONE;
 }
 
 /* ---- mandate create ------------------------------------------------------------------------- */
@@ -339,6 +295,9 @@ static enum client_exit giving_read(struct console *console, struct giving *givi
     if (until != NULL && (until_ns != 0 || !time_parse(text_of(until), &until_ns))) {
         return console_usage(
             console, "--until %.80s: must be like 2027-01-31T00:00:00Z, without --for", until);
+    }
+    if (until != NULL && until_ns <= clock_wall_ns(clock_system())) {
+        return console_usage(console, "--until %.80s: is past", until);
     }
     if (until != NULL || until_ns != 0) {
         time_format(until_ns, giving->until);
@@ -470,9 +429,10 @@ enum client_exit mandate_create_run(struct console *console)
     struct giving giving;
     uint32_t others = 0;
     enum client_exit end = giving_read(console, &giving);
-    end = end == CLIENT_DONE ? makers_check(console, giving.holder) : end;
+    end = end == CLIENT_DONE ? rule_users_check(console, giving.holder) : end;
     end = end == CLIENT_DONE ? twin_refuse(console, &giving, &others) : end;
     end = end == CLIENT_DONE ? give(console, &giving) : end;
+    end = end == CLIENT_DONE ? ended_refuse(console, &giving.reply) : end;
     if (end != CLIENT_DONE) {
         if (giving.has_key) {
             (void)fprintf(console->errors, "%s was made, with this key: %s\n", giving.holder,
@@ -497,5 +457,6 @@ enum client_exit mandate_create_run(struct console *console)
                       "%s pays with the keys that he has; a further one: payledger key create %s\n",
                       giving.holder, giving.holder);
     }
+    rule_accounts_note(console, giving.limit.currency);
     return CLIENT_DONE;
 }

@@ -90,6 +90,9 @@ static enum client_exit new_key_end(struct console *console, const struct new_ke
     if (end == CLIENT_DONE) {
         new_key_print(console, key, member_text(reply->result, "id"),
                       member_text(reply->result, "role"), reply->result);
+        if (member_boolean(reply->result, "frozen")) {
+            (void)fprintf(console->errors, "note: the user is frozen: it does nothing so far\n");
+        }
     } else if (end == CLIENT_UNKNOWN) {
         new_key_doubt(console, key);
     }
@@ -152,7 +155,7 @@ static void user_row(void *data, const struct value *user)
 {
     struct table *table = data;
     char accounts[USER_PATTERNS_MAX * (ACCOUNT_ID_BYTES_MAX + 1)] = "";
-    char keys[USER_KEYS_MAX * sizeof("4294967295")] = "";
+    char keys[USER_KEYS_MAX * sizeof("4294967295 (until 2026-12-22T10:11:12)")] = "";
     char rate[32];
     const struct value *list = member(user, "accounts");
     for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
@@ -165,8 +168,11 @@ static void user_row(void *data, const struct value *user)
     for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
          one = value_next(one)) {
         const size_t used = strlen(keys);
-        (void)snprintf(keys + used, sizeof(keys) - used, "%s%lld", used > 0 ? "," : "",
-                       (long long)member_integer(one, "number"));
+        const struct text until = member_time(one, "until");
+        (void)snprintf(keys + used, sizeof(keys) - used, "%s%lld%s%.*s%s", used > 0 ? "," : "",
+                       (long long)member_integer(one, "number"), until.size > 0 ? " (until " : "",
+                       (int)until.size, until.size > 0 ? until.data : "",
+                       until.size > 0 ? ")" : "");
     }
     (void)snprintf(rate, sizeof(rate), "%lld/s", (long long)member_integer(user, "rate"));
     table_cell(table, member_text(user, "id"));

@@ -85,6 +85,7 @@ enum client_exit rule_create_run(struct console *console);
 enum client_exit rule_list_run(struct console *console);
 enum client_exit access_close_run(struct console *console);
 enum client_exit access_open_run(struct console *console);
+enum client_exit whoami_run(struct console *console);
 enum client_exit cluster_add_run(struct console *console);
 enum client_exit cluster_remove_run(struct console *console);
 enum client_exit cluster_lead_run(struct console *console);

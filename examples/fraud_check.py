@@ -21,8 +21,11 @@ PAUSE_S = 0.2
 
 def is_fraud(payment, path):
     """Your own judgement goes here: the payment has its legs, reference and metadata."""
-    with open(path, encoding="utf-8") as file:
-        blocked = file.read().split()
+    try:
+        with open(path, encoding="utf-8") as file:
+            blocked = file.read().split()
+    except OSError as error:
+        sys.exit(f"{path}: {error.strerror}")  # no other node helps, and nothing is approved blindly
     return any(leg["credit"] in blocked for leg in payment["legs"])
 
 

@@ -333,3 +333,27 @@ async def alone_a_closed_node_soon_says_nothing(run):
         return "error" in reply and reply["error"]["data"]["code"] == "no_leader"
     await wait_until("the node to be silent", 20, silent, 0.5)
     await client.call("cluster.status")
+
+
+@case(60)
+async def who_has_a_key_is_told_what_it_is(run):
+    cluster = await run.started(nodes=1)
+    path = os.path.join(cluster.dir, KEY_FILE)
+    assert "there is no key" in pay_tool(cluster, "whoami", status=REFUSED).stderr
+    # The file has a key from elsewhere.
+    os.makedirs(os.path.dirname(path))
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
+        file.write("plk1_" + "A" * 43)
+    assert "key_unknown" in pay_tool(cluster, "whoami", status=REFUSED).stderr
+    assert "no key was drawn" in pay_tool(cluster, "access", "close").stderr
+    assert pay_tool(cluster, "whoami").stdout == f"admin (admin), by key 1, in {path}\n"
+    new_user(cluster, "app")
+    app = {"PAYLEDGER_KEY": pay_tool(cluster, "key", "create", "app", "--for", "1h").stdout.strip()}
+    assert pay_tool(cluster, "whoami", env=app).stdout == "app (pay), by key 2, in PAYLEDGER_KEY\n"
+    assert "1,2 (until 2" in pay_tool(cluster, "user", "list").stdout
+    assert "key.create" in pay_tool(cluster, "user", "create", "app", status=REFUSED).stderr
+    assert "unset it" in pay_tool(cluster, "access", "close", env=app, status=REFUSED).stderr
+    # Who comes too late to close keeps no key that nobody knows.
+    home = os.path.join(cluster.dir, "other")
+    done = pay_tool(cluster, "access", "close", env={"HOME": home}, status=REFUSED)
+    assert "needs a key" in done.stderr and not os.path.exists(os.path.join(home, KEY_FILE)), done

@@ -131,7 +131,8 @@ async def each_sees_what_concerns_him(run):
     keys["audit"] = new_user(cluster, "audit", "--role", "read", "--accounts", "*")
     keys["bot"] = give(cluster, "bot", "--id", "daily", *DAILY)["key"]
     keys["till"] = give(cluster, "till", "--id", "take", "--debit", "customer:*")["key"]
-    give(cluster, "bot", "--id", "past", *DAILY, "--until", "2020-01-01T00:00:00Z")
+    pay_tool(cluster, "call", "mandate.create", json.dumps(
+        {"id": "past", "holder": "bot", "debit": "carol", "until": "2020-01-01T00:00:00Z"}))
     pay_tool(cluster, "rule", "create", "cap", "--debit", "customer:*", "--max", "9.00 EUR")
     pay_tool(cluster, "rule", "create", "big", *DAILY, "--approvers", "anna,audit", "--need", "2",
              "--within", "3h")
@@ -232,3 +233,34 @@ async def a_command_that_is_run_twice_leaves_no_twin(run):
     for verb, frozen in (("freeze", True), ("unfreeze", False)):
         user = json.loads(pay_tool(cluster, "user", verb, "bot", "--json").stdout)
         assert user["frozen"] == frozen, user
+
+
+@case(60)
+async def what_binds_nothing_is_not_called_done(run):
+    cluster = await run.started(nodes=1)
+    town(cluster)
+    pay_tool(cluster, "currency", "create", "USD", "2")
+    limit = ("--max", "5.00 EUR", "--per", "day")
+    rule = ("rule", "create", "cap", "--debit", "customer:*", *limit)
+    mandate = ("mandate", "create", "bot", "--id", "daily", *DAILY)
+    for words, name in ((rule, "cap"), (mandate, "daily")):
+        assert "note" not in pay_tool(cluster, *words).stderr
+        pay_tool(cluster, *words)
+        pay_tool(cluster, words[0], "end", name)
+        assert "take a new one" in pay_tool(cluster, *words, status=1).stderr
+    pay_tool(cluster, "mandate", "create", "bot", *DAILY, "--until", "2020-01-01T00:00:00Z",
+             status=2)
+    pay_tool(cluster, "user", "create", "app", "--accounts", "customer:*")
+    pay_tool(cluster, "user", "create", "olga", "--role", "operate")
+    for words, note in (
+            (("rule", "create", "a", "--debit", "customer", *limit), "'customer' takes no account"),
+            (("rule", "create", "b", "--debit", "carol", "--credit", "shops:*", *limit),
+             "--credit 'shops:*' takes no account"),
+            (("rule", "create", "c", "--debit", "carol", "--max", "5.00 USD"), "no account in USD"),
+            (("rule", "create", "d", "--debit", "customer:7", *limit, "--approvers", "olga,app"),
+             "note: app pays from these accounts too"),
+            (("mandate", "create", "app", "--debit", "customer:7", *limit), "by his own right"),
+            (("mandate", "create", "olga", *DAILY), "never pays")):
+        said = pay_tool(cluster, *words).stderr
+        assert note in said and said.count("note:") == 1, (words, said)
+    assert "note" not in pay_tool(cluster, "mandate", "create", "app", *DAILY).stderr

@@ -252,7 +252,8 @@ async def the_command_line_and_the_page_serve_her(run):
     assert "role read" in tool_as(cluster, "carol", "user", "create", "x", status=REFUSED)
     tool_as(cluster, "carol", "key", "create", "carol:page")
     ended = tool_as(cluster, "carol", "key", "end", "carol:page", "1")
-    assert ended.split()[-3:] == ["1/s", "2", "carol"], ended
+    assert ended.splitlines()[2].split()[-3:] == ["1/s", "2", "carol"], ended
+    assert "still waits for approval" in ended, ended
     async with page(cluster, 1, "#account/carol") as look:
         await look.until("document.getElementById('login')?.hidden === false")
         await look("document.getElementById('key').focus()")

@@ -15,10 +15,10 @@ MAY_INCLUDE = {
     "consensus": {"base", "consensus"},
     "gateway": {"base", "ledger", "gateway"},
     "node": {"base", "ledger", "consensus", "gateway", "node"},
-    "client": {"base", "client", "ledger/command.h", "ledger/commands.h", "ledger/outcome.h",
-               "ledger/level.h", "ledger/query.h", "ledger/types.h", "gateway/field_json.h",
-               "gateway/message.h", "gateway/method.h", "gateway/plain_text.h",
-               "gateway/websocket.h", "gateway/http_ask.h"},
+    "client": {"base", "client", "ledger/access.h", "ledger/command.h", "ledger/commands.h",
+               "ledger/outcome.h", "ledger/level.h", "ledger/query.h", "ledger/types.h",
+               "gateway/field_json.h", "gateway/message.h", "gateway/method.h",
+               "gateway/plain_text.h", "gateway/websocket.h", "gateway/http_ask.h"},
 }
 
 # Foreign header -> where it may be included; tests may open the doors that they
@@ -61,6 +61,7 @@ WITHOUT_TEST = {
     "node/wiring.c": "tests/cluster/test_forwarding.py",
     "client/batch_csv.c": "tests/unit/client/test_batch_file.c",
     "client/batch_json.c": "tests/unit/client/test_batch_file.c",
+    "client/rule_check.c": "tests/cluster/test_mandates.py",
     "client/main.c": "tests/cluster/test_cli.py",
     "gateway/http_ask.c": "tests/unit/client/test_scrape.c",
     "node/backup.c": "tests/cluster/test_backup.py",
