@@ -76,6 +76,11 @@ void login_begin(struct session *session, const struct call *call)
     world_fail("a client of the simulation logs in");
 }
 
+void login_spoil(struct session *session)
+{
+    login_begin(session, NULL);
+}
+
 void worker_scan_later(struct gateway_worker *worker, struct session *session)
 {
     (void)worker;
