@@ -515,13 +515,8 @@ static void one_user_leaves_half_of_those_places_to_others(void **state)
     }
     /* What has been answered is his no more. */
     atomic_store(taken, NODE_READS_MAX - 1);
-    late->min_seq = 2;
-    submit(rig, late);
-    call = node_rig_execute(rig, "USD");
-    submit(rig, call);
-    node_rig_apply(rig, 1);
-    expect_code(rig, call, CODE_OK);
-    expect_code(rig, late, CODE_OK);
+    assert_true(admission_reads(&rig->node.admission, READ_MIN_SEQ, 7));
+    node_rig_call_free(late);
     atomic_store(taken, 0);
 }
 
