@@ -7,7 +7,7 @@ from test_cli import pay_tool
 
 def bench(cluster, *arguments, env=None):
     ended = pay_tool(cluster, "bench", "--json", "--accounts", "50", "--connections", "3",
-                     *arguments, timeout_s=60, env=env)
+                     *arguments, timeout_s=60, env=env or {})
     assert ended.returncode == 0, (ended.returncode, ended.stdout, ended.stderr)
     return json.loads(ended.stdout)
 
