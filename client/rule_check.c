@@ -144,12 +144,12 @@ void rule_accounts_note(struct console *console, struct text currency)
     static const char *const options[] = {"--debit", "--credit"};
     for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
         const char *pattern = args_value(&console->args, options[i], 0);
-        if (pattern != NULL && takes_none(console, text_of(pattern), currency)) {
-            (void)fprintf(console->errors,
-                          "note: so far %s '%s' takes no account%s%.*s that you see; many are "
-                          "named as 'NAME:*'\n",
-                          options[i], pattern, currency.size > 0 ? " in " : "", (int)currency.size,
-                          currency.data);
+        if (pattern == NULL || !takes_none(console, text_of(pattern), currency)) {
+            continue;
         }
+        (void)fprintf(console->errors,
+                      "note: so far %s '%s' takes no account%s%.*s that you see%s\n", options[i],
+                      pattern, currency.size > 0 ? " in " : "", (int)currency.size, currency.data,
+                      strchr(pattern, '*') == NULL ? "; for all under a name write 'NAME:*'" : "");
     }
 }
