@@ -259,6 +259,7 @@ static void test_unread_answers_are_bounded_together(void **state)
     rig_start(rig);
     struct peer honest;
     struct peer peers[COUNT];
+    peer_open_websocket(&honest, rig->port, NULL);
     for (uint32_t i = 0; i < COUNT; i++) {
         peer_open_websocket(&peers[i], rig->port, NULL);
     }
@@ -272,12 +273,13 @@ static void test_unread_answers_are_bounded_together(void **state)
         (void)send(peers[i].fd, asks.data, asks.size, MSG_NOSIGNAL);
         buffer_deinit(&asks);
     }
-    while (metric_get(&rig->metrics, METRIC_SESSIONS) > COUNT / 2) {
+    while (metric_get(&rig->metrics, METRIC_SESSIONS) > 1 + COUNT / 2) {
         test_sleep_ms(10);
     }
-    peer_open_websocket(&honest, rig->port, NULL);
+    /* Behind the answers of those that are left: many seconds under a sanitizer. */
     peer_message(&honest, ask);
-    check_reply(&honest, "\"id\":1,\"result\"");
+    assert_true(peer_reply(&honest, 10 * REPLY_MS));
+    assert_non_null(strstr((const char *)honest.text.data, "\"id\":1,\"result\""));
     peer_close(&honest);
     for (uint32_t i = 0; i < COUNT; i++) {
         peer_close(&peers[i]);
