@@ -124,7 +124,9 @@ static uint64_t session_unsent(const struct session *session)
 void session_sweep_unsent(struct gateway_worker *worker)
 {
     const uint64_t patience_ms = worker->times->sweep_ms + worker->times->sweep_ms / 2;
+    const uint64_t swept_ms = worker->swept_ms;
     uint64_t unsent = 0;
+    worker->swept_ms = worker->now_ms;
     LIST_FOREACH(node, &worker->sessions)
     {
         unsent += session_unsent(CONTAINER_OF(node, struct session, node));
@@ -136,8 +138,10 @@ void session_sweep_unsent(struct gateway_worker *worker)
             return;
         }
         struct session *session = CONTAINER_OF(node, struct session, node);
-        /* Who held nothing at the last sweep has had no whole period to read. */
-        if (worker->now_ms - session->progress_ms > patience_ms) {
+        /* Who held nothing at the last sweep has had no whole period to read, however late this
+         * one comes. */
+        if (worker->now_ms - session->progress_ms > patience_ms &&
+            session->progress_ms < swept_ms) {
             unsent -= session_unsent(session);
             session_cut(session, STATUS_TIMEOUT);
         }

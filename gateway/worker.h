@@ -77,8 +77,9 @@ struct gateway_worker {
     /* of the worker's thread only */
     bool listening;
     bool ending;
-    bool overloaded; /* a request was refused for the node in this turn */
-    uint64_t now_ms; /* monotonic, as of the callback that runs */
+    bool overloaded;   /* a request was refused for the node in this turn */
+    uint64_t now_ms;   /* monotonic, as of the callback that runs */
+    uint64_t swept_ms; /* now_ms at the last sweep */
     struct list sessions;
     uint32_t sessions_count;
     uint32_t refused_count; /* of them: one too many, on their way out */

@@ -254,7 +254,8 @@ static void test_unread_answers_are_bounded_together(void **state)
     struct rig *rig = rig_open();
     rig->unsent_bytes_max = 4 * 1024 * 1024;
     rig->times.sweep_ms = 200;
-    rig->times.stall_ms = UINT32_MAX; /* so that nobody is closed for that */
+    rig->times.stall_ms = UINT32_MAX;                /* so that nobody is closed for that */
+    rig->options.request_timeout_ms = 10 * REPLY_MS; /* a late answer would be a short one */
     rig->node.currencies = 2000;
     rig_start(rig);
     struct peer honest;
