@@ -2,7 +2,7 @@
 # etcd, where the benchmark's packages are (scripts/install-deps --bench).
 add_executable(raft_alone raft_alone.c)
 target_compile_options(raft_alone PRIVATE ${PAYLEDGER_WARNINGS})
-target_link_libraries(raft_alone PRIVATE pl_consensus pl_client)
+target_link_libraries(raft_alone PRIVATE pl_consensus pl_cli)
 
 # gRPC's own client is C++: only this one program is, and only where it is measured.
 pkg_check_modules(GRPC IMPORTED_TARGET grpc++)

@@ -5,11 +5,11 @@
  * and the gateway's. Prints one line of JSON.
  *     raft_alone --dir EMPTY_DIR --port FIRST_OF_THREE [--bytes N] [--in-flight N] [--seconds N]
  */
-#include "base/certificate.h"
 #include "base/check.h"
-#include "base/clock.h"
-#include "client/args.h"
-#include "client/histogram.h"
+#include "base/net/certificate.h"
+#include "base/system/clock.h"
+#include "cli/bench/histogram.h"
+#include "cli/console/args.h"
 #include "consensus/consensus.h"
 
 #include <errno.h>

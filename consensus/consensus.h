@@ -12,10 +12,10 @@
 #ifndef CONSENSUS_CONSENSUS_H
 #define CONSENSUS_CONSENSUS_H
 
-#include "base/crypto.h"
+#include "base/crypto/crypto.h"
 #include "base/limits.h"
-#include "base/metrics.h"
-#include "base/stream.h"
+#include "base/net/stream.h"
+#include "base/system/metrics.h"
 
 struct consensus;
 

@@ -4,11 +4,12 @@
 #ifndef GATEWAY_CALL_H
 #define GATEWAY_CALL_H
 
-#include "gateway/message.h"
-#include "ledger/access.h"
+#include "gateway/json/message.h"
 #include "ledger/ledger.h"
+#include "ledger/model/access.h"
 
-/* A command's method is its kind (ledger/command.h); the others follow behind all commands. */
+/* A command's method is its kind (ledger/model/command.h); the others follow behind all commands.
+ */
 enum method_kind {
     METHOD_FIRST = 1,
     METHOD_CLUSTER_UPGRADE = COMMAND_LEVEL_RAISE,
@@ -40,7 +41,7 @@ enum method_kind {
     METHOD_COUNT
 };
 
-/* For a request's line in the log (gateway/request_about.h). */
+/* For a request's line in the log (gateway/methods/request_about.h). */
 struct request_about {
     enum code refusal; /* payment.batch: of the item that the rest is about */
     struct uuid payment;
@@ -59,7 +60,7 @@ struct refusals {
 
 enum { TRACE_BYTES = 16 }; /* "99999-1f3a9c07" and its terminator */
 
-/* What somebody wants of the cluster's members (gateway/members.h). */
+/* What somebody wants of the cluster's members (gateway/methods/members.h). */
 enum members_want { MEMBERS_AS_THEY_ARE, MEMBERS_ADD, MEMBERS_REMOVE, MEMBERS_LEAD };
 
 struct members_wish {

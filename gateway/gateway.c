@@ -4,13 +4,13 @@
  */
 #include "gateway/gateway.h"
 
-#include "base/acceptor.h"
 #include "base/check.h"
 #include "base/limits.h"
-#include "gateway/rate.h"
-#include "gateway/render.h"
-#include "gateway/route.h"
-#include "gateway/worker.h"
+#include "base/net/acceptor.h"
+#include "gateway/render/render.h"
+#include "gateway/session/rate.h"
+#include "gateway/session/route.h"
+#include "gateway/session/worker.h"
 
 #include <errno.h>
 #include <netdb.h>

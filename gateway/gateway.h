@@ -6,13 +6,13 @@
 #ifndef GATEWAY_GATEWAY_H
 #define GATEWAY_GATEWAY_H
 
-#include "base/address.h"
-#include "base/clock.h"
 #include "base/list.h"
-#include "base/metrics.h"
+#include "base/net/address.h"
+#include "base/system/clock.h"
+#include "base/system/metrics.h"
 #include "gateway/call.h"
-#include "gateway/origins.h"
-#include "ledger/access.h"
+#include "gateway/http/origins.h"
+#include "ledger/model/access.h"
 
 struct gateway;
 
@@ -37,12 +37,13 @@ struct cluster_node {
     bool takes_part;                         /* it votes and stores, as far as is known */
     bool refuses;                            /* it leads, and has no room for payments */
     bool runs_twice;                         /* two processes have its identity */
-    uint32_t behind_s;       /* what it applied last is so much older than what the leader did */
-    uint32_t counters_count; /* the first so many of base/metrics.h; the others are not known */
+    uint32_t behind_s; /* what it applied last is so much older than what the leader did */
+    uint32_t
+        counters_count; /* the first so many of base/system/metrics.h; the others are not known */
     uint64_t counters[METRIC_COUNT];
 };
 
-/* One of node/problems.c. */
+/* One of node/policy/problems.c. */
 struct cluster_problem {
     const char *code; /* "disk_low" */
     const char *help; /* where to read on: "docs/operations.md#certificates" */

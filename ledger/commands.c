@@ -2,12 +2,12 @@
  * The commands of the ledger. Fields are added at the end of a command, and optional: their order
  * is that of the bytes in the log.
  */
-#include "ledger/commands.h"
+#include "ledger/model/commands.h"
 
 #include "base/check.h"
-#include "ledger/level.h"
-#include "ledger/rights.h"
-#include "ledger/rule.h"
+#include "ledger/model/level.h"
+#include "ledger/model/rule.h"
+#include "ledger/rules/rights.h"
 
 #include <stddef.h>
 

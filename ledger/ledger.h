@@ -11,10 +11,10 @@
 #define LEDGER_LEDGER_H
 
 #include "base/list.h"
-#include "base/metrics.h"
-#include "ledger/entry.h"
-#include "ledger/query.h"
-#include "ledger/store.h"
+#include "base/system/metrics.h"
+#include "ledger/api/query.h"
+#include "ledger/model/entry.h"
+#include "ledger/storage/store.h"
 
 struct ledger;
 

@@ -1,12 +1,12 @@
 /*
  * Which tables there are, how their rows are written, and in which order their keys stand.
  */
-#include "ledger/table.h"
+#include "ledger/model/table.h"
 
 #include "base/check.h"
-#include "ledger/row.h"
-#include "ledger/rule_row.h"
-#include "ledger/user_row.h"
+#include "ledger/model/row.h"
+#include "ledger/model/rule_row.h"
+#include "ledger/model/user_row.h"
 
 #include <string.h>
 
@@ -133,7 +133,7 @@ const struct table_kind table_kinds[] = {
                               .decode = number_decode,
                               .scrub = scrub_currency_code,
                               .small = true},
-    /* Records of all commands that took a seq (ledger/record.c). */
+    /* Records of all commands that took a seq (ledger/model/record.c). */
     [TABLE_PAYMENTS] = {.name = "payments",
                         .key = KEY_DENSE,
                         .once = true,
@@ -166,7 +166,7 @@ const struct table_kind table_kinds[] = {
     /* What the store says of itself: its format, and the position. */
     [TABLE_META] =
         {.name = "meta", .key = KEY_BYTES, .scrub = scrub_meta, .small = true, .unowned = true},
-    /* By the seq of a payment: what followed it (ledger/original.h). */
+    /* By the seq of a payment: what followed it (ledger/rules/original.h). */
     [TABLE_FOLLOWED] = {.name = "followed", .key = KEY_NUMBER, .scrub = scrub_followed},
     /* Holds that have not ended, by their end. */
     [TABLE_DUE] = {.name = "due",

@@ -1,6 +1,6 @@
 /*
  * The names are looked up and the addresses bound for a moment, once a second. The sockets that
- * serve are made later by those who need them (consensus/transport.c, gateway/gateway.c).
+ * serve are made later by those who need them (consensus/transport/transport.c, gateway/gateway.c).
  */
 #include "node/await.h"
 

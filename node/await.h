@@ -5,7 +5,7 @@
 #ifndef NODE_AWAIT_H
 #define NODE_AWAIT_H
 
-#include "node/internal.h"
+#include "node/state/internal.h"
 
 /*
  * Waits until this node's two listening addresses are there, and says what it waits for. EXIT_DONE

@@ -1,19 +1,19 @@
 /*
  * payledgerd: one node of the cluster.
  */
-#include "base/clock.h"
 #include "base/limits.h"
-#include "ledger/level.h"
-#include "node/backup.h"
-#include "node/check.h"
-#include "node/copy_check.h"
-#include "node/datadir.h"
-#include "node/fault.h"
-#include "node/join.h"
-#include "node/missing.h"
+#include "base/system/clock.h"
+#include "ledger/model/level.h"
+#include "node/datadir/datadir.h"
+#include "node/datadir/fault.h"
 #include "node/node.h"
-#include "node/preflight.h"
-#include "node/survivor.h"
+#include "node/tools/backup.h"
+#include "node/tools/check.h"
+#include "node/tools/join.h"
+#include "node/tools/missing.h"
+#include "node/tools/preflight.h"
+#include "node/tools/survivor.h"
+#include "node/transfer/copy_check.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -6,13 +6,13 @@
  */
 #include "node/node.h"
 
-#include "base/process.h"
-#include "ledger/level.h"
-#include "node/credentials.h"
-#include "node/descriptors.h"
-#include "node/fault.h"
-#include "node/internal.h"
+#include "base/system/process.h"
+#include "ledger/model/level.h"
+#include "node/config/credentials.h"
+#include "node/config/descriptors.h"
+#include "node/datadir/fault.h"
 #include "node/start.h"
+#include "node/state/internal.h"
 
 #include <errno.h>
 #include <signal.h>

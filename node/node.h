@@ -4,8 +4,8 @@
 #ifndef NODE_NODE_H
 #define NODE_NODE_H
 
-#include "base/log.h"
-#include "node/config.h"
+#include "base/system/log.h"
+#include "node/config/config.h"
 
 /*
  * From here on signals to stop, or to read the configuration again, wait until the node can follow

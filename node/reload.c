@@ -2,11 +2,11 @@
  * SIGHUP: cluster.conf and the certificates are read again. Whatever is wrong with them leaves the
  * node as it is, and it never ends because of it. All is read before the first part is exchanged.
  */
-#include "node/internal.h"
+#include "node/state/internal.h"
 
-#include "base/log.h"
-#include "node/config_change.h"
-#include "node/credentials.h"
+#include "base/system/log.h"
+#include "node/config/config_change.h"
+#include "node/config/credentials.h"
 
 #include <stdlib.h>
 

@@ -6,9 +6,9 @@
 #include "node/start.h"
 
 #include "node/await.h"
-#include "node/convert.h"
-#include "node/copy_question.h"
-#include "node/fault.h"
+#include "node/datadir/convert.h"
+#include "node/datadir/fault.h"
+#include "node/transfer/copy_question.h"
 
 static const char *const PART = "node";
 

@@ -2,7 +2,7 @@
 #ifndef NODE_START_H
 #define NODE_START_H
 
-#include "node/internal.h"
+#include "node/state/internal.h"
 
 /*
  * Opens ledger and consensus; runs the loop while it waits for something. EXIT_DONE also where the

@@ -2,10 +2,10 @@
  * What the parts of a node tell each other, and how a node's struct begins: everything here is free
  * of loops, sockets and processes, so that the simulation runs it as it is.
  */
-#include "node/internal.h"
+#include "node/state/internal.h"
 
-#include "base/address.h"
-#include "base/log.h"
+#include "base/net/address.h"
+#include "base/system/log.h"
 
 #include <stdlib.h>
 #include <string.h>

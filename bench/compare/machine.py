@@ -8,7 +8,7 @@ import time
 from . import figures
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-SOURCES = ("base", "ledger", "consensus", "gateway", "node", "client", "bench")
+SOURCES = ("base", "ledger", "consensus", "gateway", "node", "cli", "bench")
 FLUSHES = 100
 BLOCK_BYTES = 4096
 IDLE_WATCH_S = 1.0

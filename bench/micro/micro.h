@@ -10,7 +10,7 @@
 #ifndef BENCH_MICRO_H
 #define BENCH_MICRO_H
 
-#include "gateway/render.h"
+#include "gateway/render/render.h"
 #include "ledger/ledger.h"
 
 #include <stdio.h>

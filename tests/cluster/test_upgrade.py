@@ -1,4 +1,5 @@
-"""A cluster goes to the next release (ledger/next.h) and back, node by node, while clients pay."""
+"""A cluster goes to the next release (ledger/model/next.h) and back, node by node, while clients
+pay."""
 import os
 import pathlib
 import re

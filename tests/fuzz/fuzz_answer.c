@@ -3,11 +3,11 @@
  * one way to be written.
  */
 #include "base/check.h"
-#include "ledger/outcome.h"
-#include "ledger/past_shown.h"
-#include "ledger/query.h"
-#include "ledger/rule_shown.h"
-#include "ledger/user_shown.h"
+#include "ledger/api/outcome.h"
+#include "ledger/api/past_shown.h"
+#include "ledger/api/query.h"
+#include "ledger/api/rule_shown.h"
+#include "ledger/api/user_shown.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
  * refused with a sentence.
  */
 #include "base/check.h"
-#include "node/config.h"
+#include "node/config/config.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
  * again; of any other there is a sentence.
  */
 #include "base/check.h"
-#include "consensus/handshake.h"
+#include "consensus/transport/handshake.h"
 
 #include <string.h>
 

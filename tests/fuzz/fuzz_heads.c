@@ -4,7 +4,7 @@
  * allowed.
  */
 #include "base/check.h"
-#include "consensus/heads.h"
+#include "consensus/transport/heads.h"
 
 #include <raft.h>
 #include <stdbool.h>

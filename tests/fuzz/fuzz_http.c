@@ -4,12 +4,12 @@
  * The first byte says how large the pieces are.
  */
 #include "base/check.h"
-#include "base/key.h"
+#include "base/crypto/key.h"
 #include "base/limits.h"
-#include "gateway/feed_url.h"
-#include "gateway/method.h"
-#include "gateway/route.h"
-#include "gateway/websocket.h"
+#include "gateway/events/feed_url.h"
+#include "gateway/http/websocket.h"
+#include "gateway/methods/method.h"
+#include "gateway/session/route.h"
 
 #include <stdlib.h>
 #include <string.h>

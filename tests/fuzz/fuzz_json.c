@@ -3,7 +3,7 @@
  * in document order, each a number or an object of its own.
  */
 #include "base/check.h"
-#include "gateway/json.h"
+#include "gateway/json/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  * what was passed over, and what was missing, is not known then either.
  */
 #include "base/check.h"
-#include "node/link_item.h"
+#include "node/state/link_item.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* Any bytes as a file of payments: refused with a sentence, or items that are whole. */
-#include "client/batch_file.h"
+#include "cli/batch/batch_file.h"
 
-#include "gateway/json.h"
+#include "gateway/json/json.h"
 #include "tests/support/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

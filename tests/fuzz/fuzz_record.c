@@ -3,7 +3,7 @@
  * to be written. A damaged file must give an error, never a crash or another payment.
  */
 #include "base/check.h"
-#include "ledger/store.h"
+#include "ledger/storage/store.h"
 
 #include <string.h>
 

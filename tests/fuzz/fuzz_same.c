@@ -4,8 +4,8 @@
  * blanks, escapes and its first member last.
  */
 #include "base/check.h"
-#include "base/json_same.h"
-#include "gateway/json.h"
+#include "base/text/json_same.h"
+#include "gateway/json/json.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* An HTTP response as a client reads it, in pieces: the first byte says how large. */
 #include "base/check.h"
 #include "base/limits.h"
-#include "gateway/http.h"
+#include "gateway/http/http.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  * not written it is never called damaged.
  */
 #include "base/check.h"
-#include "consensus/segment.h"
+#include "consensus/log/segment.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,8 +4,8 @@
  * bit which side reads.
  */
 #include "base/check.h"
-#include "gateway/json.h"
-#include "gateway/websocket.h"
+#include "gateway/http/websocket.h"
+#include "gateway/json/json.h"
 
 #include <stdio.h>
 #include <stdlib.h>

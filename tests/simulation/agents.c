@@ -1,7 +1,7 @@
 #include "tests/simulation/agents.h"
 
 #include "base/check.h"
-#include "ledger/commands.h"
+#include "ledger/model/commands.h"
 #include "tests/simulation/oracle.h"
 
 enum { STANDING_MAX = 6 };

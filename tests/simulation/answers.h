@@ -4,7 +4,7 @@
 #ifndef TESTS_SIMULATION_ANSWERS_H
 #define TESTS_SIMULATION_ANSWERS_H
 
-#include "gateway/message.h"
+#include "gateway/json/message.h"
 #include "tests/simulation/clients.h"
 
 enum operation_kind {

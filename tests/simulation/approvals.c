@@ -1,7 +1,7 @@
 #include "tests/simulation/approvals.h"
 
 #include "base/check.h"
-#include "gateway/params.h"
+#include "gateway/methods/params.h"
 #include "tests/simulation/door.h"
 #include "tests/support/model_office.h"
 

@@ -5,7 +5,7 @@
 #ifndef TESTS_SIMULATION_APPROVALS_H
 #define TESTS_SIMULATION_APPROVALS_H
 
-#include "ledger/command.h"
+#include "ledger/model/command.h"
 #include "tests/simulation/process.h"
 
 void approvals_begin(void);

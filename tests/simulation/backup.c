@@ -1,7 +1,7 @@
 #include "tests/simulation/backup.h"
 
 #include "base/check.h"
-#include "consensus/offline.h"
+#include "consensus/raft/offline.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 #include "tests/simulation/copies.h"
 
 #include "base/check.h"
-#include "node/copy_check.h"
-#include "node/copy_form.h"
+#include "node/state/copy_form.h"
+#include "node/transfer/copy_check.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/wire.h"
 

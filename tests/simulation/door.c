@@ -1,9 +1,9 @@
 #include "tests/simulation/door.h"
 
 #include "base/check.h"
-#include "gateway/exchange.h"
-#include "gateway/feed.h"
-#include "gateway/login.h"
+#include "gateway/events/feed.h"
+#include "gateway/session/exchange.h"
+#include "gateway/session/login.h"
 #include "tests/simulation/approvals.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/faults.h"

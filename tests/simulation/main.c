@@ -7,7 +7,7 @@
 #include "tests/simulation/run.h"
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/system/log.h"
 #include "tests/simulation/scenarios.h"
 
 #include <errno.h>

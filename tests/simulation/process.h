@@ -5,8 +5,8 @@
 #ifndef TESTS_SIMULATION_PROCESS_H
 #define TESTS_SIMULATION_PROCESS_H
 
-#include "consensus/internal.h"
-#include "node/internal.h"
+#include "consensus/raft/internal.h"
+#include "node/state/internal.h"
 #include "tests/simulation/disk.h"
 #include "tests/simulation/pages.h"
 #include "tests/simulation/world.h"

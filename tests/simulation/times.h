@@ -5,7 +5,7 @@
 #ifndef TESTS_SIMULATION_TIMES_H
 #define TESTS_SIMULATION_TIMES_H
 
-#include "ledger/entry.h"
+#include "ledger/model/entry.h"
 #include "tests/simulation/process.h"
 
 /* Draws whether the wrong clocks of this run stay in a minority. */

@@ -1,6 +1,6 @@
 #include "tests/support/bench_rig.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

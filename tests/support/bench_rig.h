@@ -4,7 +4,7 @@
 #ifndef TESTS_SUPPORT_BENCH_RIG_H
 #define TESTS_SUPPORT_BENCH_RIG_H
 
-#include "client/bench_load.h"
+#include "cli/bench/bench_load.h"
 
 struct bench_rig {
     struct bench_options options;

@@ -2,7 +2,7 @@
 #include "tests/support/check.h"
 
 #include "base/check.h"
-#include "base/crypto.h"
+#include "base/crypto/crypto.h"
 
 #include <errno.h>
 #include <ftw.h>

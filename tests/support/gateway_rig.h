@@ -6,9 +6,9 @@
 #define TESTS_SUPPORT_GATEWAY_RIG_H
 
 #include "base/queue.h"
-#include "gateway/route.h"
-#include "gateway/websocket.h"
-#include "gateway/worker.h"
+#include "gateway/http/websocket.h"
+#include "gateway/session/route.h"
+#include "gateway/session/worker.h"
 
 /* ---- the node ------------------------------------------------------------------------------ */
 

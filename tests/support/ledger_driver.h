@@ -5,9 +5,9 @@
 #ifndef TESTS_SUPPORT_LEDGER_DRIVER_H
 #define TESTS_SUPPORT_LEDGER_DRIVER_H
 
+#include "ledger/api/outcome.h"
 #include "ledger/ledger.h"
-#include "ledger/outcome.h"
-#include "ledger/store.h"
+#include "ledger/storage/store.h"
 
 /* A request with its bytes, and its answer afterwards. */
 struct call {

@@ -3,7 +3,7 @@
 #define TESTS_SUPPORT_LIMIT_RIG_H
 
 #include "base/check.h"
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "tests/support/users_rig.h"
 
 #include "tests/support/bank_rig.h"

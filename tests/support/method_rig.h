@@ -5,7 +5,7 @@
 #ifndef TESTS_SUPPORT_METHOD_RIG_H
 #define TESTS_SUPPORT_METHOD_RIG_H
 
-#include "gateway/method.h"
+#include "gateway/methods/method.h"
 #include "tests/support/check.h"
 
 #include <string.h>

@@ -7,7 +7,7 @@
 #ifndef TESTS_SUPPORT_MODEL_H
 #define TESTS_SUPPORT_MODEL_H
 
-#include "ledger/command.h"
+#include "ledger/model/command.h"
 #include "tests/support/model_rules.h"
 #include "tests/support/model_users.h"
 

@@ -4,7 +4,7 @@
  */
 #include "tests/support/model_world.h"
 
-#include "ledger/event.h"
+#include "ledger/api/event.h"
 #include "tests/support/check.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "tests/support/model_office.h"
 
 #include "base/check.h"
-#include "ledger/rule.h"
+#include "ledger/model/rule.h"
 
 #define SECOND_NS ((int64_t)1000000000)
 

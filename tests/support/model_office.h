@@ -10,7 +10,7 @@
 #ifndef TESTS_SUPPORT_MODEL_OFFICE_H
 #define TESTS_SUPPORT_MODEL_OFFICE_H
 
-#include "ledger/command.h"
+#include "ledger/model/command.h"
 
 /* The ledger's own numbers. */
 enum { OFFICE_SELLER = 1, OFFICE_SHOP };

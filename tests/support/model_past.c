@@ -1,7 +1,7 @@
 /* What was: statements and accounts at random points, against a plain list of all payments. */
 #include "tests/support/model_world.h"
 
-#include "ledger/past_shown.h"
+#include "ledger/api/past_shown.h"
 #include "tests/support/check.h"
 
 #include <string.h>

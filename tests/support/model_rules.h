@@ -5,7 +5,7 @@
 #ifndef TESTS_SUPPORT_MODEL_RULES_H
 #define TESTS_SUPPORT_MODEL_RULES_H
 
-#include "ledger/rule.h"
+#include "ledger/model/rule.h"
 
 enum { MODEL_RULES = 4000 };
 

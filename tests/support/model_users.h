@@ -5,7 +5,7 @@
 #ifndef TESTS_SUPPORT_MODEL_USERS_H
 #define TESTS_SUPPORT_MODEL_USERS_H
 
-#include "ledger/access.h"
+#include "ledger/model/access.h"
 
 enum { MODEL_USERS = 10, MODEL_KEYS = 60, MODEL_LOCAL = -1 };
 

@@ -1,7 +1,7 @@
 #include "tests/support/node_rig.h"
 
-#include "consensus/internal.h"
-#include "gateway/method.h"
+#include "consensus/raft/internal.h"
+#include "gateway/methods/method.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

@@ -6,8 +6,8 @@
 #ifndef TESTS_SUPPORT_NODE_RIG_H
 #define TESTS_SUPPORT_NODE_RIG_H
 
-#include "gateway/worker.h"
-#include "node/internal.h"
+#include "gateway/session/worker.h"
+#include "node/state/internal.h"
 
 struct node_rig {
     char *root;

@@ -6,8 +6,8 @@
 #ifndef TESTS_SUPPORT_RENDER_RIG_H
 #define TESTS_SUPPORT_RENDER_RIG_H
 
-#include "gateway/render.h"
-#include "ledger/outcome.h"
+#include "gateway/render/render.h"
+#include "ledger/api/outcome.h"
 #include "tests/support/check.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "tests/support/scripted_node.h"
 
-#include "gateway/websocket.h"
+#include "gateway/http/websocket.h"
 #include "tests/support/check.h"
 
 #include <string.h>

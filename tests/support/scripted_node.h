@@ -15,7 +15,7 @@
 #ifndef TESTS_SUPPORT_SCRIPTED_NODE_H
 #define TESTS_SUPPORT_SCRIPTED_NODE_H
 
-#include "client/console.h"
+#include "cli/console/console.h"
 #include "tests/support/listener.h"
 
 enum { SCRIPT_REQUESTS_MAX = 64, SCRIPT_REQUEST_BYTES = 2048, SCRIPT_RETRY_AFTER_MS = 20 };

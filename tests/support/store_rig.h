@@ -4,7 +4,7 @@
 #ifndef TESTS_SUPPORT_STORE_RIG_H
 #define TESTS_SUPPORT_STORE_RIG_H
 
-#include "ledger/store.h"
+#include "ledger/storage/store.h"
 #include "tests/support/check.h"
 
 enum { STORE_RIG_MAP_BYTES = 64 * 1024 * 1024 };

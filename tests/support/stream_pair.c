@@ -1,6 +1,6 @@
 #include "tests/support/stream_pair.h"
 
-#include "base/certificate.h"
+#include "base/net/certificate.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -4,8 +4,8 @@
 #ifndef TESTS_SUPPORT_STREAM_PAIR_H
 #define TESTS_SUPPORT_STREAM_PAIR_H
 
-#include "base/acceptor.h"
-#include "base/stream.h"
+#include "base/net/acceptor.h"
+#include "base/net/stream.h"
 #include "tests/support/check.h"
 
 enum { PAIR_RUN_MS = 10000, PAIR_WRITE_MAX = 1024 * 1024 };

@@ -1,8 +1,8 @@
 #include "tests/support/trio.h"
 
-#include "base/certificate.h"
 #include "base/check.h"
-#include "base/clock.h"
+#include "base/net/certificate.h"
+#include "base/system/clock.h"
 #include "tests/support/check.h"
 
 #include <arpa/inet.h>

@@ -2,7 +2,7 @@
 #ifndef TESTS_SUPPORT_USERS_RIG_H
 #define TESTS_SUPPORT_USERS_RIG_H
 
-#include "ledger/rule.h"
+#include "ledger/model/rule.h"
 #include "tests/support/ledger_driver.h"
 
 /* Who logged in by a node's own configuration: he may do everything. */

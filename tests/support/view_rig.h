@@ -5,8 +5,8 @@
 #ifndef TESTS_SUPPORT_VIEW_RIG_H
 #define TESTS_SUPPORT_VIEW_RIG_H
 
-#include "ledger/execute.h"
-#include "ledger/overlay.h"
+#include "ledger/rules/execute.h"
+#include "ledger/storage/overlay.h"
 
 struct view_rig {
     struct view nothing;

@@ -2,7 +2,7 @@
 import os
 import re
 
-CODE_FOLDERS = ("base", "ledger", "consensus", "gateway", "node", "client")
+CODE_FOLDERS = ("base", "ledger", "consensus", "gateway", "node", "cli")
 FOLDERS = CODE_FOLDERS + ("tests", "jepsen", "bench", "scripts", "cmake", ".ci")
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
@@ -15,22 +15,20 @@ MAY_INCLUDE = {
     "consensus": {"base", "consensus"},
     "gateway": {"base", "ledger", "gateway"},
     "node": {"base", "ledger", "consensus", "gateway", "node"},
-    "client": {"base", "client", "ledger/access.h", "ledger/command.h", "ledger/commands.h",
-               "ledger/outcome.h", "ledger/level.h", "ledger/query.h", "ledger/types.h",
-               "gateway/field_json.h", "gateway/message.h", "gateway/method.h",
-               "gateway/plain_text.h", "gateway/websocket.h", "gateway/http_ask.h"},
+    "cli": {"base", "cli", "ledger", "gateway"},
 }
 
 # Foreign header -> where it may be included; tests may open the doors that they
 # test. The pattern is matched against the name between the angle brackets.
 DOORS = (
-    (r"uv\.h", r"base/(acceptor|stream)\.[ch]|(consensus|gateway|node|client|tests)/.*"),
+    (r"uv\.h", r"base/net/(acceptor|stream)\.[ch]|(consensus|gateway|node|cli|tests)/.*"),
     (r"raft\.h|raft/.*", r"(consensus|tests)/.*"),
-    (r"lmdb\.h", r"ledger/store(_\w+)?\.[ch]|tests/.*"),
-    (r"wslay/.*", r"gateway/websocket\.c|tests/.*"),
-    (r"openssl/.*", r"base/(tls|crypto|certificate)(_\w+)?\.c|base/tls_internal\.h|tests/.*"),
-    (r"(cjson/)?cJSON\.h", r"gateway/message\.c|tests/.*"),
-    (r"confuse\.h", r"node/config\.c|tests/.*"),
+    (r"lmdb\.h", r"ledger/storage/store(_\w+)?\.[ch]|tests/.*"),
+    (r"wslay/.*", r"gateway/http/websocket\.c|tests/.*"),
+    (r"openssl/.*", r"base/(net/(tls|certificate)|crypto/crypto)(_\w+)?\.c"
+                    r"|base/net/tls_internal\.h|tests/.*"),
+    (r"(cjson/)?cJSON\.h", r"gateway/json/message\.c|tests/.*"),
+    (r"confuse\.h", r"node/config/config\.c|tests/.*"),
     (r"cmocka\.h", r"tests/support/check\.h"),
 )
 
@@ -43,41 +41,41 @@ UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
 
 # Sources without a test file of their own, each with the place where it is tested.
 WITHOUT_TEST = {
-    "base/revoked.c": "tests/cluster/test_upkeep.py",
-    "node/preflight.c": "tests/cluster/test_upkeep.py",
-    "ledger/payment.c": "tests/unit/ledger/test_execute.c",
-    "consensus/ask.c": "tests/unit/consensus/test_transport.c",
-    "consensus/copy.c": "tests/unit/consensus/test_transport.c",
-    "consensus/dial.c": "tests/unit/consensus/test_transport.c",
-    "consensus/endpoint.c": "tests/unit/consensus/test_transport.c",
-    "consensus/offline.c": "tests/unit/consensus/test_consensus.c",
-    "node/copy_fetch.c": "tests/cluster/test_lagging.py",
-    "node/copy_question.c": "tests/cluster/test_lagging.py",
-    "node/copy_serve.c": "tests/cluster/test_lagging.py",
-    "node/ledger_answer.c": "tests/unit/node/test_ledger_thread.c",
-    "node/join.c": "tests/cluster/test_members.py",
+    "base/crypto/revoked.c": "tests/cluster/test_upkeep.py",
+    "node/tools/preflight.c": "tests/cluster/test_upkeep.py",
+    "ledger/rules/payment.c": "tests/unit/ledger/test_execute.c",
+    "consensus/transport/ask.c": "tests/unit/consensus/test_transport.c",
+    "consensus/transport/copy.c": "tests/unit/consensus/test_transport.c",
+    "consensus/transport/dial.c": "tests/unit/consensus/test_transport.c",
+    "consensus/transport/endpoint.c": "tests/unit/consensus/test_transport.c",
+    "consensus/raft/offline.c": "tests/unit/consensus/test_consensus.c",
+    "node/transfer/copy_fetch.c": "tests/cluster/test_lagging.py",
+    "node/transfer/copy_question.c": "tests/cluster/test_lagging.py",
+    "node/transfer/copy_serve.c": "tests/cluster/test_lagging.py",
+    "node/apply/ledger_answer.c": "tests/unit/node/test_ledger_thread.c",
+    "node/tools/join.c": "tests/cluster/test_members.py",
     "node/main.c": "tests/cluster/test_start_stop.py",
     "node/node.c": "tests/cluster/test_start_stop.py",
     "node/wiring.c": "tests/cluster/test_forwarding.py",
-    "client/batch_csv.c": "tests/unit/client/test_batch_file.c",
-    "client/batch_json.c": "tests/unit/client/test_batch_file.c",
-    "client/rule_check.c": "tests/cluster/test_mandates.py",
-    "client/main.c": "tests/cluster/test_cli.py",
-    "gateway/http_ask.c": "tests/unit/client/test_scrape.c",
-    "node/backup.c": "tests/cluster/test_backup.py",
-    "node/backup_files.c": "tests/cluster/test_backup.py",
-    "node/survivor.c": "tests/cluster/test_backup.py",
+    "cli/batch/batch_csv.c": "tests/unit/cli/test_batch_file.c",
+    "cli/batch/batch_json.c": "tests/unit/cli/test_batch_file.c",
+    "cli/commands/rule_check.c": "tests/cluster/test_mandates.py",
+    "cli/main.c": "tests/cluster/test_cli.py",
+    "gateway/http/http_ask.c": "tests/unit/cli/test_scrape.c",
+    "node/tools/backup.c": "tests/cluster/test_backup.py",
+    "node/tools/backup_files.c": "tests/cluster/test_backup.py",
+    "node/tools/survivor.c": "tests/cluster/test_backup.py",
     "node/start.c": "tests/cluster/test_start_stop.py",
-    "node/restore.c": "tests/cluster/test_backup.py",
-    "node/missing.c": "tests/cluster/test_missing.py",
-    "node/missing_cluster.c": "tests/cluster/test_missing.py",
-    "node/missing_requests.c": "tests/cluster/test_missing.py",
-    "node/missing_since.c": "tests/cluster/test_missing.py",
-    "node/missing_holds.c": "tests/cluster/test_missing.py",
-    "gateway/params.c": "tests/cluster/test_missing.py",
-    "ledger/recall.c": "tests/cluster/test_missing.py",
-    "node/overload.c": "tests/unit/node/test_handover.c",
-    "node/pace.c": "tests/unit/node/test_handover.c",
+    "node/tools/restore.c": "tests/cluster/test_backup.py",
+    "node/tools/missing.c": "tests/cluster/test_missing.py",
+    "node/tools/missing_cluster.c": "tests/cluster/test_missing.py",
+    "node/tools/missing_requests.c": "tests/cluster/test_missing.py",
+    "node/tools/missing_since.c": "tests/cluster/test_missing.py",
+    "node/tools/missing_holds.c": "tests/cluster/test_missing.py",
+    "gateway/methods/params.c": "tests/cluster/test_missing.py",
+    "ledger/archive/recall.c": "tests/cluster/test_missing.py",
+    "node/cluster/overload.c": "tests/unit/node/test_handover.c",
+    "node/policy/pace.c": "tests/unit/node/test_handover.c",
 }
 
 
@@ -197,7 +195,7 @@ def function_length(tree):
 def has_test(tree):
     """tests/unit mirrors the sources."""
     for path in sorted(tree.files):
-        folder, _, name = path.partition("/")
+        folder, name = path.split("/")[0], os.path.basename(path)
         if folder in CODE_FOLDERS and name.endswith(".c") and path not in WITHOUT_TEST:
             # A module that was split (store.c, store_copy.c) may have its tests in one file.
             words = name[:-2].split("_")

@@ -1,5 +1,5 @@
-/* base/acceptor.h: connections come in, and a lack of descriptors passes. */
-#include "base/acceptor.h"
+/* base/net/acceptor.h: connections come in, and a lack of descriptors passes. */
+#include "base/net/acceptor.h"
 #include "tests/support/check.h"
 
 #include <arpa/inet.h>

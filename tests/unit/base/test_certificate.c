@@ -1,5 +1,5 @@
 /* The files that are written, what they say, and what is refused. */
-#include "base/certificate.h"
+#include "base/net/certificate.h"
 #include "tests/support/check.h"
 
 #include <openssl/pem.h>

@@ -1,6 +1,6 @@
 /* Connections that left their loop: what arrives, and how waiting ends. */
-#include "base/channel.h"
 #include "base/limits.h"
+#include "base/net/channel.h"
 #include "tests/support/stream_pair.h"
 
 #include <pthread.h>

@@ -1,6 +1,6 @@
 /* RFC 3339 text, exact over the whole range, and nothing else accepted. */
 #include "base/check.h"
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* CRC32C against the vectors of RFC 3720 (B.4), and its two ways against each other. */
-#include "base/crc32c.h"
+#include "base/crypto/crc32c.h"
 
 #include "tests/support/check.h"
 

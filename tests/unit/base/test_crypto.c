@@ -1,5 +1,5 @@
 /* Known answers of FIPS 180-4 and RFC 6455. */
-#include "base/crypto.h"
+#include "base/crypto/crypto.h"
 #include "tests/support/check.h"
 
 #include <pthread.h>

@@ -1,5 +1,5 @@
 /* Where the point stands. */
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 #include "tests/support/check.h"
 

@@ -1,7 +1,7 @@
 /* Characters and integers of JSON text, and whether two texts say the same. */
-#include "base/json_same.h"
-#include "base/json_text.h"
 #include "base/limits.h"
+#include "base/text/json_same.h"
+#include "base/text/json_text.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

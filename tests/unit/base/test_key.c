@@ -1,5 +1,5 @@
 /* The forms in which clients send their keys. */
-#include "base/key.h"
+#include "base/crypto/key.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* Where the command line finds its key, and keeps a new one. */
-#include "base/key_file.h"
+#include "base/crypto/key_file.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -1,8 +1,8 @@
 /* What log lines look like on standard error, and how fail_stop ends a process. */
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/system/log.h"
+#include "base/system/metrics.h"
 #include "tests/support/check.h"
 
 #include <errno.h>

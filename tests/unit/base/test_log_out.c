@@ -1,8 +1,8 @@
-/* base/log_out.h: nobody waits for who reads standard error, and what is lost is said. */
+/* base/system/log_out.h: nobody waits for who reads standard error, and what is lost is said. */
 #include "base/limits.h"
-#include "base/log.h"
-#include "base/log_out.h"
-#include "base/metrics.h"
+#include "base/system/log.h"
+#include "base/system/log_out.h"
+#include "base/system/metrics.h"
 #include "tests/support/check.h"
 
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* The table, its arithmetic, and its Prometheus text. */
-#include "base/metrics.h"
+#include "base/system/metrics.h"
 #include "tests/support/check.h"
 
 #include <pthread.h>

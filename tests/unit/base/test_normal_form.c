@@ -1,5 +1,5 @@
 /* Walks all of Unicode beside python3, whose tables ours are made from. */
-#include "base/normal_form.h"
+#include "base/text/normal_form.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,6 +1,6 @@
 /* Bounds, order and wake-ups, alone and with several threads. */
-#include "base/clock.h"
 #include "base/queue.h"
+#include "base/system/clock.h"
 #include "tests/support/check.h"
 
 #include <stdatomic.h>

@@ -1,8 +1,8 @@
 /* The engine without a network: two engines pass their bytes to each other. */
-#include "base/certificate.h"
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/tls.h"
+#include "base/net/certificate.h"
+#include "base/net/tls.h"
 #include "tests/support/check.h"
 
 #include <openssl/evp.h>

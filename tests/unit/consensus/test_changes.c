@@ -2,7 +2,7 @@
  * Changes of the members with the installed raft library, whose own cluster in memory carries the
  * messages. Each server has our guard around it.
  */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 
 #include <raft/fixture.h>

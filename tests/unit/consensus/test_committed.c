@@ -1,5 +1,5 @@
 /* What is committed, as told by a peer that does not lead. */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/trio.h"
 

@@ -2,8 +2,8 @@
  * What consensus/ relies on, or protects against, in the raft library: pinned against the installed
  * one, so that an upgrade that changes it is noticed. docs/design.md lists the defects.
  */
-#include "base/log.h"
-#include "consensus/internal.h"
+#include "base/system/log.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/trio.h"

@@ -1,5 +1,5 @@
-#include "consensus/flow.h"
-#include "consensus/internal.h"
+#include "consensus/raft/flow.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/trio.h"
 

@@ -1,6 +1,6 @@
 /* The guard between raft and the other nodes: what it drops, and what it sets right. */
-#include "base/log.h"
-#include "consensus/internal.h"
+#include "base/system/log.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 

@@ -1,4 +1,4 @@
-#include "consensus/handshake.h"
+#include "consensus/transport/handshake.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,6 +1,6 @@
 /* Heads of raft's messages: the real ones pass, whatever their pieces; others never do. */
 #include "base/bytes.h"
-#include "consensus/heads.h"
+#include "consensus/transport/heads.h"
 #include "tests/support/check.h"
 
 #include <raft.h>

@@ -1,5 +1,5 @@
-#include "base/clock.h"
-#include "consensus/internal.h"
+#include "base/system/clock.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/trio.h"
 

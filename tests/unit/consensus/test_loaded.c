@@ -1,4 +1,4 @@
-#include "consensus/loaded.h"
+#include "consensus/log/loaded.h"
 
 #include "base/bytes.h"
 #include "tests/support/check.h"

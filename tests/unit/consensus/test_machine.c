@@ -1,5 +1,5 @@
-#include "base/log.h"
-#include "consensus/internal.h"
+#include "base/system/log.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/trio.h"

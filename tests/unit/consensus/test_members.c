@@ -1,5 +1,5 @@
 /* Members change over real connections: a node comes back in another life. */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/trio.h"
 

@@ -1,4 +1,4 @@
-#include "consensus/message.h"
+#include "consensus/raft/message.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

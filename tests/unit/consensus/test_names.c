@@ -1,5 +1,5 @@
 /* Names of peers, with a name server that answers for the living and is silent about the dead. */
-#include "consensus/names.h"
+#include "consensus/transport/names.h"
 #include "tests/support/check.h"
 
 #include <netdb.h>

@@ -1,6 +1,6 @@
-#include "base/acceptor.h"
-#include "base/clock.h"
-#include "consensus/pump.h"
+#include "base/net/acceptor.h"
+#include "base/system/clock.h"
+#include "consensus/transport/pump.h"
 #include "tests/support/check.h"
 
 #include <raft.h>

@@ -1,5 +1,5 @@
 /* Who is chosen when leadership is handed over: raft's own choice may be a node that is gone. */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/trio.h"
 

@@ -1,6 +1,6 @@
 /* Who has written wants to hear that it came; who has not may hear nothing for ever. */
 #include "base/limits.h"
-#include "consensus/receipt.h"
+#include "consensus/transport/receipt.h"
 #include "tests/support/check.h"
 
 static const uint8_t receipts[] = {RECEIPT_BYTE, RECEIPT_BYTE};

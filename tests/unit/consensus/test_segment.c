@@ -1,7 +1,7 @@
-#include "consensus/segment.h"
+#include "consensus/log/segment.h"
 
 #include "base/bytes.h"
-#include "consensus/offline.h"
+#include "consensus/raft/offline.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/trio.h"
 

@@ -1,8 +1,8 @@
-#include "base/certificate.h"
-#include "base/clock.h"
-#include "consensus/dial.h"
-#include "consensus/handshake.h"
-#include "consensus/internal.h"
+#include "base/net/certificate.h"
+#include "base/system/clock.h"
+#include "consensus/raft/internal.h"
+#include "consensus/transport/dial.h"
+#include "consensus/transport/handshake.h"
 #include "tests/support/check.h"
 #include "tests/support/trio.h"
 

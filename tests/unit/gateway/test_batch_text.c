@@ -1,4 +1,4 @@
-#include "gateway/batch_text.h"
+#include "gateway/methods/batch_text.h"
 
 #include "base/check.h"
 #include "tests/support/batch_ways.h"

@@ -1,4 +1,4 @@
-#include "gateway/method_table.h"
+#include "gateway/methods/method_table.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,4 +1,4 @@
-/* gateway/exchange.h over real sockets: which reply a request gets, and when. */
+/* gateway/session/exchange.h over real sockets: which reply a request gets, and when. */
 #include "base/check.h"
 #include "base/limits.h"
 #include "tests/support/check.h"

@@ -1,5 +1,5 @@
 /* Who waits for events is answered by the first one, and costs the others nothing. */
-#include "gateway/feed.h"
+#include "gateway/events/feed.h"
 
 #include "tests/support/check.h"
 #include "tests/support/gateway_rig.h"

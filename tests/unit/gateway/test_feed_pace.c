@@ -1,5 +1,5 @@
 /* Readers of the past take turns, and rest by what a turn really took. */
-#include "gateway/feed_pace.h"
+#include "gateway/events/feed_pace.h"
 
 #include "base/limits.h"
 #include "tests/support/check.h"

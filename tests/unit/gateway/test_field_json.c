@@ -1,11 +1,11 @@
 /*
  * Every type of field has its row, and each value that a command can have comes back from its JSON.
  */
-#include "gateway/field_json.h"
+#include "gateway/methods/field_json.h"
 
 #include "base/check.h"
-#include "gateway/fields.h"
-#include "ledger/commands.h"
+#include "gateway/methods/fields.h"
+#include "ledger/model/commands.h"
 #include "tests/support/check.h"
 #include "tests/support/forms.h"
 
@@ -31,7 +31,8 @@ static void every_type_has_its_schema(void **state)
     (void)state;
     for (int type = 0; type < TYPE_COUNT; type++) {
         if (field_json[type].name == NULL) {
-            fail_msg("gateway/field_json.c has no row for type %d of ledger/form.h, which stands "
+            fail_msg("gateway/methods/field_json.c has no row for type %d of ledger/model/form.h, "
+                     "which stands "
                      "behind %s",
                      type, type > 0 ? field_json[type - 1].name : "none");
         }
@@ -79,7 +80,7 @@ static void field_check(const char *method, const struct field_spec *field)
     struct buffer json;
     const char *missing = column_missing(field);
     if (missing != NULL) {
-        fail_msg("gateway/field_json.c: the type of %s's field \"%s\" has no .%s", method,
+        fail_msg("gateway/methods/field_json.c: the type of %s's field \"%s\" has no .%s", method,
                  field->name, missing);
     }
     buffer_init(&json, MESSAGE_BYTES_MAX);

@@ -1,4 +1,4 @@
-#include "gateway/fields.h"
+#include "gateway/methods/fields.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

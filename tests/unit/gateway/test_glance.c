@@ -1,4 +1,4 @@
-#include "gateway/glance.h"
+#include "gateway/json/glance.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,7 +1,7 @@
-/* gateway/http.h: what is read from the wire, and what is refused. */
+/* gateway/http/http.h: what is read from the wire, and what is refused. */
 #include "base/check.h"
 #include "base/limits.h"
-#include "gateway/http.h"
+#include "gateway/http/http.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

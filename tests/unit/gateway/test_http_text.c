@@ -1,5 +1,5 @@
-/* gateway/http.h: header values compared, and responses written. */
-#include "gateway/http.h"
+/* gateway/http/http.h: header values compared, and responses written. */
+#include "gateway/http/http.h"
 #include "tests/support/check.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "gateway/json.h"
+#include "gateway/json/json.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

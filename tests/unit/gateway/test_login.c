@@ -1,7 +1,7 @@
-/* gateway/login.h over real sockets: who is let in, and for how long. */
+/* gateway/session/login.h over real sockets: who is let in, and for how long. */
 #include "base/check.h"
 #include "base/limits.h"
-#include "gateway/method.h"
+#include "gateway/methods/method.h"
 #include "tests/support/check.h"
 #include "tests/support/login_asks.h"
 

@@ -1,5 +1,5 @@
 /* A second login on one WebSocket: whose are the requests before it, and those behind it? */
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "tests/support/login_asks.h"
 
 /* Else an agent whose key was ended would pay without his limit, where nobody needs a key. */

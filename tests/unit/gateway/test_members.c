@@ -1,5 +1,5 @@
 /* What a node answers to cluster.add, cluster.remove and cluster.lead. */
-#include "gateway/members.h"
+#include "gateway/methods/members.h"
 #include "tests/support/check.h"
 
 static struct cluster_status cluster;

@@ -1,4 +1,4 @@
-#include "gateway/message.h"
+#include "gateway/json/message.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,5 +1,5 @@
 /* Points in time, spans and references in requests: what they become, and what is refused. */
-#include "gateway/method.h"
+#include "gateway/methods/method.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

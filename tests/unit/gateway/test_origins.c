@@ -1,4 +1,4 @@
-#include "gateway/origins.h"
+#include "gateway/http/origins.h"
 #include "tests/support/check.h"
 
 static void a_new_list_takes_the_place_of_the_old_one(void **state)

@@ -1,4 +1,4 @@
-#include "gateway/render.h"
+#include "gateway/render/render.h"
 
 #include "tests/support/check.h"
 

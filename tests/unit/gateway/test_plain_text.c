@@ -1,4 +1,4 @@
-#include "gateway/plain_text.h"
+#include "gateway/json/plain_text.h"
 #include "tests/support/check.h"
 
 static void what_people_can_compare_is_plain(void **state)

@@ -2,10 +2,10 @@
  * docs/protocol.md against the program: its tables are complete, its requests are what the parsers
  * take, and the refusals that need no ledger are the ones it shows.
  */
-#include "gateway/render.h"
+#include "gateway/render/render.h"
 
 #include "base/check.h"
-#include "ledger/commands.h"
+#include "ledger/model/commands.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

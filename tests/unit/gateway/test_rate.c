@@ -1,5 +1,5 @@
 /* A burst, then one request after the other; each user by himself. */
-#include "gateway/rate.h"
+#include "gateway/session/rate.h"
 
 #include "base/limits.h"
 #include "tests/support/check.h"

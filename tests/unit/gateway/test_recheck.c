@@ -1,7 +1,7 @@
 /* Requests that other nodes forward are held to the rules for clients. */
-#include "base/clock.h"
-#include "gateway/recheck.h"
-#include "ledger/command.h"
+#include "base/system/clock.h"
+#include "gateway/methods/recheck.h"
+#include "ledger/model/command.h"
 #include "tests/support/check.h"
 
 #include <string.h>

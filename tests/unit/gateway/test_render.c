@@ -1,5 +1,5 @@
-/* gateway/render.h: errors, and the ids of requests. */
-#include "gateway/render.h"
+/* gateway/render/render.h: errors, and the ids of requests. */
+#include "gateway/render/render.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

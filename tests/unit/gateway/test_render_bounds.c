@@ -1,8 +1,8 @@
-/* gateway/render.h: answers that are as long as they may be. */
-#include "gateway/render.h"
+/* gateway/render/render.h: answers that are as long as they may be. */
+#include "gateway/render/render.h"
 
 #include "base/check.h"
-#include "ledger/outcome.h"
+#include "ledger/api/outcome.h"
 #include "tests/support/check.h"
 #include "tests/support/render_rig.h"
 

@@ -1,5 +1,5 @@
-/* gateway/render.h: what became of commands. */
-#include "gateway/render.h"
+/* gateway/render/render.h: what became of commands. */
+#include "gateway/render/render.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

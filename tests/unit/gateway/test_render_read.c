@@ -1,5 +1,5 @@
-/* gateway/render.h: what reads found. */
-#include "gateway/render.h"
+/* gateway/render/render.h: what reads found. */
+#include "gateway/render/render.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,5 +1,5 @@
 /* cluster.status and cluster.clock, which are answered at once. */
-#include "gateway/render.h"
+#include "gateway/render/render.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,8 +1,8 @@
-/* gateway/render.h: users, access, and what a user may not. */
-#include "gateway/render.h"
+/* gateway/render/render.h: users, access, and what a user may not. */
+#include "gateway/render/render.h"
 
 #include "base/check.h"
-#include "ledger/user_shown.h"
+#include "ledger/api/user_shown.h"
 #include "tests/support/check.h"
 #include "tests/support/render_rig.h"
 

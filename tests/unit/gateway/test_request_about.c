@@ -1,7 +1,7 @@
 /* Which of a batch's refusals its line tells, and what is left of it without the request. */
-#include "gateway/request_about.h"
+#include "gateway/methods/request_about.h"
 
-#include "gateway/method.h"
+#include "gateway/methods/method.h"
 #include "tests/support/check.h"
 
 static void note(struct refusals *refusals, uint32_t command, enum code code, uint64_t seq)

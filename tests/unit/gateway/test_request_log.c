@@ -1,5 +1,5 @@
 /* A line for each request: what stands in it, what never does, and how many there may be. */
-#include "gateway/request_log.h"
+#include "gateway/session/request_log.h"
 
 #include "tests/support/check.h"
 #include "tests/support/child.h"

@@ -1,6 +1,6 @@
-/* gateway/route.h over real sockets: what each path does, and who may use it. */
+/* gateway/session/route.h over real sockets: what each path does, and who may use it. */
 #include "base/check.h"
-#include "gateway/route.h"
+#include "gateway/session/route.h"
 #include "tests/support/check.h"
 #include "tests/support/gateway_rig.h"
 

@@ -1,4 +1,5 @@
-/* gateway/session.h and exchange.h over real sockets: what each client is told, and who notices. */
+/* gateway/session/session.h and exchange.h over real sockets: what each client is told, and who
+ * notices. */
 #include "base/check.h"
 #include "base/limits.h"
 #include "tests/support/check.h"

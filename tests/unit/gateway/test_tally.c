@@ -1,5 +1,5 @@
 /* Counts of several workers add up, and times are in their buckets. */
-#include "gateway/tally.h"
+#include "gateway/session/tally.h"
 
 #include "tests/support/check.h"
 

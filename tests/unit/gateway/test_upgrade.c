@@ -1,8 +1,8 @@
 /* Who may raise the ledger's level, and what the others are told. */
-#include "gateway/upgrade.h"
+#include "gateway/methods/upgrade.h"
 
 #include "base/check.h"
-#include "ledger/command.h"
+#include "ledger/model/command.h"
 #include "tests/support/check.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
-/* gateway/websocket.h: frames in, messages out, and the close code of every broken rule. */
+/* gateway/http/websocket.h: frames in, messages out, and the close code of every broken rule. */
 #include "base/check.h"
 #include "base/limits.h"
-#include "gateway/websocket.h"
+#include "gateway/http/websocket.h"
 #include "tests/support/check.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* gateway/worker.h: many sessions, sessions that vanish, or keep others out, scans, and the end. */
+/* gateway/session/worker.h: many sessions, sessions that vanish, or keep others out, scans, and the
+ * end. */
 #include "base/check.h"
 #include "base/limits.h"
 #include "tests/support/check.h"

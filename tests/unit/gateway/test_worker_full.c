@@ -1,4 +1,4 @@
-/* gateway/worker.h: a node that has no room for another connection says so. */
+/* gateway/session/worker.h: a node that has no room for another connection says so. */
 #include "base/limits.h"
 #include "tests/support/check.h"
 #include "tests/support/gateway_rig.h"

@@ -1,5 +1,5 @@
 /* Which accounts a pattern takes, and which senders there may be. */
-#include "ledger/access.h"
+#include "ledger/model/access.h"
 
 #include "tests/support/check.h"
 

@@ -1,5 +1,5 @@
 /* Changes of accounts: what they allow, what a retry is told, and what they refuse to payments. */
-#include "ledger/outcome.h"
+#include "ledger/api/outcome.h"
 
 #include "base/check.h"
 #include "tests/support/bank_rig.h"

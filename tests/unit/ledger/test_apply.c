@@ -2,8 +2,8 @@
  * Every node's half: what a committed entry does, and what it must not do.
  */
 #include "base/check.h"
-#include "ledger/internal.h"
-#include "ledger/level.h"
+#include "ledger/engine/internal.h"
+#include "ledger/model/level.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

@@ -3,9 +3,9 @@
  * bot approve for each other; then what that office does not have.
  */
 #include "base/check.h"
-#include "ledger/internal.h"
-#include "ledger/read.h"
-#include "ledger/scrub.h"
+#include "ledger/engine/internal.h"
+#include "ledger/read/read.h"
+#include "ledger/scrub/scrub.h"
 #include "tests/support/check.h"
 #include "tests/support/follow_rig.h"
 #include "tests/support/model_office.h"

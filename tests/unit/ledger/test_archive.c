@@ -1,7 +1,7 @@
 /* A ledger in pieces, and the ledger that they make. */
-#include "ledger/archive.h"
+#include "ledger/archive/archive.h"
 
-#include "ledger/replay.h"
+#include "ledger/archive/replay.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

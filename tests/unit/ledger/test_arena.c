@@ -1,4 +1,4 @@
-#include "ledger/arena.h"
+#include "ledger/storage/arena.h"
 
 #include "tests/support/check.h"
 

@@ -1,4 +1,4 @@
-#include "ledger/cache.h"
+#include "ledger/storage/cache.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

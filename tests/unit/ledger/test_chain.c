@@ -1,5 +1,5 @@
 /* Which ledgers continue another one: the records must lead from its digest to theirs. */
-#include "ledger/chain.h"
+#include "ledger/archive/chain.h"
 
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"

@@ -1,4 +1,4 @@
-#include "ledger/codec.h"
+#include "ledger/model/codec.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,9 +1,9 @@
 /* The table of commands is complete, and codec, names and comparison agree with it. */
-#include "ledger/commands.h"
+#include "ledger/model/commands.h"
 
 #include "base/check.h"
-#include "ledger/compare.h"
-#include "ledger/level.h"
+#include "ledger/model/level.h"
+#include "ledger/rules/compare.h"
 #include "tests/support/check.h"
 #include "tests/support/forms.h"
 
@@ -31,7 +31,7 @@ static const char *column_missing(uint32_t kind, const struct command_row *row)
                                                           : NULL;
 }
 
-/* The answer looks up there what it shows (ledger/answer.c). */
+/* The answer looks up there what it shows (ledger/engine/answer.c). */
 static bool first_field_fits(const struct command_row *row)
 {
     const enum field_type type = row->fields[0].type;
@@ -96,7 +96,7 @@ static void nothing_is_added_to_level_1(void **state)
     }
     if (kinds != KINDS || fields != FIELDS) {
         fail_msg("level 1 has %d commands with %d fields, not %u with %u: what is new needs a "
-                 ".level above it (ledger/level.h)",
+                 ".level above it (ledger/model/level.h)",
                  KINDS, FIELDS, kinds, fields);
     }
 }

@@ -1,5 +1,5 @@
 /* Holds that run out: the leader ends each once, at its time, also where nobody asks anything. */
-#include "ledger/internal.h"
+#include "ledger/engine/internal.h"
 
 #include "tests/support/bank_rig.h"
 #include "tests/support/check.h"

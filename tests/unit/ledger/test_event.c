@@ -1,9 +1,9 @@
 /* Types and cursors of events, and their form. */
-#include "ledger/event.h"
+#include "ledger/api/event.h"
 
 #include "base/check.h"
-#include "base/clock.h"
-#include "ledger/commands.h"
+#include "base/system/clock.h"
+#include "ledger/model/commands.h"
 #include "tests/support/check.h"
 #include "tests/support/forms.h"
 

@@ -1,5 +1,5 @@
 /* The form of fields: every type that a command may have, required and not. */
-#include "ledger/form.h"
+#include "ledger/model/form.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,4 +1,4 @@
-#include "ledger/history.h"
+#include "ledger/model/history.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

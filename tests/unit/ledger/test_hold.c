@@ -1,5 +1,5 @@
 /* Holds, captures and releases: money that is promised is neither spent nor paid twice. */
-#include "ledger/hold.h"
+#include "ledger/rules/hold.h"
 
 #include "tests/support/bank_rig.h"
 #include "tests/support/check.h"

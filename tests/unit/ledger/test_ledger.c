@@ -2,7 +2,7 @@
  * The life of a ledger: what is durable when, what a restart finds, and reads through the door.
  */
 #include "base/check.h"
-#include "ledger/scrub.h"
+#include "ledger/scrub/scrub.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

@@ -2,9 +2,9 @@
  * The ledger's level as state. There is one level yet, so "before the first" plays the older one: a
  * ledger that says 0 has no command but the raise.
  */
-#include "ledger/level.h"
+#include "ledger/model/level.h"
 
-#include "ledger/internal.h"
+#include "ledger/engine/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

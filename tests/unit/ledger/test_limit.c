@@ -1,5 +1,5 @@
 /* How much passes under mandates and rules, when, and what a refusal says. */
-#include "ledger/limit.h"
+#include "ledger/rules/limit.h"
 
 #include "tests/support/limit_rig.h"
 

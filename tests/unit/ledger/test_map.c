@@ -1,7 +1,7 @@
-#include "ledger/map.h"
+#include "ledger/storage/map.h"
 
 #include "base/check.h"
-#include "ledger/arena.h"
+#include "ledger/storage/arena.h"
 #include "tests/support/check.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* A refusal says why the original does not fit, and says the same when it is sent again. */
-#include "ledger/misfit.h"
+#include "ledger/api/misfit.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "tests/support/bank_rig.h"
 #include "tests/support/follow_rig.h"
 

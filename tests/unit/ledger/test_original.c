@@ -1,7 +1,7 @@
 /* Refunds: their legs are the original's, and nobody gets back more of a leg than it posted. */
-#include "ledger/original.h"
+#include "ledger/rules/original.h"
 
-#include "ledger/commands.h"
+#include "ledger/model/commands.h"
 #include "tests/support/bank_rig.h"
 #include "tests/support/check.h"
 

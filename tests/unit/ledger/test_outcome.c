@@ -1,6 +1,6 @@
 #include "tests/support/check.h"
 
-#include "ledger/outcome.h"
+#include "ledger/api/outcome.h"
 #include "tests/support/forms.h"
 
 #include <string.h>

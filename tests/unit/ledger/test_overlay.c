@@ -1,4 +1,4 @@
-#include "ledger/overlay.h"
+#include "ledger/storage/overlay.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,8 +1,8 @@
 /* Points in time, and how an account's history is walked to them. */
-#include "ledger/past.h"
+#include "ledger/read/past.h"
 
 #include "base/check.h"
-#include "ledger/internal.h"
+#include "ledger/engine/internal.h"
 #include "tests/support/bank_rig.h"
 #include "tests/support/check.h"
 

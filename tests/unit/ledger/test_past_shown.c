@@ -1,5 +1,5 @@
 /* Views of the past come back as they were written, and damage is refused. */
-#include "ledger/past_shown.h"
+#include "ledger/api/past_shown.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

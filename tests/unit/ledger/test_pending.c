@@ -1,4 +1,4 @@
-#include "ledger/internal.h"
+#include "ledger/engine/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

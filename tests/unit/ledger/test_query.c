@@ -1,6 +1,6 @@
 #include "tests/support/check.h"
 
-#include "ledger/query.h"
+#include "ledger/api/query.h"
 
 #include <string.h>
 

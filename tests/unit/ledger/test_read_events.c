@@ -1,5 +1,5 @@
 /* event.list: what is told, by which filter, and where it goes on. */
-#include "ledger/read.h"
+#include "ledger/read/read.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

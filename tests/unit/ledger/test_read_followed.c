@@ -1,5 +1,5 @@
 /* Lists of what followed a payment, and of the holds that have not ended. */
-#include "ledger/read.h"
+#include "ledger/read/read.h"
 
 #include "tests/support/bank_rig.h"
 #include "tests/support/check.h"

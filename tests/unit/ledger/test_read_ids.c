@@ -1,5 +1,5 @@
 /* Lists of payments whose ids lie in a span. */
-#include "ledger/read.h"
+#include "ledger/read/read.h"
 
 #include "tests/support/check.h"
 #include "tests/support/follow_rig.h"

@@ -1,7 +1,7 @@
 /* A ledger made anew from its records; what is in no record is noticed. */
-#include "ledger/replay.h"
+#include "ledger/archive/replay.h"
 
-#include "ledger/internal.h"
+#include "ledger/engine/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

@@ -1,8 +1,8 @@
 /* Who may do what: each role each command, each side of a leg, and what becomes of a batch. */
-#include "ledger/rights.h"
+#include "ledger/rules/rights.h"
 
 #include "base/check.h"
-#include "ledger/internal.h"
+#include "ledger/engine/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/users_rig.h"
 

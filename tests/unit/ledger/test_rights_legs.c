@@ -1,5 +1,5 @@
 /* Which legs a mandate allows, and for how long. */
-#include "ledger/rights.h"
+#include "ledger/rules/rights.h"
 
 #include "tests/support/limit_rig.h"
 

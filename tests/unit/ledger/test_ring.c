@@ -1,5 +1,5 @@
 /* Texts under numbers: found while they are there, gone in the order of their tags. */
-#include "ledger/ring.h"
+#include "ledger/storage/ring.h"
 
 #include "tests/support/check.h"
 

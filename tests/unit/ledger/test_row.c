@@ -1,4 +1,4 @@
-#include "ledger/row.h"
+#include "ledger/model/row.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,7 +1,7 @@
 /* Windows against the calendar of libc, and their very edges. */
-#include "ledger/rule.h"
+#include "ledger/model/rule.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "tests/support/check.h"
 
 #include <time.h>

@@ -2,9 +2,9 @@
  * The scrub on right ledgers, on tables that miss rows, and on thousands of single flipped bits:
  * each must be noticed, or change no answer. PAYLEDGER_FLIPS says how many (a soak).
  */
-#include "ledger/scrub.h"
+#include "ledger/scrub/scrub.h"
 
-#include "base/crypto.h"
+#include "base/crypto/crypto.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

@@ -1,8 +1,8 @@
 /* Contradictions between rows: what another node's ledger says of them, and those that are known.
  */
-#include "ledger/scrub.h"
+#include "ledger/scrub/scrub.h"
 
-#include "ledger/store.h"
+#include "ledger/storage/store.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

@@ -3,11 +3,11 @@
  * page in place of a new one would: the scrub must find it. So must it find another row's value in
  * its place. What a new command or a new table leaves unguarded is named.
  */
-#include "ledger/scrub.h"
+#include "ledger/scrub/scrub.h"
 
-#include "ledger/commands.h"
-#include "ledger/internal.h"
-#include "ledger/store_internal.h"
+#include "ledger/engine/internal.h"
+#include "ledger/model/commands.h"
+#include "ledger/storage/store_internal.h"
 #include "tests/support/check.h"
 #include "tests/support/model_world.h"
 

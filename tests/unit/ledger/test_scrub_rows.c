@@ -2,7 +2,7 @@
  * Rows whose checksums are right and that contradict each other: what an old page in place of a new
  * one would bring.
  */
-#include "ledger/scrub.h"
+#include "ledger/scrub/scrub.h"
 
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"

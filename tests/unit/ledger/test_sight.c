@@ -1,5 +1,5 @@
 /* The edges of sight; tests/cluster/test_sight.py asks every method, the model all answers. */
-#include "ledger/sight.h"
+#include "ledger/rules/sight.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

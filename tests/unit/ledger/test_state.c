@@ -1,5 +1,5 @@
 /* What an account, a currency and a payment are made of, on a view in memory. */
-#include "ledger/state.h"
+#include "ledger/model/state.h"
 
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"

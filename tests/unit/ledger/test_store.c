@@ -1,5 +1,5 @@
 /* The store: transactions, what survives a close, and files that are refused. */
-#include "base/crc32c.h"
+#include "base/crypto/crc32c.h"
 #include "ledger/ledger.h"
 #include "tests/support/store_rig.h"
 

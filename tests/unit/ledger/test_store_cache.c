@@ -1,5 +1,5 @@
 /* Accounts and currencies in memory: what the write transaction sees, and what is committed. */
-#include "ledger/store_internal.h"
+#include "ledger/storage/store_internal.h"
 
 #include "tests/support/store_rig.h"
 

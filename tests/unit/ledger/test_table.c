@@ -1,7 +1,7 @@
 /* Keys and rows of every table. */
-#include "ledger/table.h"
+#include "ledger/model/table.h"
 
-#include "ledger/rule.h"
+#include "ledger/model/rule.h"
 #include "tests/support/check.h"
 #include "tests/support/store_rig.h"
 

@@ -1,5 +1,5 @@
 /* The newest records in memory: whole, in their order, and gone without harm. */
-#include "ledger/tail.h"
+#include "ledger/storage/tail.h"
 
 #include "tests/support/check.h"
 

@@ -1,6 +1,6 @@
 #include "tests/support/check.h"
 
-#include "ledger/types.h"
+#include "ledger/model/types.h"
 
 static void uuid_is_written_as_it_was_read(void **state)
 {

@@ -1,6 +1,6 @@
 /* What users are made of, what may be changed, and that nobody is locked out. */
-#include "ledger/user_row.h"
-#include "ledger/user_shown.h"
+#include "ledger/api/user_shown.h"
+#include "ledger/model/user_row.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

@@ -1,6 +1,6 @@
 /* The forms of a wait for approval: what is read is what was written, and nothing else is read. */
-#include "ledger/record.h"
-#include "ledger/wait.h"
+#include "ledger/model/record.h"
+#include "ledger/model/wait.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

@@ -1,6 +1,6 @@
 /* The administrator of a node's own configuration. */
-#include "node/config_scan.h"
-#include "node/internal.h"
+#include "node/config/config_scan.h"
+#include "node/state/internal.h"
 #include "tests/support/check.h"
 
 static struct node node;

@@ -1,6 +1,6 @@
-#include "node/admission.h"
+#include "node/apply/admission.h"
 
-#include "node/job.h"
+#include "node/apply/job.h"
 #include "tests/support/check.h"
 
 static struct admission admission;

@@ -1,5 +1,5 @@
 /* `payledgerd check`: whole, damaged, foreign and in use. */
-#include "node/check.h"
+#include "node/tools/check.h"
 
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"

@@ -1,5 +1,5 @@
-#include "node/config.h"
-#include "node/config_scan.h"
+#include "node/config/config.h"
+#include "node/config/config_scan.h"
 
 #include "tests/support/check.h"
 

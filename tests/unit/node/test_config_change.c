@@ -1,7 +1,7 @@
 /* What a running node takes over from a changed cluster.conf, and what it says of the rest. */
-#include "node/config_change.h"
+#include "node/config/config_change.h"
 
-#include "node/config_scan.h"
+#include "node/config/config_scan.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* Rows that contradict each other: the other nodes say whether it is this one's fault. */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

@@ -1,10 +1,10 @@
 /* Ledgers of other store formats: another number, and a table less. */
-#include "node/convert.h"
+#include "node/datadir/convert.h"
 
-#include "ledger/internal.h"
-#include "ledger/scrub.h"
-#include "ledger/store_internal.h"
-#include "node/directory.h"
+#include "ledger/engine/internal.h"
+#include "ledger/scrub/scrub.h"
+#include "ledger/storage/store_internal.h"
+#include "node/datadir/directory.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -1,5 +1,5 @@
 /* A fetched copy: where it stands, and how it takes the ledger's place. */
-#include "ledger/store.h"
+#include "ledger/storage/store.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -2,9 +2,9 @@
  * Which copies are whole, and go on from this node's ledger; and that a damaged one can end its
  * reader only. This program is also the one that is started to read.
  */
-#include "node/copy_check.h"
+#include "node/transfer/copy_check.h"
 
-#include "ledger/store.h"
+#include "ledger/storage/store.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

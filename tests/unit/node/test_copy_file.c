@@ -1,6 +1,6 @@
 /* The file that a copy comes into: what is in it, and how much of it waits for the disk. */
-#include "node/copy_file.h"
-#include "node/copy_form.h"
+#include "node/state/copy_form.h"
+#include "node/transfer/copy_file.h"
 #include "tests/support/check.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* Whose state is believed. Who asks whom is in tests/cluster/test_thief.py. */
-#include "node/internal.h"
+#include "node/state/internal.h"
 #include "tests/support/check.h"
 
 static void a_majority_decides(void **state)

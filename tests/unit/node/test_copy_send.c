@@ -1,7 +1,7 @@
 /* A copy on its way: what the peer gets, and how it ends early. */
-#include "ledger/scrub.h"
-#include "node/copy_form.h"
-#include "node/copy_send.h"
+#include "ledger/scrub/scrub.h"
+#include "node/state/copy_form.h"
+#include "node/transfer/copy_send.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 

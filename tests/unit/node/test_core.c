@@ -1,7 +1,7 @@
 /*
  * Epochs on a real raft instance: a node that leads alone, its ledger thread stepped by hand.
  */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 #include "tests/support/trio.h"

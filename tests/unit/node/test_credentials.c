@@ -1,7 +1,7 @@
 /* Whose certificate a node may start with. */
-#include "node/credentials.h"
+#include "node/config/credentials.h"
 
-#include "base/certificate.h"
+#include "base/net/certificate.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * A ledger that is damaged: with peers the node notes that it needs the state and starts anew,
  * alone it stops.
  */
-#include "node/fault.h"
+#include "node/datadir/fault.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

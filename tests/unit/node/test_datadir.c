@@ -1,5 +1,5 @@
-#include "node/datadir.h"
-#include "node/directory.h"
+#include "node/datadir/datadir.h"
+#include "node/datadir/directory.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

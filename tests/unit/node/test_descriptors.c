@@ -1,6 +1,6 @@
-/* node/descriptors.h: what of the limit of open files is for clients. */
+/* node/config/descriptors.h: what of the limit of open files is for clients. */
 #include "base/limits.h"
-#include "node/descriptors.h"
+#include "node/config/descriptors.h"
 #include "tests/support/check.h"
 
 #include <sys/resource.h>

@@ -1,4 +1,4 @@
-#include "node/directory.h"
+#include "node/datadir/directory.h"
 
 #include "tests/support/check.h"
 

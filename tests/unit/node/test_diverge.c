@@ -1,8 +1,8 @@
 /*
  * Who is in the majority when a digest differs: each node has one voice.
  */
-#include "base/log.h"
-#include "node/internal.h"
+#include "base/system/log.h"
+#include "node/state/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

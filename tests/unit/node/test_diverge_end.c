@@ -1,5 +1,5 @@
 /* Digests that differ: who goes on, and who stops. */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

@@ -1,5 +1,5 @@
 /* A rig's node has an empty log of raft, and peers. */
-#include "node/internal.h"
+#include "node/state/internal.h"
 
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"

@@ -1,5 +1,5 @@
 /* When an end is near, and what the metrics say of it. */
-#include "node/expiry.h"
+#include "node/config/expiry.h"
 
 #include "base/limits.h"
 #include "tests/support/check.h"

@@ -1,10 +1,10 @@
 /*
  * A ledger whose file lost its end under the map: the process stops as for any other disk error.
  */
-#include "node/fault.h"
+#include "node/datadir/fault.h"
 
-#include "base/log.h"
-#include "ledger/scrub.h"
+#include "base/system/log.h"
+#include "ledger/scrub/scrub.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 

@@ -1,4 +1,4 @@
-#include "node/gather.h"
+#include "node/apply/gather.h"
 
 #include "base/limits.h"
 #include "tests/support/check.h"

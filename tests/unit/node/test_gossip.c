@@ -1,5 +1,5 @@
 /* What nodes tell of themselves, and what cluster.status makes of it. */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

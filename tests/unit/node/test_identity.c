@@ -1,6 +1,6 @@
-#include "node/identity.h"
+#include "node/datadir/identity.h"
 
-#include "node/datadir.h"
+#include "node/datadir/datadir.h"
 #include "tests/support/check.h"
 
 #include <fcntl.h>

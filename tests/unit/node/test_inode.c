@@ -1,4 +1,4 @@
-#include "node/inode.h"
+#include "node/datadir/inode.h"
 
 #include "tests/support/check.h"
 

@@ -1,7 +1,7 @@
-#include "node/job.h"
+#include "node/apply/job.h"
 
 #include "base/queue.h"
-#include "gateway/worker.h"
+#include "gateway/session/worker.h"
 #include "tests/support/check.h"
 
 static struct admission admission;

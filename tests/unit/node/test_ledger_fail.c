@@ -1,5 +1,5 @@
-#include "base/log.h"
-#include "node/ledger_internal.h"
+#include "base/system/log.h"
+#include "node/apply/ledger_internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 

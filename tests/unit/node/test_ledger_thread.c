@@ -2,7 +2,7 @@
  * The ledger thread driven by hand in the core's place: jobs come as those of another node, so that
  * their answers are events and no gateway is needed.
  */
-#include "node/ledger_thread.h"
+#include "node/apply/ledger_thread.h"
 
 #include "base/queue.h"
 #include "tests/support/check.h"

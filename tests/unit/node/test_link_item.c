@@ -1,4 +1,4 @@
-#include "node/link_item.h"
+#include "node/state/link_item.h"
 
 #include "tests/support/check.h"
 

@@ -2,7 +2,7 @@
  * The ledger's clock: each of its rules, with clocks that are wrong, jump, sleep and disagree.
  * Times are told as what they are ahead of the true one.
  */
-#include "node/log_clock.h"
+#include "node/policy/log_clock.h"
 #include "tests/support/check.h"
 
 #include <string.h>

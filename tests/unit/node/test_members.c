@@ -1,5 +1,5 @@
-/* Which change of the members comes next (node/members.h). */
-#include "node/members.h"
+/* Which change of the members comes next (node/policy/members.h). */
+#include "node/policy/members.h"
 #include "tests/support/check.h"
 
 #include <string.h>

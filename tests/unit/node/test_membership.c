@@ -1,5 +1,5 @@
 /* A node and the cluster's members: wishes, entries that wait for a vote, and its own removal. */
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

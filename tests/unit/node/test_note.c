@@ -1,4 +1,4 @@
-#include "node/note.h"
+#include "node/datadir/note.h"
 
 #include "base/limits.h"
 #include "tests/support/check.h"

@@ -1,6 +1,6 @@
 /* A state that a leader offers: what is believed, and what the next start makes of it. */
-#include "consensus/internal.h"
-#include "node/internal.h"
+#include "consensus/raft/internal.h"
+#include "node/state/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

@@ -1,5 +1,5 @@
 /* When a problem begins and ends, from where on, and the sentence above all of them. */
-#include "node/problems.h"
+#include "node/policy/problems.h"
 
 #include "tests/support/check.h"
 #include "tests/support/child.h"

@@ -1,5 +1,5 @@
 /* Which errors count as the last minute's. */
-#include "node/recent_errors.h"
+#include "node/policy/recent_errors.h"
 
 #include "tests/support/check.h"
 

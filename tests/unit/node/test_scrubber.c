@@ -1,7 +1,7 @@
 /* The thread of the scrub: it goes round, ends when told to, and reports damage. */
-#include "node/scrubber.h"
+#include "node/apply/scrubber.h"
 
-#include "ledger/store.h"
+#include "ledger/storage/store.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/ledger_driver.h"

@@ -1,5 +1,5 @@
-/* node/seq_wait.h: each job is ready when its seq is reached, and not before. */
-#include "node/seq_wait.h"
+/* node/apply/seq_wait.h: each job is ready when its seq is reached, and not before. */
+#include "node/apply/seq_wait.h"
 
 #include "base/check.h"
 #include "tests/support/check.h"

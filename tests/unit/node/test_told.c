@@ -1,7 +1,7 @@
 /* What peers remember of a node's log, and what a node makes of it. */
-#include "node/internal.h"
+#include "node/state/internal.h"
 
-#include "consensus/internal.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

@@ -1,0 +1,299 @@
+/*
+ * What engines are made from: certificates, keys, and whom they trust. And what a certificate says
+ * about its owner.
+ */
+#include "base/check.h"
+#include "base/limits.h"
+#include "base/net/tls_error.h"
+#include "base/net/tls_internal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+enum { SECONDS_PER_DAY = 86400 };
+
+/* The number in a URI "urn:payledger:node:N" with N = [1-9][0-9]{0,4}; 0 for any other text. */
+static uint32_t node_of_uri(struct text uri)
+{
+    static const struct text prefix = {.data = "urn:payledger:node:", .size = 19};
+    enum { DIGITS_MAX = 5 };
+    if (uri.size <= prefix.size || uri.size > prefix.size + DIGITS_MAX ||
+        memcmp(uri.data, prefix.data, prefix.size) != 0 || uri.data[prefix.size] == '0') {
+        return 0;
+    }
+    uint32_t node = 0;
+    for (size_t i = prefix.size; i < uri.size; i++) {
+        if (uri.data[i] < '0' || uri.data[i] > '9') {
+            return 0;
+        }
+        node = node * 10 + (uint32_t)(uri.data[i] - '0');
+    }
+    assert(node <= NODE_ID_MAX);
+    return node;
+}
+
+/* A certificate that names two nodes names none. */
+uint32_t tls_certificate_node(const X509 *certificate)
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    uint32_t found = 0;
+    bool twice = false;
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        int kind = 0;
+        const ASN1_STRING *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &kind);
+        if (kind != GEN_URI || ASN1_STRING_length(value) <= 0) {
+            continue;
+        }
+        struct text uri = {.data = (const char *)ASN1_STRING_get0_data(value),
+                           .size = (size_t)ASN1_STRING_length(value)};
+        uint32_t node = node_of_uri(uri);
+        twice = twice || (node != 0 && found != 0);
+        found = node != 0 ? node : found;
+    }
+    GENERAL_NAMES_free(names);
+    return twice ? 0 : found;
+}
+
+struct digest tls_certificate_key(const X509 *certificate)
+{
+    const ASN1_BIT_STRING *key = X509_get0_pubkey_bitstr(certificate);
+    return digest_of(ASN1_STRING_get0_data(key), (size_t)ASN1_STRING_length(key));
+}
+
+static void error_write(char *error, size_t error_size, const char *what, const char *path)
+{
+    assert(error != NULL || error_size == 0);
+    const char *reason = tls_error_text(ERR_peek_error());
+    if (path != NULL) {
+        (void)snprintf(error, error_size, "%s %s: %s", what, path, reason);
+    } else {
+        (void)snprintf(error, error_size, "%s: %s", what, reason);
+    }
+    ERR_clear_error();
+}
+
+int tls_no_pass_phrase(char *text, int size, int writing, void *data)
+{
+    (void)text;
+    (void)size;
+    (void)writing;
+    (void)data;
+    return -1;
+}
+
+/*
+ * Takes a certificate, or a CA's, that has ended by up to CERTIFICATE_GRACE_DAYS, or has not begun:
+ * a CA gives none for later, so this machine's clock is wrong. Everything else about it is judged
+ * as before.
+ */
+static int times_forgive(int valid, X509_STORE_CTX *store)
+{
+    const int error = X509_STORE_CTX_get_error(store);
+    if (valid != 1 && error == X509_V_ERR_CERT_NOT_YET_VALID) {
+        X509_STORE_CTX_set_error(store, X509_V_OK);
+        return 1;
+    }
+    if (valid == 1 || error != X509_V_ERR_CERT_HAS_EXPIRED) {
+        return valid;
+    }
+    const X509 *certificate = X509_STORE_CTX_get_current_cert(store);
+    time_t earliest = time(NULL) - (time_t)CERTIFICATE_GRACE_DAYS * SECONDS_PER_DAY;
+    if (certificate == NULL || X509_cmp_time(X509_get0_notAfter(certificate), &earliest) <= 0) {
+        return 0;
+    }
+    X509_STORE_CTX_set_error(store, X509_V_OK);
+    return 1;
+}
+
+static bool context_configure(SSL_CTX *ssl, const struct tls_options *options)
+{
+    int version_least = options->tls13_only ? TLS1_3_VERSION : TLS1_2_VERSION;
+    if (SSL_CTX_set_min_proto_version(ssl, version_least) != 1 ||
+        SSL_CTX_set_cipher_list(ssl, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1) {
+        return false;
+    }
+    /* Peers are this very program. Else a stranger's hello chooses what costs the most: P-384. */
+    char groups[] = "X25519:P-256"; /* OpenSSL's macro takes no constant */
+    if (options->tls13_only && SSL_CTX_set1_groups_list(ssl, groups) != 1) {
+        return false;
+    }
+    SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+    SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_default_passwd_cb(ssl, tls_no_pass_phrase);
+    if (options->verify_peer) {
+        SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
+                           options->forgive_times ? times_forgive : NULL);
+        /* Without tickets no session is resumed: each connection verifies its certificate anew. */
+        SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET);
+        if (SSL_CTX_set_num_tickets(ssl, 0) != 1) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool context_load(SSL_CTX *ssl, const struct tls_options *options, char *error,
+                         size_t error_size)
+{
+    if (options->ca_path != NULL && SSL_CTX_load_verify_file(ssl, options->ca_path) != 1) {
+        error_write(error, error_size, "CA", options->ca_path);
+        return false;
+    }
+    if (options->cert_path == NULL) {
+        return true;
+    }
+    if (SSL_CTX_use_certificate_chain_file(ssl, options->cert_path) != 1) {
+        error_write(error, error_size, "certificate", options->cert_path);
+        return false;
+    }
+    /* Checks too that the key belongs to the certificate. */
+    if (SSL_CTX_use_PrivateKey_file(ssl, options->key_path, SSL_FILETYPE_PEM) != 1) {
+        error_write(error, error_size, "key", options->key_path);
+        return false;
+    }
+    return true;
+}
+
+enum status tls_context_open(struct tls_context **context, const struct tls_options *options,
+                             char *error, size_t error_size)
+{
+    assert(context != NULL && options != NULL);
+    assert((options->cert_path == NULL) == (options->key_path == NULL));
+    ERR_clear_error();
+    if (options->verify_peer && options->ca_path == NULL) {
+        (void)snprintf(error, error_size, "a CA is needed to verify the other side");
+        return STATUS_TLS;
+    }
+    if (options->server && options->cert_path == NULL) {
+        (void)snprintf(error, error_size, "a TLS server needs a certificate");
+        return STATUS_TLS;
+    }
+    struct tls_context *made = calloc(1, sizeof *made);
+    SSL_CTX *ssl = SSL_CTX_new(options->server ? TLS_server_method() : TLS_client_method());
+    if (made == NULL || ssl == NULL || !context_configure(ssl, options)) {
+        error_write(error, error_size, "TLS", NULL);
+        goto fail;
+    }
+    if (!context_load(ssl, options, error, error_size)) {
+        goto fail;
+    }
+    const int locked = pthread_mutex_init(&made->lock, NULL);
+    assert(locked == 0);
+    made->ssl = ssl;
+    made->server = options->server;
+    made->verify_peer = options->verify_peer;
+    made->verify_host = options->verify_host;
+    *context = made;
+    return STATUS_OK;
+
+fail:
+    SSL_CTX_free(ssl);
+    free(made);
+    return STATUS_TLS;
+}
+
+void tls_context_close(struct tls_context *context)
+{
+    if (context == NULL) {
+        return;
+    }
+    SSL_CTX_free(context->ssl);
+    (void)pthread_mutex_destroy(&context->lock);
+    free(context);
+}
+
+void tls_context_renew(struct tls_context *context, struct tls_context *fresh)
+{
+    assert(context != NULL && fresh != NULL && context != fresh);
+    assert(context->server == fresh->server && context->verify_peer == fresh->verify_peer);
+    (void)pthread_mutex_lock(&context->lock);
+    SSL_CTX *before = context->ssl;
+    context->ssl = fresh->ssl;
+    (void)pthread_mutex_unlock(&context->lock);
+    fresh->ssl = before; /* engines that are open hold it as long as they need it */
+    tls_context_close(fresh);
+}
+
+SSL *tls_context_ssl(struct tls_context *context)
+{
+    (void)pthread_mutex_lock(&context->lock);
+    SSL *ssl = SSL_new(context->ssl);
+    (void)pthread_mutex_unlock(&context->lock);
+    return ssl;
+}
+
+uint32_t tls_context_node(const struct tls_context *context)
+{
+    assert(context != NULL);
+    const X509 *own = SSL_CTX_get0_certificate(context->ssl);
+    return own == NULL ? 0 : tls_certificate_node(own);
+}
+
+bool tls_certificate_names(X509 *certificate, const char *host)
+{
+    const int found = X509_check_ip_asc(certificate, host, 0); /* below 0: it is no address */
+    return found >= 0 ? found == 1
+                      : X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
+                                        NULL) == 1;
+}
+
+bool tls_context_names(const struct tls_context *context, const char *host)
+{
+    return tls_certificate_names(SSL_CTX_get0_certificate(context->ssl), host);
+}
+
+struct digest tls_context_key(const struct tls_context *context)
+{
+    return tls_certificate_key(SSL_CTX_get0_certificate(context->ssl));
+}
+
+const char *tls_context_objection(const struct tls_context *context)
+{
+    STACK_OF(X509) *chain = NULL;
+    X509_STORE_CTX *store = X509_STORE_CTX_new();
+    int error = X509_V_ERR_OUT_OF_MEM;
+    if (store != NULL && SSL_CTX_get0_chain_certs(context->ssl, &chain) == 1 &&
+        X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(context->ssl),
+                            SSL_CTX_get0_certificate(context->ssl), chain) == 1) {
+        error = X509_verify_cert(store) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(store);
+    }
+    X509_STORE_CTX_free(store);
+    ERR_clear_error();
+    return error == X509_V_OK ? NULL : X509_verify_cert_error_string(error);
+}
+
+static int64_t seconds_of(const ASN1_TIME *time)
+{
+    struct tm parts = {0};
+    return ASN1_TIME_to_tm(time, &parts) == 1 ? (int64_t)timegm(&parts) : 0;
+}
+
+struct tls_ends tls_context_ends(const struct tls_context *context)
+{
+    assert(context != NULL);
+    struct tls_ends ends = {0};
+    const X509 *own = SSL_CTX_get0_certificate(context->ssl);
+    if (own == NULL) {
+        return ends;
+    }
+    ends.own_s = seconds_of(X509_get0_notAfter(own));
+    ends.own_begin_s = seconds_of(X509_get0_notBefore(own));
+    /* Of several, as while one CA replaces another, that which lasts longest. */
+    STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context->ssl));
+    for (int i = 0; i < sk_X509_num(trusted); i++) {
+        X509 *ca = sk_X509_value(trusted, i);
+        const int64_t end_s = seconds_of(X509_get0_notAfter(ca));
+        if (X509_NAME_cmp(X509_get_subject_name(ca), X509_get_issuer_name(own)) == 0 &&
+            end_s > ends.ca_s) {
+            ends.ca_s = end_s;
+        }
+    }
+    sk_X509_pop_free(trusted, X509_free);
+    return ends;
+}

@@ -1,0 +1,89 @@
+/*
+ * A file of payments, turned into params of payment.create: JSON objects, one a line, or CSV with a
+ * head. Every line that can not be sent is an error that names it; nothing is sent of a file with
+ * errors.
+ *
+ * A line without an id of its own gets one from what it pays, not from where it stands, so that
+ * lines may come, go and move without one of them being paid twice. Equal lines are payments of
+ * their own, told apart by their number; so they must be equal in their notes too, else a number
+ * would be now the one, now the other. Each attempt at a line has an id of its own: who makes a
+ * further one must know that the id before it was refused for good.
+ *
+ * Under one name a line has one way to be known: ids of its own and a name exclude each other.
+ */
+#ifndef CLIENT_BATCH_FILE_H
+#define CLIENT_BATCH_FILE_H
+
+#include "base/crypto/crypto.h"
+#include "ledger/model/types.h"
+
+struct batch_item {
+    uint64_t line;         /* from 1 */
+    bool derived;          /* its ids are derived from its content */
+    struct uuid id;        /* and begin as this one does; else this is its id */
+    struct digest content; /* what it pays, and the batch's name */
+    size_t metadata;       /* of one whose ids are derived: where it stands in batch_file.json */
+    size_t metadata_size;  /* 0: there is none */
+    int64_t effective_at_ns;
+    uint32_t number; /* of the lines before it so many are equal */
+    uint32_t equals; /* so many are equal in all, this one counted */
+    uint32_t group;  /* index of the first of them */
+    size_t offset;   /* of its JSON in batch_file.json */
+    size_t size;
+};
+
+/* What an amount of JSON lines is in its currency, as an example for people. */
+struct batch_example {
+    uint64_t line; /* 0: there is none */
+    u128 minor;
+    char currency[CURRENCY_CODE_BYTES_MAX + 1];
+};
+
+struct batch_file {
+    struct buffer json;
+    struct buffer items; /* struct batch_item */
+    uint32_t items_count;
+    struct batch_example example;
+};
+
+struct batch_options {
+    const char *name; /* for derived ids: no payment has its own; NULL: every payment has */
+    /* The scale of a currency; false after a message. */
+    bool (*scale)(void *data, struct text currency, uint8_t *scale);
+    /* The currency of two accounts, for JSON lines that do not say it. STATUS_NOT_FOUND: there is
+     * neither; STATUS_AGAIN after a message. */
+    enum status (*currency)(void *data, struct text debit, struct text credit,
+                            char code[CURRENCY_CODE_BYTES_MAX + 1]);
+    void *data;
+};
+
+enum {
+    BATCH_FAULTS_MAX = 20, /* lines that are named at once: a screen, where a column is wrong */
+    BATCH_FAULT_BYTES = 512,
+    BATCH_ERROR_BYTES = (BATCH_FAULTS_MAX + 1) * BATCH_FAULT_BYTES
+};
+
+/*
+ * STATUS_INVALID: `error` has a line for each line that is wrong; STATUS_AGAIN: a callback said no;
+ * STATUS_NO_MEMORY.
+ */
+enum status MUST_CHECK batch_file_parse(struct batch_file *file, struct text bytes,
+                                        const struct batch_options *options,
+                                        char error[BATCH_ERROR_BYTES]);
+void batch_file_deinit(struct batch_file *file);
+
+struct batch_item batch_file_item(const struct batch_file *file, uint32_t index);
+
+/* Which id of an item: an attempt at one of its equals, both from 0. */
+struct batch_try {
+    uint32_t number;
+    uint32_t attempt;
+};
+
+/* An item with an id of its own has no other. */
+struct uuid batch_item_id(const struct batch_item *item, struct batch_try try);
+/* Appends the params of payment.create. */
+void batch_item_write(const struct batch_file *file, const struct batch_item *item,
+                      struct batch_try try, struct buffer *out);
+
+#endif

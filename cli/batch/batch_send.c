@@ -1,0 +1,452 @@
+/*
+ * Decides for each line of a file what became of it, and whether it is sent again: no line may be
+ * paid twice.
+ */
+#include "cli/batch/batch_send.h"
+
+#include "base/check.h"
+#include "base/system/clock.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* A part of the file that goes out in one request. */
+struct chunk {
+    uint32_t first;
+    uint32_t count;
+    uint64_t deadline_ms;
+    uint64_t pause_ms; /* 0: nothing is worth another request */
+};
+
+const char *batch_state_name(enum batch_state state)
+{
+    static const char *const names[] = {
+        [BATCH_OPEN] = "unsent",     [BATCH_POSTED] = "posted",     [BATCH_PENDING] = "pending",
+        [BATCH_HELD] = "held",       [BATCH_CAPTURED] = "captured", [BATCH_RELEASED] = "released",
+        [BATCH_EXPIRED] = "expired", [BATCH_REFUSED] = "refused",   [BATCH_UNKNOWN] = "unknown"};
+    return names[state < ARRAY_COUNT(names) ? state : BATCH_OPEN];
+}
+
+static enum batch_state state_of(const struct value *result)
+{
+    const struct text status = member_text(result, "status");
+    enum batch_state state = BATCH_EXPIRED;
+    while (state > BATCH_POSTED && !text_equal(status, text_of(batch_state_name(state)))) {
+        state--;
+    }
+    return state;
+}
+
+struct text batch_error(const struct batch_run *run, const struct batch_outcome *outcome)
+{
+    if (outcome->error_size == 0) {
+        return TEXT("");
+    }
+    return (struct text){(const char *)run->errors.data + outcome->error, outcome->error_size};
+}
+
+static void error_keep(struct batch_run *run, struct batch_outcome *outcome,
+                       const struct value *error)
+{
+    const struct text source = error == NULL ? TEXT("") : value_source(error);
+    const struct value *data = member(error, "data");
+    outcome->taken = text_equal(member_text(data, "code"), TEXT("idempotency_mismatch")) &&
+                     !text_equal(member_text(member(data, "original"), "status"), TEXT("refused"));
+    outcome->rejected = text_equal(member_text(data, "code"), TEXT("not_approved")) &&
+                        member_text(data, "by").size > 0;
+    outcome->conflicts = text_equal(member_text(data, "code"), TEXT("reference_conflict"));
+    outcome->error = run->errors.size;
+    write_bytes(&run->errors, source.data, source.size);
+    outcome->error_size = run->errors.size - outcome->error;
+}
+
+/* ---- one request -------------------------------------------------------------------------- */
+
+/* An atomic request has all items each time: those that are posted come back as replays. */
+static bool item_goes(const struct batch_run *run, uint32_t index)
+{
+    return run->atomic || run->outcomes[index].state == BATCH_OPEN;
+}
+
+/* Writes the request for what is open from `first` on; returns how many items it reached. */
+static uint32_t chunk_write(struct batch_run *run, uint32_t first, uint32_t count_max)
+{
+    struct buffer *params = &run->console->params;
+    uint32_t count = 0;
+    buffer_clear(params);
+    struct json_writer writer = json_writer_of(params);
+    json_object_open(&writer);
+    json_field_string(&writer, "mode", run->atomic ? "atomic" : "independent");
+    json_key(&writer, "items");
+    json_array_open(&writer);
+    while (first + count < run->file->items_count && count < count_max) {
+        const uint32_t index = first + count;
+        const struct batch_item item = batch_file_item(run->file, index);
+        if (item_goes(run, index)) {
+            buffer_clear(&run->item);
+            batch_item_write(run->file, &item, run->outcomes[index].try, &run->item);
+            if (params->size + run->item.size > CLIENT_CHUNK_BYTES_MAX && count > 0) {
+                break;
+            }
+            json_raw(&writer, (struct text){(const char *)run->item.data, run->item.size});
+        }
+        count += 1;
+    }
+    json_array_close(&writer);
+    json_object_close(&writer);
+    return count;
+}
+
+/* An error that says nothing for good: the same request may tell more. */
+static void judge_open(struct chunk *chunk, struct batch_outcome *outcome, const struct value *data)
+{
+    const int64_t wait_ms = member_integer(data, "retry_after_ms");
+    const uint64_t pause_ms = wait_ms > CLIENT_RETRY_MS ? (uint64_t)wait_ms : CLIENT_RETRY_MS;
+    chunk->pause_ms = pause_ms > chunk->pause_ms ? pause_ms : chunk->pause_ms;
+    outcome->state = BATCH_OPEN;
+}
+
+static void judge_error(struct batch_run *run, struct chunk *chunk, const struct batch_item *item,
+                        struct batch_outcome *outcome, const struct value *error)
+{
+    const struct value *data = member(error, "data");
+    const bool recorded = member_boolean(data, "recorded");
+    const struct value *said = member(data, "recorded");
+    error_keep(run, outcome, error);
+    if (text_equal(member_text(data, "code"), TEXT("unknown")) ||
+        (said != NULL && value_kind(said) == VALUE_NULL)) {
+        outcome->doubtful = true;
+        judge_open(chunk, outcome, data);
+        return;
+    }
+    if (!recorded && member_boolean(data, "retryable")) {
+        judge_open(chunk, outcome, data);
+        return;
+    }
+    if (item->derived && text_equal(member_text(data, "code"), TEXT("idempotency_mismatch"))) {
+        outcome->state = BATCH_MISMATCH;
+        return;
+    }
+    outcome->before = recorded && member_boolean(data, "replayed") &&
+                      member_integer(data, "seq") <= run->begin_seq;
+    outcome->state = outcome->before && item->derived ? BATCH_REFUSED_OLD : BATCH_REFUSED;
+    /* What is not recorded says nothing of the requests before it, but that a batch was aborted:
+     * the item that refused it is recorded, and all or none were posted each time. */
+    if (!recorded && outcome->doubtful &&
+        !text_equal(member_text(data, "code"), TEXT("batch_aborted"))) {
+        outcome->state = BATCH_UNKNOWN;
+    }
+}
+
+static void judge(struct batch_run *run, struct chunk *chunk, uint32_t index,
+                  const struct value *answer)
+{
+    struct batch_outcome *outcome = &run->outcomes[index];
+    const struct batch_item item = batch_file_item(run->file, index);
+    const struct value *result = member(answer, "result");
+    if (result == NULL) {
+        judge_error(run, chunk, &item, outcome, member(answer, "error"));
+        return;
+    }
+    outcome->error_size = 0;
+    if (outcome->state == BATCH_POSTED) {
+        return; /* an atomic request has all items each time */
+    }
+    outcome->state = (uint8_t)state_of(result);
+    /* Since this run began it was posted by a request of its own whose answer was lost; where none
+     * was, by another run that is at work beside it. */
+    const bool own = outcome->doubtful || caller_doubtful(run->console->caller);
+    outcome->before = member_boolean(result, "replayed") &&
+                      (!own || member_integer(result, "seq") <= run->begin_seq);
+}
+
+/* Calls with console->params. The messages of its end go to people: the summary follows. */
+static enum call_end run_call(struct batch_run *run, const char *method, struct reply *reply)
+{
+    const struct buffer *params = &run->console->params;
+    return caller_call(run->console->caller, method,
+                       (struct text){(const char *)params->data, params->size}, reply);
+}
+
+/* doubtful: so many payments may have been executed. */
+static enum client_exit call_fail(struct batch_run *run, enum call_end end,
+                                  const struct reply *reply, uint32_t doubtful)
+{
+    FILE *errors = run->console->errors;
+    if (end == CALL_REFUSED) {
+        char text[REFUSAL_TEXT_BYTES];
+        console_refusal(run->console, reply->message, reply->data, text);
+        (void)fprintf(errors, "refused: %s (%.*s%s%.*s)\n", text, (int)reply->code.size,
+                      reply->code.data, reply->param.size > 0 ? ", " : "", (int)reply->param.size,
+                      reply->param.data);
+        return CLIENT_REFUSED;
+    }
+    const char *reason = caller_reason(run->console->caller);
+    (void)fprintf(errors, "%s%s%s\n",
+                  doubtful > 0 ? "unknown: no node said what became of the last payments"
+                               : "unreachable: no node could answer",
+                  reason[0] != '\0' ? "\n" : "", reason);
+    return doubtful > 0 ? CLIENT_UNKNOWN : CLIENT_UNREACHABLE;
+}
+
+/* Nobody says more: what may have been executed is unknown, the rest was not. */
+static uint32_t chunk_end(struct batch_run *run, const struct chunk *chunk, bool all_doubtful)
+{
+    uint32_t doubtful = 0;
+    for (uint32_t i = chunk->first; i < chunk->first + chunk->count; i++) {
+        struct batch_outcome *outcome = &run->outcomes[i];
+        if (outcome->state == BATCH_OPEN && (all_doubtful || outcome->doubtful)) {
+            outcome->state = BATCH_UNKNOWN;
+            doubtful += 1;
+        }
+    }
+    return doubtful;
+}
+
+/* Leaves the second half of what is open to the next chunk. False: the items belong together. */
+static bool chunk_halve(struct batch_run *run, struct chunk *chunk)
+{
+    uint32_t open = 0;
+    for (uint32_t i = chunk->first; i < chunk->first + chunk->count; i++) {
+        open += item_goes(run, i) ? 1 : 0;
+    }
+    if (run->atomic || open < 2) {
+        return false;
+    }
+    for (uint32_t left = open / 2; left > 0; chunk->count--) {
+        left -= item_goes(run, chunk->first + chunk->count - 1) ? 1 : 0;
+    }
+    (void)chunk_write(run, chunk->first, chunk->count);
+    return true;
+}
+
+/* Sends what is open of a chunk once, and judges each result. */
+static enum client_exit chunk_ask(struct batch_run *run, struct chunk *chunk)
+{
+    struct reply reply;
+    if (run->console->params.failed) {
+        return console_fail(run->console, "the request is larger than %d bytes", MESSAGE_BYTES_MAX);
+    }
+    enum call_end end = run_call(run, "payment.batch", &reply);
+    while (end == CALL_REFUSED && reply_wants_fewer(&reply) && chunk_halve(run, chunk)) {
+        end = run_call(run, "payment.batch", &reply);
+    }
+    if (end != CALL_DONE) {
+        return call_fail(run, end, &reply, chunk_end(run, chunk, end == CALL_UNKNOWN));
+    }
+    const struct value *results = member(reply.result, "results");
+    const struct value *result = results == NULL ? NULL : value_first(results);
+    chunk->pause_ms = 0;
+    uint32_t missing = 0;
+    for (uint32_t i = chunk->first; i < chunk->first + chunk->count; i++) {
+        if (!item_goes(run, i)) {
+            continue;
+        }
+        if (result == NULL) {
+            run->outcomes[i].state = BATCH_UNKNOWN;
+            missing += 1;
+            continue;
+        }
+        judge(run, chunk, i, result);
+        result = value_next(result);
+    }
+    if (missing > 0 || result != NULL) {
+        (void)console_fail(run->console, "the answer does not have one result per payment");
+        return CLIENT_UNKNOWN;
+    }
+    return CLIENT_DONE;
+}
+
+/* ---- further attempts --------------------------------------------------------------------- */
+
+/* Is there a payment with this id of an item? *error: why it was refused, or NULL. */
+static enum client_exit try_find(struct batch_run *run, uint32_t index, struct batch_try try,
+                                 bool *found, const struct value **error)
+{
+    struct console *console = run->console;
+    const struct batch_item item = batch_file_item(run->file, index);
+    const struct uuid uuid = batch_item_id(&item, try);
+    char id[UUID_TEXT_BYTES];
+    uuid_format(&uuid, id);
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "id", id);
+    json_field_signed(&writer, "min_seq", run->begin_seq);
+    json_object_close(&writer);
+    struct reply reply;
+    enum call_end end = run_call(run, "payment.get", &reply);
+    *found = end == CALL_DONE;
+    *error = *found ? member(reply.result, "error") : NULL;
+    if (*found || (end == CALL_REFUSED && text_equal(reply.code, TEXT("not_found")))) {
+        return CLIENT_DONE;
+    }
+    return call_fail(run, end, &reply, 0);
+}
+
+/* The id has other notes. A payment that was posted stays as it is; a refused one is an attempt. */
+static enum client_exit mismatch_settle(struct batch_run *run, uint32_t index)
+{
+    struct batch_outcome *outcome = &run->outcomes[index];
+    bool found = false;
+    const struct value *error = NULL;
+    enum client_exit end = try_find(run, index, outcome->try, &found, &error);
+    outcome->state = BATCH_REFUSED;
+    if (end == CLIENT_DONE && error != NULL) {
+        error_keep(run, outcome, error);
+        outcome->before = member_integer(member(error, "data"), "seq") <= run->begin_seq;
+        outcome->state = outcome->before ? BATCH_REFUSED_OLD : BATCH_REFUSED;
+    }
+    return end;
+}
+
+/* Goes on to the next id that is there, or that is wanted. */
+static enum client_exit refused_settle(struct batch_run *run, uint32_t index)
+{
+    struct batch_outcome *outcome = &run->outcomes[index];
+    const struct batch_item item = batch_file_item(run->file, index);
+    struct batch_outcome *first = &run->outcomes[item.group];
+    const struct value *error = NULL;
+    bool found = false;
+    if (outcome->try.number == item.number) {
+        outcome->refused = outcome->try.attempt + 1;
+    }
+    struct batch_try next = {outcome->try.number, outcome->try.attempt + 1};
+    enum client_exit end = try_find(run, index, next, &found, &error);
+    if (end == CLIENT_DONE && !found) {
+        next = (struct batch_try){item.equals + first->followed, 0};
+        end = try_find(run, index, next, &found, &error);
+        first->followed += found ? 1 : 0;
+    }
+    if (!found && run->again && !outcome->rejected && outcome->refused < CLIENT_ATTEMPTS_MAX) {
+        next = (struct batch_try){item.number, outcome->refused};
+        found = true;
+    }
+    outcome->state = BATCH_REFUSED;
+    if (end == CLIENT_DONE && found) {
+        outcome->state = BATCH_OPEN;
+        outcome->before = false;
+        outcome->doubtful = false;
+        outcome->try = next;
+    }
+    return end;
+}
+
+/* Settles what a request left open; *further says that there is something to send. */
+static enum client_exit chunk_settle(struct batch_run *run, const struct chunk *chunk,
+                                     bool *further)
+{
+    enum client_exit end = CLIENT_DONE;
+    *further = false;
+    for (uint32_t i = chunk->first; i < chunk->first + chunk->count; i++) {
+        struct batch_outcome *outcome = &run->outcomes[i];
+        if (end == CLIENT_DONE && outcome->state == BATCH_MISMATCH) {
+            end = mismatch_settle(run, i);
+        }
+        if (end == CLIENT_DONE && outcome->state == BATCH_REFUSED_OLD) {
+            end = refused_settle(run, i);
+        }
+        if (outcome->state == BATCH_MISMATCH || outcome->state == BATCH_REFUSED_OLD) {
+            outcome->state = BATCH_REFUSED; /* nobody could say more */
+        }
+        *further = *further || outcome->state == BATCH_OPEN;
+    }
+    for (uint32_t i = 0; i < run->file->items_count && run->atomic && *further; i++) {
+        /* All go again: what was refused only because of another item may be posted now. */
+        const bool posted = run->outcomes[i].state == BATCH_POSTED;
+        run->outcomes[i].state = posted ? BATCH_POSTED : BATCH_OPEN;
+    }
+    return end;
+}
+
+/* ---- the file ----------------------------------------------------------------------------- */
+
+/* Sends one chunk until each of its items has its outcome, or the time is over. */
+static enum client_exit chunk_send(struct batch_run *run, struct chunk *chunk)
+{
+    const struct clock *clock = clock_system();
+    bool further = true;
+    for (;;) {
+        enum client_exit end = chunk_ask(run, chunk);
+        if (end == CLIENT_DONE) {
+            end = chunk_settle(run, chunk, &further);
+        }
+        if (end != CLIENT_DONE || !further) {
+            return end;
+        }
+        const uint64_t now_ms = clock_monotonic_ms(clock);
+        if (chunk->pause_ms > 0 && now_ms + chunk->pause_ms >= chunk->deadline_ms) {
+            return call_fail(run, CALL_UNREACHABLE, NULL, chunk_end(run, chunk, false));
+        }
+        (void)usleep((useconds_t)(chunk->pause_ms * 1000));
+        (void)chunk_write(run, chunk->first, chunk->count);
+    }
+}
+
+/* What is there already: a read that has seen all that was acknowledged. */
+static enum client_exit run_begin(struct batch_run *run)
+{
+    struct reply reply;
+    if (console_caller(run->console) == NULL) {
+        return CLIENT_USAGE;
+    }
+    buffer_clear(&run->console->params);
+    write_format(&run->console->params, "{\"limit\":1}");
+    enum call_end end = run_call(run, "currency.list", &reply);
+    if (end != CALL_DONE) {
+        return call_fail(run, end, &reply, 0);
+    }
+    run->begin_seq = member_integer(reply.result, "seq");
+    return CLIENT_DONE;
+}
+
+static void progress(const struct batch_run *run)
+{
+    if (!run->console->json && isatty(STDERR_FILENO) == 1) {
+        (void)fprintf(run->console->errors, "\r%u of %u%s", run->done, run->file->items_count,
+                      run->done == run->file->items_count ? "\n" : "");
+    }
+}
+
+enum client_exit batch_send(struct batch_run *run)
+{
+    const uint32_t items_count = run->file->items_count;
+    assert(items_count > 0 && run->items_max > 0);
+    buffer_init(&run->errors, CLIENT_TABLE_BYTES_MAX);
+    buffer_init(&run->item, MESSAGE_BYTES_MAX);
+    run->outcomes = calloc(items_count, sizeof(*run->outcomes));
+    if (run->outcomes == NULL) {
+        return console_fail(run->console, "out of memory");
+    }
+    for (uint32_t i = 0; i < items_count; i++) {
+        run->outcomes[i].try.number = batch_file_item(run->file, i).number;
+    }
+    enum client_exit end = run_begin(run);
+    while (end == CLIENT_DONE && run->done < items_count) {
+        struct chunk chunk = {.first = run->done};
+        chunk.count = chunk_write(run, run->done, run->items_max);
+        assert(chunk.count > 0);
+        if (run->atomic && chunk.count < items_count) {
+            return console_fail(run->console,
+                                "%u payments do not fit one atomic request (at most %d)",
+                                items_count, BATCH_ITEMS_MAX);
+        }
+        chunk.deadline_ms = clock_monotonic_ms(clock_system()) + run->console->options.timeout_ms;
+        end = chunk_send(run, &chunk);
+        if (end != CLIENT_DONE) {
+            /* What a halving left behind may have been sent before. */
+            const struct chunk rest = {.first = run->done, .count = items_count - run->done};
+            end = chunk_end(run, &rest, false) > 0 ? CLIENT_UNKNOWN : end;
+        }
+        run->done += end == CLIENT_DONE ? chunk.count : 0;
+        progress(run);
+    }
+    return end;
+}
+
+void batch_run_deinit(struct batch_run *run)
+{
+    buffer_deinit(&run->errors);
+    buffer_deinit(&run->item);
+    free(run->outcomes);
+    run->outcomes = NULL;
+}

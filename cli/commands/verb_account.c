@@ -1,0 +1,202 @@
+/* currency list, account get|list|freeze ...; other changes are in verb_command.c */
+#include "base/check.h"
+#include "cli/commands/verbs.h"
+#include "cli/console/amount.h"
+#include "cli/console/list.h"
+#include "cli/console/point.h"
+#include "cli/console/table.h"
+#include "ledger/model/types.h"
+
+#include <string.h>
+
+static bool account_check(struct console *console, const char *id, enum client_exit *end)
+{
+    if (account_id_valid(text_of(id))) {
+        return true;
+    }
+    *end = console_usage(console, "account %.80s: must be 1-64 of [A-Za-z0-9:._-]", id);
+    return false;
+}
+
+static void currency_row(void *data, const struct value *row)
+{
+    struct table *table = data;
+    char number[32];
+    table_cell(table, member_text(row, "code"));
+    (void)snprintf(number, sizeof(number), "%lld", (long long)member_integer(row, "scale"));
+    table_string(table, number);
+    (void)snprintf(number, sizeof(number), "%lld", (long long)member_integer(row, "accounts"));
+    table_string(table, member(row, "accounts") != NULL ? number : "");
+}
+
+enum client_exit currency_list_run(struct console *console)
+{
+    struct table table;
+    const struct list list = {
+        .method = "currency.list", .rows = "currencies", .row = currency_row, .data = &table};
+    table_init(&table, "currency|>decimals|>accounts");
+    enum client_exit end = list_run(console, &list);
+    if (end == CLIENT_DONE && !console->json) {
+        table_print(&table, console->out);
+    }
+    table_deinit(&table);
+    return end;
+}
+
+static void account_row(void *data, const struct value *account)
+{
+    struct table *table = data;
+    char text[AMOUNT_TEXT_BYTES];
+    const uint8_t scale = (uint8_t)member_integer(account, "scale");
+    const struct value *available = member(account, "available");
+    const bool unlimited = available != NULL && value_kind(available) == VALUE_NULL;
+    table_cell(table, member_text(account, "id"));
+    table_string(table, member_amount(account, "posted", scale, text));
+    table_string(table, member_amount(account, "held", scale, text));
+    table_string(table, unlimited ? "unlimited" : member_amount(account, "available", scale, text));
+    table_cell(table, member_text(account, "currency"));
+    table_cell(table, member_text(account, "normal"));
+    table_cell(table, member_text(account, "state"));
+    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(account, "entries"));
+    table_string(table, text);
+}
+
+static const char account_heads[] =
+    "account|>posted|>held|>available|currency|normal|state|>entries";
+
+void account_print(struct console *console, const struct value *account)
+{
+    struct table table;
+    table_init(&table, account_heads);
+    account_row(&table, account);
+    table_print(&table, console->out);
+    table_deinit(&table);
+}
+
+enum client_exit account_get_run(struct console *console)
+{
+    enum client_exit end = CLIENT_DONE;
+    if (!account_check(console, console->args.words[0], &end)) {
+        return end;
+    }
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "id", console->args.words[0]);
+    end = point_option(console, &writer, "--at", "at");
+    if (end == CLIENT_DONE) {
+        end = console_read_mode(console, &writer);
+    }
+    json_object_close(&writer);
+    struct reply reply;
+    if (end == CLIENT_DONE) {
+        end = console_call(console, "account.get", &reply);
+    }
+    if (end != CLIENT_DONE || console_json(console, &reply)) {
+        return end;
+    }
+    account_print(console, reply.result);
+    return CLIENT_DONE;
+}
+
+enum client_exit account_list_run(struct console *console)
+{
+    const char *prefix = args_value(&console->args, "--prefix", 0);
+    struct table table;
+    struct buffer params;
+    buffer_init(&params, MESSAGE_BYTES_MAX);
+    struct json_writer writer = json_writer_of(&params);
+    if (prefix != NULL) {
+        json_field_string(&writer, "prefix", prefix);
+    }
+    enum client_exit end = point_option(console, &writer, "--at", "at");
+    const struct list list = {.method = "account.list",
+                              .rows = "accounts",
+                              .params = {(const char *)params.data, params.size},
+                              .row = account_row,
+                              .data = &table};
+    table_init(&table, account_heads);
+    if (end == CLIENT_DONE) {
+        table_csv(&table,
+                  args_has(&console->args, "--csv") && !console->json ? console->out : NULL);
+        end = list_run(console, &list);
+    }
+    if (end == CLIENT_DONE && !console->json) {
+        table_print(&table, console->out);
+    }
+    table_deinit(&table);
+    buffer_deinit(&params);
+    return end;
+}
+
+/* ---- changes ------------------------------------------------------------------------------ */
+
+enum client_exit account_find(struct console *console, const char *id, struct account_found *found)
+{
+    enum client_exit end = CLIENT_DONE;
+    if (!account_check(console, id, &end)) {
+        return end;
+    }
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "id", id);
+    json_object_close(&writer);
+    struct reply reply;
+    end = console_call(console, "account.get", &reply);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    const struct text currency = member_text(reply.result, "currency");
+    const struct text state = member_text(reply.result, "state");
+    (void)snprintf(found->currency, sizeof(found->currency), "%.*s", (int)currency.size,
+                   currency.data);
+    (void)snprintf(found->state, sizeof(found->state), "%.*s", (int)state.size, state.data);
+    found->changed_seq = member_integer(reply.result, "changed_seq");
+    return CLIENT_DONE;
+}
+
+void done_print(struct console *console, const struct value *result)
+{
+    (void)fprintf(console->out, "%s (seq %lld)\n",
+                  member_boolean(result, "replayed") ? "it was so already" : "done",
+                  (long long)member_integer(result, "seq"));
+}
+
+/* Each undoes only what it says: `unfreeze` does not open a closed account. */
+static const struct {
+    const char *verb;
+    const char *state;
+    const char *never_from;
+} changes[] = {{"account freeze", "frozen", "closed"},
+               {"account unfreeze", "open", "closed"},
+               {"account close", "closed", ""},
+               {"account reopen", "open", "frozen"}};
+
+enum client_exit account_state_run(struct console *console)
+{
+    const char *id = console->args.words[0];
+    size_t change = 0;
+    while (strcmp(changes[change].verb, console->verb->name) != 0) {
+        change++;
+        assert(change < ARRAY_COUNT(changes));
+    }
+    struct account_found found;
+    enum client_exit end = account_find(console, id, &found);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    if (strcmp(found.state, changes[change].never_from) == 0) {
+        (void)fprintf(console->errors, "payledger %s: %s is %s\n", console->verb->name, id,
+                      found.state);
+        return CLIENT_REFUSED;
+    }
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "id", id);
+    json_field_string(&writer, "state", changes[change].state);
+    json_field_signed(&writer, "if_seq", found.changed_seq);
+    json_object_close(&writer);
+    struct reply reply;
+    end = console_call(console, "account.update", &reply);
+    if (end == CLIENT_DONE && !console_json(console, &reply)) {
+        done_print(console, reply.result);
+        account_print(console, reply.result);
+    }
+    return end;
+}

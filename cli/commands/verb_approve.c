@@ -1,0 +1,85 @@
+/*
+ * approve, reject; and what all commands say of a payment that waits. It is named by its id alone:
+ * a reference may be another payment's by the time that somebody has made up his mind.
+ */
+#include "cli/commands/verbs.h"
+
+#include <string.h>
+
+bool payment_pending(const struct value *payment)
+{
+    return text_equal(member_text(payment, "status"), TEXT("pending"));
+}
+
+static void rule_write(struct buffer *out, const struct value *approval)
+{
+    const struct text rule = member_text(approval, "rule");
+    const struct value *by = member(approval, "by");
+    const struct value *first = by == NULL ? NULL : value_first(by);
+    write_format(out, "%s%.*s: %u of %lld", out->size > 0 ? "; " : "", (int)rule.size, rule.data,
+                 first == NULL ? 0 : value_count(by), (long long)member_integer(approval, "need"));
+    for (const struct value *user = first; user != NULL; user = value_next(user)) {
+        const struct text id = value_text(user);
+        write_format(out, "%s%.*s%s", user == first ? " (" : ", ", (int)id.size, id.data,
+                     value_next(user) == NULL ? ")" : "");
+    }
+}
+
+const char *approvals_text(const struct value *payment, char text[APPROVALS_TEXT_BYTES])
+{
+    const struct value *approvals = member(payment, "approvals");
+    struct buffer out;
+    buffer_init(&out, MESSAGE_BYTES_MAX);
+    for (const struct value *approval = approvals == NULL ? NULL : value_first(approvals);
+         approval != NULL; approval = value_next(approval)) {
+        rule_write(&out, approval);
+    }
+    (void)snprintf(text, APPROVALS_TEXT_BYTES, "%.*s", (int)out.size,
+                   out.size > 0 ? (const char *)out.data : "");
+    buffer_deinit(&out);
+    return text;
+}
+
+enum client_exit payment_end(struct console *console, const struct value *payment)
+{
+    if (!payment_pending(payment)) {
+        return CLIENT_DONE;
+    }
+    char approvals[APPROVALS_TEXT_BYTES];
+    const struct text id = member_text(payment, "id");
+    const struct text end = member_time(payment, "ends_at");
+    (void)fflush(console->out);
+    (void)fprintf(console->errors,
+                  "not paid yet: it waits for approval until %.*s UTC; %s\n"
+                  "an approver says: payledger approve %.*s\n",
+                  (int)end.size, end.data, approvals_text(payment, approvals), (int)id.size,
+                  id.data);
+    return CLIENT_PENDING;
+}
+
+enum client_exit approve_run(struct console *console)
+{
+    const bool approves = strcmp(console->verb->name, "approve") == 0;
+    const char *id = console->args.words[0];
+    struct uuid ignored;
+    if (!uuid_parse(text_of(id), &ignored)) {
+        return console_usage(console, "ID %.80s: must be a UUID, as `payledger waiting` shows it",
+                             id);
+    }
+    struct reply reply;
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "id", id);
+    json_object_close(&writer);
+    const enum client_exit end =
+        console_call(console, approves ? "payment.approve" : "payment.reject", &reply);
+    if (end != CLIENT_DONE || console_json(console, &reply)) {
+        return end;
+    }
+    char approvals[APPROVALS_TEXT_BYTES];
+    const struct text status = member_text(reply.result, "status");
+    const struct text why = approves ? text_of(approvals_text(reply.result, approvals))
+                                     : member_text(member(reply.result, "error"), "message");
+    (void)fprintf(console->out, "%.*s: %.*s\n", (int)status.size, status.data, (int)why.size,
+                  why.data);
+    return CLIENT_DONE;
+}

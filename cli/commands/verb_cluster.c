@@ -1,0 +1,94 @@
+/* cluster clock: what the nodes' clocks show, and a person's word about them. */
+#include "base/system/clock.h"
+#include "cli/commands/verbs.h"
+#include "cli/console/table.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { SET_TRIES_MIN = 4, SET_TRIES = 20, SET_PAUSE_MS = 100 };
+
+static enum client_exit clock_call(struct console *console, bool set, struct reply *reply)
+{
+    struct json_writer writer = console_params(console);
+    if (set) {
+        json_field_boolean(&writer, "set", true);
+    }
+    json_object_close(&writer);
+    return console_call(console, "cluster.clock", reply);
+}
+
+static int64_t member_ns(const struct value *object, const char *name)
+{
+    return member_integer(object, name) * 1000000;
+}
+
+/* "300 days ahead", "12 ms behind" */
+static void clock_node(struct table *table, const struct value *node)
+{
+    char text[SPAN_TEXT_BYTES + 16];
+    char span[SPAN_TEXT_BYTES];
+    const int64_t offset_ns = member_ns(node, "offset_ms");
+    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(node, "id"));
+    table_string(table, text);
+    span_format(offset_ns, span);
+    (void)snprintf(text, sizeof(text), "%s %s", span, offset_ns < 0 ? "behind" : "ahead");
+    table_string(table, member_boolean(node, "reachable") ? text : "not heard");
+}
+
+static void clock_print(const struct console *console, const struct value *result)
+{
+    char span[SPAN_TEXT_BYTES];
+    const struct text state = member_text(result, "state");
+    const struct text time = member_text(result, "time");
+    (void)fprintf(console->out, "the ledger's clock: %.*s %.*s\n", (int)state.size, state.data,
+                  (int)time.size, time.data);
+    const int64_t ahead_ns = member_ns(result, "ahead_ms");
+    if (ahead_ns > 0) {
+        span_format(ahead_ns, span);
+        (void)fprintf(console->out, "the ledger's last time is %s ahead: it waits for the clock\n",
+                      span);
+    }
+    struct table table;
+    table_init(&table, "node|>its clock");
+    const struct value *rows = member(result, "nodes");
+    for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
+         row = value_next(row)) {
+        clock_node(&table, row);
+    }
+    table_print(&table, console->out);
+    table_deinit(&table);
+}
+
+enum client_exit cluster_clock_run(struct console *console)
+{
+    const bool set = args_has(&console->args, "--set");
+    struct reply reply;
+    enum client_exit end = clock_call(console, set, &reply);
+    /* The asked node tells the leader, and hears of it in turn. */
+    for (int i = 0; set && i < SET_TRIES && end == CLIENT_DONE; i++) {
+        if (i >= SET_TRIES_MIN && member_integer(reply.result, "refused_ms") == 0) {
+            break;
+        }
+        const struct timespec pause = {.tv_nsec = SET_PAUSE_MS * 1000000};
+        (void)nanosleep(&pause, NULL);
+        end = clock_call(console, set, &reply);
+    }
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    const int64_t refused_ns = member_ns(reply.result, "refused_ms");
+    if (!console_json(console, &reply)) {
+        clock_print(console, reply.result);
+    }
+    if (refused_ns != 0) {
+        char span[SPAN_TEXT_BYTES];
+        span_format(refused_ns, span);
+        (void)fprintf(console->errors,
+                      "a majority of the clocks is %s ahead of the ledger's: refused. If they are "
+                      "right: payledger cluster clock --set\n",
+                      span);
+    }
+    return set && refused_ns != 0 ? CLIENT_REFUSED : CLIENT_DONE;
+}

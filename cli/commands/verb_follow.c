@@ -1,0 +1,156 @@
+/*
+ * refund, capture and release: each looks the payment up first, so that an amount in another
+ * currency than it was paid in is noticed here. Who names a hold to be refunded means what was
+ * captured of it. Then one request goes out, under one id: it may be sent again.
+ */
+#include "base/check.h"
+#include "base/system/clock.h"
+#include "cli/commands/verbs.h"
+#include "cli/console/amount.h"
+#include "cli/console/table.h"
+#include "cli/rpc/identifier.h"
+
+#include <string.h>
+
+struct follow {
+    struct uuid id;
+    struct uuid original;
+    bool has_money; /* else all that is left */
+    struct money money;
+};
+
+static void uuid_write(struct json_writer *writer, const char *name, const struct uuid *id)
+{
+    char text[UUID_TEXT_BYTES];
+    uuid_format(id, text);
+    json_field_string(writer, name, text);
+}
+
+/*
+ * The node reads an amount in the currency of the payment, whatever was meant here. Currencies are
+ * known afterwards: nothing more is asked between the refund and its print.
+ */
+static enum client_exit original_look(struct console *console, struct follow *follow)
+{
+    char code[CURRENCY_CODE_BYTES_MAX + 1] = "";
+    uint8_t scale = 0;
+    struct reply reply;
+    const enum client_exit end = payment_look(console, &reply);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    if (!uuid_parse(member_text(reply.result, "id"), &follow->original)) {
+        return console_fail(console, "the node's answer has no id");
+    }
+    const bool captured =
+        strcmp(console->verb->name, "refund") == 0 && payment_captured(reply.result);
+    const struct value *legs = member(reply.result, "legs");
+    const uint32_t legs_count = legs == NULL ? 0 : value_count(legs);
+    if (follow->has_money && legs_count > 1) {
+        return console_usage(console,
+                             "AMOUNT '%.80s': the payment has %u legs, and each has an amount of "
+                             "its own: leave it out, or give `amounts` to payment.create",
+                             follow->money.text, legs_count);
+    }
+    for (const struct value *leg = legs_count == 0 ? NULL : value_first(legs); leg != NULL;
+         leg = value_next(leg)) {
+        const struct text currency = member_text(leg, "currency");
+        (void)snprintf(code, sizeof(code), "%.*s", (int)currency.size, currency.data);
+        if (follow->has_money && !text_equal(currency, follow->money.currency)) {
+            return console_usage(console, "AMOUNT '%.80s': the payment is in %.*s",
+                                 follow->money.text, (int)currency.size, currency.data);
+        }
+    }
+    if (captured) {
+        const struct uuid hold = follow->original;
+        const enum client_exit found = payment_capture(console, &hold, &follow->original);
+        if (found != CLIENT_DONE) {
+            return found;
+        }
+    }
+    return code[0] == '\0' ? CLIENT_DONE : console_scale(console, text_of(code), &scale);
+}
+
+static enum client_exit follow_read(struct console *console, struct follow *follow)
+{
+    const struct args *args = &console->args;
+    const char *id = args_value(args, "--id", 0);
+    if (id == NULL) {
+        follow->id = identifier_fresh(clock_wall_ns(clock_system()));
+    } else if (!uuid_parse(text_of(id), &follow->id)) {
+        return console_usage(console, "--id %.80s: must be a UUID", id);
+    }
+    follow->has_money = args->words_count > 1;
+    const enum client_exit end =
+        follow->has_money ? console_money(console, 1, &follow->money) : CLIENT_DONE;
+    return end == CLIENT_DONE ? original_look(console, follow) : end;
+}
+
+static enum client_exit follow_write(struct console *console, const struct follow *follow)
+{
+    struct json_writer writer = console_params(console);
+    uuid_write(&writer, "id", &follow->id);
+    uuid_write(&writer, console->verb->name, &follow->original);
+    if (follow->has_money) {
+        json_field_u128(&writer, "amount", follow->money.minor);
+    }
+    const enum client_exit end = notes_write(console, &writer);
+    if (args_has(&console->args, "--force")) {
+        json_field_boolean(&writer, "force", true);
+    }
+    json_object_close(&writer);
+    return end;
+}
+
+/* The money that moved: a line for each leg. */
+static void legs_print(struct console *console, const struct value *legs)
+{
+    struct table table;
+    table_init(&table, "from|to|>amount|currency");
+    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+         leg = value_next(leg)) {
+        char amount[AMOUNT_TEXT_BYTES];
+        uint8_t scale = 0;
+        (void)console_scale(console, member_text(leg, "currency"), &scale);
+        table_cell(&table, member_text(leg, "debit"));
+        table_cell(&table, member_text(leg, "credit"));
+        table_string(&table, member_amount(leg, "amount", scale, amount));
+        table_cell(&table, member_text(leg, "currency"));
+    }
+    table_print(&table, console->out);
+    table_deinit(&table);
+}
+
+static const char *done_text(const char *verb)
+{
+    return strcmp(verb, "refund") == 0    ? "refunded"
+           : strcmp(verb, "capture") == 0 ? "captured"
+                                          : "released";
+}
+
+enum client_exit follow_run(struct console *console)
+{
+    struct follow follow = {.has_money = false};
+    struct reply reply;
+    enum client_exit end = follow_read(console, &follow);
+    if (end == CLIENT_DONE) {
+        end = follow_write(console, &follow);
+    }
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    console_id(console, &follow.id);
+    end = console_call(console, "payment.create", &reply);
+    if (end != CLIENT_DONE || console_json(console, &reply)) {
+        return end == CLIENT_DONE ? payment_end(console, reply.result) : end;
+    }
+    const struct text time = member_text(reply.result, "time");
+    const bool before =
+        member_boolean(reply.result, "replayed") && !caller_doubtful(console->caller);
+    (void)fprintf(console->out, "%s%s (seq %lld, %.*s)\n",
+                  payment_pending(reply.result) ? "pending" : done_text(console->verb->name),
+                  before ? " before" : "", (long long)member_integer(reply.result, "seq"),
+                  (int)time.size, time.data);
+    legs_print(console, member(reply.result, "legs"));
+    return payment_end(console, reply.result);
+}

@@ -1,0 +1,175 @@
+/* pay FROM TO "19.99 EUR"; hold, the same with an end */
+#include "base/check.h"
+#include "base/system/clock.h"
+#include "base/text/normal_form.h"
+#include "cli/commands/verbs.h"
+#include "cli/console/amount.h"
+#include "cli/console/point.h"
+#include "cli/console/table.h"
+#include "cli/rpc/identifier.h"
+
+#include <string.h>
+
+struct pay {
+    struct uuid id;
+    const char *from;
+    const char *to;
+    struct money money;
+    uint64_t hold_seconds; /* 0: it is paid at once */
+};
+
+static const struct {
+    const char *option;
+    const char *field;
+} times[] = {{"--valid-until", "valid_until"}, {"--effective-at", "effective_at"}};
+
+static enum client_exit pay_read(struct console *console, struct pay *pay)
+{
+    const struct args *args = &console->args;
+    const bool holds = strcmp(console->verb->name, "hold") == 0;
+    const char *span = holds ? args_value(args, "--for", 0) : NULL;
+    if (holds && !span_parse(span == NULL ? "7d" : span, &pay->hold_seconds)) {
+        return console_usage(console, "--for %.80s: must be like 7d, 36h, 90m or 30s, at most 400d",
+                             span);
+    }
+    const char *id = args_value(args, "--id", 0);
+    pay->from = args->words[0];
+    pay->to = args->words[1];
+    if (!account_id_valid(text_of(pay->from))) {
+        return console_usage(console, "FROM %.80s: must be 1-64 of [A-Za-z0-9:._-]", pay->from);
+    }
+    if (!account_id_valid(text_of(pay->to))) {
+        return console_usage(console, "TO %.80s: must be 1-64 of [A-Za-z0-9:._-]", pay->to);
+    }
+    if (id == NULL) {
+        pay->id = identifier_fresh(clock_wall_ns(clock_system()));
+    } else if (!uuid_parse(text_of(id), &pay->id)) {
+        return console_usage(console, "--id %.80s: must be a UUID", id);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
+        const char *time = args_value(args, times[i].option, 0);
+        int64_t ignored_ns = 0;
+        if (time != NULL && !time_parse(text_of(time), &ignored_ns)) {
+            return console_usage(console, "%s %.80s: must be like 2026-11-23T10:15:30Z, in UTC",
+                                 times[i].option, time);
+        }
+    }
+    return console_money(console, 2, &pay->money);
+}
+
+/* The metadata goes out as it is: it must be an object that a node accepts. */
+static bool metadata_valid(const char *metadata)
+{
+    struct json_scan scan;
+    json_scan_init(&scan, METADATA_BYTES_MAX, METADATA_BYTES_MAX);
+    const char *at = metadata + strspn(metadata, " \t\r\n");
+    bool valid = *at == '{' && json_check(&scan, text_of(metadata)) == CODE_OK;
+    json_scan_deinit(&scan);
+    return valid;
+}
+
+enum client_exit notes_write(struct console *console, struct json_writer *writer)
+{
+    const struct args *args = &console->args;
+    const char *reference = args_value(args, "--reference", 0);
+    const char *metadata = args_value(args, "--metadata", 0);
+    if (metadata != NULL && !metadata_valid(metadata)) {
+        return console_usage(console, "--metadata %.80s: must be a JSON object of at most %d bytes",
+                             metadata, METADATA_BYTES_MAX);
+    }
+    if (reference != NULL && !json_utf8_valid(text_of(reference))) {
+        return console_usage(console, "--reference: must be UTF-8");
+    }
+    if (reference != NULL) {
+        char form[3 * NORMAL_FORM_BYTES_MAX];
+        json_field_text(writer, "reference", normal_form_of(text_of(reference), form));
+    }
+    if (metadata != NULL) {
+        json_key(writer, "metadata");
+        json_raw(writer, text_of(metadata));
+    }
+    return CLIENT_DONE;
+}
+
+static enum client_exit pay_write(struct console *console, const struct pay *pay)
+{
+    const struct args *args = &console->args;
+    char id[UUID_TEXT_BYTES];
+    uuid_format(&pay->id, id);
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "id", id);
+    json_field_string(&writer, "debit", pay->from);
+    json_field_string(&writer, "credit", pay->to);
+    json_field_u128(&writer, "amount", pay->money.minor);
+    json_field_text(&writer, "currency", pay->money.currency);
+    if (pay->hold_seconds > 0) {
+        json_field_unsigned(&writer, "hold_seconds", pay->hold_seconds);
+    }
+    const enum client_exit end = notes_write(console, &writer);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
+        const char *time = args_value(args, times[i].option, 0);
+        if (time != NULL) {
+            json_field_string(&writer, times[i].field, time);
+        }
+    }
+    json_object_close(&writer);
+    return CLIENT_DONE;
+}
+
+static void pay_print(struct console *console, const struct pay *pay, const struct value *result)
+{
+    const struct text time = member_text(result, "time");
+    /* Not where this very call had to be sent again. */
+    const bool before = member_boolean(result, "replayed") && !caller_doubtful(console->caller);
+    char amount[AMOUNT_TEXT_BYTES];
+    amount_format((i128)pay->money.minor, pay->money.scale, amount);
+    const struct text status = member_text(result, "status");
+    (void)fprintf(console->out, "%.*s%s: %s to %s, %s %.*s (seq %lld, %.*s)\n", (int)status.size,
+                  status.data, before ? " before" : "", pay->from, pay->to, amount,
+                  (int)pay->money.currency.size, pay->money.currency.data,
+                  (long long)member_integer(result, "seq"), (int)time.size, time.data);
+    if (text_equal(status, TEXT("held"))) {
+        const struct text ends = member_time(result, "ends_at");
+        (void)fprintf(console->out, "it ends by itself at %.*s UTC\n", (int)ends.size, ends.data);
+    }
+    struct table table;
+    table_init(&table, "account|>posted|>available|currency");
+    const struct value *rows = member(result, "balances");
+    for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
+         row = value_next(row)) {
+        char text[AMOUNT_TEXT_BYTES];
+        const struct value *available = member(row, "available");
+        const bool unlimited = available != NULL && value_kind(available) == VALUE_NULL;
+        table_cell(&table, member_text(row, "account"));
+        table_string(&table, member_amount(row, "posted", pay->money.scale, text));
+        table_string(&table, unlimited ? "unlimited"
+                                       : member_amount(row, "available", pay->money.scale, text));
+        table_cell(&table, pay->money.currency);
+    }
+    if (rows != NULL && value_count(rows) > 0) { /* an agent sees none */
+        table_print(&table, console->out);
+    }
+    table_deinit(&table);
+}
+
+enum client_exit pay_run(struct console *console)
+{
+    struct pay pay = {.from = NULL};
+    enum client_exit end = pay_read(console, &pay);
+    if (end == CLIENT_DONE) {
+        end = pay_write(console, &pay);
+    }
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    console_id(console, &pay.id);
+    struct reply reply;
+    end = console_call(console, "payment.create", &reply);
+    if (end == CLIENT_DONE && !console_json(console, &reply)) {
+        pay_print(console, &pay, reply.result);
+    }
+    return end == CLIENT_DONE ? payment_end(console, reply.result) : end;
+}

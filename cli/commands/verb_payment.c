@@ -1,0 +1,280 @@
+/* payment get, holds, waiting: a payment with what became of it, and the money that is held. */
+#include "base/text/normal_form.h"
+#include "cli/commands/verbs.h"
+#include "cli/console/amount.h"
+#include "cli/console/list.h"
+#include "cli/console/table.h"
+
+struct shown {
+    struct console *console;
+    struct table table;
+    bool waiting; /* the list is of payments that wait for approval */
+};
+
+/* from|to|>amount|currency; the currencies are known already. Returns the scale. */
+static uint8_t leg_cells(struct shown *shown, const struct value *leg)
+{
+    char amount[AMOUNT_TEXT_BYTES];
+    uint8_t scale = 0;
+    (void)console_scale(shown->console, member_text(leg, "currency"), &scale);
+    table_cell(&shown->table, member_text(leg, "debit"));
+    table_cell(&shown->table, member_text(leg, "credit"));
+    table_string(&shown->table, member_amount(leg, "amount", scale, amount));
+    table_cell(&shown->table, member_text(leg, "currency"));
+    return scale;
+}
+
+static enum client_exit look(struct console *console, const char *field, struct text value,
+                             enum call_end *end, struct reply *reply)
+{
+    struct json_writer writer = console_params(console);
+    json_field_text(&writer, field, value);
+    const enum client_exit read = console_read_mode(console, &writer);
+    json_object_close(&writer);
+    return read == CLIENT_DONE ? console_send(console, "payment.get", end, reply) : read;
+}
+
+enum client_exit payment_look(struct console *console, struct reply *reply)
+{
+    char form[3 * NORMAL_FORM_BYTES_MAX];
+    struct uuid id;
+    enum call_end end = CALL_REFUSED;
+    enum client_exit looked = CLIENT_DONE;
+    const struct text word = text_of(console->args.words[0]);
+    if (!json_utf8_valid(word)) {
+        return console_usage(console, "PAYMENT: must be UTF-8");
+    }
+    const bool is_id = uuid_parse(word, &id);
+    if (is_id) {
+        looked = look(console, "id", word, &end, reply);
+    }
+    /* There are references that look like ids. */
+    if (looked == CLIENT_DONE && end == CALL_REFUSED &&
+        (!is_id || text_equal(reply->code, TEXT("not_found")))) {
+        looked = look(console, "reference", normal_form_of(word, form), &end, reply);
+    }
+    return looked == CLIENT_DONE ? console_end(console, end, reply) : looked;
+}
+
+bool payment_captured(const struct value *payment)
+{
+    return text_equal(member_text(payment, "kind"), TEXT("hold")) &&
+           text_equal(member_text(payment, "status"), TEXT("captured"));
+}
+
+enum client_exit payment_capture(struct console *console, const struct uuid *hold,
+                                 struct uuid *capture)
+{
+    char id[UUID_TEXT_BYTES];
+    struct reply reply;
+    struct json_writer writer = console_params(console);
+    uuid_format(hold, id);
+    json_field_string(&writer, "original", id);
+    enum client_exit end = console_read_mode(console, &writer);
+    json_object_close(&writer);
+    if (end == CLIENT_DONE) {
+        end = console_call(console, "payment.list", &reply);
+    }
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    /* A hold ends once: nothing else follows it. */
+    const struct value *rows = member(reply.result, "payments");
+    const struct value *row = rows == NULL ? NULL : value_first(rows);
+    return row != NULL && uuid_parse(member_text(row, "id"), capture)
+               ? CLIENT_DONE
+               : console_fail(console, "the node's answer has no capture of %s", id);
+}
+
+/* ---- payment get --------------------------------------------------------------------------- */
+
+static void payment_print(struct shown *shown, const struct value *payment)
+{
+    const struct text kind = member_text(payment, "kind");
+    const struct text code = member_text(member(member(payment, "error"), "data"), "code");
+    table_init(&shown->table, "payment|what|status|time (UTC)|ends (UTC)|follows|reference");
+    table_cell(&shown->table, member_text(payment, "id"));
+    table_cell(&shown->table, member_boolean(payment, "force") ? TEXT("forced refund")
+                              : kind.size > 0                  ? kind
+                                                               : TEXT("payment"));
+    table_cell(&shown->table, code.size > 0 ? code : member_text(payment, "status"));
+    table_cell(&shown->table, member_time(payment, "time"));
+    table_cell(&shown->table, member_time(payment, "ends_at"));
+    table_cell(&shown->table, member_text(payment, "original"));
+    table_cell(&shown->table, member_text(payment, "reference"));
+    table_print(&shown->table, shown->console->out);
+    table_deinit(&shown->table);
+}
+
+/* Its legs, and what captures or refunds took of each. */
+static void legs_print(struct shown *shown, const struct value *payment)
+{
+    const bool is_hold = text_equal(member_text(payment, "kind"), TEXT("hold"));
+    const struct value *legs = member(payment, "legs");
+    table_init(&shown->table, is_hold ? "from|to|>amount|currency|>captured"
+                                      : "from|to|>amount|currency|>refunded");
+    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+         leg = value_next(leg)) {
+        char taken[AMOUNT_TEXT_BYTES];
+        const uint8_t scale = leg_cells(shown, leg);
+        table_string(&shown->table,
+                     member_amount(leg, is_hold ? "captured" : "refunded", scale, taken));
+    }
+    table_print(&shown->table, shown->console->out);
+    table_deinit(&shown->table);
+}
+
+static void follower_row(void *data, const struct value *payment)
+{
+    struct shown *shown = data;
+    const struct text status = member_text(payment, "status");
+    const bool done = text_equal(status, TEXT("posted")) || text_equal(status, TEXT("released"));
+    const struct value *legs = member(payment, "legs");
+    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+         leg = value_next(leg)) {
+        table_cell(&shown->table, member_time(payment, "time"));
+        table_cell(&shown->table, done ? member_text(payment, "kind") : status);
+        (void)leg_cells(shown, leg);
+        table_cell(&shown->table, member_text(payment, "id"));
+        table_cell(&shown->table, member_text(payment, "reference"));
+    }
+}
+
+static enum client_exit followers_add(struct shown *shown, const struct uuid *original)
+{
+    char id[UUID_TEXT_BYTES];
+    char params[64];
+    uuid_format(original, id);
+    const int size = snprintf(params, sizeof(params), "\"original\":\"%s\"", id);
+    const struct list list = {.method = "payment.list",
+                              .rows = "payments",
+                              .params = {params, (size_t)size},
+                              .row = follower_row,
+                              .data = shown};
+    return list_run(shown->console, &list);
+}
+
+/* What followed it, newest first, with the refunds of what was captured: nothing where nothing
+ * did. */
+static enum client_exit followers_print(struct shown *shown, const struct uuid *id, bool captured)
+{
+    struct uuid capture;
+    enum client_exit end = CLIENT_DONE;
+    table_init(&shown->table, "then (UTC)|what|from|to|>amount|currency|id|reference");
+    if (captured) {
+        end = payment_capture(shown->console, id, &capture);
+    }
+    if (end == CLIENT_DONE && captured) {
+        end = followers_add(shown, &capture);
+    }
+    if (end == CLIENT_DONE) {
+        end = followers_add(shown, id);
+    }
+    if (end == CLIENT_DONE && shown->table.cells_count > shown->table.columns) {
+        table_print(&shown->table, shown->console->out);
+    }
+    table_deinit(&shown->table);
+    return end;
+}
+
+enum client_exit payment_get_run(struct console *console)
+{
+    struct shown shown = {.console = console};
+    struct reply reply;
+    struct uuid id;
+    enum client_exit end = console_currencies(console);
+    if (end == CLIENT_DONE) {
+        end = payment_look(console, &reply);
+    }
+    if (end != CLIENT_DONE || console_json(console, &reply)) {
+        return end;
+    }
+    if (!uuid_parse(member_text(reply.result, "id"), &id)) {
+        return console_fail(console, "the node's answer has no id");
+    }
+    const bool captured = payment_captured(reply.result);
+    payment_print(&shown, reply.result);
+    legs_print(&shown, reply.result);
+    const struct text by = member_text(reply.result, "by");
+    if (by.size > 0) {
+        (void)fprintf(console->out, "sent by: %.*s\n", (int)by.size, by.data);
+    }
+    const struct value *error = member(reply.result, "error");
+    if (error != NULL) {
+        char why[REFUSAL_TEXT_BYTES];
+        console_refusal(console, member_text(error, "message"), member(error, "data"), why);
+        (void)fprintf(console->out, "refused: %s\n", why);
+    }
+    if (member(reply.result, "approvals") != NULL) {
+        char approvals[APPROVALS_TEXT_BYTES];
+        (void)fprintf(console->out, "approvals: %s\n", approvals_text(reply.result, approvals));
+    }
+    return followers_print(&shown, &id, captured);
+}
+
+/* ---- holds, waiting ------------------------------------------------------------------------ */
+
+static void hold_row(void *data, const struct value *hold)
+{
+    struct shown *shown = data;
+    const struct value *legs = member(hold, "legs");
+    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+         leg = value_next(leg)) {
+        table_cell(&shown->table, member_time(hold, "ends_at"));
+        (void)leg_cells(shown, leg);
+        table_cell(&shown->table, member_text(hold, "id"));
+        table_cell(&shown->table, member_text(hold, "reference"));
+        if (shown->waiting) {
+            char approvals[APPROVALS_TEXT_BYTES];
+            table_string(&shown->table, approvals_text(hold, approvals));
+            table_cell(&shown->table, member_text(hold, "by"));
+        }
+    }
+}
+
+static enum client_exit due_run(struct console *console, bool waiting)
+{
+    struct shown shown = {.console = console, .waiting = waiting};
+    char params[64 + ACCOUNT_ID_BYTES_MAX];
+    const char *account = args_value(&console->args, "--account", 0);
+    if (account != NULL && !account_id_valid(text_of(account))) {
+        return console_usage(console, "--account: '%s' is no account's id", account);
+    }
+    const int size =
+        snprintf(params, sizeof(params), "\"status\":\"%s\"", waiting ? "pending" : "held");
+    if (account != NULL) {
+        (void)snprintf(params + size, sizeof(params) - (size_t)size, ",\"party\":\"%s\"", account);
+    }
+    const struct list list = {.method = "payment.list",
+                              .rows = "payments",
+                              .params = text_of(params),
+                              .row = hold_row,
+                              .data = &shown};
+    enum client_exit end = console_currencies(console);
+    table_init(&shown.table,
+               waiting ? "ends (UTC)|from|to|>amount|currency|id|reference|approvals|sent by"
+                       : "ends (UTC)|from|to|>amount|currency|id|reference");
+    if (end == CLIENT_DONE) {
+        end = list_run(console, &list);
+    }
+    if (end == CLIENT_DONE && !console->json) {
+        table_print(&shown.table, console->out);
+    }
+    if (end == CLIENT_REFUSED && waiting && account != NULL) {
+        (void)fprintf(console->errors,
+                      "an approver may not see the accounts of what waits for him: "
+                      "without --account he is shown all of it\n");
+    }
+    table_deinit(&shown.table);
+    return end;
+}
+
+enum client_exit holds_run(struct console *console)
+{
+    return due_run(console, false);
+}
+
+enum client_exit waiting_run(struct console *console)
+{
+    return due_run(console, true);
+}

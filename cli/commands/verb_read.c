@@ -1,0 +1,330 @@
+/* history, totals, status: what only reads. */
+#include "base/check.h"
+#include "cli/commands/verbs.h"
+#include "cli/console/amount.h"
+#include "cli/console/list.h"
+#include "cli/console/point.h"
+#include "cli/console/table.h"
+#include "ledger/model/types.h"
+
+#include <string.h>
+
+/* ---- history ------------------------------------------------------------------------------ */
+
+struct history {
+    const char *account;
+    uint8_t scale;
+    bool debit_normal;
+    struct table table;
+};
+
+static enum client_exit history_account(struct console *console, struct history *history)
+{
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "id", history->account);
+    enum client_exit end = console_read_mode(console, &writer);
+    json_object_close(&writer);
+    struct reply reply;
+    if (end == CLIENT_DONE) {
+        end = console_call(console, "account.get", &reply);
+    }
+    if (end == CLIENT_DONE) {
+        history->scale = (uint8_t)member_integer(reply.result, "scale");
+        history->debit_normal = text_equal(member_text(reply.result, "normal"), TEXT("debit"));
+    }
+    return end;
+}
+
+/* One side of a leg, as the account sees it: what it gained or lost, and what it had then. */
+static void history_side(struct history *history, const struct value *payment,
+                         const struct value *leg, bool is_debit)
+{
+    char text[AMOUNT_TEXT_BYTES];
+    char change[AMOUNT_TEXT_BYTES + 8];
+    const struct text kind = member_text(payment, "kind");
+    const bool refused = member(payment, "error") != NULL; /* after it has waited */
+    const char *sign = text_equal(kind, TEXT("hold")) || payment_pending(payment) ? "held "
+                       : text_equal(kind, TEXT("release")) || refused             ? "freed "
+                       : is_debit == history->debit_normal                        ? "+"
+                                                                                  : "-";
+    (void)snprintf(change, sizeof(change), "%s%s", sign,
+                   member_amount(leg, "amount", history->scale, text));
+    table_cell(&history->table, member_time(payment, "time"));
+    table_string(&history->table, change);
+    table_string(&history->table, member_amount(leg, is_debit ? "debit_balance" : "credit_balance",
+                                                history->scale, text));
+    table_cell(&history->table, member_text(leg, is_debit ? "credit" : "debit"));
+    (void)snprintf(text, sizeof(text), "%lld",
+                   (long long)member_integer(leg, is_debit ? "debit_entry" : "credit_entry"));
+    table_string(&history->table, text);
+    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(payment, "seq"));
+    table_string(&history->table, text);
+    table_cell(&history->table, member_text(payment, "id"));
+    table_cell(&history->table, member_text(payment, "reference"));
+    table_cell(&history->table, member_text(payment, "original"));
+    table_cell(&history->table, member_text(payment, "original_reference"));
+}
+
+/* Newest first: of a payment's legs the last comes first, and of a leg its credit. */
+static void history_payment(void *data, const struct value *payment)
+{
+    struct history *history = data;
+    const struct value *legs[LEGS_MAX];
+    uint32_t count = 0;
+    const struct value *all = member(payment, "legs");
+    for (const struct value *leg = all == NULL ? NULL : value_first(all);
+         leg != NULL && count < LEGS_MAX; leg = value_next(leg)) {
+        legs[count] = leg;
+        count += 1;
+    }
+    const struct text account = text_of(history->account);
+    for (uint32_t i = count; i > 0; i--) {
+        const struct value *leg = legs[i - 1];
+        if (text_equal(member_text(leg, "credit"), account)) {
+            history_side(history, payment, leg, false);
+        }
+        if (text_equal(member_text(leg, "debit"), account)) {
+            history_side(history, payment, leg, true);
+        }
+    }
+}
+
+enum client_exit history_run(struct console *console)
+{
+    struct history history = {.account = console->args.words[0]};
+    if (!account_id_valid(text_of(history.account))) {
+        return console_usage(console, "ACCOUNT %.80s: must be 1-64 of [A-Za-z0-9:._-]",
+                             history.account);
+    }
+    enum client_exit end = history_account(console, &history);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    struct buffer params;
+    buffer_init(&params, MESSAGE_BYTES_MAX);
+    struct json_writer writer = json_writer_of(&params);
+    json_field_string(&writer, "account", history.account);
+    end = point_option(console, &writer, "--from", "from");
+    if (end == CLIENT_DONE) {
+        end = point_option(console, &writer, "--to", "to");
+    }
+    const struct list list = {.method = "payment.list",
+                              .rows = "payments",
+                              .params = {(const char *)params.data, params.size},
+                              .row = history_payment,
+                              .data = &history};
+    table_init(&history.table, "time (UTC)|>change|>balance|with|>entry|>seq|id|reference|original"
+                               "|original reference");
+    if (end == CLIENT_DONE) {
+        end = list_run(console, &list);
+    }
+    if (end == CLIENT_DONE && !console->json) {
+        table_print(&history.table, console->out);
+    }
+    table_deinit(&history.table);
+    buffer_deinit(&params);
+    return end;
+}
+
+/* ---- totals ------------------------------------------------------------------------------- */
+
+struct totals {
+    struct table table;
+    bool balanced;
+};
+
+static void totals_row(void *data, const struct value *row)
+{
+    static const char *const names[] = {"debits_posted", "credits_posted", "debits_held",
+                                        "credits_held"};
+    struct totals *totals = data;
+    char text[AMOUNT_TEXT_BYTES];
+    const uint8_t scale = (uint8_t)member_integer(row, "scale");
+    table_cell(&totals->table, member_text(row, "currency"));
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        table_string(&totals->table, member_amount(row, names[i], scale, text));
+    }
+    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(row, "accounts"));
+    table_string(&totals->table, text);
+    const bool same = text_equal(member_text(row, names[0]), member_text(row, names[1])) &&
+                      text_equal(member_text(row, names[2]), member_text(row, names[3]));
+    table_string(&totals->table, same ? "yes" : "NO");
+    totals->balanced = totals->balanced && same;
+}
+
+enum client_exit totals_run(struct console *console)
+{
+    struct totals totals = {.balanced = true};
+    int64_t seq = 0;
+    const struct list list = {.method = "ledger.totals",
+                              .rows = "totals",
+                              .row = totals_row,
+                              .data = &totals,
+                              .seq = &seq};
+    table_init(&totals.table,
+               "currency|>debits|>credits|>debits held|>credits held|>accounts|balanced");
+    enum client_exit end = list_run(console, &list);
+    if (end == CLIENT_DONE && !console->json) {
+        table_print(&totals.table, console->out);
+        (void)fprintf(console->out, "at seq %lld\n", (long long)seq);
+    }
+    table_deinit(&totals.table);
+    if (!totals.balanced) {
+        (void)fprintf(console->errors, "the totals do not balance\n");
+    }
+    return end == CLIENT_DONE && !totals.balanced ? CLIENT_REFUSED : end;
+}
+
+/* ---- status ------------------------------------------------------------------------------- */
+
+static void status_node(struct table *table, const struct value *node)
+{
+    static const char *const numbers[] = {"term", "seq", "index"};
+    char text[32];
+    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(node, "id"));
+    table_string(table, text);
+    table_cell(table, member_text(node, "role"));
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
+        (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(node, numbers[i]));
+        table_string(table, text);
+    }
+    table_string(table, member_boolean(node, "reachable") ? "yes" : "NO");
+    table_string(table, member_boolean(node, "votes") ? "yes" : "no");
+    table_cell(table, member_text(node, "version"));
+    table_cell(table, member_text(node, "client"));
+    struct text digest = member_text(node, "digest");
+    digest.size = digest.size < 16 ? digest.size : 16;
+    table_cell(table, digest);
+}
+
+/* Says so where every node could go to a higher level than the ledger's. */
+static void status_level(const struct console *console, const struct value *status)
+{
+    int64_t known = INT64_MAX;
+    struct text version = {0};
+    const struct value *nodes = member(status, "nodes");
+    for (const struct value *node = nodes == NULL ? NULL : value_first(nodes); node != NULL;
+         node = value_next(node)) {
+        const int64_t level =
+            member_boolean(node, "reachable") ? member_integer(node, "level_known") : 0;
+        version = level < known ? member_text(node, "version") : version;
+        known = level < known ? level : known;
+    }
+    if (version.data != NULL && known > member_integer(status, "level")) {
+        (void)fprintf(
+            console->out,
+            "all nodes run %.*s or newer: payledger cluster upgrade turns on what is new; "
+            "there is no way back\n",
+            (int)version.size, version.data);
+    }
+}
+
+static void status_problem(const struct console *console, const struct value *problem)
+{
+    const bool is_error = text_equal(member_text(problem, "severity"), TEXT("error"));
+    const struct text text = member_text(problem, "text");
+    const struct text help = member_text(problem, "help");
+    const struct text since = member_time(problem, "since");
+    if (member_boolean(problem, "over")) {
+        (void)fprintf(console->out, "was %s, %.*s\n", is_error ? "an error" : "a notice",
+                      (int)text.size, text.data);
+        return;
+    }
+    (void)fprintf(console->out, "%s since %.*s: %.*s (%.*s)\n", is_error ? "ERROR " : "notice",
+                  (int)since.size, since.data, (int)text.size, text.data, (int)help.size,
+                  help.data);
+}
+
+/* True where one is an error. */
+static bool status_problems(const struct console *console, const struct value *status, bool print)
+{
+    bool failed = !member_boolean(status, "payments_accepted");
+    const struct value *problems = member(status, "problems");
+    for (const struct value *problem = problems == NULL ? NULL : value_first(problems);
+         problem != NULL; problem = value_next(problem)) {
+        failed = failed || text_equal(member_text(problem, "severity"), TEXT("error"));
+        if (print && !text_equal(member_text(problem, "text"), member_text(status, "summary"))) {
+            status_problem(console, problem);
+        }
+    }
+    return failed;
+}
+
+static void status_head(const struct console *console, const struct value *status)
+{
+    const struct text summary = member_text(status, "summary");
+    const struct text name = member_text(status, "cluster");
+    const struct text reason = member_text(status, "reason");
+    const struct text version = member_text(status, "version");
+    const int64_t leader = member_integer(status, "leader");
+    (void)fprintf(console->out, "%.*s\n", (int)summary.size, summary.data);
+    (void)status_problems(console, status, true);
+    (void)fprintf(console->out, "cluster %.*s at level %lld, as node %lld (version %.*s) sees it: ",
+                  (int)name.size, name.data, (long long)member_integer(status, "level"),
+                  (long long)member_integer(status, "node"), (int)version.size, version.data);
+    if (leader != 0) {
+        (void)fprintf(console->out, "node %lld leads in term %lld", (long long)leader,
+                      (long long)member_integer(status, "term"));
+    } else {
+        (void)fprintf(console->out, "no leader");
+    }
+    (void)fprintf(console->out, ", %s%.*s\n",
+                  member_boolean(status, "ready") ? "ready" : "not ready: ", (int)reason.size,
+                  reason.data);
+}
+
+enum { STATUS_OTHER_MS = 1000 };
+
+/* The node that answered may be cut off: one that sees payments go on knows better. Its reply then
+ * replaces this one, and its caller the console's. */
+static void status_ask_others(struct console *console, struct reply *reply)
+{
+    struct client_options one = console->options;
+    one.nodes_count = 1;
+    one.timeout_ms = STATUS_OTHER_MS;
+    one.refused_ms = 0;
+    one.notices = NULL;
+    for (uint32_t i = 0; i < console->options.nodes_count; i++) {
+        char error[512];
+        struct caller *caller = NULL;
+        struct reply other;
+        one.nodes[0] = console->options.nodes[i];
+        if (caller_open(&caller, &one, error, sizeof(error)) == STATUS_OK &&
+            caller_call(caller, "cluster.status", TEXT("{}"), &other) == CALL_DONE &&
+            member_boolean(other.result, "payments_accepted")) {
+            caller_close(console->caller);
+            console->caller = caller;
+            *reply = other;
+            return;
+        }
+        caller_close(caller);
+    }
+}
+
+enum client_exit status_run(struct console *console)
+{
+    struct json_writer writer = console_params(console);
+    json_object_close(&writer);
+    struct reply reply;
+    const enum client_exit end = console_call(console, "cluster.status", &reply);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    if (console->options.nodes_count > 1 && !member_boolean(reply.result, "payments_accepted")) {
+        status_ask_others(console, &reply);
+    }
+    if (!console_json(console, &reply)) {
+        status_head(console, reply.result);
+        struct table table;
+        table_init(&table, "node|role|>term|>seq|>index|reachable|votes|version|client|digest");
+        const struct value *rows = member(reply.result, "nodes");
+        for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
+             row = value_next(row)) {
+            status_node(&table, row);
+        }
+        table_print(&table, console->out);
+        table_deinit(&table);
+        status_level(console, reply.result);
+    }
+    return status_problems(console, reply.result, false) ? CLIENT_REFUSED : CLIENT_DONE;
+}

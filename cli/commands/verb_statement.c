@@ -1,0 +1,110 @@
+/* statement ACCOUNT --month 2026-12 */
+#include "base/check.h"
+#include "cli/commands/verbs.h"
+#include "cli/console/amount.h"
+#include "cli/console/list.h"
+#include "cli/console/point.h"
+#include "cli/console/table.h"
+#include "ledger/model/types.h"
+
+#include <string.h>
+
+struct statement {
+    struct table table;
+    uint8_t scale;
+    char currency[CURRENCY_CODE_BYTES_MAX + 1];
+    char closing[AMOUNT_TEXT_BYTES];
+};
+
+/* The balance before the first payment, or after the last. */
+static void balance_row(struct statement *statement, const char *kind, const char *balance)
+{
+    const char *const cells[] = {kind, "", "", "", balance, statement->currency,
+                                 "",   "", "", "", "",      ""};
+    for (size_t i = 0; i < ARRAY_COUNT(cells); i++) {
+        table_string(&statement->table, cells[i]);
+    }
+}
+
+static void statement_begin(void *data, const struct value *result)
+{
+    struct statement *statement = data;
+    char text[AMOUNT_TEXT_BYTES];
+    const struct text currency = member_text(result, "currency");
+    (void)snprintf(statement->currency, sizeof(statement->currency), "%.*s", (int)currency.size,
+                   currency.data);
+    statement->scale = (uint8_t)member_integer(result, "scale");
+    (void)member_amount(result, "closing", statement->scale, statement->closing);
+    balance_row(statement, "opening", member_amount(result, "opening", statement->scale, text));
+}
+
+static void statement_line(void *data, const struct value *line)
+{
+    struct statement *statement = data;
+    struct table *table = &statement->table;
+    const struct text kind = member_text(line, "kind");
+    char text[AMOUNT_TEXT_BYTES];
+    table_cell(table, kind.size > 0 ? kind : TEXT("payment"));
+    table_cell(table, member_text(line, "time"));
+    table_string(table, member_amount(line, "debits", statement->scale, text));
+    table_string(table, member_amount(line, "credits", statement->scale, text));
+    table_string(table, member_amount(line, "posted", statement->scale, text));
+    table_string(table, statement->currency);
+    table_cell(table, member_text(line, "counterpart"));
+    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(line, "seq"));
+    table_string(table, text);
+    table_cell(table, member_text(line, "payment"));
+    table_cell(table, member_text(line, "reference"));
+    table_cell(table, member_text(line, "original"));
+    table_cell(table, member_text(line, "original_reference"));
+}
+
+static enum client_exit span_write(struct console *console, struct json_writer *writer)
+{
+    const char *month = args_value(&console->args, "--month", 0);
+    if (month == NULL) {
+        const enum client_exit end = point_option(console, writer, "--from", "from");
+        return end == CLIENT_DONE ? point_option(console, writer, "--to", "to") : end;
+    }
+    if (args_has(&console->args, "--from") || args_has(&console->args, "--to")) {
+        return console_usage(console, "--month excludes --from and --to");
+    }
+    return month_write(writer, month)
+               ? CLIENT_DONE
+               : console_usage(console, "--month %.40s: must be like 2026-12", month);
+}
+
+enum client_exit statement_run(struct console *console)
+{
+    const char *id = console->args.words[0];
+    struct statement statement = {.scale = 0};
+    struct buffer params;
+    if (!account_id_valid(text_of(id))) {
+        return console_usage(console, "ACCOUNT %.80s: must be 1-64 of [A-Za-z0-9:._-]", id);
+    }
+    buffer_init(&params, MESSAGE_BYTES_MAX);
+    struct json_writer writer = json_writer_of(&params);
+    json_field_string(&writer, "id", id);
+    enum client_exit end = span_write(console, &writer);
+    if (end == CLIENT_DONE) {
+        const struct list list = {.method = "account.statement",
+                                  .rows = "lines",
+                                  .params = {(const char *)params.data, params.size},
+                                  .begin = statement_begin,
+                                  .row = statement_line,
+                                  .data = &statement};
+        table_init(&statement.table,
+                   "kind|time (UTC)|>debits|>credits|>balance|currency|with|>seq|payment|reference"
+                   "|original|original reference");
+        table_csv(&statement.table,
+                  args_has(&console->args, "--csv") && !console->json ? console->out : NULL);
+        end = list_run(console, &list);
+        if (end == CLIENT_DONE && !console->json) {
+            balance_row(&statement, "closing", statement.closing);
+            table_print(&statement.table, console->out);
+        }
+        table_deinit(&statement.table);
+    }
+    buffer_deinit(&params);
+    return end;
+}

@@ -1,0 +1,127 @@
+/*
+ * The table of commands, and the functions behind its rows.
+ */
+#ifndef CLIENT_VERBS_H
+#define CLIENT_VERBS_H
+
+#include "cli/console/console.h"
+
+/* All rows but those of the ledger's commands; count is set. */
+const struct verb *verb_table(uint32_t *count);
+
+enum {
+    COMMAND_FIELDS_MAX = 16,
+    COMMAND_LABEL_BYTES = 32,
+    COMMAND_NAME_BYTES = 48,
+    COMMAND_SUMMARY_BYTES = 128
+};
+
+/* Room for a verb that is made from a command's row (ledger/model/commands.h); not to be copied. */
+struct command_verb {
+    struct verb verb;
+    char name[COMMAND_NAME_BYTES];
+    char summary[COMMAND_SUMMARY_BYTES];
+    char words[COMMAND_FIELDS_MAX * COMMAND_LABEL_BYTES];
+    char labels[COMMAND_FIELDS_MAX][COMMAND_LABEL_BYTES];
+    char values[COMMAND_FIELDS_MAX][COMMAND_LABEL_BYTES];
+    struct option options[COMMAND_FIELDS_MAX + 1];
+};
+
+/* The verb of a command: "account.open" is `account open ID CURRENCY`. It lives in `made`. */
+const struct verb *command_verb(struct command_verb *made, uint32_t kind);
+
+/* The options that every command takes. */
+const struct option *verb_options(void);
+
+/*
+ * The verb that words[0] (and words[1]) name; *used says how many words that took. NULL: none.
+ * `made` has room for it where it is a command's.
+ */
+const struct verb *verb_find(char *const *words, int count, int *used, struct command_verb *made);
+
+/* Prints the help: of one verb, of all whose first word is `topic`, or the overview (NULL). False
+ * where the topic is unknown. */
+bool verb_help(FILE *out, const char *topic);
+
+enum client_exit pki_init_run(struct console *console);
+enum client_exit pki_revoke_run(struct console *console);
+enum client_exit pki_renew_run(struct console *console);
+enum client_exit command_run(struct console *console);
+enum client_exit currency_list_run(struct console *console);
+enum client_exit account_get_run(struct console *console);
+enum client_exit account_list_run(struct console *console);
+enum client_exit account_state_run(struct console *console);
+enum client_exit pay_run(struct console *console);
+/* --reference and --metadata, as fields of a payment. */
+enum client_exit notes_write(struct console *console, struct json_writer *writer);
+/* refund, capture, release */
+enum client_exit follow_run(struct console *console);
+enum client_exit payment_get_run(struct console *console);
+enum client_exit holds_run(struct console *console);
+enum client_exit waiting_run(struct console *console);
+/* approve, reject */
+enum client_exit approve_run(struct console *console);
+/* Whether a payment, as an answer shows it, waits for approval. */
+bool payment_pending(const struct value *payment);
+/* How a command ends that was to pay it: CLIENT_PENDING, after a message, where it waits. */
+enum client_exit payment_end(struct console *console, const struct value *payment);
+enum { APPROVALS_TEXT_BYTES = 256 };
+/* "big: 1 of 2 (anna)", cut off where it is longer; "" where it never waited. */
+const char *approvals_text(const struct value *payment, char text[APPROVALS_TEXT_BYTES]);
+enum client_exit batch_run(struct console *console);
+enum client_exit history_run(struct console *console);
+enum client_exit statement_run(struct console *console);
+enum client_exit events_run(struct console *console);
+enum client_exit totals_run(struct console *console);
+enum client_exit status_run(struct console *console);
+enum client_exit cluster_clock_run(struct console *console);
+enum client_exit user_create_run(struct console *console);
+enum client_exit user_freeze_run(struct console *console);
+enum client_exit user_list_run(struct console *console);
+enum client_exit key_create_run(struct console *console);
+enum client_exit mandate_create_run(struct console *console);
+enum client_exit rule_create_run(struct console *console);
+/* mandate list, rule list */
+enum client_exit rule_list_run(struct console *console);
+enum client_exit access_close_run(struct console *console);
+enum client_exit access_open_run(struct console *console);
+enum client_exit whoami_run(struct console *console);
+enum client_exit cluster_add_run(struct console *console);
+enum client_exit cluster_remove_run(struct console *console);
+enum client_exit cluster_lead_run(struct console *console);
+enum client_exit pki_add_run(struct console *console);
+enum client_exit call_run(struct console *console);
+enum client_exit bench_run(struct console *console);
+
+/* An account as it stands before a change of it. */
+struct account_found {
+    char currency[CURRENCY_CODE_BYTES_MAX + 1];
+    char state[16];
+    int64_t changed_seq;
+};
+
+/*
+ * Whoever changes an account looks at it first, and says with the change when that was (`if_seq`):
+ * so a request that comes late undoes nothing that somebody has decided meanwhile.
+ */
+enum client_exit account_find(struct console *console, const char *id, struct account_found *found);
+
+/* Patterns of accounts as people write them, "bank,customer:*", as a field. */
+void patterns_write(struct json_writer *writer, const char *name, const char *value);
+
+/* Asks for the payment that the first word names: by its id, or by its reference. */
+enum client_exit payment_look(struct console *console, struct reply *reply);
+/* Whether it is a hold of which something was captured. */
+bool payment_captured(const struct value *payment);
+/* Asks for the capture of such a hold. */
+enum client_exit payment_capture(struct console *console, const struct uuid *hold,
+                                 struct uuid *capture);
+
+/* "done (seq 7)", or that it was so already. */
+void done_print(struct console *console, const struct value *result);
+/* An account as account.get shows it. */
+void account_print(struct console *console, const struct value *account);
+/* A user as user.list shows it. */
+void user_print(struct console *console, const struct value *user);
+
+#endif

@@ -1,0 +1,16 @@
+/*
+ * One GET over HTTP: a node's /metrics.
+ */
+#ifndef CLIENT_SCRAPE_H
+#define CLIENT_SCRAPE_H
+
+#include "cli/rpc/call.h"
+
+/*
+ * Appends the body of /metrics of node `index`. STATUS_TIMEOUT after timeout_ms; other statuses
+ * where there is no answer with status 200.
+ */
+enum status MUST_CHECK scrape_metrics(const struct client_options *client, uint32_t index,
+                                      uint32_t timeout_ms, struct buffer *body);
+
+#endif

@@ -1,0 +1,259 @@
+/*
+ * Tells a damaged segment from one whose last write was torn. raft writes over zeros, and begins a
+ * write only when the one before is on the disk. A write may hold many batches, and any of its
+ * sectors may be missing: whole batches behind a bad one prove nothing. But a sector that is
+ * missing still has its zeros. So a bad batch without such a sector was whole once.
+ */
+#include "consensus/log/segment.h"
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/system/log.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <raft.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    FORM = 1,
+    FORM_BYTES = 8,
+    BATCH_DATA_SUM_AT = 4,
+    BATCH_COUNT_AT = 8,
+    BATCH_HEADS_AT = 16,
+    HEAD_TYPE_AT = 8,
+    HEAD_SIZE_AT = 12,
+    HEAD_BYTES = 16,
+    SUM_POLYNOMIAL = 0x04c11db7,
+};
+
+/* ---- the bytes of one ----------------------------------------------------------------------- */
+
+struct scan {
+    const uint8_t *bytes;
+    size_t size;
+    size_t at; /* where the next batch begins */
+    uint32_t sums[UINT8_MAX + 1];
+};
+
+static void sums_init(struct scan *scan)
+{
+    for (uint32_t i = 0; i <= UINT8_MAX; i++) {
+        uint32_t sum = i << 24;
+        for (int bit = 0; bit < 8; bit++) {
+            sum = (sum << 1) ^ (sum >> 31 != 0 ? SUM_POLYNOMIAL : 0U);
+        }
+        scan->sums[i] = sum;
+    }
+}
+
+static uint32_t sum_of(const struct scan *scan, size_t from, size_t to)
+{
+    assert(from <= to && to <= scan->size);
+    uint32_t sum = 0;
+    for (size_t i = from; i < to; i++) {
+        sum = (sum << 8) ^ scan->sums[(sum >> 24) ^ scan->bytes[i]];
+    }
+    return sum;
+}
+
+static bool is_blank(const struct scan *scan, size_t from, size_t to)
+{
+    assert(from <= to && to <= scan->size);
+    const uint8_t *first = scan->bytes + from;
+    return from == to || (first[0] == 0 && memcmp(first, first + 1, to - from - 1) == 0);
+}
+
+/* Of a batch that is wrong somewhere before `to`. Its first sector may hold earlier writes too. */
+static enum segment_state fault_judge(const struct scan *scan, size_t to)
+{
+    for (size_t from = scan->at; from < to;) {
+        const size_t next = from - from % SEGMENT_SECTOR_BYTES + SEGMENT_SECTOR_BYTES;
+        if (next <= scan->size && is_blank(scan, from, next)) {
+            return SEGMENT_TORN;
+        }
+        from = next;
+    }
+    return SEGMENT_DAMAGED;
+}
+
+/* Moves on where the batch is whole. */
+static enum segment_state batch_judge(struct scan *scan)
+{
+    if (scan->size - scan->at < BATCH_HEADS_AT) {
+        return SEGMENT_CUT;
+    }
+    const uint8_t *batch = scan->bytes + scan->at;
+    const uint64_t count = get_u64(batch + BATCH_COUNT_AT);
+    size_t end = scan->at + BATCH_HEADS_AT;
+    if (count > (scan->size - end) / HEAD_BYTES) {
+        return scan->size < SEGMENT_BYTES ? SEGMENT_CUT : SEGMENT_DAMAGED;
+    }
+    /* A damaged count must not lead on to the zeros behind the log: they would excuse it. */
+    bool plausible = count > 0;
+    uint64_t data_size = 0;
+    for (uint64_t i = 0; i < count && plausible; i++, end += HEAD_BYTES) {
+        const uint8_t type = scan->bytes[end + HEAD_TYPE_AT];
+        plausible = type == RAFT_COMMAND || type == RAFT_BARRIER || type == RAFT_CHANGE;
+        data_size += get_u32(scan->bytes + end + HEAD_SIZE_AT);
+    }
+    if (!plausible || sum_of(scan, scan->at + BATCH_COUNT_AT, end) != get_u32(batch)) {
+        return fault_judge(scan, end);
+    }
+    if (data_size > scan->size - end) {
+        /* A batch that no segment has room for gets its own, which grows by that write. */
+        return scan->at == FORM_BYTES && scan->size >= SEGMENT_BYTES ? SEGMENT_TORN : SEGMENT_CUT;
+    }
+    if (sum_of(scan, end, end + data_size) != get_u32(batch + BATCH_DATA_SUM_AT)) {
+        return fault_judge(scan, end + data_size);
+    }
+    scan->at = end + data_size;
+    return SEGMENT_WHOLE;
+}
+
+/* A few zeros may be the beginning of a checksum. */
+static bool is_at_end(const struct scan *scan)
+{
+    const size_t left = scan->size - scan->at;
+    return left == 0 || (left >= BATCH_COUNT_AT && is_blank(scan, scan->at, scan->size));
+}
+
+struct segment_verdict segment_judge(const uint8_t *bytes, size_t size)
+{
+    struct scan scan = {.bytes = bytes, .size = size};
+    if (is_at_end(&scan)) {
+        return (struct segment_verdict){.state = SEGMENT_WHOLE};
+    }
+    if (size < FORM_BYTES) {
+        return (struct segment_verdict){.state = SEGMENT_CUT};
+    }
+    if (get_u64(bytes) != FORM) {
+        return (struct segment_verdict){.state = fault_judge(&scan, FORM_BYTES)};
+    }
+    sums_init(&scan);
+    scan.at = FORM_BYTES;
+    enum segment_state state = batch_judge(&scan);
+    while (state == SEGMENT_WHOLE && !is_at_end(&scan)) {
+        state = batch_judge(&scan);
+    }
+    return (struct segment_verdict){state, scan.at > FORM_BYTES ? scan.at : 0};
+}
+
+/* ---- the files ------------------------------------------------------------------------------ */
+
+struct segment_file {
+    const char *name;
+    size_t size;
+    struct segment_verdict verdict;
+};
+
+/* Fails with errno. */
+static enum status file_read(int fd, struct segment_file *file)
+{
+    struct stat about;
+    if (fstat(fd, &about) != 0) {
+        return STATUS_IO;
+    }
+    uint8_t *bytes = malloc((size_t)about.st_size + 1);
+    if (bytes == NULL) {
+        return STATUS_NO_MEMORY;
+    }
+    ssize_t count = 0;
+    do {
+        file->size += (size_t)count;
+        count = read(fd, bytes + file->size, (size_t)about.st_size - file->size);
+    } while (count > 0);
+    file->verdict = segment_judge(bytes, file->size);
+    free(bytes);
+    return count == 0 ? STATUS_OK : STATUS_IO;
+}
+
+/* Fails with errno. raft can not load a segment that is full but for one word: that is cut off. */
+static enum status file_prepare(int dir_fd, struct segment_file *file)
+{
+    const int fd = openat(dir_fd, file->name, O_RDWR | O_CLOEXEC);
+    if (fd < 0) {
+        return STATUS_IO;
+    }
+    enum status status = file_read(fd, file);
+    const size_t left = file->size - file->verdict.whole_size;
+    if (status == STATUS_OK && file->verdict.state == SEGMENT_WHOLE && left > 0 &&
+        left < BATCH_HEADS_AT && ftruncate(fd, (off_t)file->verdict.whole_size) != 0) {
+        status = STATUS_IO;
+    }
+    (void)close(fd);
+    return status;
+}
+
+/* Fails with errno, or with STATUS_CORRUPT. `bad` is the file that is torn or failed, if any. */
+static enum status files_prepare(int dir_fd, struct dirent **names, int count,
+                                 struct segment_file *bad)
+{
+    for (int i = 0; i < count; i++) {
+        struct segment_file file = {.name = names[i]->d_name};
+        const enum status status = file_prepare(dir_fd, &file);
+        const enum segment_state state = file.verdict.state;
+        if (status != STATUS_OK || state == SEGMENT_DAMAGED || state == SEGMENT_CUT) {
+            *bad = file;
+            return status != STATUS_OK ? status : STATUS_CORRUPT;
+        }
+        if (bad->verdict.state == SEGMENT_TORN &&
+            (state == SEGMENT_TORN || file.verdict.whole_size > 0)) {
+            return STATUS_CORRUPT; /* only the last write can be torn */
+        }
+        if (state == SEGMENT_TORN) {
+            *bad = file;
+        }
+    }
+    /* raft refuses a segment that lacks its first sector. It passes over this name. */
+    const bool is_void = bad->verdict.state == SEGMENT_TORN && bad->verdict.whole_size == 0;
+    return is_void && (renameat(dir_fd, bad->name, dir_fd, "torn") != 0 || fsync(dir_fd) != 0)
+               ? STATUS_IO
+               : STATUS_OK;
+}
+
+static int is_open_segment(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+    return fnmatch("open-?*", name, 0) == 0 && fnmatch("open-*[!0-9]*", name, 0) != 0;
+}
+
+enum status segments_prepare(const char *dir, char *error, size_t error_size)
+{
+    assert(dir != NULL);
+    const int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir_fd < 0 && (errno == ENOENT || errno == ENOTDIR)) {
+        return STATUS_OK;
+    }
+    struct dirent **names = NULL;
+    const int count = dir_fd < 0 ? -1 : scandir(dir, &names, is_open_segment, versionsort);
+    struct segment_file bad = {.name = ""};
+    const enum status status = count < 0 ? STATUS_IO : files_prepare(dir_fd, names, count, &bad);
+    if (status == STATUS_CORRUPT) {
+        (void)snprintf(error, error_size,
+                       "raft in %s: %s is %s behind byte %zu: acknowledged entries may be lost",
+                       dir, bad.name, bad.verdict.state == SEGMENT_CUT ? "cut short" : "damaged",
+                       bad.verdict.whole_size);
+    } else if (status != STATUS_OK) {
+        (void)snprintf(error, error_size, "raft in %s/%s: %s", dir, bad.name, strerror(errno));
+    } else if (bad.verdict.state == SEGMENT_TORN) {
+        log_warn("raft",
+                 "%s is torn behind byte %zu, as by a power cut within a write: the log ends "
+                 "there. If there was no crash, the disk has lost a sector",
+                 bad.name, bad.verdict.whole_size);
+    }
+    for (int i = 0; i < count; i++) {
+        free(names[i]);
+    }
+    free((void *)names);
+    if (dir_fd >= 0) {
+        (void)close(dir_fd);
+    }
+    return status;
+}

@@ -1,0 +1,98 @@
+/*
+ * raft's members: who they are, and the one change that may be under way. Whether a change is
+ * wanted the owner decides; here stands when raft 0.22 may be given it.
+ */
+#include "consensus/consensus.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "base/system/log.h"
+#include "consensus/raft/internal.h"
+
+void consensus_members(const struct consensus *consensus, struct consensus_members *members)
+{
+    const struct raft *raft = consensus->raft;
+    const bool leads = consensus_role(consensus) == ROLE_LEADER;
+    *members = (struct consensus_members){
+        .settled = raft->configuration_uncommitted_index == 0,
+        .index = raft->configuration_committed_index,
+    };
+    for (unsigned i = 0; i < raft->configuration_committed.n; i++) {
+        members->has_self =
+            members->has_self || raft->configuration_committed.servers[i].id == raft->id;
+    }
+    for (unsigned i = 0; i < raft->configuration.n && members->count < MEMBERS_MAX; i++) {
+        const struct raft_server *server = &raft->configuration.servers[i];
+        struct consensus_member *member = &members->list[members->count++];
+        *member = (struct consensus_member){.raft_id = server->id};
+        member->role = server->role == RAFT_VOTER     ? MEMBER_VOTER
+                       : server->role == RAFT_STANDBY ? MEMBER_STANDBY
+                                                      : MEMBER_SPARE;
+        raft_index match = 0;
+        if (leads && raft_match_index(raft, server->id, &match) == 0) {
+            member->acknowledged = match;
+        }
+    }
+}
+
+bool consensus_is_member(const struct consensus_members *members, uint64_t raft_id)
+{
+    for (uint32_t i = 0; i < members->count; i++) {
+        if (members->list[i].raft_id == raft_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void consensus_move(struct consensus *consensus, const struct consensus_peer *peer)
+{
+    endpoint_move(&consensus->endpoint, peer);
+}
+
+static int change_submit(struct consensus *consensus, enum member_change change, uint64_t raft_id)
+{
+    struct raft *raft = consensus->raft;
+    /* raft keeps the pointer, after errors too. Success is read from the members. */
+    struct raft_change *request = &consensus->change;
+    char address[RAFT_ADDRESS_BYTES];
+    consensus_address(raft_id, address);
+    switch (change) {
+    case MEMBER_ADD:
+        return raft_add(raft, request, raft_id, address, NULL);
+    case MEMBER_FOLLOW:
+        return raft_assign(raft, request, raft_id, RAFT_STANDBY, NULL);
+    case MEMBER_VOTE:
+        return raft_assign(raft, request, raft_id, RAFT_VOTER, NULL);
+    case MEMBER_REMOVE:
+        return raft_remove(raft, request, raft_id, NULL);
+    }
+    return RAFT_INVALID;
+}
+
+enum status consensus_change(struct consensus *consensus, enum member_change change,
+                             uint64_t raft_id)
+{
+    struct raft *raft = consensus->raft;
+    assert(raft_id != consensus->endpoint.identity.raft_id); /* a leader hands over first */
+    if (consensus->closing || consensus_role(consensus) != ROLE_LEADER || consensus->transferring ||
+        raft_transferee(raft) != 0) {
+        return STATUS_NOT_LEADER;
+    }
+    raft_index match = 0;
+    const bool behind = change == MEMBER_VOTE && (raft_match_index(raft, raft_id, &match) != 0 ||
+                                                  match != raft_last_index(raft));
+    if (raft->configuration_uncommitted_index != 0 || (behind && !MUTANT("votes-while-behind"))) {
+        return STATUS_AGAIN; /* raft would begin rounds of its own to bring it up to date */
+    }
+    const int error = change_submit(consensus, change, raft_id);
+    if (error == RAFT_NOTLEADER || error == RAFT_CANTCHANGE) {
+        return STATUS_AGAIN;
+    }
+    if (error != 0) {
+        /* The entry may be in the log or not, as with a proposal. */
+        fail_stop(EXIT_DISK, "raft", "changing the members failed: %s: %s", raft_strerror(error),
+                  raft_errmsg(raft));
+    }
+    return STATUS_OK;
+}

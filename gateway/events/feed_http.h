@@ -1,0 +1,16 @@
+/*
+ * GET /v1/events: the events as an unending answer, for curl and for a browser's EventSource. The
+ * URL says what event.subscribe would be told.
+ */
+#ifndef GATEWAY_FEED_HTTP_H
+#define GATEWAY_FEED_HTTP_H
+
+#include "gateway/session/session.h"
+
+/* Takes a request; the answer begins when the subscription does. */
+void stream_request(struct session *session, const struct http_message *request);
+
+/* The subscription's answer, as JSON: the stream begins, or is refused. */
+void stream_answer(struct session *session, struct text json);
+
+#endif

@@ -1,0 +1,270 @@
+/*
+ * account.get, and the lists of accounts, currencies, users, mandates, rules and totals.
+ */
+#include "base/check.h"
+#include "gateway/methods/method_table.h"
+
+#include <string.h>
+
+/* The id or prefix that the query is about; empty where none was given. */
+static void account_set(struct query *query, struct text id)
+{
+    assert(id.size <= ACCOUNT_ID_BYTES_MAX);
+    memcpy(query->account, id.data, id.size);
+    query->account_size = (uint8_t)id.size;
+}
+
+enum { GET_ID, GET_AT, GET_MIN_SEQ };
+
+static const struct field_spec get_specs[] = {
+    {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
+    {"at", TYPE_POINT, false, "as it was then; default: as it is"},
+    FIELDS_READ_MODE,
+};
+
+static const struct field_spec get_results[] = {FIELDS_ACCOUNT(false), FIELDS_POSITION};
+
+static enum code get_parse(const struct value *params, struct call *call, bool *immediate,
+                           struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields =
+        fields_read(params, get_specs, ARRAY_COUNT(get_specs), PARENT_NONE, failure);
+    struct text id = TEXT("");
+    call_set_query(call, QUERY_ACCOUNT_GET);
+    fields_account_id(&fields, GET_ID, &id);
+    fields_point(&fields, GET_AT, &call->query.to);
+    fields_read_mode(&fields, GET_MIN_SEQ, call);
+    account_set(&call->query, id);
+    call->kind = query_is_scan(&call->query) ? CALL_SCAN : CALL_READ;
+    return fields.code;
+}
+
+const struct method method_account_get = {
+    .name = "account.get",
+    .right = RIGHT_USER,
+    .summary = "One account with its balances",
+    .parse = get_parse,
+    .params = get_specs,
+    .params_count = ARRAY_COUNT(get_specs),
+    .results = get_results,
+    .results_count = ARRAY_COUNT(get_results),
+};
+
+/* ---- lists ---------------------------------------------------------------------------------- */
+
+enum { LIST_LIMIT, LIST_CURSOR, LIST_MIN_SEQ };
+
+static const struct field_spec list_specs[] = {
+    {"limit", TYPE_LIMIT, false, "rows of one answer; default 100"},
+    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    FIELDS_READ_MODE,
+};
+
+static enum code list_parse(const struct value *params, enum query_kind kind, struct call *call,
+                            struct failure *failure)
+{
+    struct fields fields =
+        fields_read(params, list_specs, ARRAY_COUNT(list_specs), PARENT_NONE, failure);
+    int64_t limit = LIST_ITEMS_DEFAULT;
+    call_set_query(call, kind);
+    fields_integer(&fields, LIST_LIMIT, 1, LIST_ITEMS_MAX, &limit);
+    fields_cursor(&fields, LIST_CURSOR, &call->query.cursor);
+    fields_read_mode(&fields, LIST_MIN_SEQ, call);
+    call->query.limit = (uint32_t)limit;
+    return fields.code;
+}
+
+enum { ACCOUNTS_PREFIX, ACCOUNTS_AT, ACCOUNTS_LIMIT, ACCOUNTS_CURSOR, ACCOUNTS_MIN_SEQ };
+
+static const struct field_spec account_list_specs[] = {
+    {"prefix", TYPE_ACCOUNT_ID, false, "only accounts whose ids begin so, in the order of ids"},
+    {"at", TYPE_POINT, false, "as they were then; default: as they are"},
+    {"limit", TYPE_LIMIT, false, "rows of one answer; default 100"},
+    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    FIELDS_READ_MODE,
+};
+
+static enum code account_list_parse(const struct value *params, struct call *call, bool *immediate,
+                                    struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields = fields_read(params, account_list_specs, ARRAY_COUNT(account_list_specs),
+                                       PARENT_NONE, failure);
+    struct text prefix = TEXT("");
+    int64_t limit = LIST_ITEMS_DEFAULT;
+    call_set_query(call, QUERY_ACCOUNT_LIST);
+    if (fields_has(&fields, ACCOUNTS_PREFIX) &&
+        !account_id_valid(value_text(fields.values[ACCOUNTS_PREFIX]))) {
+        fields_fail(&fields, ACCOUNTS_PREFIX, CODE_ID_INVALID,
+                    "must be how ids begin, without *: 1 to 64 characters of A-Z a-z 0-9 : . _ -");
+    }
+    fields_account_id(&fields, ACCOUNTS_PREFIX, &prefix);
+    fields_point(&fields, ACCOUNTS_AT, &call->query.to);
+    fields_integer(&fields, ACCOUNTS_LIMIT, 1, LIST_ITEMS_MAX, &limit);
+    fields_cursor(&fields, ACCOUNTS_CURSOR, &call->query.cursor);
+    fields_read_mode(&fields, ACCOUNTS_MIN_SEQ, call);
+    account_set(&call->query, prefix);
+    call->query.limit = (uint32_t)limit;
+    return fields.code;
+}
+
+static const struct field_spec account_list_results[] = {
+    {"accounts", TYPE_ARRAY, true, "accounts as account.get shows them, in order of opening"},
+    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    FIELDS_POSITION,
+};
+
+const struct method method_account_list = {
+    .name = "account.list",
+    .right = RIGHT_USER,
+    .summary = "All accounts, page by page",
+    .parse = account_list_parse,
+    .params = account_list_specs,
+    .params_count = ARRAY_COUNT(account_list_specs),
+    .results = account_list_results,
+    .results_count = ARRAY_COUNT(account_list_results),
+};
+
+static enum code currency_list_parse(const struct value *params, struct call *call, bool *immediate,
+                                     struct failure *failure)
+{
+    (void)immediate;
+    return list_parse(params, QUERY_CURRENCY_LIST, call, failure);
+}
+
+static const struct field_spec currency_list_results[] = {
+    {"currencies", TYPE_ARRAY, true,
+     "currencies with code, scale, accounts, created_seq, created_at"},
+    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    FIELDS_POSITION,
+};
+
+const struct method method_currency_list = {
+    .name = "currency.list",
+    .right = RIGHT_USER,
+    .summary = "All currencies, page by page",
+    .parse = currency_list_parse,
+    .params = list_specs,
+    .params_count = ARRAY_COUNT(list_specs),
+    .results = currency_list_results,
+    .results_count = ARRAY_COUNT(currency_list_results),
+};
+
+static enum code user_list_parse(const struct value *params, struct call *call, bool *immediate,
+                                 struct failure *failure)
+{
+    (void)immediate;
+    return list_parse(params, QUERY_USER_LIST, call, failure);
+}
+
+static const struct field_spec user_list_results[] = {
+    {"users", TYPE_ARRAY, true, "users as user.create shows them, in the order of their making"},
+    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    FIELDS_POSITION,
+};
+
+const struct method method_user_list = {
+    .name = "user.list",
+    .right = RIGHT_OPERATE,
+    .summary = "All users with their keys, page by page",
+    .parse = user_list_parse,
+    .params = list_specs,
+    .params_count = ARRAY_COUNT(list_specs),
+    .results = user_list_results,
+    .results_count = ARRAY_COUNT(user_list_results),
+};
+
+enum { MANDATES_HOLDER, MANDATES_LIMIT, MANDATES_CURSOR, MANDATES_MIN_SEQ };
+
+static const struct field_spec mandate_list_specs[] = {
+    {"holder", TYPE_USER, false, "only those that this user may pay by"},
+    {"limit", TYPE_LIMIT, false, "rows of one answer; default 100"},
+    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    FIELDS_READ_MODE,
+};
+
+static enum code mandate_list_parse(const struct value *params, struct call *call, bool *immediate,
+                                    struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields = fields_read(params, mandate_list_specs, ARRAY_COUNT(mandate_list_specs),
+                                       PARENT_NONE, failure);
+    struct text holder = TEXT("");
+    int64_t limit = LIST_ITEMS_DEFAULT;
+    call_set_query(call, QUERY_MANDATE_LIST);
+    fields_account_id(&fields, MANDATES_HOLDER, &holder);
+    fields_integer(&fields, MANDATES_LIMIT, 1, LIST_ITEMS_MAX, &limit);
+    fields_cursor(&fields, MANDATES_CURSOR, &call->query.cursor);
+    fields_read_mode(&fields, MANDATES_MIN_SEQ, call);
+    account_set(&call->query, holder);
+    call->query.limit = (uint32_t)limit;
+    return fields.code;
+}
+
+static const struct field_spec mandate_list_results[] = {
+    {"mandates", TYPE_ARRAY, true, "as mandate.create shows them, oldest first"},
+    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    FIELDS_POSITION,
+};
+
+const struct method method_mandate_list = {
+    .name = "mandate.list",
+    .right = RIGHT_USER,
+    .summary = "The mandates that have not ended, with what is left of each",
+    .parse = mandate_list_parse,
+    .params = mandate_list_specs,
+    .params_count = ARRAY_COUNT(mandate_list_specs),
+    .results = mandate_list_results,
+    .results_count = ARRAY_COUNT(mandate_list_results),
+};
+
+static enum code rule_list_parse(const struct value *params, struct call *call, bool *immediate,
+                                 struct failure *failure)
+{
+    (void)immediate;
+    return list_parse(params, QUERY_RULE_LIST, call, failure);
+}
+
+static const struct field_spec rule_list_results[] = {
+    {"rules", TYPE_ARRAY, true, "as rule.create shows them, oldest first"},
+    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    FIELDS_POSITION,
+};
+
+const struct method method_rule_list = {
+    .name = "rule.list",
+    .right = RIGHT_USER,
+    .summary = "The rules that have not ended",
+    .parse = rule_list_parse,
+    .params = list_specs,
+    .params_count = ARRAY_COUNT(list_specs),
+    .results = rule_list_results,
+    .results_count = ARRAY_COUNT(rule_list_results),
+};
+
+static enum code totals_parse(const struct value *params, struct call *call, bool *immediate,
+                              struct failure *failure)
+{
+    (void)immediate;
+    return list_parse(params, QUERY_TOTALS, call, failure);
+}
+
+static const struct field_spec totals_results[] = {
+    {"totals", TYPE_ARRAY, true,
+     "per currency: currency, scale, debits_posted, credits_posted, debits_held, credits_held, "
+     "accounts"},
+    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    FIELDS_POSITION,
+};
+
+const struct method method_ledger_totals = {
+    .name = "ledger.totals",
+    .right = RIGHT_OVERSEE,
+    .summary = "Sums over all accounts of each currency, page by page; debits equal credits",
+    .parse = totals_parse,
+    .params = list_specs,
+    .params_count = ARRAY_COUNT(list_specs),
+    .results = totals_results,
+    .results_count = ARRAY_COUNT(totals_results),
+};

@@ -1,0 +1,71 @@
+/*
+ * payment.approve and payment.reject: each asks for a step of the payment that it names.
+ */
+#include "base/check.h"
+#include "gateway/methods/method_table.h"
+
+static const struct field_spec step_specs[] = {
+    {"id", TYPE_UUID, true, "id of the payment that waits"},
+};
+
+static enum code step_parse(const struct value *params, struct call *call, bool *immediate,
+                            struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields =
+        fields_read(params, step_specs, ARRAY_COUNT(step_specs), PARENT_NONE, failure);
+    struct command command = {.kind = COMMAND_PAYMENT,
+                              .sender = call->sender,
+                              .payment = {.step = call->rpc.method == METHOD_PAYMENT_APPROVE
+                                                      ? STEP_APPROVE
+                                                      : STEP_REJECT}};
+    fields_uuid(&fields, 0, &command.payment.id);
+    if (fields.code != CODE_OK) {
+        return fields.code;
+    }
+    call->rpc.about.payment = command.payment.id;
+    call->kind = CALL_EXECUTE;
+    request_write_head(&call->request, REQUEST_SINGLE, 1);
+    command_write(&call->request, &command);
+    return CODE_OK;
+}
+
+static const struct field_spec approve_results[] = {
+    {"id", TYPE_UUID, true, "id of the payment"},
+    FIELDS_KIND,
+    {"status", TYPE_STRING, true, "posted; pending where it needs further approvals"},
+    FIELDS_POSITION,
+    {"replayed", TYPE_BOOLEAN, true, "this request changed nothing"},
+    {"balances", TYPE_ARRAY, true, "as of payment.create"},
+    {"legs", TYPE_ARRAY, false, "refund: per leg: debit, credit, amount, currency"},
+};
+
+const struct method method_payment_approve = {
+    .name = "payment.approve",
+    .right = RIGHT_USER,
+    .summary = "Approves a payment that waits; the last approval that it needs posts it",
+    .parse = step_parse,
+    .params = step_specs,
+    .params_count = ARRAY_COUNT(step_specs),
+    .results = approve_results,
+    .results_count = ARRAY_COUNT(approve_results),
+};
+
+static const struct field_spec reject_results[] = {
+    {"id", TYPE_UUID, true, "id of the payment"},
+    {"status", TYPE_STRING, true, "refused"},
+    FIELDS_POSITION,
+    {"replayed", TYPE_BOOLEAN, true, "it was refused before"},
+    {"error", TYPE_OBJECT, true, "what its sender is told from now on"},
+};
+
+const struct method method_payment_reject = {
+    .name = "payment.reject",
+    .right = RIGHT_USER,
+    .summary = "Refuses a payment that waits, and frees its money",
+    .parse = step_parse,
+    .params = step_specs,
+    .params_count = ARRAY_COUNT(step_specs),
+    .results = reject_results,
+    .results_count = ARRAY_COUNT(reject_results),
+};

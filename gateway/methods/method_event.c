@@ -1,0 +1,280 @@
+/*
+ * event.list: what happened in the ledger, one event for each seq; also as a long poll.
+ * event.subscribe and event.unsubscribe: the same, pushed.
+ */
+#include "base/check.h"
+#include "gateway/methods/method_table.h"
+#include "ledger/model/access.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    LIST_ACCOUNTS,
+    LIST_TYPES,
+    LIST_USER,
+    LIST_FROM,
+    LIST_TO,
+    LIST_ORDER,
+    LIST_WAIT,
+    LIST_LIMIT,
+    LIST_CURSOR,
+    LIST_MIN_SEQ
+};
+
+static const char *const orders[] = {"oldest", "newest", NULL};
+
+static const struct field_spec list_specs[] = {
+    {"accounts", TYPE_EVENT_ACCOUNTS, false,
+     "only events of these; a payment's are all that it names"},
+    {"types", TYPE_EVENT_TYPES, false, "only events of these types"},
+    {"user", TYPE_USER, false, "only what this user has sent"},
+    {"from", TYPE_POINT, false, "what came after it; default: from the beginning on"},
+    {"to", TYPE_POINT, false, "up to there; default: now"},
+    {"order", TYPE_CHOICE, false, "which come first; default oldest", .choices = orders},
+    {"wait", TYPE_BOOLEAN, false, "true: answer once there is an event, or after a few seconds"},
+    {"limit", TYPE_LIMIT, false, "events of one answer; default 100"},
+    {"cursor", TYPE_CURSOR, false, "of an earlier answer or an event: what came after it"},
+    FIELDS_READ_MODE,
+};
+
+/* ---- the filter ----------------------------------------------------------------------------- */
+
+static void accounts_read(struct fields *fields, uint32_t index, struct event_filter *filter)
+{
+    const struct value *list = fields->values[index];
+    for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {
+        const struct text pattern = value_text(one);
+        if (value_kind(one) != VALUE_STRING || !pattern_valid(pattern)) {
+            fields_fail(fields, index, CODE_ID_INVALID,
+                        "each is an account's id, or how many begin: \"customer:*\", with the * "
+                        "alone or after one of : . _ -");
+            return;
+        }
+        struct event_accounts *accounts = &filter->accounts[filter->accounts_count++];
+        memcpy(accounts->pattern, pattern.data, pattern.size);
+        accounts->size = (uint8_t)pattern.size;
+    }
+}
+
+static void types_read(struct fields *fields, uint32_t index, struct event_filter *filter)
+{
+    const struct value *list = fields->values[index];
+    for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {
+        const uint32_t type =
+            value_kind(one) == VALUE_STRING ? event_type_find(value_text(one)) : 0;
+        if (type == 0) {
+            char message[FAILURE_MESSAGE_BYTES_MAX];
+            const struct text name = value_text(one);
+            (void)snprintf(message, sizeof message,
+                           "there are no such events: %.*s; types are like payment.posted, "
+                           "payment.refused, account.opened",
+                           (int)(name.size < 48 ? name.size : 48), name.data);
+            fields_fail(fields, index, CODE_FIELD_INVALID, message);
+            return;
+        }
+        filter->types |= (u128)1 << type;
+    }
+}
+
+/* How many elements a list has, which must be 1 to so many; 0: it is not given. */
+static uint32_t list_count(struct fields *fields, uint32_t index, uint32_t count_max)
+{
+    if (fields->code != CODE_OK || !fields_has(fields, index)) {
+        return 0;
+    }
+    const struct value *list = fields->values[index];
+    const uint32_t count = value_kind(list) == VALUE_ARRAY ? value_count(list) : 0;
+    if (count < 1 || count > count_max) {
+        char message[64];
+        (void)snprintf(message, sizeof message, "must be an array of 1 to %u strings", count_max);
+        fields_fail(fields, index, CODE_FIELD_INVALID, message);
+        return 0;
+    }
+    return count;
+}
+
+static void filter_read(struct fields *fields, uint32_t accounts, uint32_t types, uint32_t user,
+                        struct call *call)
+{
+    const uint32_t accounts_count = list_count(fields, accounts, EVENT_ACCOUNTS_MAX);
+    const uint32_t types_count = list_count(fields, types, EVENT_TYPES_MAX);
+    call->query.filters = &call->filter;
+    call->query.filters_count = 1;
+    struct event_filter *filter =
+        calloc(1, sizeof *filter + accounts_count * sizeof filter->accounts[0]);
+    if (filter == NULL) {
+        fields_fail(fields, accounts, CODE_OVERLOADED, NULL);
+        return;
+    }
+    call->filter = filter;
+    if (accounts_count > 0) {
+        accounts_read(fields, accounts, filter);
+    }
+    if (types_count > 0) {
+        types_read(fields, types, filter);
+    }
+    struct text id = TEXT("");
+    fields_account_id(fields, user, &id);
+    memcpy(filter->user.id, id.data, id.size);
+}
+
+/* ---- event.list ----------------------------------------------------------------------------- */
+
+static void cursor_read(struct fields *fields, uint32_t index, struct query *query)
+{
+    if (fields->code != CODE_OK || !fields_has(fields, index)) {
+        return;
+    }
+    const struct value *value = fields->values[index];
+    query->has_after =
+        value_kind(value) == VALUE_STRING && event_cursor_parse(value_text(value), &query->after);
+    if (!query->has_after) {
+        fields_fail(fields, index, CODE_CURSOR_INVALID, NULL);
+    }
+}
+
+/* Who waits, waits for what is yet to come. */
+static void wait_read(struct fields *fields, struct call *call)
+{
+    fields_boolean(fields, LIST_WAIT, &call->rpc.waits);
+    if (call->rpc.waits && (!call->query.oldest_first || call->query.to.kind != POINT_NOW)) {
+        fields_fail(fields, LIST_WAIT, CODE_FIELDS_EXCLUSIVE,
+                    "wait excludes to, and the newest first");
+    }
+    call->query.live = call->rpc.waits;
+    call->query.until_seq = SEQ_MAX;
+}
+
+/* What this node does not have yet is waited for. */
+static void seq_wait(struct call *call)
+{
+    const struct query *query = &call->query;
+    const uint64_t seq = query->has_after                ? query->after.seq
+                         : query->from.kind == POINT_SEQ ? query->from.seq
+                                                         : 0;
+    if (call->read_mode != READ_STALE && call->min_seq < seq) {
+        call->min_seq = seq;
+    }
+}
+
+static enum code list_parse(const struct value *params, struct call *call, bool *immediate,
+                            struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields =
+        fields_read(params, list_specs, ARRAY_COUNT(list_specs), PARENT_NONE, failure);
+    int64_t limit = LIST_ITEMS_DEFAULT;
+    uint32_t order = 0;
+    call_set_query(call, QUERY_EVENT_LIST);
+    struct query *query = &call->query;
+    filter_read(&fields, LIST_ACCOUNTS, LIST_TYPES, LIST_USER, call);
+    fields_point(&fields, LIST_FROM, &query->from);
+    fields_point(&fields, LIST_TO, &query->to);
+    fields_choice(&fields, LIST_ORDER, &order);
+    query->oldest_first = order == 0;
+    wait_read(&fields, call);
+    fields_integer(&fields, LIST_LIMIT, 1, LIST_ITEMS_MAX, &limit);
+    query->limit = (uint32_t)limit;
+    cursor_read(&fields, LIST_CURSOR, query);
+    fields_read_mode(&fields, LIST_MIN_SEQ, call);
+    seq_wait(call);
+    return fields.code;
+}
+
+static const struct field_spec list_results[] = {
+    {"events", TYPE_ARRAY, true, "per event: cursor, type, seq, term, time, and what it is about"},
+    {"cursor", TYPE_CURSOR, true,
+     "where the next answer goes on; null: the newest first, and done"},
+    {"end", TYPE_BOOLEAN, true, "true: that was all so far"},
+    FIELDS_POSITION,
+};
+
+const struct method method_event_list = {
+    .name = "event.list",
+    .summary = "What happened, one event for each seq",
+    .right = RIGHT_USER,
+    .parse = list_parse,
+    .params = list_specs,
+    .params_count = ARRAY_COUNT(list_specs),
+    .results = list_results,
+    .results_count = ARRAY_COUNT(list_results),
+};
+
+/* ---- event.subscribe, event.unsubscribe ----------------------------------------------------- */
+
+enum { FOLLOW_ACCOUNTS, FOLLOW_TYPES, FOLLOW_USER, FOLLOW_FROM, FOLLOW_CURSOR };
+
+static const struct field_spec follow_specs[] = {
+    {"accounts", TYPE_EVENT_ACCOUNTS, false, "as event.list has it"},
+    {"types", TYPE_EVENT_TYPES, false, "only events of these types"},
+    {"user", TYPE_USER, false, "only what this user has sent"},
+    {"from", TYPE_POINT, false, "what came after it; default: what comes from now on"},
+    {"cursor", TYPE_CURSOR, false, "of the last event that you have; goes before from"},
+};
+
+static enum code subscribe_parse(const struct value *params, struct call *call, bool *immediate,
+                                 struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields =
+        fields_read(params, follow_specs, ARRAY_COUNT(follow_specs), PARENT_NONE, failure);
+    call_set_query(call, QUERY_EVENT_LIST);
+    filter_read(&fields, FOLLOW_ACCOUNTS, FOLLOW_TYPES, FOLLOW_USER, call);
+    fields_point(&fields, FOLLOW_FROM, &call->query.from);
+    cursor_read(&fields, FOLLOW_CURSOR, &call->query);
+    call->query.oldest_first = true;
+    call->query.live = true;
+    call->query.begin_only = true;
+    seq_wait(call);
+    return fields.code;
+}
+
+static const struct field_spec subscribe_results[] = {
+    {"subscription", TYPE_INTEGER, true, "its number, in each of its notifications"},
+    {"cursor", TYPE_CURSOR, true, "behind which it begins"},
+};
+
+const struct method method_event_subscribe = {
+    .name = "event.subscribe",
+    .summary = "Events as they come, as notifications; over a WebSocket",
+    .right = RIGHT_USER,
+    .parse = subscribe_parse,
+    .params = follow_specs,
+    .params_count = ARRAY_COUNT(follow_specs),
+    .results = subscribe_results,
+    .results_count = ARRAY_COUNT(subscribe_results),
+};
+
+static const struct field_spec unsubscribe_specs[] = {
+    {"subscription", TYPE_INTEGER, true, "the number that event.subscribe gave"},
+};
+
+static enum code unsubscribe_parse(const struct value *params, struct call *call, bool *immediate,
+                                   struct failure *failure)
+{
+    int64_t number = 0;
+    struct fields fields = fields_read(params, unsubscribe_specs, ARRAY_COUNT(unsubscribe_specs),
+                                       PARENT_NONE, failure);
+    fields_integer(&fields, 0, 1, UINT32_MAX, &number);
+    call->rpc.subscription = (uint32_t)number;
+    *immediate = true;
+    return fields.code;
+}
+
+static const struct field_spec unsubscribe_results[] = {
+    {"subscription", TYPE_INTEGER, true, "which one has ended"},
+    {"cursor", TYPE_CURSOR, true, "how far it came"},
+};
+
+const struct method method_event_unsubscribe = {
+    .name = "event.unsubscribe",
+    .summary = "Ends a subscription of this connection",
+    .right = RIGHT_USER,
+    .parse = unsubscribe_parse,
+    .params = unsubscribe_specs,
+    .params_count = ARRAY_COUNT(unsubscribe_specs),
+    .results = unsubscribe_results,
+    .results_count = ARRAY_COUNT(unsubscribe_results),
+};

@@ -1,0 +1,166 @@
+/*
+ * ledger.info, ledger.digest, cluster.status, cluster.clock, rpc.discover: questions about the
+ * whole.
+ */
+#include "base/check.h"
+#include "gateway/methods/method_table.h"
+
+enum { READ_MIN_SEQ_INDEX = 0 };
+
+static const struct field_spec read_specs[] = {FIELDS_READ_MODE};
+
+static enum code read_parse(const struct value *params, enum query_kind kind, struct call *call,
+                            struct failure *failure)
+{
+    struct fields fields =
+        fields_read(params, read_specs, ARRAY_COUNT(read_specs), PARENT_NONE, failure);
+    call_set_query(call, kind);
+    fields_read_mode(&fields, READ_MIN_SEQ_INDEX, call);
+    return fields.code;
+}
+
+static enum code info_parse(const struct value *params, struct call *call, bool *immediate,
+                            struct failure *failure)
+{
+    (void)immediate;
+    return read_parse(params, QUERY_INFO, call, failure);
+}
+
+static const struct field_spec info_results[] = {
+    {"accounts", TYPE_INTEGER, true, "accounts opened"},
+    {"payments", TYPE_INTEGER, true, "payments recorded, refused ones included"},
+    {"currencies", TYPE_INTEGER, true, "currencies created"},
+    {"digest", TYPE_DIGEST, true, "digest of the state at seq"},
+    FIELDS_POSITION,
+};
+
+const struct method method_ledger_info = {
+    .name = "ledger.info",
+    .right = RIGHT_OVERSEE,
+    .summary = "Counts of what the ledger holds",
+    .parse = info_parse,
+    .params = read_specs,
+    .params_count = ARRAY_COUNT(read_specs),
+    .results = info_results,
+    .results_count = ARRAY_COUNT(info_results),
+};
+
+static enum code digest_ask_parse(const struct value *params, struct call *call, bool *immediate,
+                                  struct failure *failure)
+{
+    (void)immediate;
+    return read_parse(params, QUERY_DIGEST, call, failure);
+}
+
+static const struct field_spec digest_results[] = {
+    {"digest", TYPE_DIGEST, true, "the asked node's own digest of the state at seq"},
+    FIELDS_POSITION,
+};
+
+const struct method method_ledger_digest = {
+    .name = "ledger.digest",
+    .right = RIGHT_OVERSEE,
+    .summary = "The asked node's digest; equal on all nodes at the same seq",
+    .parse = digest_ask_parse,
+    .params = read_specs,
+    .params_count = ARRAY_COUNT(read_specs),
+    .results = digest_results,
+    .results_count = ARRAY_COUNT(digest_results),
+};
+
+/* ---- answered without a call ---------------------------------------------------------------- */
+
+static enum code nothing_parse(const struct value *params, struct call *call, bool *immediate,
+                               struct failure *failure)
+{
+    (void)call;
+    struct fields fields = fields_read(params, NULL, 0, PARENT_NONE, failure);
+    *immediate = true;
+    return fields.code;
+}
+
+static const struct field_spec status_results[] = {
+    {"cluster", TYPE_STRING, true, "name of the cluster"},
+    {"cluster_id", TYPE_DIGEST, true, "id of the cluster"},
+    {"version", TYPE_STRING, true, "of the asked node's program"},
+    {"level", TYPE_INTEGER, true, "of the ledger: which rules and methods it has"},
+    {"level_known", TYPE_INTEGER, true, "the highest level that the asked node's program runs"},
+    {"node", TYPE_INTEGER, true, "the asked node"},
+    {"leader", TYPE_INTEGER_NULL, true, "the leader it knows; null: none"},
+    {"term", TYPE_INTEGER, true, "the term of that leader"},
+    {"ready", TYPE_BOOLEAN, true, "the asked node can serve"},
+    {"reason", TYPE_STRING, true, "why it is not ready; empty where it is"},
+    {"summary", TYPE_STRING, true, "do payments go on, and how many nodes may fail"},
+    {"payments_accepted", TYPE_BOOLEAN, true, "the cluster takes payments"},
+    {"members", TYPE_INTEGER, true, "nodes that vote"},
+    {"up", TYPE_INTEGER, true, "of them those that do"},
+    {"spare", TYPE_INTEGER, true, "so many may fail, and payments go on"},
+    {"closed", TYPE_BOOLEAN, true, "nobody may do anything without a key"},
+    {"problems", TYPE_ARRAY, true, "each: code, node, severity, since, over, text, help"},
+    {"errors_last_minute", TYPE_OBJECT, true, "requests not served: all, overloaded, unknown"},
+    {"nodes", TYPE_ARRAY, true,
+     "per node: id, role, term, seq, index, digest, votes, reachable, clock_offset_ns, client, "
+     "version, level_known, heard, behind_seconds, disk_free_bytes, memory_bytes, "
+     "memory_limit_bytes, "
+     "certificate_ends, started, counters"},
+    {"counters", TYPE_OBJECT, true, "counters of the asked node"},
+};
+
+const struct method method_cluster_status = {
+    .name = "cluster.status",
+    .right = RIGHT_OVERSEE,
+    .summary = "The cluster as the asked node sees it",
+    .parse = nothing_parse,
+    .results = status_results,
+    .results_count = ARRAY_COUNT(status_results),
+};
+
+static const struct field_spec clock_specs[] = {
+    {"set", TYPE_BOOLEAN, false, "true: the ledger's clock may jump to that of a majority"},
+};
+
+static enum code clock_parse(const struct value *params, struct call *call, bool *immediate,
+                             struct failure *failure)
+{
+    (void)call;
+    struct fields fields =
+        fields_read(params, clock_specs, ARRAY_COUNT(clock_specs), PARENT_NONE, failure);
+    fields_boolean(&fields, 0, &call->rpc.clock_set);
+    *immediate = true;
+    return fields.code;
+}
+
+static const struct field_spec clock_results[] = {
+    {"state", TYPE_STRING, true, "none, sure, held or guess"},
+    {"time", TYPE_TIME_NULL, true, "what the ledger's clock shows; null: there is none yet"},
+    {"ahead_ms", TYPE_INTEGER, true, "by how much the ledger's last time is later than that"},
+    {"refused_ms", TYPE_INTEGER, true, "a majority's clocks are that much later, and refused"},
+    {"nodes", TYPE_ARRAY, true, "per node: id, reachable, offset_ms: its clock less the ledger's"},
+};
+
+const struct method method_cluster_clock = {
+    .name = "cluster.clock",
+    .right = RIGHT_OPERATE,
+    .summary = "The ledger's clock, and how far each node's is from it",
+    .parse = clock_parse,
+    .params = clock_specs,
+    .params_count = ARRAY_COUNT(clock_specs),
+    .results = clock_results,
+    .results_count = ARRAY_COUNT(clock_results),
+};
+
+static const struct field_spec discover_results[] = {
+    {"openrpc", TYPE_STRING, true, "version of the OpenRPC specification"},
+    {"info", TYPE_OBJECT, true, "title and version"},
+    {"methods", TYPE_ARRAY, true, "all methods with their params and results"},
+    {"components", TYPE_OBJECT, true, "schemas and errors"},
+};
+
+const struct method method_rpc_discover = {
+    .name = "rpc.discover",
+    .right = RIGHT_ANYBODY,
+    .summary = "This document",
+    .parse = nothing_parse,
+    .results = discover_results,
+    .results_count = ARRAY_COUNT(discover_results),
+};

@@ -1,0 +1,44 @@
+/*
+ * session.login: who asks on a WebSocket from now on. For browsers, which can send no key with the
+ * handshake.
+ */
+#include "base/check.h"
+#include "base/crypto/key.h"
+#include "gateway/methods/method_table.h"
+
+enum { LOGIN_KEY };
+
+static const struct field_spec login_specs[] = {
+    {"key", TYPE_STRING, true, "a key, as it was printed when it was made"},
+};
+
+static enum code login_parse(const struct value *params, struct call *call, bool *immediate,
+                             struct failure *failure)
+{
+    struct fields fields =
+        fields_read(params, login_specs, ARRAY_COUNT(login_specs), PARENT_NONE, failure);
+    struct text key = TEXT("");
+    fields_string(&fields, LOGIN_KEY, LOGIN_KEY_BYTES, &key);
+    if (fields.code == CODE_OK && !key_fingerprint(key, &call->rpc.fingerprint)) {
+        fields_fail(&fields, LOGIN_KEY, CODE_KEY_UNKNOWN, "a key is plk1_ and 43 characters");
+    }
+    *immediate = true;
+    return fields.code;
+}
+
+static const struct field_spec login_results[] = {
+    {"user", TYPE_STRING, true, "whose key it is"},
+    {"role", TYPE_STRING, true, "read, pay, operate or admin"},
+    {"key_number", TYPE_INTEGER, false, "for key.end; the configuration's key has none"},
+};
+
+const struct method method_session_login = {
+    .name = "session.login",
+    .right = RIGHT_ANYBODY,
+    .summary = "Who asks on this WebSocket from now on",
+    .parse = login_parse,
+    .params = login_specs,
+    .params_count = ARRAY_COUNT(login_specs),
+    .results = login_results,
+    .results_count = ARRAY_COUNT(login_results),
+};

@@ -1,0 +1,404 @@
+/*
+ * One payment as JSON, for payment.create and payment.batch; payment.get and payment.list.
+ */
+#include "base/check.h"
+#include "gateway/methods/method_table.h"
+
+#include <string.h>
+
+/* Places in the rows of payment.create (ledger/commands.c). */
+enum {
+    PAYMENT_ID,
+    PAYMENT_DEBIT,
+    PAYMENT_CREDIT,
+    PAYMENT_AMOUNT,
+    PAYMENT_CURRENCY,
+    PAYMENT_LEGS,
+    PAYMENT_REFUND = 10,
+    PAYMENT_AMOUNTS = 11,
+    PAYMENT_HOLD_SECONDS = 12,
+    PAYMENT_CAPTURE = 13,
+    PAYMENT_RELEASE = 14,
+    PAYMENT_FORCE = 15
+};
+
+/* ---- one payment ---------------------------------------------------------------------------- */
+
+/* What follows another payment has that one's legs: of them it may name the amounts. */
+static void follower_check(struct fields *fields)
+{
+    static const uint32_t others[] = {PAYMENT_DEBIT, PAYMENT_CREDIT, PAYMENT_CURRENCY, PAYMENT_LEGS,
+                                      PAYMENT_HOLD_SECONDS};
+    static const uint32_t kinds[] = {PAYMENT_REFUND, PAYMENT_CAPTURE, PAYMENT_RELEASE};
+    uint32_t given = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        given += fields_has(fields, kinds[i]) ? 1 : 0;
+        if (fields_has(fields, kinds[i]) && value_kind(fields->values[kinds[i]]) == VALUE_BOOLEAN) {
+            fields_fail(fields, kinds[i], CODE_ID_INVALID,
+                        "must be the id of an earlier payment; a hold is made with hold_seconds");
+        }
+        if (given > 1) {
+            fields_fail(fields, kinds[i], CODE_FIELDS_EXCLUSIVE,
+                        "refund, capture and release exclude each other");
+        }
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        if (fields_has(fields, others[i])) {
+            fields_fail(fields, others[i], CODE_FIELDS_EXCLUSIVE,
+                        "it goes between the accounts of its original");
+        }
+    }
+    if (fields_has(fields, PAYMENT_AMOUNT) && fields_has(fields, PAYMENT_AMOUNTS)) {
+        fields_fail(fields, PAYMENT_AMOUNTS, CODE_FIELDS_EXCLUSIVE, "amounts exclude amount");
+    }
+    if (fields_has(fields, PAYMENT_RELEASE) &&
+        (fields_has(fields, PAYMENT_AMOUNT) || fields_has(fields, PAYMENT_AMOUNTS))) {
+        fields_fail(fields, PAYMENT_RELEASE, CODE_FIELDS_EXCLUSIVE, "a release gives all back");
+    }
+}
+
+/* Before it is read as any integer, whose bounds would mislead. */
+static void hold_check(struct fields *fields)
+{
+    int64_t seconds = 0;
+    if (fields_has(fields, PAYMENT_HOLD_SECONDS) &&
+        (!value_integer(fields->values[PAYMENT_HOLD_SECONDS], &seconds) || seconds < 1 ||
+         seconds > HOLD_SECONDS_MAX)) {
+        fields_fail(fields, PAYMENT_HOLD_SECONDS, CODE_FIELD_INVALID,
+                    "must be an integer from 1 to 34560000 (400 days)");
+    }
+}
+
+/* Either legs or the short form, whole. */
+static void form_check(struct fields *fields)
+{
+    static const uint32_t shorts[] = {PAYMENT_DEBIT, PAYMENT_CREDIT, PAYMENT_AMOUNT};
+    if (fields->code != CODE_OK) {
+        return;
+    }
+    if (fields_has(fields, PAYMENT_FORCE) && !fields_has(fields, PAYMENT_REFUND)) {
+        fields_fail(fields, PAYMENT_FORCE, CODE_FIELDS_EXCLUSIVE, "force comes with refund");
+    }
+    if (fields_has(fields, PAYMENT_REFUND) || fields_has(fields, PAYMENT_CAPTURE) ||
+        fields_has(fields, PAYMENT_RELEASE)) {
+        follower_check(fields);
+        return;
+    }
+    if (fields_has(fields, PAYMENT_AMOUNTS)) {
+        fields_fail(fields, PAYMENT_AMOUNTS, CODE_FIELDS_EXCLUSIVE,
+                    "amounts come with refund or capture");
+        return;
+    }
+    if (!fields_has(fields, PAYMENT_LEGS)) {
+        for (size_t i = 0; i < ARRAY_COUNT(shorts); i++) {
+            if (!fields_has(fields, shorts[i])) {
+                fields_fail(fields, shorts[i], CODE_MISSING_FIELD, NULL);
+            }
+        }
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(shorts); i++) {
+        if (fields_has(fields, shorts[i])) {
+            fields_fail(fields, PAYMENT_LEGS, CODE_FIELDS_EXCLUSIVE,
+                        "legs exclude debit, credit and amount");
+        }
+    }
+    if (fields_has(fields, PAYMENT_CURRENCY)) {
+        fields_fail(fields, PAYMENT_CURRENCY, CODE_FIELDS_EXCLUSIVE,
+                    "with legs the currency stands in each leg");
+    }
+}
+
+static enum code leg_parse(const struct value *object, struct parent parent, struct leg *leg,
+                           struct failure *failure)
+{
+    struct fields fields = fields_read(object, leg_fields, LEG_FIELDS, parent, failure);
+    fields_fill(&fields, leg);
+    return fields.code;
+}
+
+static void legs_parse(struct fields *fields, struct payment *payment)
+{
+    if (fields->code != CODE_OK) {
+        return;
+    }
+    const struct value *legs = fields->values[PAYMENT_LEGS];
+    if (value_kind(legs) != VALUE_ARRAY) {
+        fields_fail(fields, PAYMENT_LEGS, CODE_FIELD_INVALID, "must be an array");
+        return;
+    }
+    uint32_t count = value_count(legs);
+    if (count == 0 || count > LEGS_MAX) {
+        fields_fail(fields, PAYMENT_LEGS, CODE_TOO_MANY_LEGS, NULL);
+        return;
+    }
+    struct parent parent = fields->parent;
+    payment->legs_count = count;
+    parent.leg = 0;
+    for (const struct value *v = value_first(legs); v != NULL; v = value_next(v)) {
+        fields->code = leg_parse(v, parent, &payment->legs[parent.leg], fields->failure);
+        if (fields->code != CODE_OK) {
+            return;
+        }
+        parent.leg++;
+    }
+}
+
+/* The amounts of a payment that follows another one: one, one for each leg, or none. */
+static void amounts_parse(struct fields *fields, struct payment *payment)
+{
+    payment->short_form = fields_has(fields, PAYMENT_AMOUNT);
+    payment->has_amounts = payment->short_form || fields_has(fields, PAYMENT_AMOUNTS);
+    payment->has_legs = false;
+    payment->legs_count = payment->short_form ? 1 : 0;
+    if (fields->code != CODE_OK || !fields_has(fields, PAYMENT_AMOUNTS)) {
+        return;
+    }
+    const struct value *amounts = fields->values[PAYMENT_AMOUNTS];
+    const uint32_t count = value_kind(amounts) == VALUE_ARRAY ? value_count(amounts) : 0;
+    if (count == 0 || count > LEGS_MAX) {
+        fields_fail(fields, PAYMENT_AMOUNTS, CODE_FIELD_INVALID,
+                    "must be an array with a string for each leg of the original");
+        return;
+    }
+    u128 any = 0;
+    for (const struct value *v = value_first(amounts); v != NULL; v = value_next(v)) {
+        u128 *amount = &payment->legs[payment->legs_count].amount;
+        *amount = 0;
+        const enum code code = amount_read(v, amount);
+        if (code != CODE_OK && code != CODE_AMOUNT_ZERO) {
+            fields_fail(fields, PAYMENT_AMOUNTS, code, NULL);
+            return;
+        }
+        any |= *amount;
+        payment->legs_count++;
+    }
+    if (any == 0) {
+        fields_fail(fields, PAYMENT_AMOUNTS, CODE_AMOUNT_ZERO, "not all amounts may be zero");
+    }
+}
+
+enum code payment_parse(const struct value *object, int32_t item, char metadata[METADATA_BYTES_MAX],
+                        struct payment *payment, struct failure *failure)
+{
+    const struct command_row *row = command_row(COMMAND_PAYMENT);
+    struct fields fields = fields_read(object, row->fields, row->fields_count,
+                                       (struct parent){.item = item, .leg = -1}, failure);
+    assert(row->fields[PAYMENT_LEGS].type == TYPE_LEGS);
+    fields.metadata_room = metadata;
+    form_check(&fields);
+    hold_check(&fields);
+    payment->kind = KIND_PLAIN;
+    payment->step = STEP_NONE;
+    fields_fill(&fields, payment);
+    if (fields.code != CODE_OK) {
+        return fields.code; /* not all of the payment was filled in */
+    }
+    if (payment_follows(payment)) {
+        amounts_parse(&fields, payment);
+        return fields.code;
+    }
+    payment->short_form = !fields_has(&fields, PAYMENT_LEGS);
+    payment->legs_count = 1;
+    if (!payment->short_form) {
+        legs_parse(&fields, payment);
+    }
+    return fields.code;
+}
+
+/* ---- payment.get ---------------------------------------------------------------------------- */
+
+enum { GET_ID, GET_REFERENCE, GET_MIN_SEQ };
+
+static const struct field_spec get_specs[] = {
+    {"id", TYPE_UUID, false, "id of the payment"},
+    {"reference", TYPE_REFERENCE, false, "instead of the id: of the posted payment that has it"},
+    FIELDS_READ_MODE,
+};
+
+static const struct field_spec get_results[] = {
+    {"id", TYPE_UUID, true, "id of the payment"},
+    FIELDS_KIND,
+    {"original_reference", TYPE_REFERENCE, false,
+     "that of the original; of a capture's, the hold's"},
+    {"status", TYPE_STRING, true,
+     "posted, refused or pending; of a hold: held, captured, released, expired"},
+    FIELDS_POSITION,
+    {"legs", TYPE_ARRAY, true,
+     "per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, "
+     "debit_entry, credit_entry; where there is any: refunded, or captured of a hold"},
+    {"by", TYPE_USER, false, "who sent it; told to him and to who sees all"},
+    {"balances", TYPE_ARRAY, false, "posted: per account: account, posted"},
+    {"error", TYPE_OBJECT, false, "refused: the recorded error"},
+    {"valid_until", TYPE_TIME, false, "as given"},
+    {"effective_at", TYPE_TIME, false, "as given"},
+    {"reference", TYPE_REFERENCE, false, "as given"},
+    {"metadata", TYPE_METADATA, false, "as given"},
+};
+
+static enum code get_parse(const struct value *params, struct call *call, bool *immediate,
+                           struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields =
+        fields_read(params, get_specs, ARRAY_COUNT(get_specs), PARENT_NONE, failure);
+    struct text reference = TEXT("");
+    call_set_query(call, QUERY_PAYMENT_GET);
+    if (fields_has(&fields, GET_ID) == fields_has(&fields, GET_REFERENCE)) {
+        const bool both = fields_has(&fields, GET_ID);
+        fields_fail(&fields, both ? GET_REFERENCE : GET_ID,
+                    both ? CODE_FIELDS_EXCLUSIVE : CODE_MISSING_FIELD,
+                    both ? "id and reference exclude each other" : NULL);
+    }
+    fields_uuid(&fields, GET_ID, &call->query.id);
+    fields_string(&fields, GET_REFERENCE, REFERENCE_BYTES_MAX, &reference);
+    memcpy(call->query.reference, reference.data, reference.size);
+    call->query.reference_size = (uint8_t)reference.size;
+    fields_read_mode(&fields, GET_MIN_SEQ, call);
+    return fields.code;
+}
+
+const struct method method_payment_get = {
+    .name = "payment.get",
+    .right = RIGHT_USER,
+    .summary = "One payment, posted or refused",
+    .parse = get_parse,
+    .params = get_specs,
+    .params_count = ARRAY_COUNT(get_specs),
+    .results = get_results,
+    .results_count = ARRAY_COUNT(get_results),
+};
+
+/* ---- payment.list --------------------------------------------------------------------------- */
+
+enum {
+    LIST_ACCOUNT,
+    LIST_ORIGINAL,
+    LIST_STATUS,
+    LIST_PREFIX,
+    LIST_FROM,
+    LIST_TO,
+    LIST_ORDER,
+    LIST_PARTY,
+    LIST_LIMIT,
+    LIST_CURSOR,
+    LIST_MIN_SEQ
+};
+
+static const char *const orders[] = {"newest", "oldest", NULL};
+static const char *const statuses[] = {"held", "pending", NULL};
+
+static const struct field_spec list_specs[] = {
+    {"account", TYPE_ACCOUNT_ID, false, "whose history; or original, status, prefix"},
+    {"original", TYPE_UUID, false, "what followed this payment, newest first"},
+    {"status", TYPE_CHOICE, false,
+     "open holds, or what waits for approval; what ends next comes first", .choices = statuses},
+    {"prefix", TYPE_STRING, false, "all whose ids begin so, in the order of ids"},
+    {"from", TYPE_POINT, false, "what came after it; default: from the opening on"},
+    {"to", TYPE_POINT, false, "up to there; default: now"},
+    {"order", TYPE_CHOICE, false, "which come first; default newest", .choices = orders},
+    {"party", TYPE_ACCOUNT_ID, false, "with status: only those from or to this account"},
+    {"limit", TYPE_LIMIT, false, "payments of one answer; default 100"},
+    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    FIELDS_READ_MODE,
+};
+
+/* One field says which payments; only an account's have a span and an order to choose. */
+static enum query_kind list_kind(struct fields *fields)
+{
+    static const enum query_kind kinds[] = {[LIST_ACCOUNT] = QUERY_PAYMENT_LIST,
+                                            [LIST_ORIGINAL] = QUERY_FOLLOWER_LIST,
+                                            [LIST_STATUS] = QUERY_HOLD_LIST,
+                                            [LIST_PREFIX] = QUERY_ID_LIST};
+    uint32_t which = LIST_FROM;
+    for (uint32_t i = LIST_ACCOUNT; i <= LIST_PREFIX; i++) {
+        if (fields_has(fields, i) && which != LIST_FROM) {
+            fields_fail(fields, i, CODE_FIELDS_EXCLUSIVE,
+                        i == LIST_STATUS && which == LIST_ACCOUNT
+                            ? "goes with party, not with account"
+                            : "account, original, status and prefix exclude each other");
+        } else if (fields_has(fields, i)) {
+            which = i;
+        }
+    }
+    if (which == LIST_FROM) {
+        fields_fail(fields, LIST_ACCOUNT, CODE_MISSING_FIELD,
+                    "account, original, status or prefix is missing");
+        return QUERY_PAYMENT_LIST;
+    }
+    for (uint32_t i = LIST_FROM; i <= LIST_ORDER && which != LIST_ACCOUNT; i++) {
+        if (fields_has(fields, i)) {
+            fields_fail(fields, i, CODE_FIELDS_EXCLUSIVE, "from, to and order go with account");
+        }
+    }
+    if (fields_has(fields, LIST_PARTY) && which != LIST_STATUS) {
+        fields_fail(fields, LIST_PARTY, CODE_FIELDS_EXCLUSIVE, "party goes with status");
+    }
+    return kinds[which];
+}
+
+/* The span of the ids that begin so. */
+static void prefix_read(struct fields *fields, struct query *query)
+{
+    struct text prefix = TEXT("");
+    fields_string(fields, LIST_PREFIX, UUID_TEXT_BYTES - 1, &prefix);
+    if (prefix.size > 0 && !uuid_span(prefix, &query->id, &query->id_last)) {
+        fields_fail(fields, LIST_PREFIX, CODE_ID_INVALID, "no UUID begins so");
+    }
+}
+
+static enum code list_parse(const struct value *params, struct call *call, bool *immediate,
+                            struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields =
+        fields_read(params, list_specs, ARRAY_COUNT(list_specs), PARENT_NONE, failure);
+    struct text account = TEXT("");
+    int64_t limit = LIST_ITEMS_DEFAULT;
+    uint32_t order = 0;
+    uint32_t status = 0;
+    call_set_query(call, list_kind(&fields));
+    fields_account_id(&fields, LIST_ACCOUNT, &account);
+    fields_account_id(&fields, LIST_PARTY, &account);
+    fields_uuid(&fields, LIST_ORIGINAL, &call->query.id);
+    fields_choice(&fields, LIST_STATUS, &status);
+    call->query.pending = status == 1;
+    prefix_read(&fields, &call->query);
+    fields_point(&fields, LIST_FROM, &call->query.from);
+    fields_point(&fields, LIST_TO, &call->query.to);
+    fields_choice(&fields, LIST_ORDER, &order);
+    call->query.oldest_first = order == 1;
+    fields_integer(&fields, LIST_LIMIT, 1, LIST_ITEMS_MAX, &limit);
+    fields_read_mode(&fields, LIST_MIN_SEQ, call);
+    if (call->query.kind == QUERY_PAYMENT_LIST) {
+        fields_span_cursor(&fields, LIST_CURSOR, call);
+    } else {
+        fields_cursor(&fields, LIST_CURSOR, &call->query.cursor);
+    }
+    if (fields.code != CODE_OK) {
+        return fields.code;
+    }
+    assert(account.size <= ACCOUNT_ID_BYTES_MAX);
+    memcpy(call->query.account, account.data, account.size);
+    call->query.account_size = (uint8_t)account.size;
+    call->query.limit = (uint32_t)limit;
+    return CODE_OK;
+}
+
+static const struct field_spec list_results[] = {
+    {"payments", TYPE_ARRAY, true, "payments as payment.get shows them"},
+    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    FIELDS_POSITION,
+};
+
+const struct method method_payment_list = {
+    .name = "payment.list",
+    .right = RIGHT_USER,
+    .summary =
+        "An account's history, what followed a payment, open holds, or a span of ids, by pages",
+    .parse = list_parse,
+    .params = list_specs,
+    .params_count = ARRAY_COUNT(list_specs),
+    .results = list_results,
+    .results_count = ARRAY_COUNT(list_results),
+};

@@ -1,0 +1,99 @@
+/*
+ * account.statement: what came to an account and what left it, within a span.
+ */
+#include "base/check.h"
+#include "gateway/methods/method_table.h"
+
+#include <string.h>
+
+enum { SPAN_ID, SPAN_FROM, SPAN_TO, SPAN_LIMIT, SPAN_CURSOR, SPAN_MIN_SEQ };
+
+static const struct field_spec specs[] = {
+    {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
+    {"from", TYPE_POINT, false, "what came after it; default: from the opening on"},
+    {"to", TYPE_POINT, false, "up to there; default: now"},
+    {"limit", TYPE_LIMIT, false, "lines of one answer; default 100"},
+    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    FIELDS_READ_MODE,
+};
+
+/* Mixed up, they would make an empty statement, which looks like an account that nobody used. */
+static void span_check(struct fields *fields, const struct query *query)
+{
+    const struct point *from = &query->from;
+    const struct point *to = &query->to;
+    if (from->kind == to->kind && (to->seq < from->seq || to->time_ns < from->time_ns)) {
+        fields_fail(fields, SPAN_TO, CODE_FIELD_INVALID, "must not be before from");
+    }
+}
+
+/*
+ * "57-120": the last line shown, and the seq at which the span ends. Without the second the
+ * balances of a span up to now would be others on each page. A node that is behind it waits, also
+ * where it was asked for its state at once.
+ */
+void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call)
+{
+    if (fields->code != CODE_OK || !fields_has(fields, index)) {
+        return;
+    }
+    const struct text text = value_text(fields->values[index]);
+    const char *dash = memchr(text.data, '-', text.size);
+    const size_t size = dash == NULL ? 0 : (size_t)(dash - text.data);
+    u128 last = 0;
+    u128 to = 0;
+    if (dash == NULL || !u128_parse(text.data, size, &last) ||
+        !u128_parse(dash + 1, text.size - size - 1, &to) || last == 0 || last > to ||
+        to > SEQ_MAX) {
+        fields_fail(fields, index, CODE_CURSOR_INVALID, NULL);
+        return;
+    }
+    call->query.cursor = (uint64_t)last;
+    call->query.to = (struct point){.kind = POINT_SEQ, .seq = (uint64_t)to};
+    call->min_seq = call->min_seq > (uint64_t)to ? call->min_seq : (uint64_t)to;
+}
+
+static enum code parse(const struct value *params, struct call *call, bool *immediate,
+                       struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields = fields_read(params, specs, ARRAY_COUNT(specs), PARENT_NONE, failure);
+    struct text id = TEXT("");
+    int64_t limit = LIST_ITEMS_DEFAULT;
+    call_set_query(call, QUERY_STATEMENT);
+    fields_account_id(&fields, SPAN_ID, &id);
+    fields_point(&fields, SPAN_FROM, &call->query.from);
+    fields_point(&fields, SPAN_TO, &call->query.to);
+    span_check(&fields, &call->query);
+    fields_integer(&fields, SPAN_LIMIT, 1, LIST_ITEMS_MAX, &limit);
+    fields_read_mode(&fields, SPAN_MIN_SEQ, call);
+    fields_span_cursor(&fields, SPAN_CURSOR, call);
+    memcpy(call->query.account, id.data, id.size);
+    call->query.account_size = (uint8_t)id.size;
+    call->query.limit = (uint32_t)limit;
+    return fields.code;
+}
+
+static const struct field_spec results[] = {
+    {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
+    {"currency", TYPE_CURRENCY_CODE, true, "its currency"},
+    {"scale", TYPE_SCALE, true, "decimals of the currency"},
+    {"opening", TYPE_BALANCE, true, "balance at the beginning of the whole span"},
+    {"closing", TYPE_BALANCE, true, "balance at its end"},
+    {"lines", TYPE_ARRAY, true,
+     "per payment: seq, time, payment, kind, original, original_reference, reference, "
+     "debits, credits, posted, counterpart"},
+    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    FIELDS_POSITION,
+};
+
+const struct method method_account_statement = {
+    .name = "account.statement",
+    .right = RIGHT_USER,
+    .summary = "An account's payments within a span, oldest first, with the balance after each",
+    .parse = parse,
+    .params = specs,
+    .params_count = ARRAY_COUNT(specs),
+    .results = results,
+    .results_count = ARRAY_COUNT(results),
+};

@@ -1,0 +1,144 @@
+/*
+ * One row per method: its name, its fields, its parser. The rows make the dispatch, the strict
+ * check of fields, and the OpenRPC document. Commands have theirs in ledger/commands.c. Private to
+ * gateway/methods/method*.c and gateway/methods/discover.c.
+ */
+#ifndef GATEWAY_METHOD_TABLE_H
+#define GATEWAY_METHOD_TABLE_H
+
+#include "gateway/methods/fields.h"
+#include "gateway/methods/method.h"
+#include "ledger/model/commands.h"
+
+struct method {
+    const char *name;
+    enum right right;
+    const char *summary;
+    /*
+     * Turns params (an object or NULL) into the call's question. Returns CODE_OK or the code of
+     * *failure; *immediate is set where no call is needed.
+     */
+    enum code (*parse)(const struct value *params, struct call *call, bool *immediate,
+                       struct failure *failure);
+    const struct field_spec *params;
+    uint32_t params_count;
+    const struct field_spec *results;
+    uint32_t results_count;
+};
+
+/* Of a command, made from its own row. */
+struct method method_row(enum method_kind kind);
+
+/* A command by itself: the method is its kind. */
+struct method method_of_command(const struct command_row *row);
+
+/* The rows of all others, in their own files. */
+extern const struct method method_currency_list;
+extern const struct method method_user_list;
+extern const struct method method_mandate_list;
+extern const struct method method_rule_list;
+extern const struct method method_account_get;
+extern const struct method method_account_list;
+extern const struct method method_account_statement;
+extern const struct method method_payment_batch;
+extern const struct method method_payment_approve;
+extern const struct method method_payment_reject;
+extern const struct method method_payment_get;
+extern const struct method method_payment_list;
+extern const struct method method_event_list;
+extern const struct method method_event_subscribe;
+extern const struct method method_event_unsubscribe;
+extern const struct method method_ledger_totals;
+extern const struct method method_ledger_info;
+extern const struct method method_ledger_digest;
+extern const struct method method_cluster_status;
+extern const struct method method_cluster_clock;
+extern const struct method method_cluster_add;
+extern const struct method method_cluster_remove;
+extern const struct method method_cluster_lead;
+extern const struct method method_session_login;
+extern const struct method method_rpc_discover;
+
+/* Reads one payment; texts are borrowed from the message, its metadata maybe from `metadata`. */
+enum code payment_parse(const struct value *object, int32_t item, char metadata[METADATA_BYTES_MAX],
+                        struct payment *payment, struct failure *failure);
+
+/* The mode of a batch's request form. */
+enum request_mode batch_mode(bool atomic, bool brief);
+/* Writes the head of a form anew, once it is known how many payments follow it. */
+void batch_head_write(struct buffer *form, size_t head_size, enum request_mode mode,
+                      uint32_t count);
+
+/* Every read takes these two fields, one after the other; `index` is that of the first. */
+#define FIELDS_READ_MODE                                                                           \
+    {"min_seq", TYPE_INTEGER, false, "the state must include this seq"},                           \
+    {                                                                                              \
+        "stale", TYPE_BOOLEAN, false, "read this node's state at once"                             \
+    }
+void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
+
+/* Fields of the state that was read, or of an outcome's entry. */
+#define FIELDS_POSITION                                                                            \
+    {"seq", TYPE_INTEGER, true, "sequence number"}, {"term", TYPE_INTEGER, true, "raft term"},     \
+    {                                                                                              \
+        "time", TYPE_TIME, true, "log time"                                                        \
+    }
+
+/* Of a payment that is not a plain one. */
+#define FIELDS_KIND                                                                                \
+    {"kind", TYPE_STRING, false, "hold, capture, release or refund; left out: a plain payment"},   \
+        {"original", TYPE_UUID, false, "capture, release, refund: the payment that it follows"},   \
+        {"force", TYPE_BOOLEAN, false,                                                             \
+         "true: a refund that no freeze and no limit of funds stops"},                             \
+        {"pending_seq", TYPE_INTEGER, false, "where it began to wait for approval"},               \
+        {"approvals", TYPE_ARRAY, false, "per rule that it waits or waited for: rule, need, by"},  \
+    {                                                                                              \
+        "ends_at", TYPE_TIME, false, "hold, wait for approval: when it ends by itself"             \
+    }
+
+/* Fields of an account as account.get shows it; `now`: not as it was at a point. */
+#define FIELDS_ACCOUNT(now)                                                                        \
+    {"id", TYPE_ACCOUNT_ID, true, "id of the account"},                                            \
+        {"currency", TYPE_CURRENCY_CODE, true, "its currency"},                                    \
+        {"scale", TYPE_SCALE, true, "decimals of the currency"},                                   \
+        {"normal", TYPE_CHOICE, true, "the side on which it grows",                                \
+         .choices = account_normal_names},                                                         \
+        {"state", TYPE_CHOICE, now, "open, frozen or closed", .choices = account_state_names},     \
+        {"overdraft", TYPE_OVERDRAFT, now, "overdraft limit"},                                     \
+        {"posted", TYPE_BALANCE, true, "balance on the normal side"},                              \
+        {"held", TYPE_BALANCE, true, "outgoing holds"},                                            \
+        {"available", TYPE_BALANCE_NULL, now, "posted - held + overdraft; null: unlimited"},       \
+        {"debits_posted", TYPE_TURNOVER, now, "sum of all debits"},                                \
+        {"credits_posted", TYPE_TURNOVER, now, "sum of all credits"},                              \
+        {"debits_held", TYPE_BALANCE, now, "debits on hold"},                                      \
+        {"credits_held", TYPE_BALANCE, now, "credits on hold"},                                    \
+        {"entries", TYPE_INTEGER, true, "entries of its history"},                                 \
+        {"changed_seq", TYPE_INTEGER, now, "seq of the newest change of its state or overdraft"},  \
+        {"opened_seq", TYPE_INTEGER, true, "seq of its opening"},                                  \
+    {                                                                                              \
+        "opened_at", TYPE_TIME, true, "log time of its opening"                                    \
+    }
+
+/* Gives the call a query of this kind. */
+void call_set_query(struct call *call, enum query_kind kind);
+
+/* What the parser refused of an independent batch, in item order (call->rpc.refused). */
+struct refused_item {
+    uint32_t index;
+    enum code code;
+    struct text param;
+    struct text message;
+};
+void refused_item_write(struct buffer *out, uint32_t index, const struct failure *failure);
+/* False where the buffer ends. */
+bool refused_item_read(struct reader *reader, struct refused_item *item);
+
+/* ---- the document (discover.c) -------------------------------------------------------------- */
+
+/* Writes the OpenRPC document as one JSON value. */
+void discover_write(struct json_writer *writer);
+
+/* The cursor of an account's span, which also says where it ends. After fields_read_mode. */
+void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call);
+
+#endif

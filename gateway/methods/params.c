@@ -1,0 +1,86 @@
+/* Writes the fields that were given, in the order of the rows. */
+#include "gateway/methods/params.h"
+
+#include "gateway/methods/field_json.h"
+
+static void field_write(struct json_writer *writer, const struct field_spec *field,
+                        const void *object, bool always)
+{
+    if (always || field->required || field_given(field, object)) {
+        json_key(writer, field->name);
+        field_json_write(writer, field, object);
+    }
+}
+
+static void legs_write(struct json_writer *writer, const struct payment *payment)
+{
+    json_array_open(writer);
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        json_object_open(writer);
+        for (uint32_t k = 0; k < LEG_FIELDS; k++) {
+            field_write(writer, &leg_fields[k], &payment->legs[i], false);
+        }
+        json_object_close(writer);
+    }
+    json_array_close(writer);
+}
+
+static void amounts_write(struct json_writer *writer, const struct payment *payment)
+{
+    json_array_open(writer);
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        json_u128(writer, payment->legs[i].amount);
+    }
+    json_array_close(writer);
+}
+
+/* What stands in the legs of a payment: they themselves, or their amounts alone. */
+static void in_legs_write(struct json_writer *writer, const struct field_spec *field,
+                          const struct payment *payment)
+{
+    const bool follows = payment_follows(payment);
+    if (field->type == TYPE_LEGS && !follows && !payment->short_form) {
+        json_key(writer, field->name);
+        legs_write(writer, payment);
+    } else if (field->type == TYPE_AMOUNTS && follows && payment->has_amounts) {
+        json_key(writer, field->name);
+        amounts_write(writer, payment);
+    }
+}
+
+/* Where nothing is given it is a value all the same: credit, and "0". */
+static bool has_default(const struct field_spec *field)
+{
+    return field->has == 0 && (field->type == TYPE_CHOICE || field->type == TYPE_OVERDRAFT);
+}
+
+void command_fields_write(struct json_writer *writer, const struct command *command, bool defaults)
+{
+    const struct command_row *row = command_row(command->kind);
+    const bool short_form = command->kind == COMMAND_PAYMENT && command->payment.short_form &&
+                            !payment_follows(&command->payment);
+    for (uint32_t i = 0; i < row->fields_count; i++) {
+        const struct field_spec *field = &row->fields[i];
+        if (field_in_legs(field)) {
+            in_legs_write(writer, field, &command->payment);
+        } else if ((short_form || !field->shorthand) && !(defaults && field->retry_free)) {
+            field_write(writer, field, &command->payment, defaults && has_default(field));
+        }
+    }
+}
+
+void command_params_write(struct json_writer *writer, const struct command *command)
+{
+    json_object_open(writer);
+    command_fields_write(writer, command, false);
+    json_object_close(writer);
+}
+
+void command_request_write(struct json_writer *writer, const struct command *command)
+{
+    json_object_open(writer);
+    json_field_string(writer, "method", command_row(command->kind)->method);
+    json_key(writer, "params");
+    command_params_write(writer, command);
+    json_object_close(writer);
+}

@@ -1,0 +1,21 @@
+/*
+ * A command as the request that a client would send for it: the inverse of method_command.c, from
+ * the same rows (ledger/model/commands.h).
+ */
+#ifndef GATEWAY_PARAMS_H
+#define GATEWAY_PARAMS_H
+
+#include "gateway/json/json.h"
+#include "ledger/model/commands.h"
+
+/*
+ * {"method":"payment.create","params":{...}} of a command with names (ledger/archive/recall.h).
+ */
+void command_request_write(struct json_writer *writer, const struct command *command);
+
+/* The object behind "params" alone; and its members without braces, `defaults` too: what is meant
+ * where a client gives nothing, and not what a retry may have otherwise. */
+void command_params_write(struct json_writer *writer, const struct command *command);
+void command_fields_write(struct json_writer *writer, const struct command *command, bool defaults);
+
+#endif

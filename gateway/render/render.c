@@ -1,0 +1,343 @@
+/*
+ * Replies: the envelope, errors, and which file writes the rest.
+ */
+#include "gateway/render/render.h"
+
+#include "base/check.h"
+#include "gateway/methods/members.h"
+#include "gateway/methods/method_table.h"
+#include "gateway/render/render_parts.h"
+
+#include <stdio.h>
+
+/* JSON-RPC classes. The last two rest on the ledger's state without a seq of their own. */
+enum {
+    CLASS_INVALID_REQUEST = -32600,
+    CLASS_INVALID_PARAMS = -32602,
+    CLASS_CONFLICT = -32011,
+    CLASS_NOT_FOUND = -32012
+};
+
+struct json_writer reply_begin(const struct rpc_request *request, struct buffer *out)
+{
+    struct json_writer writer = json_writer_of(out);
+    json_object_open(&writer);
+    json_field_string(&writer, "jsonrpc", "2.0");
+    json_key(&writer, "id");
+    if (request == NULL) {
+        json_null(&writer);
+    } else {
+        json_request_id(&writer, &request->id);
+    }
+    return writer;
+}
+
+void reply_end(struct json_writer *writer)
+{
+    json_object_close(writer);
+}
+
+void position_write(struct json_writer *writer, const struct position_shown *position)
+{
+    json_field_unsigned(writer, "seq", position->seq);
+    json_field_unsigned(writer, "term", position->term);
+    json_field_time(writer, "time", position->time_ns);
+}
+
+/* Whether the request itself is at fault: what is wrong with a field then begins with its path. */
+static bool blames_field(const struct code_info *info)
+{
+    return info->rpc_number == CLASS_INVALID_REQUEST || info->rpc_number == CLASS_INVALID_PARAMS ||
+           info->rpc_number == CLASS_CONFLICT;
+}
+
+static void message_write(struct json_writer *writer, const struct error_shown *error,
+                          const struct code_info *info)
+{
+    const struct text said = error->message.size > 0 ? error->message : text_of(info->text);
+    if (error->param.size == 0 || !blames_field(info)) {
+        json_field_text(writer, "message", said);
+        return;
+    }
+    struct buffer message;
+    buffer_init(&message, FAILURE_PARAM_BYTES_MAX + FAILURE_MESSAGE_BYTES_MAX);
+    write_bytes(&message, error->param.data, error->param.size);
+    write_format(&message, ": ");
+    write_bytes(&message, said.data, said.size);
+    json_field_text(writer, "message",
+                    (struct text){.data = (const char *)message.data, .size = message.size});
+    buffer_deinit(&message);
+}
+
+static void original_write(struct json_writer *writer, const struct standing *original)
+{
+    json_key(writer, "original");
+    json_object_open(writer);
+    json_field_string(writer, "status", payment_status_text(original->status));
+    json_field_unsigned(writer, "seq", original->seq);
+    json_field_time(writer, "time", original->time_ns);
+    json_object_close(writer);
+}
+
+void error_write(struct json_writer *writer, const struct error_shown *error)
+{
+    const struct code_info *info = code_info(error->code);
+    assert(info != NULL);
+    json_key(writer, "error");
+    json_object_open(writer);
+    json_field_signed(writer, "code", info->rpc_number);
+    message_write(writer, error, info);
+    json_key(writer, "data");
+    json_object_open(writer);
+    json_field_string(writer, "code", info->name);
+    if (error->param.size > 0) {
+        json_field_text(writer, "param", error->param);
+    }
+    json_field_boolean(writer, "retryable", info->retryable == YES);
+    json_key(writer, "recorded");
+    if (info->recorded == UNSURE) {
+        json_null(writer);
+    } else {
+        json_boolean(writer, info->recorded == YES && !error->unrecorded);
+    }
+    if (error->account.size > 0) {
+        json_field_text(writer, "account", error->account);
+    }
+    if (error->by.size > 0) {
+        json_field_text(writer, "by", error->by);
+    }
+    if (error->method != NULL) {
+        json_field_string(writer, "method", error->method);
+    }
+    if (error->changed_seq != 0) {
+        json_field_unsigned(writer, "changed_seq", error->changed_seq);
+    }
+    if (error->stands != NULL) {
+        json_field_i128(writer, "posted", error->stands->posted);
+        json_field_u128(writer, "held", error->stands->held);
+    }
+    if (error->currency.size > 0) {
+        json_field_text(writer, "currency", error->currency);
+        if (!error->available_unseen) {
+            json_field_i128(writer, "available", error->available);
+        }
+        json_field_u128(writer, "needed", error->needed);
+    }
+    if (error->limited != NULL) {
+        limited_write(writer, error->limited);
+    }
+    if (error->status != NULL) {
+        json_field_string(writer, "status", error->status);
+    }
+    if (error->payment.size > 0) {
+        json_field_text(writer, "payment", error->payment);
+    }
+    if (error->original.seq != 0) {
+        original_write(writer, &error->original);
+    }
+    if (error->has_position) {
+        position_write(writer, &error->position);
+    }
+    if (error->has_replayed) {
+        json_field_boolean(writer, "replayed", error->replayed);
+    }
+    if (info->retry_after_ms > 0) {
+        json_field_unsigned(writer, "retry_after_ms", info->retry_after_ms);
+    }
+    if (error->trace.size > 0) {
+        json_field_text(writer, "trace", error->trace);
+    }
+    json_object_close(writer);
+    json_object_close(writer);
+}
+
+void error_reply(const struct rpc_request *request, const struct error_shown *error,
+                 struct buffer *out)
+{
+    struct json_writer writer = reply_begin(request, out);
+    error_write(&writer, error);
+    reply_end(&writer);
+}
+
+/* What `data` says of the object that the refusal is about. */
+static void about_fill(const struct outcome *outcome, struct error_shown *error)
+{
+    switch ((int)outcome->code) {
+    case CODE_INSUFFICIENT_FUNDS:
+        error->available_unseen = outcome->subject.size == 0;
+        error->currency = outcome->currency;
+        error->available = outcome->available;
+        error->needed = outcome->needed;
+        error->account = outcome->subject;
+        break;
+    case CODE_OVERFLOW:
+    case CODE_EXCEEDS_ORIGINAL:
+        error->currency = outcome->currency;
+        error->available = outcome->available;
+        error->needed = outcome->needed;
+        break;
+    case CODE_LIMIT_EXCEEDED:
+    case CODE_APPROVAL_NEEDED:
+        error->limited = outcome->subject.size > 0 ? outcome : NULL;
+        break;
+    case CODE_HOLD_ENDED:
+        error->status =
+            outcome->status == PAYMENT_PLAIN ? NULL : payment_status_text(outcome->status);
+        break;
+    case CODE_ACCOUNT_FROZEN:
+    case CODE_ACCOUNT_CLOSED:
+        error->account = outcome->subject;
+        break;
+    case CODE_NOT_ALLOWED:
+        /* The leg's account, or else the method itself. */
+        error->account = outcome->field != FIELD_NONE ? outcome->subject : TEXT("");
+        error->method = error->account.size == 0 ? command_row(outcome->kind)->method : NULL;
+        break;
+    case CODE_NOT_APPROVED:
+        error->by = outcome->subject;
+        break;
+    case CODE_CHANGED_MEANWHILE:
+        error->changed_seq = outcome->original.seq;
+        break;
+    case CODE_ACCOUNT_NOT_EMPTY:
+        error->stands = outcome->rows_count > 0 ? &outcome->rows[0] : NULL;
+        break;
+    default:
+        error->original = outcome->original;
+    }
+}
+
+void outcome_error_write(struct json_writer *writer, const struct outcome *outcome,
+                         const char *prefix, const struct position_shown *state, bool terse)
+{
+    const struct code_info *info = code_info(outcome->code);
+    assert(info != NULL);
+    struct buffer message;
+    struct buffer param;
+    buffer_init(&message, FAILURE_MESSAGE_BYTES_MAX);
+    buffer_init(&param, FAILURE_PARAM_BYTES_MAX);
+    if (!terse) {
+        outcome_message(outcome, &message);
+    }
+    outcome_path(outcome, prefix, &param);
+    struct error_shown error = {
+        .code = outcome->code,
+        .message = {.data = (const char *)message.data, .size = message.size},
+        .param = {.data = (const char *)param.data, .size = param.size},
+        .unrecorded = outcome->seq == 0,
+    };
+    if (!terse) {
+        about_fill(outcome, &error);
+    }
+    char payment[UUID_TEXT_BYTES];
+    if (uuid_valid(&outcome->payment) && !terse) {
+        uuid_format(&outcome->payment, payment);
+        error.payment = text_of(payment);
+    }
+    if (outcome->seq != 0) {
+        error.has_position = true;
+        error.position = (struct position_shown){
+            .seq = outcome->seq, .term = outcome->term, .time_ns = outcome->time_ns};
+        error.has_replayed = true;
+        error.replayed = outcome->replayed;
+    } else if (info->rpc_number == CLASS_CONFLICT || info->rpc_number == CLASS_NOT_FOUND ||
+               outcome->code == CODE_ACCOUNT_NOT_EMPTY) {
+        error.has_position = state->seq != 0;
+        error.position = *state;
+    }
+    error_write(writer, &error);
+    buffer_deinit(&message);
+    buffer_deinit(&param);
+}
+
+void render_failure(const struct rpc_request *request, const struct failure *failure,
+                    struct buffer *out)
+{
+    struct error_shown error = {.code = failure->code,
+                                .message = text_of(failure->message),
+                                .param = text_of(failure->param)};
+    if (failure->code == CODE_NOT_ALLOWED && request != NULL && request->has_method) {
+        error.method = method_name(request->method);
+    }
+    error_reply(request, &error, out);
+}
+
+void render_code(const struct rpc_request *request, enum code code, struct buffer *out)
+{
+    struct error_shown error = {.code = code,
+                                .trace = request == NULL ? TEXT("") : text_of(request->trace)};
+    if (code == CODE_BATCH_TOO_LARGE) {
+        error.param = TEXT("items");
+    }
+    error_reply(request, &error, out);
+}
+
+void render_login(const struct rpc_request *request, const struct login *login, struct buffer *out)
+{
+    struct json_writer writer = reply_begin(request, out);
+    json_key(&writer, "result");
+    json_object_open(&writer);
+    json_field_string(&writer, "user", login->id);
+    json_field_string(&writer, "role", role_names[login->role]);
+    if (login->sender.key != 0) {
+        json_field_unsigned(&writer, "key_number", login->sender.key);
+    }
+    json_object_close(&writer);
+    reply_end(&writer);
+}
+
+void render_immediate(const struct call *call, const struct gateway_backend *backend,
+                      struct buffer *out)
+{
+    const struct rpc_request *request = &call->rpc;
+    assert(request->has_method);
+    struct json_writer writer = reply_begin(request, out);
+    json_key(&writer, "result");
+    if (request->method == METHOD_CLUSTER_STATUS) {
+        struct cluster_status status = {.leader = 0};
+        backend->status(backend->data, &status);
+        status_write(&writer, &status);
+    } else if (request->method == METHOD_CLUSTER_CLOCK) {
+        struct cluster_status status = {.leader = 0};
+        if (request->clock_set && backend->clock_allow != NULL) {
+            backend->clock_allow(backend->data);
+        }
+        backend->status(backend->data, &status);
+        clock_write(&writer, &status);
+    } else if (request->members.want != MEMBERS_AS_THEY_ARE) {
+        struct cluster_status status = {.leader = 0};
+        backend->status(backend->data, &status);
+        members_write(&writer, &status, members_are_so(&status, &request->members));
+    } else if (request->method == METHOD_EVENT_UNSUBSCRIBE) {
+        subscription_write(&writer, request->subscription, &call->query.after);
+    } else if (request->method == METHOD_RPC_DISCOVER) {
+        discover_write(&writer);
+    } else {
+        assert(request->method == METHOD_PAYMENT_BATCH);
+        assert(request->refused_count == request->items_count && call->answer.size == 0);
+        struct told told;
+        const bool whole = batch_write(&writer, call, &told);
+        assert(whole);
+    }
+    reply_end(&writer);
+}
+
+struct told render_told(const struct call *call, struct buffer *out)
+{
+    assert(call->rpc.has_method);
+    if (call->code != CODE_OK) {
+        render_code(&call->rpc, call->code, out);
+        return (struct told){.code = call->code};
+    }
+    size_t start = out->size;
+    struct told told = {.code = CODE_OK};
+    bool executes = call->kind == CALL_EXECUTE;
+    if (executes ? execute_write(call, out, &told) : read_write(call, out, &told)) {
+        return told;
+    }
+    /* Damaged bytes. What was executed may stand in the ledger: nobody may say that it does not. */
+    const enum code code = executes ? CODE_UNKNOWN : CODE_INTERNAL;
+    buffer_truncate(out, start);
+    render_code(&call->rpc, code, out);
+    return (struct told){.code = code};
+}

@@ -1,0 +1,137 @@
+/*
+ * Pieces of replies that several files write. Private to gateway/render/render*.c.
+ */
+#ifndef GATEWAY_RENDER_PARTS_H
+#define GATEWAY_RENDER_PARTS_H
+
+#include "gateway/json/json.h"
+#include "gateway/render/render.h"
+#include "ledger/api/outcome.h"
+#include "ledger/api/past_shown.h"
+#include "ledger/api/rule_shown.h"
+#include "ledger/api/user_shown.h"
+
+/* Where in the ledger's history an answer stands. */
+struct position_shown {
+    uint64_t seq; /* 0: none, nothing is shown */
+    uint64_t term;
+    int64_t time_ns;
+};
+
+/* What an error object says. */
+struct error_shown {
+    enum code code;
+    struct text message;  /* empty: the code's own text */
+    struct text param;    /* empty: left out */
+    struct text account;  /* that it is about; empty: left out */
+    struct text currency; /* insufficient_funds: how much of what; empty: left out */
+    i128 available;
+    bool available_unseen; /* it is left out: the balance is another's */
+    u128 needed;
+    uint64_t changed_seq;             /* changed_meanwhile; 0: left out */
+    const struct outcome_row *stands; /* account_not_empty: what is there; NULL: left out */
+    struct text payment;              /* that the refusal names; empty: left out */
+    const char *status;               /* hold_ended: how; NULL: left out */
+    struct text by;                   /* not_approved: who rejected it; empty: left out */
+    const char *method;               /* not_allowed; NULL: left out */
+    struct standing original;         /* idempotency_mismatch; seq 0: left out */
+    const struct outcome *limited;    /* a refusal by a mandate or rule; NULL: none */
+    bool unrecorded;                  /* nothing was stored, whatever the code's row says */
+    bool has_position;
+    struct position_shown position;
+    bool has_replayed;
+    bool replayed;
+    struct text trace; /* of the request's line in the log; empty: left out */
+};
+
+/* {"jsonrpc":"2.0","id":... ; the caller goes on with a result or error and reply_end. */
+struct json_writer reply_begin(const struct rpc_request *request, struct buffer *out);
+void reply_end(struct json_writer *writer);
+
+/* "error":{...} as a field. */
+void error_write(struct json_writer *writer, const struct error_shown *error);
+/* A whole reply that is an error. */
+void error_reply(const struct rpc_request *request, const struct error_shown *error,
+                 struct buffer *out);
+
+/* seq, term, time as fields. */
+void position_write(struct json_writer *writer, const struct position_shown *position);
+
+/*
+ * "error":{...} of a refused outcome. prefix: of the path ("items[3]."). state: shown by refusals
+ * that rest on the ledger without a seq of their own. terse: the code's own text, no amounts.
+ */
+void outcome_error_write(struct json_writer *writer, const struct outcome *outcome,
+                         const char *prefix, const struct position_shown *state, bool terse);
+
+/* The same of a user, and of the ledger's access. */
+void user_write(struct json_writer *writer, const struct user *user, struct text maker);
+void access_write(struct json_writer *writer, const struct access_shown *access);
+/* Fields of a mandate or rule, without braces; and a whole one of a list. */
+void rule_write(struct json_writer *writer, const struct rule_shown *shown);
+bool rule_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+/* What an error's data says of the mandate or rule that refused. */
+void limited_write(struct json_writer *writer, const struct outcome *outcome);
+/* A time as a field; null where it never comes. */
+void end_time_write(struct json_writer *writer, const char *key, int64_t time_ns);
+
+/* Fields of an account, without braces: the rest of its object is the caller's. */
+void account_write(struct json_writer *writer, const struct account_shown *view);
+/* Of a payment that is not plain: "kind", and what it says of its original, as fields. */
+void kind_write(struct json_writer *writer, const struct payment *payment);
+/* "status", and of a hold "ends_at"; payment NULL: a plain one. */
+void payment_status_write(struct json_writer *writer, const struct outcome *outcome,
+                          const struct payment *payment);
+const char *payment_status_text(enum payment_status status);
+/* "by", where it is told. */
+void by_write(struct json_writer *writer, const struct sender_shown *by);
+/* Fields of a payment that waits or waited for approval. */
+void wait_show(struct json_writer *writer, const struct wait_shown *wait);
+/* "result" or "error" of payment.approve and payment.reject where it is not what payment.create
+ * would say. Else false, and nothing is written. */
+bool step_write(struct json_writer *writer, const struct call *call, struct told *told);
+/* Fields of a leg, without braces. */
+void leg_write(struct json_writer *writer, const struct leg *leg);
+/* "balances":[...] */
+void balances_write(struct json_writer *writer, const struct outcome *outcome);
+
+/* Writes one view of a list and moves the cursor behind it; false where the bytes are damaged. */
+typedef bool (*view_show)(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+/* "KEY":[...],"cursor":... : as many of the answer's views as a page may show. */
+bool page_write(struct json_writer *writer, const char *key, const struct query *query,
+                const struct answer_head *head, struct reader *reader, view_show show);
+
+/* Fields of a payment without braces, as its seq left it; held: after each of its entries, NULL
+ * where it changes nothing of that. */
+void payment_write_then(struct json_writer *writer, const struct payment_shown *view,
+                        const u128 *held);
+/* Fields of an event without braces; and the members of a list of them, but for the state's. */
+void event_write(struct json_writer *writer, const struct event_shown *event);
+bool events_write(struct json_writer *writer, const struct query *query,
+                  const struct answer_head *head, struct reader *reader);
+/* The result of event.subscribe and event.unsubscribe as one value. */
+void subscription_write(struct json_writer *writer, uint32_t number,
+                        const struct event_cursor *cursor);
+
+/* Fields of an account as it was, without braces; and a whole one of a list. */
+void account_past_show(struct json_writer *writer, const struct account_past *view);
+bool account_past_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+/* The members of a statement, without those of the state. */
+bool statement_write(struct json_writer *writer, const struct query *query,
+                     const struct answer_head *head, struct reader *reader);
+
+/* One reply each; false where the answer's bytes are damaged (out is then to be cut back). */
+bool execute_write(const struct call *call, struct buffer *out, struct told *told);
+bool read_write(const struct call *call, struct buffer *out, struct told *told);
+
+/* {"results":[...]} of a batch as one value, from outcomes and refused items. */
+bool batch_write(struct json_writer *writer, const struct call *call, struct told *told);
+
+/* The result of cluster.status as one value. */
+void status_write(struct json_writer *writer, const struct cluster_status *status);
+/* The result of cluster.clock as one value. */
+void clock_write(struct json_writer *writer, const struct cluster_status *status);
+/* The result of cluster.add, cluster.remove and cluster.lead as one value. */
+void members_write(struct json_writer *writer, const struct cluster_status *status, bool done);
+
+#endif

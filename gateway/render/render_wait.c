@@ -1,0 +1,79 @@
+/*
+ * Payments that wait for approval as JSON: who has approved, and the answer to a rejection.
+ */
+#include "gateway/render/render_parts.h"
+
+void wait_show(struct json_writer *writer, const struct wait_shown *wait)
+{
+    json_field_unsigned(writer, "pending_seq", wait->first_seq);
+    json_field_time(writer, "ends_at", wait->ends_ns);
+    if (wait->count == 0) {
+        return;
+    }
+    json_key(writer, "approvals");
+    json_array_open(writer);
+    for (uint32_t i = 0; i < wait->count; i++) {
+        const struct approvals_shown *rule = &wait->rules[i];
+        json_object_open(writer);
+        json_field_string(writer, "rule", rule->rule);
+        json_field_unsigned(writer, "need", rule->need);
+        json_key(writer, "by");
+        json_array_open(writer);
+        for (uint32_t k = 0; k < rule->by_count; k++) {
+            json_text(writer, rule->by[k]);
+        }
+        json_array_close(writer);
+        json_object_close(writer);
+    }
+    json_array_close(writer);
+}
+
+/* The payment's refusal is the rejection's success. */
+static void rejected_write(struct json_writer *writer, const struct outcome *outcome)
+{
+    const struct position_shown position = {
+        .seq = outcome->seq, .term = outcome->term, .time_ns = outcome->time_ns};
+    char id[UUID_TEXT_BYTES];
+    uuid_format(&outcome->id, id);
+    json_key(writer, "result");
+    json_object_open(writer);
+    json_field_string(writer, "id", id);
+    json_field_string(writer, "status", "refused");
+    position_write(writer, &position);
+    json_field_boolean(writer, "replayed", outcome->replayed);
+    outcome_error_write(writer, outcome, "", &position, false);
+    json_object_close(writer);
+}
+
+bool step_write(struct json_writer *writer, const struct call *call, struct told *told)
+{
+    const bool rejects = call->rpc.method == METHOD_PAYMENT_REJECT;
+    struct reader reader = reader_of(call->answer.data, call->answer.size);
+    struct outcome outcome;
+    if ((!rejects && call->rpc.method != METHOD_PAYMENT_APPROVE) ||
+        outcome_read(&reader, &outcome) != STATUS_OK) {
+        return false;
+    }
+    struct error_shown error = {.code = outcome.code, .unrecorded = true};
+    if (outcome.code == CODE_NOT_ALLOWED) {
+        error.method = method_name(call->rpc.method);
+        error.message =
+            rejects ? TEXT("only its approvers, its sender and administrators may reject a payment")
+                    : TEXT("the payment does not wait for this user: he must log in as an approver "
+                           "of its rule, and must not have sent it, by himself or through another");
+    } else if (rejects && outcome.code == CODE_OK) {
+        error.code = CODE_ORIGINAL_DIFFERS;
+        error.message =
+            TEXT("the payment does not wait for approval: what is posted can only be refunded");
+        error.status = payment_status_text(outcome.status);
+    } else if (rejects && outcome.seq != 0) {
+        rejected_write(writer, &outcome);
+        told->code = CODE_OK;
+        return true;
+    } else {
+        return false;
+    }
+    error_write(writer, &error);
+    told->code = error.code;
+    return true;
+}

@@ -1,0 +1,32 @@
+/* The one way from a worker into the ledger's file. */
+#include "gateway/session/worker_scan.h"
+
+#include "base/check.h"
+#include "base/system/log.h"
+
+enum status worker_scan(struct gateway_worker *worker, const struct query *query,
+                        struct buffer *answer)
+{
+    struct ledger *ledger = worker->options->ledger;
+    const uint64_t begin_ns = clock_monotonic_ns(worker->options->clock);
+    enum status status = ledger_scan(ledger, query, answer);
+    worker->scanned_ns += clock_monotonic_ns(worker->options->clock) - begin_ns;
+    if (status == STATUS_OK && answer->failed) {
+        status = STATUS_NO_MEMORY;
+    }
+    if (status != STATUS_OK) {
+        const struct gateway_backend *backend = &worker->options->backend;
+        if (status == STATUS_CORRUPT && backend->damaged != NULL) {
+            backend->damaged(backend->data, ledger_damage(ledger));
+        }
+        log_error("gateway", "a scan failed status=%s", status_name(status));
+    }
+    return status;
+}
+
+void worker_scan_call(struct call *call)
+{
+    if (worker_scan(call->worker, &call->query, &call->answer) != STATUS_OK) {
+        call->code = CODE_INTERNAL;
+    }
+}

@@ -1,0 +1,16 @@
+/*
+ * Histories, lists and events are read on the worker's thread, from what the ledger has told.
+ */
+#ifndef GATEWAY_WORKER_SCAN_H
+#define GATEWAY_WORKER_SCAN_H
+
+#include "gateway/session/worker.h"
+
+/* Appends the answer to a query; its time counts in worker->scanned_ns. After a failure the node
+ * ends where the ledger is damaged, and else the log says what it was. */
+enum status MUST_CHECK worker_scan(struct gateway_worker *worker, const struct query *query,
+                                   struct buffer *answer);
+/* The same for a call, whose code says that it failed. */
+void worker_scan_call(struct call *call);
+
+#endif

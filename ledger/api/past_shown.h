@@ -1,0 +1,53 @@
+/*
+ * What was: an account as it stood at a point, and the lines of a statement (docs/format.md).
+ */
+#ifndef LEDGER_PAST_SHOWN_H
+#define LEDGER_PAST_SHOWN_H
+
+#include "ledger/model/types.h"
+
+/* What the records know of an account at a point: not its limits then, nor its turnover. */
+struct account_past {
+    struct text id;
+    struct text currency;
+    uint8_t scale;
+    bool debit_normal;
+    i128 posted;
+    u128 held;
+    uint64_t entries;
+    uint64_t seq; /* of its opening */
+    int64_t time_ns;
+};
+
+/* Stands before the lines of each page, and is the same on all of them. */
+struct statement_head {
+    struct text id;
+    struct text currency;
+    uint8_t scale;
+    i128 opening, closing; /* balances of the whole span */
+};
+
+/* What a payment did to the account. */
+struct line_shown {
+    uint64_t seq;
+    int64_t time_ns;
+    struct uuid payment;
+    bool refund, capture; /* it gives back another payment, or takes what was held by it: */
+    struct uuid original; /* this one */
+    struct text original_reference; /* as read_original_reference() has it; empty: none */
+    struct text reference;          /* empty: none */
+    struct text counterpart; /* the only other account of its legs here; empty: there are several */
+    u128 debits, credits;    /* not both 0 */
+    i128 posted;             /* after it */
+};
+
+void account_past_write(struct buffer *out, const struct account_past *view);
+void statement_head_write(struct buffer *out, const struct statement_head *head);
+void line_shown_write(struct buffer *out, const struct line_shown *line);
+
+/* Texts are borrowed from the reader's bytes. STATUS_INVALID on any damage. */
+enum status MUST_CHECK account_past_read(struct reader *reader, struct account_past *view);
+enum status MUST_CHECK statement_head_read(struct reader *reader, struct statement_head *head);
+enum status MUST_CHECK line_shown_read(struct reader *reader, struct line_shown *line);
+
+#endif

@@ -1,0 +1,95 @@
+/*
+ * Reads the records in order and makes the digests anew. Records of one entry, and only they, have
+ * one log time.
+ */
+#include "ledger/archive/chain.h"
+
+#include "base/check.h"
+#include "ledger/engine/internal.h"
+#include "ledger/model/record.h"
+
+#include <string.h>
+
+void chain_end(struct chain *chain)
+{
+    if (chain->open) {
+        chain->digest = hasher_end(chain->hasher);
+        chain->open = false;
+    }
+}
+
+void chain_add(struct chain *chain, struct text record, int64_t time_ns)
+{
+    if (!chain->open || time_ns != chain->time_ns) {
+        chain_end(chain);
+        hasher_begin(chain->hasher);
+        hasher_add(chain->hasher, chain->digest.bytes, DIGEST_BYTES);
+        chain->open = true;
+        chain->time_ns = time_ns;
+    }
+    hasher_add(chain->hasher, record.data, record.size);
+}
+
+static enum status record_add(struct chain *chain, struct text bytes, uint64_t seq)
+{
+    struct reader reader = reader_of(bytes.data, bytes.size);
+    struct decision decision;
+    struct text form;
+    if (!record_head_read(&reader, seq, &decision, &form)) {
+        return STATUS_CORRUPT;
+    }
+    chain_add(chain, bytes, decision.time_ns);
+    return STATUS_OK;
+}
+
+/* From the record behind `seq` to the newest one, which must be that of the position. */
+static enum status records_chain(struct chain *chain, struct store_txn *txn, uint64_t seq,
+                                 uint64_t seq_last)
+{
+    struct store_walk walk = {.table = TABLE_PAYMENTS};
+    if (seq > 0) {
+        walk.begun = true;
+        walk.key_size = sizeof(seq);
+        memcpy(walk.key, &seq, sizeof(seq));
+    }
+    while (seq < seq_last) {
+        struct store_row row;
+        enum status status = store_walk_next(txn, &walk, &row);
+        if (status == STATUS_OK) {
+            seq++;
+            status = get_u64((const uint8_t *)row.key.data) == seq
+                         ? record_add(chain, row.value, seq)
+                         : STATUS_CORRUPT;
+        }
+        if (status != STATUS_OK) {
+            return store_referred(status);
+        }
+    }
+    chain_end(chain);
+    return STATUS_OK;
+}
+
+enum status ledger_continues(struct ledger *ledger, uint64_t seq, const struct digest *digest,
+                             bool *continues)
+{
+    assert(ledger != NULL && digest != NULL && continues != NULL);
+    struct chain chain = {.digest = *digest};
+    struct store_txn *txn = NULL;
+    struct position position;
+    enum status status = hasher_open(&chain.hasher);
+    if (status == STATUS_OK) {
+        status = store_read_begin(ledger->store, &txn);
+    }
+    if (status == STATUS_OK) {
+        status = store_position(txn, &position);
+    }
+    if (status == STATUS_OK && seq <= position.seq) {
+        status = records_chain(&chain, txn, seq, position.seq);
+    }
+    if (status == STATUS_OK) {
+        *continues = seq <= position.seq && digest_equal(&chain.digest, &position.digest);
+    }
+    store_read_end(txn);
+    hasher_close(chain.hasher);
+    return status;
+}

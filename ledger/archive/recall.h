@@ -1,0 +1,34 @@
+/*
+ * What was asked for at a seq, as a client would ask for it again: with names in the place of
+ * numbers, and the currency of each leg also where it was left out. Old disks give back what a
+ * cluster has lost so (node/tools/missing.h), where a name may be another account by now.
+ */
+#ifndef LEDGER_RECALL_H
+#define LEDGER_RECALL_H
+
+#include "ledger/ledger.h"
+#include "ledger/model/commands.h"
+
+/* The same of a command in hand: its texts then point into LMDB's map, as all that is read. */
+enum status MUST_CHECK recall_names(struct store_txn *txn, struct command *command);
+
+/* Texts are borrowed for the call. */
+typedef void (*recall_use)(void *data, const struct decision *decision,
+                           const struct command *command);
+
+/* Calls use once. Any thread. STATUS_NOT_FOUND: no record has the seq; STATUS_CORRUPT, STATUS_IO.
+ */
+enum status MUST_CHECK ledger_recall(struct ledger *ledger, uint64_t seq, recall_use use,
+                                     void *data);
+
+/* The same of a record that this ledger does not have yet, or not any more. STATUS_NOT_FOUND: it
+ * names something that this ledger does not have. */
+enum status MUST_CHECK ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text record,
+                                           recall_use use, void *data);
+
+/* The seq of a hold that was made, and whether it is held, captured, released or expired at the end
+ * of this ledger. Any thread. STATUS_CORRUPT, STATUS_IO. */
+enum status MUST_CHECK ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
+                                          uint64_t *seq, enum payment_status *now);
+
+#endif

@@ -1,0 +1,204 @@
+/*
+ * Does again what each record says was decided, without asking any rule; the record that this
+ * writes must be the same. Records of one entry, and only they, have one log time.
+ */
+#include "ledger/archive/replay.h"
+
+#include "base/check.h"
+#include "ledger/engine/internal.h"
+#include "ledger/model/record.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Written in one transaction, at most: LMDB keeps their pages in memory until then. */
+enum { REPLAY_COMMIT_RECORDS = 100000 };
+
+/* Behind each commit follows a record, or the end. */
+static bool entry_is_open(const struct ledger *ledger)
+{
+    return ledger->position.seq > ledger->written.seq;
+}
+
+/* There is no log: its index does not tell ledger_commit that something is new. */
+static enum status replay_commit(struct ledger *ledger)
+{
+    ledger->written.index = ledger->position.index + 1;
+    return ledger_commit(ledger);
+}
+
+/* The last records were all of their entry. */
+static enum status entry_end_replay(struct ledger *ledger)
+{
+    enum status status = entry_is_open(ledger) ? records_end(ledger) : STATUS_OK;
+    if (status != STATUS_OK || ledger->position.seq - ledger->written.seq < REPLAY_COMMIT_RECORDS) {
+        return status;
+    }
+    status = replay_commit(ledger);
+    return status == STATUS_OK ? ledger_begin(ledger) : status;
+}
+
+enum status ledger_replay(struct ledger *ledger, struct text bytes)
+{
+    struct position *position = &ledger->position;
+    struct view *view = &ledger->store_view.view;
+    const uint64_t seq = position->seq + 1;
+    struct record record;
+    struct command command;
+    assert(ledger->txn != NULL); /* ledger_replay_begin */
+    if (record_read_full(bytes, seq, &record, &command) != STATUS_OK ||
+        record.decision.time_ns < position->time_ns) {
+        return STATUS_CORRUPT;
+    }
+    if (record.decision.time_ns > position->time_ns) {
+        if (record.decision.together) {
+            return STATUS_CORRUPT; /* a batch is in one entry */
+        }
+        const enum status status = entry_end_replay(ledger);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        records_begin(ledger);
+        position->time_ns = record.decision.time_ns;
+    } else if (!entry_is_open(ledger)) {
+        return STATUS_CORRUPT;
+    }
+    ledger_do(view, &command, record.form, &record.decision);
+    const struct text written = {.data = (const char *)view->record.data,
+                                 .size = view->record.size};
+    if (view->error != STATUS_OK || !text_equal(written, bytes)) {
+        return view->error != STATUS_OK ? view->error : STATUS_CORRUPT;
+    }
+    records_add(ledger, &record.decision);
+    position->term = record.decision.term;
+    return STATUS_OK;
+}
+
+enum status ledger_replay_begin(struct ledger *ledger)
+{
+    assert(!entry_is_open(ledger));
+    return ledger_begin(ledger);
+}
+
+enum status ledger_replay_end(struct ledger *ledger, uint64_t index)
+{
+    enum status status = entry_end_replay(ledger);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    ledger->position.index = index;
+    status = replay_commit(ledger);
+    return status == STATUS_OK ? ledger_flush(ledger) : status;
+}
+
+enum status ledger_replay_place(struct ledger *ledger, uint64_t index, uint64_t term)
+{
+    ledger->position.term = term;
+    const enum status status = replay_commit(ledger);
+    return status == STATUS_OK ? ledger_replay_end(ledger, index) : status;
+}
+
+enum status ledger_replay_all(struct ledger *source, struct ledger *rebuilt)
+{
+    assert(rebuilt->position.seq == 0);
+    const struct position *end = &source->written;
+    struct store_txn *from = NULL;
+    enum status status = store_read_begin(source->store, &from);
+    if (status == STATUS_OK) {
+        status = ledger_replay_begin(rebuilt);
+    }
+    for (uint64_t seq = 1; seq <= end->seq && status == STATUS_OK; seq++) {
+        struct text bytes = {0};
+        status = store_referred(store_record_bytes(from, seq, &bytes));
+        if (status == STATUS_OK) {
+            status = ledger_replay(rebuilt, bytes);
+        }
+    }
+    store_read_end(from);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    rebuilt->position.time_ns = end->time_ns; /* entries without commands move it, too */
+    return ledger_replay_end(rebuilt, end->index);
+}
+
+static enum status table_compare(enum table table, struct store_txn *rebuilt,
+                                 struct store_txn *from, uint64_t *rows)
+{
+    struct store_walk walks[2] = {{.table = table}, {.table = table}};
+    for (*rows = 1;; ++*rows) {
+        struct store_row ours = {0};
+        struct store_row theirs = {0};
+        const enum status found = store_walk_next(from, &walks[0], &theirs);
+        const enum status found_ours = store_walk_next(rebuilt, &walks[1], &ours);
+        if (found != STATUS_OK && found != STATUS_NOT_FOUND) {
+            return found;
+        }
+        if (found != found_ours || !text_equal(ours.key, theirs.key) ||
+            !text_equal(ours.value, theirs.value)) {
+            return STATUS_CORRUPT;
+        }
+        if (found == STATUS_NOT_FOUND) {
+            return STATUS_OK;
+        }
+    }
+}
+
+static bool access_same(const struct access_rules *a, const struct access_rules *b)
+{
+    return a->closed == b->closed && a->admins_count == b->admins_count &&
+           memcmp(a->admins, b->admins, a->admins_count * sizeof(a->admins[0])) == 0;
+}
+
+/* All but the store's word of itself, which says where in a log it stands. */
+static enum status tables_compare(struct ledger *rebuilt, struct store_txn *from, char *error,
+                                  size_t error_size)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(rebuilt->store, &txn);
+    for (int table = 0; table < TABLE_COUNT && status == STATUS_OK; table++) {
+        uint64_t rows = 0;
+        status =
+            table == TABLE_META ? STATUS_OK : table_compare((enum table)table, txn, from, &rows);
+        if (status == STATUS_CORRUPT) {
+            (void)snprintf(error, error_size, "table=%s: row %llu is not what the records make",
+                           table_kinds[table].name, (unsigned long long)rows);
+        }
+    }
+    struct access_rules ours;
+    struct access_rules theirs;
+    if (status == STATUS_OK) {
+        status = store_access(txn, &ours);
+    }
+    if (status == STATUS_OK) {
+        status = store_access(from, &theirs);
+    }
+    if (status == STATUS_OK && !access_same(&ours, &theirs)) {
+        (void)snprintf(error, error_size, "table=meta: access is not what the records make");
+        status = STATUS_CORRUPT;
+    }
+    store_read_end(txn);
+    return status;
+}
+
+enum status ledger_rebuild(struct ledger *source, struct ledger *rebuilt, char *error,
+                           size_t error_size)
+{
+    assert(rebuilt->position.seq == 0 && error_size > 0);
+    error[0] = '\0';
+    struct store_txn *from = NULL;
+    enum status status = store_read_begin(source->store, &from);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = ledger_replay_all(source, rebuilt);
+    if (status == STATUS_CORRUPT) {
+        (void)snprintf(error, error_size, "seq=%llu: the record can not be done again",
+                       (unsigned long long)(rebuilt->position.seq + 1));
+    }
+    if (status == STATUS_OK) {
+        status = tables_compare(rebuilt, from, error, error_size);
+    }
+    store_read_end(from);
+    return status;
+}

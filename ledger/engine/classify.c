@@ -1,0 +1,174 @@
+/*
+ * Has it been seen before? What was is answered from its record and takes no seq.
+ */
+#include "ledger/engine/internal.h"
+
+#include "base/check.h"
+#include "ledger/rules/approval.h"
+#include "ledger/rules/compare.h"
+#include "ledger/rules/original.h"
+#include "ledger/rules/resolve.h"
+#include "ledger/rules/rights.h"
+#include "ledger/rules/sight.h"
+
+bool currency_create_seen(struct view *view, const struct command *command, struct seen *seen)
+{
+    uint32_t number = 0;
+    struct currency currency;
+    if (!state_currency_number(view, command->currency_create.code, &number) ||
+        !state_currency(view, number, &currency)) {
+        return false;
+    }
+    seen->number = number;
+    seen->code = CODE_OK;
+    seen->command.currency_create =
+        (struct currency_create){.code = command->currency_create.code, .scale = currency.scale};
+    return true;
+}
+
+/* As it was opened: a retry is the same command, whatever became of the account since. */
+bool account_open_seen(struct view *view, const struct command *command, struct seen *seen)
+{
+    struct account account;
+    seen->code = CODE_OK;
+    return state_account_number(view, command->account_open.id, &seen->number) &&
+           state_account(view, seen->number, &account) &&
+           state_command(view, account.seq, &seen->command);
+}
+
+bool payment_create_seen(struct view *view, const struct command *command, struct seen *seen)
+{
+    struct payment_seen recorded;
+    if (!state_payment(view, &command->payment.id, &recorded)) {
+        return false;
+    }
+    struct reader reader = reader_of(recorded.command.data, recorded.command.size);
+    if (command_read(&reader, &seen->command, NULL) != STATUS_OK ||
+        seen->command.kind != COMMAND_PAYMENT) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    seen->number = recorded.seq;
+    seen->code = recorded.code;
+    return true;
+}
+
+/* A ledger at that level or above it has nothing to do. */
+bool level_raise_seen(struct view *view, const struct command *command, struct seen *seen)
+{
+    seen->number = 0;
+    seen->code = CODE_OK;
+    seen->command.level_raise = command->level_raise;
+    return command->level_raise.to <= view_level(view);
+}
+
+/* What its answer names. */
+void item_identify(struct item *item, const struct command *command)
+{
+    item->kind = command->kind;
+    item->user = command->sender.user;
+    if (command->kind == COMMAND_PAYMENT) {
+        item->id = command->payment.id;
+        item->short_form = command->payment.short_form;
+        item->plain = payment_is_plain(&command->payment);
+        return;
+    }
+    item->subject = command_text(command, (enum field)command_row(command->kind)->fields[0].number);
+}
+
+/* What the log keeps of a command that was not seen before. */
+static void resolve_new(struct view *view, struct command *command)
+{
+    if (command->kind == COMMAND_PAYMENT && payment_follows(&command->payment)) {
+        /* Its sender will see its record: that must not have the legs of what he does not see. */
+        struct user room;
+        const struct user *viewer = sight_viewer_find(view, command->sender.user, &room);
+        if (!sight_hides(view, viewer, &command->payment.original)) {
+            original_resolve(view, &command->payment);
+        }
+        return;
+    }
+    resolve_drop_own_currencies(view, command);
+}
+
+void classify(struct view *view, struct command *command, struct item *item)
+{
+    const struct command_row *row = command_row(command->kind);
+    struct seen seen;
+    item_identify(item, command);
+    resolve(view, command);
+    item->disposition = ITEM_IN_ENTRY;
+    if (command->kind == COMMAND_PAYMENT && command->payment.step != STEP_NONE) {
+        item->replay = approval_resolve(view, &command->payment);
+        item->short_form = command->payment.legs_count == 0 || command->payment.short_form;
+        return;
+    }
+    if (!row->seen(view, command, &seen)) {
+        resolve_new(view, command);
+        return;
+    }
+    seen.command.kind = command->kind;
+    const struct difference difference = compare_command(view, command, &seen.command);
+    if (difference.field != FIELD_NONE && row->does == DOES_CHANGE) {
+        return;
+    }
+    const enum code taken =
+        row->shown == SHOWN_PAYMENT ? CODE_IDEMPOTENCY_MISMATCH : CODE_ALREADY_EXISTS;
+    item->replay = seen.number;
+    item->disposition = difference.field != FIELD_NONE ? ITEM_FIXED : ITEM_REPLAY;
+    item->code = difference.field != FIELD_NONE ? taken : seen.code;
+    item->field = difference.field;
+    item->leg = difference.leg;
+}
+
+/* What a client wrote for an account of a leg; nothing where he named only the payment before. */
+static struct text leg_text(const struct payment *payment, enum field field, uint32_t leg)
+{
+    const struct leg *of = &payment->legs[leg];
+    return payment_follows(payment) ? TEXT("")
+           : field == FIELD_DEBIT   ? of->debit.text
+           : field == FIELD_CREDIT  ? of->credit.text
+                                    : TEXT("");
+}
+
+void item_refuse(struct item *item, const struct command *command, enum code code, enum field field,
+                 uint32_t leg)
+{
+    const bool pays = command->kind == COMMAND_PAYMENT;
+    if (pays && code == CODE_ALREADY_EXISTS) {
+        assert(command->payment.step != STEP_NONE && item->replay != 0);
+        item->disposition = ITEM_REPLAY; /* a step that changes nothing: the payment as it stands */
+        return;
+    }
+    const struct text subject = pays ? leg_text(&command->payment, field, leg)
+                                : field == FIELD_APPROVERS && code == CODE_NOT_FOUND
+                                    ? command->rule_create.approvers.list[leg]
+                                    : command_text(command, field);
+    item->disposition = ITEM_FIXED;
+    item->code = code;
+    item->replay = 0;
+    /* Accounts of a payment that follows one were not named by its client, but the original. */
+    item->field = pays && payment_follows(&command->payment) && field != FIELD_NONE
+                      ? payment_kind_field(&command->payment)
+                      : field;
+    item->leg = item->field == field ? leg : 0;
+    /* A field that is no name is about the object that the item names. */
+    item->subject = subject.size > 0 ? subject : item->subject;
+}
+
+void classify_sender(struct view *view, int64_t time_ns, const struct command *command,
+                     struct item *item)
+{
+    const struct user *payer = NULL;
+    if (item->disposition == ITEM_IN_ENTRY || !rights_matter(view, command)) {
+        return;
+    }
+    const enum code code = rights_judge(view, command, time_ns, &view->sender, &payer);
+    if (code != CODE_OK) {
+        item_refuse(item, command, code, FIELD_NONE, 0);
+    } else if (command->kind == COMMAND_PAYMENT &&
+               sight_hides(view, sight_viewer(payer), &command->payment.id)) {
+        /* The id is taken; whether he has guessed the rest is not told. */
+        item_refuse(item, command, CODE_IDEMPOTENCY_MISMATCH, FIELD_NONE, 0);
+    }
+}

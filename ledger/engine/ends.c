@@ -1,0 +1,82 @@
+/*
+ * The leader ends holds, and waits for approval, that ran out: each end is a command of the log
+ * like any other, so that all nodes have it at the same seq. They stand before the commands of
+ * clients, in the order of their ends.
+ *
+ * Many may end at once. Those that one entry takes are bounded, and where a request found no room
+ * beside them, the next entry takes none: else an atomic batch of full size would wait for ever.
+ */
+#include "ledger/engine/internal.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "ledger/rules/approval.h"
+#include "ledger/rules/original.h"
+
+void ends_begin(struct ledger *ledger)
+{
+    ledger->end_last = (struct row_key){0};
+    ledger->end_next_ns = 0;
+    ledger->ends_in_entry = false;
+    ledger->ends_wait = false;
+}
+
+bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution)
+{
+    struct view *view = &ledger->overlay.view;
+    struct row_key key = ledger->end_last;
+    int64_t ends_ns = 0;
+    uint64_t seq = 0;
+    ledger->ends_in_entry = false;
+    if (execution->time_ns < ledger->end_next_ns ||
+        (ledger->ends_wait && !MUTANT("ends-before-who-waits"))) {
+        ledger->ends_wait = false;
+        return true;
+    }
+    while (pending->cost < EXPIRIES_PER_ENTRY_MAX && state_due_next(view, &key, &ends_ns, &seq) &&
+           ends_ns <= execution->time_ns) {
+        struct command end;
+        if (!approval_end(view, seq, &end)) {
+            original_end(view, seq, &end);
+        }
+        const enum place place =
+            view->error == STATUS_OK ? place_own(ledger, pending, execution, &end) : PLACE_FAILED;
+        if (place == PLACE_FULL) {
+            break;
+        }
+        if (place != PLACE_DONE) {
+            return false;
+        }
+        ledger->end_last = key;
+        ledger->ends_in_entry = true;
+    }
+    return view->error == STATUS_OK;
+}
+
+void ends_look(struct ledger *ledger, bool full)
+{
+    ledger->ends_wait = full && ledger->ends_in_entry;
+    if (ledger->end_next_ns != 0) {
+        return; /* no hold came or went */
+    }
+    struct row_key key = ledger->end_last;
+    uint64_t seq = 0;
+    if (!state_due_next(&ledger->overlay.view, &key, &ledger->end_next_ns, &seq)) {
+        ledger->end_next_ns = INT64_MAX;
+    }
+}
+
+void ends_measure(struct ledger *ledger)
+{
+    struct view *view = &ledger->store_view.view;
+    struct row_key key = {0};
+    int64_t ends_ns = 0;
+    uint64_t seq = 0;
+    uint64_t late = 0;
+    while (late < HOLDS_OVERDUE_MAX && state_due_next(view, &key, &ends_ns, &seq) &&
+           ends_ns <= ledger->position.time_ns) {
+        late++;
+    }
+    metric_set(ledger->metrics, METRIC_HOLDS, view->count[TABLE_DUE]);
+    metric_set(ledger->metrics, METRIC_HOLDS_OVERDUE, late);
+}

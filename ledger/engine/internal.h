@@ -1,0 +1,210 @@
+/*
+ * What the files behind ledger.h share: the ledger itself, and what it remembers of an entry in
+ * flight.
+ *
+ * Three views are stacked: the store's (all that was applied), the overlay of all entries in flight
+ * over it, and a scratch overlay for the trial of an atomic batch over either.
+ */
+#ifndef LEDGER_INTERNAL_H
+#define LEDGER_INTERNAL_H
+
+#include "ledger/ledger.h"
+#include "ledger/model/commands.h"
+#include "ledger/rules/execute.h"
+#include "ledger/storage/overlay.h"
+#include "ledger/storage/tail.h"
+
+/* How a command of a request gets its answer, once the entry that it waits for is applied. */
+enum disposition {
+    ITEM_BARRIER,  /* no command at all: the request wants to be answered after the entry */
+    ITEM_IN_ENTRY, /* it is the next command of the entry */
+    ITEM_REPLAY,   /* recorded before: looked up */
+    ITEM_FIXED     /* refused, not recorded: decided already */
+};
+
+struct item {
+    struct ledger_request *request; /* NULL: nobody's, the leader made the command itself */
+    enum disposition disposition;
+    bool last; /* the request has no command after this one */
+    bool short_form;
+    bool plain; /* a payment that follows no other, and is no hold */
+    enum command_kind kind;
+    enum code code; /* FIXED; REPLAY: what became of it */
+    enum field field;
+    uint32_t leg;
+    struct text subject; /* borrowed from the request */
+    struct uuid id;      /* payments */
+    uint64_t user;       /* its sender's number */
+    /* REPLAY: the payment's seq, or the account's or currency's number. FIXED as a mismatch: the
+     * seq of what stands under the id; 0: nothing. */
+    uint64_t replay;
+};
+
+/* A verified entry in flight, and whom it answers. */
+struct pending {
+    struct list node;
+    struct ledger_entry entry;
+    uint64_t tag;   /* in the overlay */
+    uint32_t count; /* commands in the entry */
+    uint32_t cost;  /* of these and of replays */
+    struct item *items;
+    uint32_t items_count;
+    uint32_t items_capacity;
+};
+
+struct ledger {
+    struct store *store;
+    struct store_txn *txn; /* the open write transaction, or NULL */
+    struct store_view store_view;
+    struct hasher *hasher;
+    struct tail *tail; /* for readers on other threads */
+    struct metrics *metrics;
+    bool abort_on_difference;
+
+    struct position position;
+    int64_t applying_ns; /* log time of the entry whose answers are being made */
+    struct position written;
+    _Atomic uint64_t access; /* for other threads (login.c) */
+    uint64_t uncommitted_bytes;
+
+    /* the epoch */
+    bool in_epoch;
+    bool overlay_full; /* verification waits for an apply */
+    uint64_t epoch;
+    uint64_t term;
+    uint64_t next_seq;    /* after everything in flight */
+    int64_t last_time_ns; /* of everything in flight */
+    uint64_t tag;         /* of the newest entry; never used twice */
+    struct overlay overlay;
+    struct overlay trial;
+    /* Holds that end by themselves (ends.c). */
+    struct row_key end_last;   /* the last that was taken in this epoch */
+    int64_t end_next_ns;       /* when the next one ends; 0: not known */
+    bool ends_in_entry;        /* the newest entry has some */
+    bool ends_wait;            /* the next one takes none: a request had no room beside them */
+    struct list waiting;       /* requests */
+    uint64_t waiting_commands; /* in them */
+    uint64_t waiting_cost;
+    uint64_t waiting_bulk; /* that part of it which is in requests of more than an entry */
+    uint32_t wide_legs;    /* of WIDE_LEGS_BURST that were used up at wide_ns */
+    int64_t wide_ns;
+    struct list in_flight; /* pending entries, oldest first */
+    uint32_t in_flight_count;
+    struct list spare;     /* pending entries for the next use */
+    struct buffer scratch; /* commands before it is known that they fit the entry */
+    uint32_t group_offsets[BATCH_ITEMS_MAX]; /* of the item heads of a group, in scratch */
+};
+
+/* ---- ledger.c ------------------------------------------------------------------------------ */
+
+/* Opens the write transaction and its view, if they are not open. */
+enum status MUST_CHECK ledger_begin(struct ledger *ledger);
+
+/* ---- apply.c ------------------------------------------------------------------------------- */
+
+/*
+ * An entry's records make a digest, and move the position: between begin and end each is added when
+ * it was just written to the store's view. The digest is that of the records alone: whoever has
+ * them can compute it, whatever log they came through. The view's errors.
+ */
+void records_begin(struct ledger *ledger);
+void records_add(struct ledger *ledger, const struct decision *decision);
+enum status MUST_CHECK records_end(struct ledger *ledger);
+
+/* ---- login.c ------------------------------------------------------------------------------- */
+
+/* Tells other threads what the position says, and that something changed at this seq. */
+void access_note(struct ledger *ledger, uint64_t changed_seq);
+
+/* ---- pending.c ----------------------------------------------------------------------------- */
+
+/* An empty entry, not in flight yet; NULL: no memory. */
+struct pending *pending_take(struct ledger *ledger);
+void pending_give_back(struct ledger *ledger, struct pending *pending);
+void pending_free(struct pending *pending);
+
+/* A new item, zeroed but for its request; NULL: no memory. At most ENTRY_COMMANDS_MAX. */
+struct item *pending_add(struct pending *pending, struct ledger_request *request);
+
+/* ---- place.c ------------------------------------------------------------------------------- */
+
+enum place {
+    PLACE_DONE,    /* the request is in this entry with its last command */
+    PLACE_FULL,    /* the entry takes no more: what is left goes into the next */
+    PLACE_REFUSED, /* the request is refused whole: request->code */
+    PLACE_FAILED   /* no memory */
+};
+
+/* Puts what is left of a request into the entry, as far as it goes. */
+enum place place_request(struct ledger *ledger, struct pending *pending,
+                         const struct execution *execution, struct ledger_request *request);
+
+/* A command that the leader makes itself: nobody is answered. */
+enum place place_own(struct ledger *ledger, struct pending *pending,
+                     const struct execution *execution, const struct command *command);
+
+/* ---- wide.c -------------------------------------------------------------------------------- */
+
+/* The legs of a resolved command that count against the rate; of most there are none. */
+uint32_t wide_legs(const struct command *command);
+/* Before each entry: time has passed, or the clock was set. */
+void wide_tick(struct ledger *ledger, int64_t now_ns);
+/* False: there is no room for so many at present, and none are taken. */
+bool wide_take(struct ledger *ledger, uint32_t legs);
+
+/* ---- ends.c -------------------------------------------------------------------------------- */
+
+/* Forgets what it knows of the holds that end next, with the epoch. */
+void ends_begin(struct ledger *ledger);
+/* Puts the ends of holds that are due into the entry, before anything else. False: the view's
+ * error, or no memory. */
+bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution);
+/* After the entry was filled. full: a request found no room. */
+void ends_look(struct ledger *ledger, bool full);
+/* Tells the metrics how many holds there are, and how many are late; on each node. */
+void ends_measure(struct ledger *ledger);
+
+/* ---- place_atomic.c ------------------------------------------------------------------------ */
+
+enum place place_atomic(struct ledger *ledger, struct pending *pending,
+                        const struct execution *execution, struct ledger_request *request);
+
+/* ---- classify.c ---------------------------------------------------------------------------- */
+
+/* What an answer says of the command itself: its kind, its id or name. */
+void item_identify(struct item *item, const struct command *command);
+
+/*
+ * Resolves a command on the view and says how it is answered. ITEM_IN_ENTRY: the command is then as
+ * the log is to keep it. ITEM_REPLAY: item->code is what became of it then.
+ */
+void classify(struct view *view, struct command *command, struct item *item);
+
+/* Who may not ask is not told either what became of a command before. New ones are judged when they
+ * are executed. */
+void classify_sender(struct view *view, int64_t time_ns, const struct command *command,
+                     struct item *item);
+/* The answer to a command that is refused and not recorded. */
+void item_refuse(struct item *item, const struct command *command, enum code code, enum field field,
+                 uint32_t leg);
+
+/* ---- answer.c ------------------------------------------------------------------------------ */
+
+/* Answers an IN_ENTRY item: the command was just executed on the store's view. */
+enum status MUST_CHECK answer_executed(struct ledger *ledger, const struct item *item,
+                                       const struct decision *decision);
+
+/* Answers an item of another disposition from the applied state. */
+enum status MUST_CHECK answer_looked_up(struct ledger *ledger, const struct item *item);
+
+/* Answers an item whose entry was lost, or will perhaps be: `unknown` or `leadership_lost`. */
+void answer_lost(const struct item *item, enum code code);
+
+/* The request has all its answers: gives it back. */
+void answer_finish(struct ledger *ledger, struct ledger_request *request, struct list *answered);
+
+/* Refuses a request as a whole. */
+void answer_whole(struct ledger *ledger, struct ledger_request *request, enum code code,
+                  struct list *answered);
+
+#endif

@@ -1,0 +1,293 @@
+/*
+ * Life and position of the ledger, and the doors to the store's reads. Verification is in verify.c
+ * and the place*.c, the log in apply.c.
+ */
+#include "ledger/engine/internal.h"
+
+#include "base/check.h"
+#include "ledger/model/level.h"
+#include "ledger/read/read.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Commands are written to scratch before anyone knows whether they fit: one may be past the end. */
+enum { SCRATCH_BYTES_MAX = 2 * ENTRY_BYTES_MAX };
+
+static void ledger_init(struct ledger *ledger, const struct ledger_options *options)
+{
+    ledger->metrics = options->metrics;
+    ledger->abort_on_difference = options->abort_on_difference;
+    buffer_init(&ledger->scratch, SCRATCH_BYTES_MAX);
+    list_init(&ledger->waiting);
+    list_init(&ledger->in_flight);
+    list_init(&ledger->spare);
+    overlay_init(&ledger->overlay, &ledger->store_view.view);
+    overlay_init(&ledger->trial, &ledger->overlay.view);
+}
+
+static enum status read_position(struct ledger *ledger, bool records_only)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(ledger->store, &txn);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    uint64_t holds = 0;
+    status = store_position(txn, &ledger->position);
+    if (status == STATUS_OK && !records_only) {
+        status = store_count(txn, TABLE_DUE, &holds);
+        metric_set(ledger->metrics, METRIC_HOLDS, holds);
+    }
+    store_read_end(txn);
+    ledger->written = ledger->position;
+    access_note(ledger, ledger->position.seq);
+    return status;
+}
+
+enum status ledger_open(struct ledger **ledger, const struct ledger_options *options, char *error,
+                        size_t error_size)
+{
+    assert(options->path != NULL && options->metrics != NULL);
+    struct ledger *opened = calloc(1, sizeof(*opened));
+    if (opened == NULL) {
+        (void)snprintf(error, error_size, "out of memory");
+        return STATUS_NO_MEMORY;
+    }
+    ledger_init(opened, options);
+    const struct store_options store_options = {.path = options->path,
+                                                .map_bytes = options->map_bytes,
+                                                .read_only = options->read_only,
+                                                .records_only = options->records_only};
+    enum status status = store_open(&opened->store, &store_options, error, error_size);
+    if (status == STATUS_OK) {
+        status = hasher_open(&opened->hasher);
+        if (status == STATUS_OK) {
+            status = tail_open(&opened->tail);
+        }
+        if (status == STATUS_OK) {
+            status = read_position(opened, options->records_only);
+        }
+        if (status == STATUS_NEWER) {
+            (void)snprintf(error, error_size, "%s: needs level %u, this program knows %u",
+                           options->path, opened->position.level, (unsigned)LEVEL_NEWEST);
+        } else if (status != STATUS_OK) {
+            (void)snprintf(error, error_size, "%s: the position can not be read: %s: %s",
+                           options->path, status_text(status), store_damage(opened->store));
+        }
+    }
+    if (status != STATUS_OK) {
+        ledger_close(opened);
+        return status;
+    }
+    tail_begin(opened->tail, opened->position.seq, opened->position.accounts_count);
+    metric_set(opened->metrics, METRIC_BUILD_INFO, LEVEL_NEWEST);
+    metric_set(opened->metrics, METRIC_LEVEL, opened->position.level);
+    metric_set(opened->metrics, METRIC_SEQ, opened->position.seq);
+    metric_set(opened->metrics, METRIC_RAFT_INDEX, opened->position.index);
+    *ledger = opened;
+    return STATUS_OK;
+}
+
+uint32_t ledger_format(const struct ledger *ledger)
+{
+    return store_format(ledger->store);
+}
+
+static void end_transaction(struct ledger *ledger)
+{
+    ledger->txn = NULL;
+    ledger->store_view.txn = NULL;
+}
+
+void ledger_abandon(struct ledger *ledger)
+{
+    assert(list_empty(&ledger->waiting) && list_empty(&ledger->in_flight));
+    if (ledger->txn != NULL) {
+        end_transaction(ledger);
+        store_write_abort(ledger->store);
+    }
+}
+
+void ledger_close(struct ledger *ledger)
+{
+    if (ledger == NULL) {
+        return;
+    }
+    ledger_abandon(ledger);
+    for (struct list *node = list_pop(&ledger->spare); node != NULL;
+         node = list_pop(&ledger->spare)) {
+        pending_free(CONTAINER_OF(node, struct pending, node));
+    }
+    overlay_deinit(&ledger->overlay);
+    overlay_deinit(&ledger->trial);
+    store_view_deinit(&ledger->store_view);
+    buffer_deinit(&ledger->scratch);
+    if (ledger->hasher != NULL) {
+        hasher_close(ledger->hasher);
+    }
+    tail_close(ledger->tail);
+    if (ledger->store != NULL) {
+        store_close(ledger->store);
+    }
+    free(ledger);
+}
+
+enum status ledger_begin(struct ledger *ledger)
+{
+    if (ledger->txn != NULL) {
+        return STATUS_OK;
+    }
+    struct store_txn *txn = NULL;
+    enum status status = store_write_begin(ledger->store, &txn);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    ledger->txn = txn;
+    if (ledger->store_view.view.functions == NULL) {
+        status = store_view_init(&ledger->store_view, txn);
+        ledger->store_view.view.level = ledger->position.level;
+        ledger->store_view.view.closed = ledger->position.closed;
+        return status;
+    }
+    ledger->store_view.txn = txn;
+    return STATUS_OK;
+}
+
+struct position ledger_position(const struct ledger *ledger)
+{
+    return ledger->position;
+}
+
+struct position ledger_written(const struct ledger *ledger)
+{
+    return ledger->written;
+}
+
+uint64_t ledger_uncommitted_bytes(const struct ledger *ledger)
+{
+    return store_news_many(ledger->store) ? COMMIT_ENTRY_BYTES_MAX : ledger->uncommitted_bytes;
+}
+
+uint64_t ledger_uncommitted_pages(const struct ledger *ledger)
+{
+    return store_write_pages(ledger->store);
+}
+
+uint64_t ledger_room(struct ledger *ledger)
+{
+    return store_room(ledger->store);
+}
+
+const char *ledger_damage(const struct ledger *ledger)
+{
+    return store_damage(ledger->store);
+}
+
+void ledger_damage_forget(struct ledger *ledger)
+{
+    store_damage_forget(ledger->store);
+}
+
+enum status ledger_commit(struct ledger *ledger)
+{
+    if (ledger->position.index == ledger->written.index) {
+        return STATUS_OK;
+    }
+    enum status status = ledger_begin(ledger);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    ends_measure(ledger);
+    end_transaction(ledger);
+    status = store_write_commit(ledger->store, &ledger->position);
+    if (status != STATUS_OK) {
+        metric_add(ledger->metrics, METRIC_IO_ERRORS, 1);
+        return status;
+    }
+    ledger->written = ledger->position;
+    ledger->uncommitted_bytes = 0;
+    metric_add(ledger->metrics, METRIC_FLUSHES, 1);
+    return STATUS_OK;
+}
+
+enum status ledger_flush(struct ledger *ledger)
+{
+    const enum status status = ledger_commit(ledger);
+    return status == STATUS_OK ? store_sync(ledger->store) : status;
+}
+
+enum status ledger_query(struct ledger *ledger, const struct query *query, struct buffer *answer)
+{
+    assert(!query_is_scan(query));
+    const enum status status = ledger_begin(ledger);
+    return status == STATUS_OK ? query_run(ledger->txn, &ledger->position, NULL, query, answer)
+                               : status;
+}
+
+uint64_t ledger_told(const struct ledger *ledger)
+{
+    return tail_seq(ledger->tail);
+}
+
+uint64_t ledger_told_bytes(const struct ledger *ledger)
+{
+    return tail_bytes(ledger->tail);
+}
+
+enum status ledger_scan(struct ledger *ledger, const struct query *query, struct buffer *answer)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(ledger->store, &txn);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct position position;
+    status = store_position(txn, &position);
+    if (status == STATUS_OK) {
+        status = query_run(txn, &position, ledger->tail, query, answer);
+    }
+    store_read_end(txn);
+    return status;
+}
+
+enum status ledger_digest_at(struct ledger *ledger, uint64_t seq, struct digest *digest)
+{
+    const enum status status = ledger_begin(ledger);
+    return status == STATUS_OK ? store_digest(ledger->txn, seq, digest) : status;
+}
+
+enum status ledger_copy(struct ledger *ledger, int fd)
+{
+    return store_copy(ledger->store, fd);
+}
+
+enum status ledger_follows(struct ledger *ledger, struct ledger *older, bool *follows)
+{
+    const uint64_t seq = ledger_written(older).seq;
+    if (seq == 0 || ledger_written(ledger).seq < seq) {
+        *follows = seq == 0;
+        return STATUS_OK;
+    }
+    struct store_txn *ours = NULL;
+    struct store_txn *theirs = NULL;
+    struct text new_record = {0};
+    struct text old_record = {0};
+    enum status status = store_read_begin(ledger->store, &ours);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = store_read_begin(older->store, &theirs);
+    if (status == STATUS_OK) {
+        status = store_record_bytes(ours, seq, &new_record);
+        if (status == STATUS_OK) {
+            status = store_record_bytes(theirs, seq, &old_record);
+        }
+        if (status == STATUS_OK) {
+            *follows = text_equal(new_record, old_record);
+        }
+        store_read_end(theirs);
+    }
+    store_read_end(ours);
+    return status;
+}

@@ -1,0 +1,172 @@
+/*
+ * Puts the commands of a request into an entry, one after the other, and executes them on the
+ * overlay as they will be executed when the entry is applied.
+ */
+#include "ledger/engine/internal.h"
+
+#include "base/check.h"
+
+static_assert(ENTRY_COMMANDS_MAX >= BATCH_ITEMS_MAX, "an atomic batch fits an empty entry");
+
+/* Writes a command behind a head with no expectation yet into scratch. */
+static bool encode(struct ledger *ledger, const struct command *command)
+{
+    const struct entry_item head = {.kind = ENTRY_ITEM_COMMAND, .expected = CODE_OK};
+    buffer_clear(&ledger->scratch);
+    entry_item_write(&ledger->scratch, &head);
+    command_write(&ledger->scratch, command);
+    return !ledger->scratch.failed;
+}
+
+/*
+ * Appends the command in scratch to the entry and executes it on the overlay. A refusal that leaves
+ * no record takes it out again.
+ */
+static enum place append(struct ledger *ledger, struct pending *pending,
+                         const struct execution *execution, const struct command *command,
+                         struct item *item)
+{
+    struct buffer *bytes = &pending->entry.bytes;
+    const size_t offset = bytes->size;
+    if (ledger->scratch.size > ENTRY_BYTES_MAX - offset) {
+        return PLACE_FULL;
+    }
+    if (!overlay_has_room(&ledger->overlay, 2 * LEGS_MAX, IN_FORCE_MAX * (LEGS_MAX + 1))) {
+        ledger->overlay_full = true;
+        return PLACE_FULL;
+    }
+    write_bytes(bytes, ledger->scratch.data, ledger->scratch.size);
+    if (bytes->failed) {
+        return PLACE_FAILED;
+    }
+    const size_t head_bytes = 1;
+    const struct text form = {.data = (const char *)ledger->scratch.data + head_bytes,
+                              .size = ledger->scratch.size - head_bytes};
+    struct decision decision;
+    ledger_execute(&ledger->overlay.view, execution, ledger->next_seq, command, form, &decision);
+    if (!code_stored(decision.code)) {
+        buffer_truncate(bytes, offset);
+        item_refuse(item, command, decision.code, decision.field, decision.leg);
+        return PLACE_DONE;
+    }
+    entry_item_set_expected(bytes, offset, decision.code);
+    if (command->kind == COMMAND_PAYMENT &&
+        (payment_holds(&command->payment) || payment_waited(decision.wait.status))) {
+        ledger->end_next_ns = 0;
+    }
+    ledger->next_seq++;
+    pending->count++;
+    return PLACE_DONE;
+}
+
+/* The next command of the request; request->rest moves only if it found its place. */
+static enum place place_command(struct ledger *ledger, struct pending *pending,
+                                const struct execution *execution, struct ledger_request *request)
+{
+    if (pending->items_count == ENTRY_COMMANDS_MAX || pending->cost >= ENTRY_COMMANDS_MAX) {
+        return PLACE_FULL;
+    }
+    struct item *item = pending_add(pending, request);
+    if (item == NULL) {
+        return PLACE_FAILED;
+    }
+    struct reader rest = request->rest;
+    struct command command;
+    const enum status status = command_read(&rest, &command, NULL);
+    assert(status == STATUS_OK); /* ledger_submit has read it before */
+    classify(&ledger->overlay.view, &command, item);
+    classify_sender(&ledger->overlay.view, execution->time_ns, &command, item);
+    if (ledger->overlay.view.error != STATUS_OK) {
+        return PLACE_FAILED;
+    }
+    if (item->disposition == ITEM_IN_ENTRY && !wide_take(ledger, wide_legs(&command))) {
+        item_refuse(item, &command, CODE_OVERLOADED, FIELD_NONE, 0);
+    }
+    if (item->disposition == ITEM_IN_ENTRY) {
+        const enum place place = encode(ledger, &command)
+                                     ? append(ledger, pending, execution, &command, item)
+                                     : PLACE_FAILED;
+        if (place != PLACE_DONE) {
+            pending->items_count--;
+            return place;
+        }
+    }
+    pending->cost += command_cost(&command);
+    request->rest = rest;
+    request->next++;
+    item->last = request->next == request->count;
+    return PLACE_DONE;
+}
+
+enum place place_own(struct ledger *ledger, struct pending *pending,
+                     const struct execution *execution, const struct command *command)
+{
+    struct item *item = pending_add(pending, NULL);
+    if (item == NULL || !encode(ledger, command)) {
+        return PLACE_FAILED;
+    }
+    item_identify(item, command);
+    item->disposition = ITEM_IN_ENTRY;
+    const enum place place = append(ledger, pending, execution, command, item);
+    pending->items_count -= place == PLACE_DONE ? 0 : 1;
+    pending->cost += command_cost(command);
+    return place;
+}
+
+enum { WARM_COMMANDS = 32 };
+
+/*
+ * Accounts stand at random places in memory: those of the next payments are fetched together, so
+ * that their ways from memory overlap. Looks at plain payments only, and decides nothing.
+ */
+static void warm(struct ledger *ledger, struct reader ahead)
+{
+    struct ref accounts[2 * WARM_COMMANDS];
+    uint64_t numbers[2 * WARM_COMMANDS];
+    uint32_t count = 0;
+    while (count < 2 * WARM_COMMANDS && payment_accounts_peek(&ahead, &accounts[count])) {
+        count += 2;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        store_warm_name(ledger->txn, accounts[i].text);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        numbers[i] = store_warm_number(ledger->txn, accounts[i].text);
+        map_warm_slot(&ledger->overlay.maps[TABLE_ACCOUNTS], &numbers[i], sizeof(numbers[i]));
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        store_warm_row(ledger->txn, numbers[i]);
+        map_warm_node(&ledger->overlay.maps[TABLE_ACCOUNTS], &numbers[i], sizeof(numbers[i]));
+    }
+}
+
+enum place place_request(struct ledger *ledger, struct pending *pending,
+                         const struct execution *execution, struct ledger_request *request)
+{
+    assert(request->next <= request->count);
+    if (mode_is_atomic(request->mode)) {
+        return place_atomic(ledger, pending, execution, request);
+    }
+    if (request->mode == REQUEST_BARRIER) {
+        if (pending->items_count == ENTRY_COMMANDS_MAX) {
+            return PLACE_FULL;
+        }
+        struct item *item = pending_add(pending, request);
+        if (item == NULL) {
+            return PLACE_FAILED;
+        }
+        item->disposition = ITEM_BARRIER;
+        item->last = true;
+        return PLACE_DONE;
+    }
+    for (uint32_t i = 0; request->next < request->count; i++) {
+        if (i % WARM_COMMANDS == 0 && request->count - request->next >= WARM_COMMANDS) {
+            warm(ledger, request->rest);
+        }
+        const enum place place = place_command(ledger, pending, execution, request);
+        if (place != PLACE_DONE) {
+            return place;
+        }
+    }
+    return PLACE_DONE;
+}

@@ -1,0 +1,224 @@
+/*
+ * An atomic batch goes into one entry as a group. First each payment is classified, on the trial
+ * overlay, which learns the ids of the batch as it goes: an id that comes twice is a replay of its
+ * first payment. Then the group is written, and executed by the code that apply uses.
+ */
+#include "ledger/engine/internal.h"
+
+#include "base/check.h"
+#include "ledger/rules/group.h"
+#include "ledger/rules/limit.h"
+#include "ledger/rules/original.h"
+
+/* What classifying a batch found. */
+struct survey {
+    uint32_t count; /* payments that go into the entry */
+    uint32_t sides; /* of their legs */
+    uint32_t wide_legs;
+    bool hopeless; /* a mismatch, or a replay of a payment that is refused or waits */
+    bool too_large;
+};
+
+/* Encodes a new payment into scratch and makes its id known to the trial overlay. */
+static bool survey_new(struct ledger *ledger, const struct execution *execution,
+                       const struct command *command, struct survey *survey)
+{
+    const struct entry_item head = {.kind = ENTRY_ITEM_COMMAND, .expected = CODE_OK};
+    struct buffer *scratch = &ledger->scratch;
+    ledger->group_offsets[survey->count] = (uint32_t)scratch->size;
+    entry_item_write(scratch, &head);
+    const size_t form_at = scratch->size;
+    command_write(scratch, command);
+    if (scratch->failed) {
+        return false;
+    }
+    const struct text form = {.data = (const char *)scratch->data + form_at,
+                              .size = scratch->size - form_at};
+    struct decision ignored;
+    ledger_refuse(&ledger->trial.view, execution, ledger->next_seq + survey->count, command, form,
+                  CODE_BATCH_ABORTED, &ignored);
+    state_payment_id_put(&ledger->trial.view, &command->payment.id, ignored.seq);
+    if (payment_follows(&command->payment) && command->payment.has_legs) {
+        original_follow(&ledger->trial.view, &command->payment, &ignored); /* for "all left" */
+    }
+    ledger->end_next_ns = payment_holds(&command->payment) ? 0 : ledger->end_next_ns;
+    survey->count++;
+    survey->sides += 2 * command->payment.legs_count;
+    survey->wide_legs += wide_legs(command);
+    survey->too_large = scratch->size > ENTRY_BYTES_MAX || survey->wide_legs > WIDE_LEGS_BURST;
+    return true;
+}
+
+/* Adds an item for each payment of the batch. False: no memory, or the view's error. */
+static bool survey_batch(struct ledger *ledger, struct pending *pending,
+                         const struct execution *execution, struct ledger_request *request,
+                         struct survey *survey)
+{
+    struct reader rest = request->rest;
+    struct view *view = &ledger->trial.view;
+    for (uint32_t i = 0; i < request->count && !survey->too_large; i++) {
+        struct item *item = pending_add(pending, request);
+        if (item == NULL) {
+            return false;
+        }
+        struct command command;
+        const enum status status = command_read(&rest, &command, NULL);
+        assert(status == STATUS_OK && command.kind == COMMAND_PAYMENT); /* see ledger_submit */
+        classify(view, &command, item);
+        classify_sender(view, execution->time_ns, &command, item);
+        if (view->error != STATUS_OK) {
+            return false;
+        }
+        item->last = i + 1 == request->count;
+        if (item->disposition == ITEM_FIXED) {
+            survey->hopeless = true;
+        } else if (item->disposition == ITEM_REPLAY) {
+            /* A payment of this very batch shares the batch's fate. */
+            const bool before = item->replay < ledger->next_seq;
+            survey->hopeless = survey->hopeless || (before && item->code != CODE_OK);
+        } else if (!survey_new(ledger, execution, &command, survey)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+struct expectation {
+    struct buffer *bytes;
+    size_t base; /* of the group's first item in bytes */
+    const uint32_t *offsets;
+};
+
+static void note_expected(void *data, uint32_t number, const struct entry_item *item,
+                          const struct command *command, const struct decision *decision)
+{
+    (void)item;
+    (void)command;
+    const struct expectation *expectation = data;
+    entry_item_set_expected(expectation->bytes, expectation->base + expectation->offsets[number],
+                            decision->code);
+}
+
+/* Writes the group in scratch to the entry, which has room, and executes it on the overlay; where
+ * somebody may not pay, neither. */
+static enum place append_group(struct ledger *ledger, struct pending *pending,
+                               const struct execution *execution, const struct survey *survey,
+                               struct group_bar *bar)
+{
+    struct buffer *bytes = &pending->entry.bytes;
+    const size_t size_before = bytes->size;
+    const struct entry_item head = {.kind = ENTRY_ITEM_GROUP, .group_count = survey->count};
+    entry_item_write(bytes, &head);
+    struct expectation expectation = {
+        .bytes = bytes, .base = bytes->size, .offsets = ledger->group_offsets};
+    write_bytes(bytes, ledger->scratch.data, ledger->scratch.size);
+    if (bytes->failed) {
+        return PLACE_FAILED;
+    }
+    const struct group group = {.view = &ledger->overlay.view,
+                                .trial = &ledger->trial,
+                                .execution = *execution,
+                                .first_seq = ledger->next_seq,
+                                .count = survey->count,
+                                .bar = bar};
+    struct reader items = reader_of(bytes->data + expectation.base, bytes->size - expectation.base);
+    if (group_execute(&group, &items, note_expected, &expectation) != STATUS_OK) {
+        return PLACE_FAILED;
+    }
+    if (bar->code != CODE_OK) {
+        buffer_truncate(bytes, size_before);
+        return PLACE_DONE;
+    }
+    ledger->next_seq += survey->count;
+    pending->count += survey->count;
+    return PLACE_DONE;
+}
+
+/*
+ * Nothing of a batch that can't succeed any more goes into the entry: the payments that are new
+ * leave no record, and their ids are free. What was recorded before is answered as it stands.
+ */
+static void give_up(const struct ledger *ledger, struct item *items, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        struct item *item = &items[i];
+        const bool stands = item->replay != 0 && item->replay < ledger->next_seq;
+        if (item->disposition == ITEM_FIXED) {
+            item->replay = stands ? item->replay : 0; /* it differs from one of this batch */
+        } else if (!stands) {
+            item->disposition = ITEM_FIXED;
+            item->code = CODE_BATCH_ABORTED;
+            item->replay = 0;
+        }
+    }
+}
+
+/* Tells the sender which payment of the batch he may not pay, by its number among the new ones. */
+static void bar_show(struct ledger_request *request, struct item *items,
+                     const struct group_bar *bar)
+{
+    struct reader rest = request->rest;
+    uint32_t number = 0;
+    for (uint32_t i = 0; i < request->count; i++) {
+        struct command command;
+        const enum status status = command_read(&rest, &command, NULL);
+        assert(status == STATUS_OK);
+        if (items[i].disposition == ITEM_IN_ENTRY && number++ == bar->number) {
+            item_refuse(&items[i], &command, bar->code, bar->field, bar->leg);
+            return;
+        }
+    }
+}
+
+enum place place_atomic(struct ledger *ledger, struct pending *pending,
+                        const struct execution *execution, struct ledger_request *request)
+{
+    enum { HEAD_BYTES_MAX = 4 };
+    assert(request->next == 0 && request->count <= BATCH_ITEMS_MAX);
+    const uint32_t items_before = pending->items_count;
+    if (request->count > ENTRY_COMMANDS_MAX - items_before) {
+        return PLACE_FULL;
+    }
+    struct survey survey = {0};
+    buffer_clear(&ledger->scratch);
+    overlay_clear(&ledger->trial, &ledger->overlay.view);
+    const bool surveyed = survey_batch(ledger, pending, execution, request, &survey);
+    overlay_clear(&ledger->trial, &ledger->overlay.view);
+    if (!surveyed) {
+        return PLACE_FAILED;
+    }
+    const size_t size = ledger->scratch.size + HEAD_BYTES_MAX;
+    const uint32_t counters = limits_counters_max(&ledger->overlay.view, survey.sides / 2);
+    if (survey.too_large || counters > OVERLAY_KEYS_MAX ||
+        size > ENTRY_BYTES_MAX - ENTRY_HEADER_BYTES) {
+        pending->items_count = items_before;
+        request->code = CODE_BATCH_TOO_LARGE;
+        return PLACE_REFUSED;
+    }
+    if (survey.hopeless) {
+        give_up(ledger, &pending->items[items_before], request->count);
+        request->next = request->count;
+        return PLACE_DONE;
+    }
+    const bool overlay_full = !overlay_has_room(&ledger->overlay, survey.sides, counters);
+    if (overlay_full || size > ENTRY_BYTES_MAX - pending->entry.bytes.size) {
+        ledger->overlay_full = ledger->overlay_full || overlay_full;
+        pending->items_count = items_before;
+        return PLACE_FULL;
+    }
+    if (!wide_take(ledger, survey.wide_legs)) {
+        pending->items_count = items_before;
+        request->code = CODE_OVERLOADED;
+        return PLACE_REFUSED;
+    }
+    pending->cost += request->cost;
+    request->next = request->count;
+    struct group_bar bar = {.code = CODE_OK};
+    const enum place place =
+        survey.count == 0 ? PLACE_DONE : append_group(ledger, pending, execution, &survey, &bar);
+    if (bar.code != CODE_OK) {
+        bar_show(request, &pending->items[items_before], &bar);
+        give_up(ledger, &pending->items[items_before], request->count);
+    }
+    return place;
+}

@@ -1,0 +1,300 @@
+/*
+ * The leader's half: requests become entries. Every answer of a request, also a replay, a mismatch
+ * or a barrier, waits until the entry that was made for it is applied, so that no answer rests on
+ * an entry that may still be lost, nor on the word of a leader that no longer is one.
+ */
+#include "ledger/engine/internal.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "ledger/model/level.h"
+#include "ledger/rules/resolve.h"
+
+#include <string.h>
+
+void ledger_epoch_begin(struct ledger *ledger, uint64_t epoch, uint64_t term)
+{
+    assert(!ledger->in_epoch && overlay_empty(&ledger->overlay));
+    assert(list_empty(&ledger->in_flight) && list_empty(&ledger->waiting));
+    assert(epoch > ledger->epoch && term > 0);
+    overlay_clear(&ledger->overlay, &ledger->store_view.view);
+    /* The store's view may not have been opened yet: the position knows its counts and level. */
+    ledger->overlay.view.level = ledger->position.level;
+    ledger->overlay.view.closed = ledger->position.closed;
+    ledger->overlay.view.count[TABLE_ACCOUNTS] = ledger->position.accounts_count;
+    ledger->overlay.view.count[TABLE_CURRENCIES] = ledger->position.currencies_count;
+    ledger->overlay.view.count[TABLE_PAYMENTS] = ledger->position.seq;
+    ledger->overlay.view.count[TABLE_USERS] = ledger->position.users_count;
+    ledger->in_epoch = true;
+    ledger->overlay_full = false;
+    ends_begin(ledger);
+    ledger->epoch = epoch;
+    ledger->term = term;
+    ledger->next_seq = ledger->position.seq + 1;
+    ledger->last_time_ns = ledger->position.time_ns;
+}
+
+/*
+ * Commands in proposed entries may be applied yet. That holds for replays too: their originals may
+ * be in flight themselves. A barrier only wanted to read.
+ */
+static void lose_pending(struct ledger *ledger, const struct pending *pending,
+                         struct list *answered)
+{
+    for (uint32_t i = 0; i < pending->items_count; i++) {
+        const struct item *item = &pending->items[i];
+        const bool unknown = pending->entry.proposed && item->disposition != ITEM_BARRIER &&
+                             !MUTANT("unknown-as-failed");
+        answer_lost(item, unknown ? CODE_UNKNOWN : CODE_LEADERSHIP_LOST);
+        if (item->last) {
+            answer_finish(ledger, item->request, answered);
+        }
+    }
+}
+
+/* What is left of a request was never put into any entry. */
+static void lose_rest(struct ledger *ledger, struct ledger_request *request, struct list *answered)
+{
+    if (request->next == 0) {
+        answer_whole(ledger, request, CODE_LEADERSHIP_LOST, answered);
+        return;
+    }
+    for (; request->next < request->count; request->next++) {
+        struct command command;
+        const enum status status = command_read(&request->rest, &command, NULL);
+        assert(status == STATUS_OK); /* see ledger_submit */
+        struct item item = {.request = request};
+        item_identify(&item, &command);
+        answer_lost(&item, CODE_LEADERSHIP_LOST);
+    }
+    answer_finish(ledger, request, answered);
+}
+
+void ledger_epoch_end(struct ledger *ledger, struct list *answered)
+{
+    if (!ledger->in_epoch) {
+        return;
+    }
+    ledger->in_epoch = false;
+    for (struct list *node = list_pop(&ledger->in_flight); node != NULL;
+         node = list_pop(&ledger->in_flight)) {
+        struct pending *pending = CONTAINER_OF(node, struct pending, node);
+        lose_pending(ledger, pending, answered);
+        pending_give_back(ledger, pending);
+    }
+    ledger->in_flight_count = 0;
+    for (struct list *node = list_pop(&ledger->waiting); node != NULL;
+         node = list_pop(&ledger->waiting)) {
+        lose_rest(ledger, CONTAINER_OF(node, struct ledger_request, node), answered);
+    }
+    ledger->waiting_commands = 0;
+    ledger->waiting_cost = 0;
+    ledger->waiting_bulk = 0;
+    overlay_clear(&ledger->overlay, &ledger->store_view.view);
+}
+
+/* A new ledger's first command is to raise its level: requests are judged as if it had. */
+static bool first_level_waits(const struct ledger *ledger)
+{
+    return ledger->next_seq == 1 && view_level(&ledger->overlay.view) < LEVEL_NEWEST;
+}
+
+/* Whether the ledger's level has it; a raise beyond this program's levels would end this node. */
+static enum code command_judge(uint32_t level, const struct command *command)
+{
+    if (level < LEVEL_NEWEST && command_level(command) > level) {
+        return CODE_NOT_SUPPORTED_YET;
+    }
+    return command->kind == COMMAND_LEVEL_RAISE && command->level_raise.to > LEVEL_NEWEST
+               ? CODE_NOT_NOW
+               : CODE_OK;
+}
+
+/* Reads the whole request once, so that what speaks against it is found before any part of it is
+ * executed. */
+static enum code request_judge(const struct ledger *ledger, struct ledger_request *request)
+{
+    struct reader reader = reader_of(request->bytes.data, request->bytes.size);
+    if (request_read_head(&reader, &request->mode, &request->count) != STATUS_OK ||
+        request->count > BATCH_ITEMS_MAX) {
+        return CODE_INVALID_REQUEST;
+    }
+    request->next = 0;
+    request->cost = 0;
+    request->rest = reader;
+    enum code code = CODE_OK;
+    const uint32_t level =
+        first_level_waits(ledger) ? LEVEL_NEWEST : view_level(&ledger->overlay.view);
+    const bool payments_only = mode_is_atomic(request->mode) || mode_is_brief(request->mode);
+    for (uint32_t i = 0; i < request->count && code == CODE_OK; i++) {
+        struct command command;
+        if (command_read(&reader, &command, NULL) != STATUS_OK || !names_only(&command) ||
+            (payments_only &&
+             (command.kind != COMMAND_PAYMENT || command.payment.step != STEP_NONE))) {
+            return CODE_INVALID_REQUEST;
+        }
+        request->cost += command_cost(&command);
+        code = command_judge(level, &command);
+    }
+    return code != CODE_OK || reader_left(&reader) == 0 ? code : CODE_INVALID_REQUEST;
+}
+
+static uint32_t bulk_cost(const struct ledger_request *request)
+{
+    return request->cost > ENTRY_COMMANDS_ENOUGH ? request->cost : 0;
+}
+
+void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct list *answered)
+{
+    list_init(&request->node);
+    buffer_init(&request->outcomes, ANSWER_BYTES_MAX);
+    request->code = CODE_OK;
+    request->outcomes_count = 0;
+    request->replays_count = 0;
+    if (!ledger->in_epoch) {
+        answer_whole(ledger, request, CODE_LEADERSHIP_LOST, answered);
+        return;
+    }
+    const enum code code = request_judge(ledger, request);
+    if (code != CODE_OK) {
+        answer_whole(ledger, request, code, answered);
+        return;
+    }
+    list_push(&ledger->waiting, &request->node);
+    ledger->waiting_commands += request->count;
+    ledger->waiting_cost += request->cost;
+    ledger->waiting_bulk += bulk_cost(request);
+}
+
+bool ledger_waiting(const struct ledger *ledger, int64_t now_ns)
+{
+    const bool wanted =
+        !list_empty(&ledger->waiting) || first_level_waits(ledger) || now_ns > ledger->end_next_ns;
+    return ledger->in_epoch && wanted && !ledger->overlay_full &&
+           ledger->in_flight_count < ENTRIES_IN_FLIGHT_MAX;
+}
+
+struct ledger_backlog ledger_backlog(const struct ledger *ledger)
+{
+    struct ledger_backlog backlog = {.commands = ledger->waiting_commands,
+                                     .cost = ledger->waiting_cost,
+                                     .bulk = ledger->waiting_bulk};
+    assert(IMPLIES(backlog.commands > 0, !list_empty(&ledger->waiting)));
+    /* Only a few in bulk are taken at a time. */
+    LIST_FOREACH(node, &ledger->waiting)
+    {
+        struct ledger_request *request = CONTAINER_OF(node, struct ledger_request, node);
+        if (bulk_cost(request) == 0) {
+            backlog.oldest = request;
+            break;
+        }
+    }
+    return backlog;
+}
+
+/* Unique without any randomness: a term has one leader, and a leader counts its entries. */
+static struct uuid entry_id_make(uint64_t term, uint64_t tag)
+{
+    struct uuid id;
+    put_u64(id.bytes, term);
+    put_u64(id.bytes + sizeof(term), tag);
+    return id;
+}
+
+static bool first_level_place(struct ledger *ledger, struct pending *pending,
+                              const struct execution *execution)
+{
+    const struct command command = {.kind = COMMAND_LEVEL_RAISE, .level_raise.to = LEVEL_NEWEST};
+    return place_own(ledger, pending, execution, &command) == PLACE_DONE;
+}
+
+static enum status fill(struct ledger *ledger, struct pending *pending,
+                        const struct execution *execution, struct list *answered)
+{
+    overlay_begin(&ledger->overlay, pending->tag);
+    if (first_level_waits(ledger) && !first_level_place(ledger, pending, execution)) {
+        return STATUS_NO_MEMORY;
+    }
+    if (!ends_place(ledger, pending, execution)) {
+        return ledger->overlay.view.error != STATUS_OK ? ledger->overlay.view.error
+                                                       : STATUS_NO_MEMORY;
+    }
+    bool full = false;
+    while (!list_empty(&ledger->waiting) && pending->items_count < ENTRY_COMMANDS_ENOUGH &&
+           pending->cost < ENTRY_COMMANDS_ENOUGH) {
+        struct ledger_request *request =
+            CONTAINER_OF(ledger->waiting.next, struct ledger_request, node);
+        const enum place place = place_request(ledger, pending, execution, request);
+        if (ledger->overlay.view.error != STATUS_OK) {
+            return ledger->overlay.view.error;
+        }
+        if (place == PLACE_FAILED) {
+            return STATUS_NO_MEMORY;
+        }
+        if (place == PLACE_FULL) {
+            full = true;
+            break;
+        }
+        list_remove(&request->node);
+        assert(ledger->waiting_commands >= request->count);
+        assert(ledger->waiting_cost >= request->cost);
+        ledger->waiting_commands -= request->count;
+        ledger->waiting_cost -= request->cost;
+        ledger->waiting_bulk -= bulk_cost(request);
+        if (place == PLACE_REFUSED) {
+            answer_whole(ledger, request, request->code, answered);
+        }
+    }
+    ends_look(ledger, full);
+    return ledger->overlay.view.error;
+}
+
+enum status ledger_verify(struct ledger *ledger, int64_t now_ns, struct ledger_entry **entry,
+                          struct list *answered)
+{
+    *entry = NULL;
+    if (!ledger_waiting(ledger, now_ns)) {
+        return STATUS_OK;
+    }
+    const enum status begun = ledger_begin(ledger);
+    if (begun != STATUS_OK) {
+        return begun;
+    }
+    struct pending *pending = pending_take(ledger);
+    if (pending == NULL) {
+        return STATUS_NO_MEMORY;
+    }
+    wide_tick(ledger, now_ns);
+    ledger->tag++;
+    pending->tag = ledger->tag;
+    const int64_t next_ns = ledger->last_time_ns + 1;
+    const struct execution execution = {.term = ledger->term,
+                                        .time_ns = now_ns > next_ns ? now_ns : next_ns};
+    struct entry_header header = {.term = ledger->term,
+                                  .first_seq = ledger->next_seq,
+                                  .time_ns = execution.time_ns,
+                                  .id = entry_id_make(ledger->term, pending->tag),
+                                  .digest_seq = ledger->position.seq,
+                                  .digest = ledger->position.digest};
+    entry_begin(&pending->entry.bytes);
+    const enum status status = fill(ledger, pending, &execution, answered);
+    if (status != STATUS_OK || pending->items_count == 0) {
+        pending_give_back(ledger, pending);
+        return status;
+    }
+    header.count = pending->count;
+    header.level = (uint16_t)view_level(&ledger->overlay.view);
+    entry_finish(&pending->entry.bytes, &header);
+    if (pending->entry.bytes.failed) {
+        pending_give_back(ledger, pending);
+        return STATUS_NO_MEMORY;
+    }
+    assert(ledger->next_seq == header.first_seq + header.count);
+    ledger->last_time_ns = execution.time_ns;
+    pending->entry.id = header.id;
+    pending->entry.epoch = ledger->epoch;
+    list_push(&ledger->in_flight, &pending->node);
+    ledger->in_flight_count++;
+    *entry = &pending->entry;
+    return STATUS_OK;
+}

@@ -1,0 +1,405 @@
+/*
+ * What a client asks for. One form for all of its way (docs/format.md): the gateway writes it, a
+ * follower forwards it as bytes, the leader puts numbers in the place of names, the log and LMDB
+ * keep it.
+ *
+ * A request: u8 version, u8 mode, varint count, then count commands.
+ */
+#ifndef LEDGER_COMMAND_H
+#define LEDGER_COMMAND_H
+
+#include "ledger/model/access.h"
+#include "ledger/model/form.h"
+#include "ledger/model/next.h"
+
+enum request_mode {
+    REQUEST_BARRIER = 0,     /* no commands: answered with the seq of a state read after it */
+    REQUEST_SINGLE = 1,      /* exactly one command */
+    REQUEST_INDEPENDENT = 2, /* a batch whose items stand alone */
+    REQUEST_ATOMIC = 3,      /* a batch of payments: all posted, or none */
+    /* Batches of payments whose answer has outcomes of refusals only, each behind its u32 index. */
+    REQUEST_BRIEF_INDEPENDENT = 4,
+    REQUEST_BRIEF_ATOMIC = 5
+};
+
+static inline bool mode_is_atomic(enum request_mode mode)
+{
+    return mode == REQUEST_ATOMIC || mode == REQUEST_BRIEF_ATOMIC;
+}
+
+static inline bool mode_is_brief(enum request_mode mode)
+{
+    return mode == REQUEST_BRIEF_INDEPENDENT || mode == REQUEST_BRIEF_ATOMIC;
+}
+
+/* The field that an outcome is about; with a leg where the field belongs to one. Stored in records:
+ * never renumbered. A name that two commands share is one field. */
+enum field {
+    FIELD_NONE = 0,
+    FIELD_ID = 1,
+    FIELD_DEBIT = 2,
+    FIELD_CREDIT = 3,
+    FIELD_AMOUNT = 4,
+    FIELD_CURRENCY = 5,
+    FIELD_LEGS = 6,
+    FIELD_VALID_UNTIL = 7,
+    FIELD_EFFECTIVE_AT = 8,
+    FIELD_REFERENCE = 9,
+    FIELD_METADATA = 10,
+    FIELD_CODE = 11,
+    FIELD_SCALE = 12,
+    FIELD_NORMAL = 13,
+    FIELD_OVERDRAFT = 14,
+    FIELD_TO = 15,
+    FIELD_STATE = 16,
+    FIELD_IF_SEQ = 17,
+    FIELD_REFUND = 18,
+    FIELD_AMOUNTS = 19,
+    FIELD_HOLD_SECONDS = 20,
+    FIELD_CAPTURE = 21,
+    FIELD_RELEASE = 22,
+    FIELD_FORCE = 23,
+    FIELD_ROLE = 24,
+    FIELD_ACCOUNTS = 25,
+    FIELD_FINGERPRINT = 26,
+    FIELD_FROZEN = 27,
+    FIELD_USER = 28,
+    FIELD_UNTIL = 29,
+    FIELD_NUMBER = 30,
+    FIELD_CLOSED = 31,
+    FIELD_RATE = 32,
+    FIELD_HOLDER = 33,
+    FIELD_MAX = 34,
+    FIELD_PER = 35,
+    FIELD_APPROVERS = 36,
+    FIELD_NEED = 37,
+    FIELD_WITHIN_SECONDS = 38,
+    FIELD_COUNT
+};
+
+/* The kinds of commands: numbers in the log and in LMDB, below 64. Each has a row in commands.c. */
+enum command_kind {
+    COMMAND_CURRENCY_CREATE = 1,
+    COMMAND_ACCOUNT_OPEN = 2,
+    COMMAND_PAYMENT = 3,
+    COMMAND_LEVEL_RAISE = 4,
+    COMMAND_ACCOUNT_UPDATE = 5,
+    COMMAND_USER_CREATE = 6,
+    COMMAND_USER_UPDATE = 7,
+    COMMAND_KEY_CREATE = 8,
+    COMMAND_KEY_END = 9,
+    COMMAND_ACCESS_SET = 10,
+    COMMAND_MANDATE_CREATE = 11,
+    COMMAND_MANDATE_END = 12,
+    COMMAND_RULE_CREATE = 13,
+    COMMAND_RULE_END = 14,
+    NEXT_KIND COMMAND_KINDS /* one more than the last */
+};
+
+struct leg {
+    struct ref debit, credit;
+    struct ref currency; /* neither number nor text: the accounts' own */
+    u128 amount;         /* 0 < amount < 2^112 */
+};
+
+/* From KIND_CAPTURE on a payment follows an earlier one, and has its legs
+ * (ledger/rules/original.h). */
+enum payment_kind {
+    KIND_PLAIN = 0,
+    KIND_HOLD, /* posts nothing yet */
+    KIND_CAPTURE,
+    KIND_RELEASE,
+    KIND_END, /* a release that the leader made, since the hold ran out: its id is the hold's */
+    KIND_REFUND,
+    KIND_COUNT
+};
+
+/* What happens to a payment that waits for approval (ledger/rules/approval.h). Never renumbered. */
+enum payment_step {
+    STEP_NONE = 0,
+    STEP_APPROVE = 1,
+    STEP_REJECT = 2,
+    STEP_DEADLINE = 3, /* the leader's own */
+    STEP_MAX = STEP_DEADLINE
+};
+
+struct payment {
+    struct uuid id;
+    bool short_form; /* the client wrote debit/credit/amount instead of legs */
+    bool has_valid_until;
+    bool has_effective_at;
+    bool has_reference;
+    bool has_metadata;
+    uint8_t kind; /* enum payment_kind */
+    uint8_t step; /* enum payment_step; as a client asks for one, it has nothing else but the id */
+    /* Of one that follows: the client gave the amounts, or else takes all that is left. */
+    bool has_amounts;
+    /* Of a refund: the payer's funds and his account's state are not asked about. */
+    bool force;
+    /* And: the legs are whole, as the leader found them. Else only their amounts mean anything. */
+    bool has_legs;
+    int64_t valid_until_ns;
+    int64_t effective_at_ns;
+    struct text reference;
+    struct text metadata;  /* the JSON object's own bytes, as the client sent them */
+    uint64_t hold_seconds; /* 1..HOLD_SECONDS_MAX */
+    struct uuid original;  /* of one that follows: the payment that it names */
+    uint32_t legs_count;   /* 1..LEGS_MAX; 0 where it follows and nothing is known yet */
+    struct leg legs[LEGS_MAX];
+};
+
+/* Does it name an earlier payment? */
+static inline bool payment_follows(const struct payment *payment)
+{
+    return payment->kind >= KIND_CAPTURE;
+}
+
+/* Does it give all of a hold back? */
+static inline bool payment_releases(const struct payment *payment)
+{
+    return payment->kind == KIND_RELEASE || payment->kind == KIND_END;
+}
+
+/* Does it change what is held? */
+static inline bool payment_holds(const struct payment *payment)
+{
+    return payment->kind != KIND_PLAIN && payment->kind != KIND_REFUND;
+}
+
+/* Has it the id of an earlier record, and so is no payment of its own? */
+static inline bool payment_shares_id(const struct payment *payment)
+{
+    return payment->kind == KIND_END || payment->step != STEP_NONE;
+}
+
+static inline bool payment_is_plain(const struct payment *payment)
+{
+    return payment->kind == KIND_PLAIN;
+}
+
+/* How a payment stands now that is not a plain one. In rows and answers: never renumbered. */
+enum payment_status {
+    PAYMENT_PLAIN = 0, /* it is one: posted or refused, as its code says */
+    PAYMENT_POSTED = 1,
+    PAYMENT_HELD = 2,
+    PAYMENT_CAPTURED = 3,
+    PAYMENT_RELEASED = 4,
+    PAYMENT_EXPIRED = 5,
+    PAYMENT_PENDING = 6,  /* waits for approval; then one of: */
+    PAYMENT_APPROVED = 7, /* and posted */
+    PAYMENT_REFUSED = 8,  /* its code says why */
+    PAYMENT_LAPSED = 9,   /* refused by its deadline */
+    PAYMENT_STATUS_COUNT
+};
+
+static inline bool payment_waited(enum payment_status status)
+{
+    return status >= PAYMENT_PENDING;
+}
+
+static inline bool payment_turned_down(enum payment_status status)
+{
+    return status == PAYMENT_REFUSED || status == PAYMENT_LAPSED;
+}
+
+/* Has it ended with nothing posted? Then its reference is free again. */
+static inline bool payment_came_to_nothing(enum payment_status status)
+{
+    return status == PAYMENT_RELEASED || status == PAYMENT_EXPIRED || payment_turned_down(status);
+}
+
+/*
+ * Does a record with this code and status make entries in its accounts? Also one that ends a wait
+ * by a refusal: it frees what was held. Not an approval that leaves the payment waiting.
+ */
+static inline bool payment_makes_entries(const struct payment *payment, enum code code,
+                                         enum payment_status status)
+{
+    return payment->step == STEP_NONE ? code == CODE_OK : status != PAYMENT_PENDING;
+}
+
+/* What goes with each kind of payment. */
+struct payment_kind_row {
+    const char *name;           /* for clients; NULL: it has none */
+    enum field field;           /* that asks for it */
+    enum payment_status status; /* that it begins with */
+    uint8_t flags;              /* in its form */
+};
+extern const struct payment_kind_row payment_kinds[KIND_COUNT];
+
+static inline enum field payment_kind_field(const struct payment *payment)
+{
+    return payment_kinds[payment->kind].field;
+}
+
+struct currency_create {
+    struct text code;
+    uint8_t scale;
+};
+
+struct account_open {
+    struct text id;
+    struct ref currency;
+    bool debit_normal;
+    struct overdraft overdraft;
+};
+
+/* What is not given stays as it is. */
+struct account_update {
+    struct ref account;
+    bool has_state;
+    bool has_overdraft;
+    bool has_if_seq;
+    uint8_t state; /* enum account_state */
+    struct overdraft overdraft;
+    uint64_t if_seq; /* refused where the account was changed after it */
+};
+
+struct user_create {
+    struct text id;
+    bool has_role; /* else he pays */
+    bool has_fingerprint;
+    uint8_t role;              /* enum role */
+    struct patterns accounts;  /* none: those under his own id */
+    struct digest fingerprint; /* of his first key */
+    bool has_rate;             /* else none; LENT_USER_RATE where a `pay` user makes him */
+    uint64_t rate;
+};
+
+/* What is not given stays as it is. */
+struct user_update {
+    struct ref user;
+    bool has_role;
+    bool has_frozen;
+    bool has_if_seq;
+    uint8_t role;
+    bool frozen;
+    struct patterns accounts;
+    uint64_t if_seq; /* refused where the user was changed after it */
+    bool has_rate;
+    uint64_t rate;
+};
+
+struct key_create {
+    struct ref user;
+    struct digest fingerprint;
+    bool has_until;
+    int64_t until_ns;
+};
+
+struct key_end {
+    struct ref user;
+    uint64_t number;
+};
+
+struct access_set {
+    bool closed;
+};
+
+/* Of a mandate or a rule (ledger/model/rule.h). What only the other has means nothing. */
+struct rule_create {
+    struct text id;
+    struct text debit, credit; /* patterns; credit may be empty */
+    struct ref currency;
+    u128 max;
+    uint8_t per; /* enum period */
+
+    /* Of a mandate. */
+    struct ref holder;
+    bool has_max;
+    bool has_until;
+    int64_t until_ns;
+
+    /* Of a rule. */
+    struct patterns approvers; /* ids of users, each once */
+    bool has_need;
+    bool has_within_seconds;
+    uint64_t need;
+    uint64_t within_seconds;
+};
+
+/* Is it a refusal by a mandate or rule, which records and outcomes then name? */
+static inline bool code_names_rule(enum code code)
+{
+    return code == CODE_LIMIT_EXCEEDED || code == CODE_APPROVAL_NEEDED;
+}
+
+struct rule_end {
+    struct text id;
+};
+
+struct level_raise {
+    uint64_t to; /* 0, of requests that the gateway has not completed yet: the newest */
+};
+
+struct command {
+    enum command_kind kind;
+    struct sender sender;
+    union {
+        struct currency_create currency_create;
+        struct account_open account_open;
+        struct account_update account_update;
+        struct user_create user_create;
+        struct user_update user_update;
+        struct key_create key_create;
+        struct key_end key_end;
+        struct access_set access_set;
+        struct rule_create rule_create;
+        struct rule_end rule_end;
+        struct level_raise level_raise;
+        struct payment payment;
+    };
+};
+
+/* The command's own struct, which its fields are counted from. */
+static inline void *command_body(struct command *command)
+{
+    return &command->payment;
+}
+
+/* The head of a request; then write `count` commands. */
+void request_write_head(struct buffer *out, enum request_mode mode, uint32_t count);
+void command_write(struct buffer *out, const struct command *command);
+
+/* Reads and checks the head. STATUS_INVALID on wrong bytes, bounds or a mode that does not fit. */
+enum status MUST_CHECK request_read_head(struct reader *reader, enum request_mode *mode,
+                                         uint32_t *count);
+/* The kind that the first byte of a command's bytes says. */
+uint8_t command_kind_of(uint8_t first_byte);
+
+/* Reads one command; texts are borrowed from the reader's bytes. `form` (may be NULL) is set to the
+ * command's own bytes. STATUS_INVALID on any damage, STATUS_NEWER for a kind, flag or field that
+ * this program does not know; *command is then undefined (it is large, and filled in as it is
+ * read). */
+enum status MUST_CHECK command_read(struct reader *reader, struct command *command,
+                                    struct text *form);
+
+/* The level that a ledger must have for it: the highest of its kind and of its fields. */
+uint32_t command_level(const struct command *command);
+
+/* What a command costs, in plain payments: as much as it has legs. */
+static inline uint32_t command_cost(const struct command *command)
+{
+    return command->kind == COMMAND_PAYMENT && command->payment.legs_count > 0
+               ? command->payment.legs_count
+               : 1;
+}
+
+/* Of all commands of a request; where it is damaged, of those before that. */
+uint32_t request_cost(struct text request);
+uint32_t request_level(struct text request);
+
+/* A payment alone, for its view. STATUS_INVALID, STATUS_NEWER as above. */
+void payment_write(struct buffer *out, const struct payment *payment);
+enum status MUST_CHECK payment_read(struct reader *reader, struct payment *payment);
+/*
+ * Debit and credit of the next command as they stand there, borrowed and unchecked; the reader
+ * then stands behind it. False where it is no payment in short form, or has more than a currency.
+ */
+bool payment_accounts_peek(struct reader *reader, struct ref accounts[2]);
+
+/* The side and the overdraft of an account, for its view. */
+void terms_write(struct buffer *out, bool debit_normal, enum overdraft_kind kind, u128 limit);
+bool terms_read(struct reader *reader, bool *debit_normal, enum overdraft_kind *kind, u128 *limit);
+
+#endif

@@ -1,0 +1,335 @@
+/*
+ * A record of table payments (docs/format.md): what a command was and what was decided about it.
+ * The accounts of the entries are not repeated: they are those of the legs in the command's own
+ * form.
+ */
+#include "ledger/model/record.h"
+
+#include "base/check.h"
+#include "ledger/model/codec.h"
+#include "ledger/model/commands.h"
+
+/*
+ * The second byte: which parts follow, and what needs none. The other bits of the third are kept
+ * for parts of later levels (docs/format.md, "What may change later"), and refused until then.
+ */
+enum {
+    RECORD_HAS_FIELD = 1,   /* the field that a refusal is about, and its leg */
+    RECORD_HAS_AMOUNTS = 2, /* what would have passed, and what was asked for */
+    RECORD_HAS_PAYMENT = 4, /* the payment that a refusal names */
+    RECORD_OF_REFUSAL = 7,
+    RECORD_TOGETHER = 8,      /* no part: it came with the record before it, in one atomic batch */
+    RECORD_HAS_COUNTED = 16,  /* of a posted payment: the mandates and rules that counted it */
+    RECORD_HAS_FOLLOWER = 32, /* of a posted payment: who followed its original before */
+    RECORD_HAS_HELD = 64,     /* of a payment with sides: one of its accounts has something held */
+    RECORD_OF_POSTED = 48,
+    RECORD_HAS_MORE = 128 /* a third byte follows, with further flags */
+};
+enum { MORE_HAS_WAIT = 1 };
+
+/* The longest entry form: head, reference, metadata, 64 legs with texts. */
+enum {
+    FORM_LEG_BYTES_MAX = 2 * (2 + ACCOUNT_ID_BYTES_MAX) + (2 + CURRENCY_CODE_BYTES_MAX) + 19,
+    FORM_BYTES_MAX =
+        80 + REFERENCE_BYTES_MAX + METADATA_BYTES_MAX + LEGS_MAX * (int)FORM_LEG_BYTES_MAX
+};
+
+/* Balances take up to 19 bytes, the three numbers up to 10 each; the head less than 96. */
+enum { SIDE_BYTES_MAX = 68 };
+static_assert(FORM_BYTES_MAX + 2 * LEGS_MAX * SIDE_BYTES_MAX + WAIT_BYTES_MAX + COUNTED_BYTES_MAX +
+                      96 <=
+                  RECORD_BYTES_MAX,
+              "every record fits its buffer");
+
+/* A seq as its distance from the record's own: 0 for none, else 1 + distance. */
+static void distance_write(struct buffer *out, uint64_t seq, uint64_t earlier_seq)
+{
+    assert(earlier_seq <= seq);
+    write_varint(out, earlier_seq == 0 ? 0 : seq - earlier_seq + 1);
+}
+
+static bool distance_read(struct reader *reader, uint64_t seq, uint64_t *earlier_seq)
+{
+    uint64_t coded;
+    if (!read_number(reader, seq, &coded)) {
+        return false;
+    }
+    *earlier_seq = coded == 0 ? 0 : seq - (coded - 1);
+    return true;
+}
+
+/* Whether something is held: only then the sides say what, so that a plain payment costs nothing.
+ */
+static bool sides_hold(const struct decision *decision)
+{
+    u128 any = 0;
+    for (uint32_t i = 0; i < decision->sides_count; i++) {
+        any |= decision->sides[i].held_after;
+    }
+    return any != 0;
+}
+
+static void counted_write(struct buffer *out, const struct covers *counted)
+{
+    write_varint(out, counted->count);
+    for (uint32_t i = 0; i < counted->count; i++) {
+        write_varint(out, counted->list[i].seq);
+        write_varint(out, counted->list[i].legs);
+    }
+}
+
+static bool rule_seq_read(struct reader *reader, uint64_t seq, uint64_t *rule)
+{
+    return read_number(reader, seq - 1, rule) && *rule != 0;
+}
+
+static bool counted_read(struct reader *reader, uint64_t seq, struct covers *counted)
+{
+    uint64_t count = 0;
+    bool valid = read_number(reader, COVERS_MAX, &count) && count > 0;
+    for (; valid && counted->count < count; counted->count++) {
+        struct cover *cover = &counted->list[counted->count];
+        valid = rule_seq_read(reader, seq, &cover->seq);
+        cover->legs = read_varint(reader);
+    }
+    return valid;
+}
+
+/* Each names some legs, and only such as the payment has. */
+static bool counted_fits(const struct covers *counted, const struct command *command)
+{
+    for (uint32_t i = 0; i < counted->count; i++) {
+        const uint64_t legs = counted->list[i].legs;
+        if (command->kind != COMMAND_PAYMENT || legs == 0 ||
+            (u128)legs >> command->payment.legs_count != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static uint8_t flags_of(const struct decision *decision)
+{
+    const unsigned of_all = (decision->together ? RECORD_TOGETHER : 0) |
+                            (sides_hold(decision) ? RECORD_HAS_HELD : 0) |
+                            (payment_waited(decision->wait.status) ? RECORD_HAS_MORE : 0);
+    if (decision->code == CODE_OK) {
+        assert(decision->field == FIELD_NONE && decision->needed == 0);
+        return (uint8_t)(of_all | (decision->follower_before != 0 ? RECORD_HAS_FOLLOWER : 0) |
+                         (decision->counted.count > 0 ? RECORD_HAS_COUNTED : 0));
+    }
+    return (uint8_t)(of_all | (decision->field != FIELD_NONE ? RECORD_HAS_FIELD : 0) |
+                     (decision->needed != 0 ? RECORD_HAS_AMOUNTS : 0) |
+                     (uuid_valid(&decision->payment) ? RECORD_HAS_PAYMENT : 0));
+}
+
+void record_write(struct buffer *out, struct text form, const struct decision *decision)
+{
+    assert(out != NULL && decision != NULL);
+    assert(form.size > 0 && form.size <= FORM_BYTES_MAX);
+    const uint8_t flags = flags_of(decision);
+    assert(IMPLIES(decision->sides_count > 0, decision_has_effect(decision)));
+    assert(IMPLIES(decision->leg != 0, (flags & RECORD_HAS_FIELD) != 0));
+
+    write_u8(out, (uint8_t)decision->code);
+    write_u8(out, flags);
+    if ((flags & RECORD_HAS_MORE) != 0) {
+        write_u8(out, MORE_HAS_WAIT);
+    }
+    write_varint(out, decision->term);
+    write_time(out, decision->time_ns);
+    if (code_names_rule(decision->code)) {
+        write_varint(out, decision->rule);
+    }
+    if ((flags & RECORD_HAS_FIELD) != 0) {
+        write_u8(out, (uint8_t)decision->field);
+        write_u8(out, (uint8_t)decision->leg);
+    }
+    if ((flags & RECORD_HAS_AMOUNTS) != 0) {
+        write_zigzag128(out, decision->available);
+        write_varint128(out, decision->needed);
+    }
+    if ((flags & RECORD_HAS_PAYMENT) != 0) {
+        write_uuid(out, &decision->payment);
+    }
+    if ((flags & RECORD_HAS_COUNTED) != 0) {
+        counted_write(out, &decision->counted);
+    }
+    if ((flags & RECORD_HAS_FOLLOWER) != 0) {
+        distance_write(out, decision->seq, decision->follower_before);
+    }
+    if ((flags & RECORD_HAS_MORE) != 0) {
+        wait_part_write(out, &decision->wait);
+    }
+    write_text(out, form);
+    for (uint32_t i = 0; i < decision->sides_count; i++) {
+        const struct entry_side *side = &decision->sides[i];
+        assert(side->account > 0 && side->number > 0);
+        write_zigzag128(out, side->balance_after);
+        write_varint(out, side->number);
+        distance_write(out, decision->seq, side->previous_seq);
+        distance_write(out, decision->seq, side->jump_seq);
+        if ((flags & RECORD_HAS_HELD) != 0) {
+            write_varint128(out, side->held_after);
+        }
+    }
+}
+
+/* What stands beside the code. A part that is there says something: one value, one form. */
+static bool parts_read(struct reader *reader, uint8_t flags, struct decision *decision)
+{
+    decision->field = FIELD_NONE;
+    decision->leg = 0;
+    decision->available = 0;
+    decision->needed = 0;
+    decision->payment = (struct uuid){0};
+    decision->follower_before = 0;
+    decision->shares_id = false;
+    decision->rule = 0;
+    decision->counted.count = 0;
+    if ((code_names_rule(decision->code) &&
+         !rule_seq_read(reader, decision->seq, &decision->rule)) ||
+        ((flags & RECORD_HAS_COUNTED) != 0 &&
+         !counted_read(reader, decision->seq, &decision->counted))) {
+        return false;
+    }
+    if ((flags & RECORD_HAS_FOLLOWER) != 0) {
+        return distance_read(reader, decision->seq, &decision->follower_before) &&
+               decision->follower_before != 0;
+    }
+    if ((flags & RECORD_HAS_FIELD) != 0) {
+        const uint8_t field = read_u8(reader);
+        decision->leg = read_u8(reader);
+        if (field == FIELD_NONE || field >= FIELD_COUNT || decision->leg >= LEGS_MAX) {
+            return false;
+        }
+        decision->field = (enum field)field;
+    }
+    if ((flags & RECORD_HAS_AMOUNTS) != 0) {
+        decision->available = read_zigzag128(reader);
+        decision->needed = read_varint128(reader);
+        if (decision->needed == 0) {
+            return false;
+        }
+    }
+    return (flags & RECORD_HAS_PAYMENT) == 0 || read_uuid(reader, &decision->payment);
+}
+
+bool record_head_read(struct reader *reader, uint64_t seq, struct decision *decision,
+                      struct text *form)
+{
+    const uint8_t code = read_u8(reader);
+    const uint8_t flags = read_u8(reader);
+    const bool waited = (flags & RECORD_HAS_MORE) != 0;
+    if (reader->failed || !code_stored((enum code)code) ||
+        (waited && read_u8(reader) != MORE_HAS_WAIT) ||
+        (flags & (code == CODE_OK ? RECORD_OF_REFUSAL : RECORD_OF_POSTED)) != 0) {
+        return false;
+    }
+    decision->code = (enum code)code;
+    decision->seq = seq;
+    decision->term = read_varint(reader);
+    decision->time_ns = read_time(reader);
+    decision->together = (flags & RECORD_TOGETHER) != 0;
+    decision->sides_count = 0;
+    decision->wait.status = PAYMENT_PLAIN;
+    if (!parts_read(reader, flags, decision) ||
+        (waited && !wait_part_read(reader, seq, &decision->wait))) {
+        return false;
+    }
+    *form = read_text(reader, FORM_BYTES_MAX);
+    const uint8_t kind =
+        reader->failed || form->size == 0 ? 0 : command_kind_of((uint8_t)form->data[0]);
+    decision->kind = (enum command_kind)kind;
+    return command_row(kind) != NULL &&
+           (kind == COMMAND_PAYMENT || (!decision->together && !waited));
+}
+
+static bool side_read(struct reader *reader, uint64_t seq, uint64_t account, bool holds,
+                      struct entry_side *side)
+{
+    side->account = account;
+    side->balance_after = read_zigzag128(reader);
+    side->number = read_varint(reader);
+    /* Between two legs a balance may be a little beyond its limit. */
+    if (reader->failed || account == 0 || side->number == 0 ||
+        !balance_valid(side->balance_after / 2)) {
+        return false;
+    }
+    if (!distance_read(reader, seq, &side->previous_seq) ||
+        !distance_read(reader, seq, &side->jump_seq)) {
+        return false;
+    }
+    side->held_after = holds ? read_varint128(reader) : 0;
+    return side->held_after < BALANCE_LIMIT;
+}
+
+/* A wait begins as pending, goes on by steps alone, and is posted by nothing but an approval. */
+static bool wait_fits(const struct decision *decision, const struct payment *payment)
+{
+    const struct wait *wait = &decision->wait;
+    if (!payment_waited(wait->status)) {
+        return payment->step == STEP_NONE;
+    }
+    const bool refused = payment_turned_down(wait->status);
+    if (payment_holds(payment) || payment->legs_count == 0 ||
+        refused != (decision->code != CODE_OK)) {
+        return false;
+    }
+    return payment->step == STEP_NONE
+               ? wait->first_seq == decision->seq && wait->status == PAYMENT_PENDING
+               : wait->first_seq < decision->seq && (refused || payment->step == STEP_APPROVE);
+}
+
+enum status record_read_full(struct text bytes, uint64_t seq, struct record *record,
+                             struct command *command)
+{
+    assert(record != NULL && command != NULL && seq > 0);
+    struct reader reader = reader_of(bytes.data, bytes.size);
+    struct decision *decision = &record->decision;
+    if (!record_head_read(&reader, seq, decision, &record->form)) {
+        return STATUS_INVALID;
+    }
+    struct reader form_reader = reader_of(record->form.data, record->form.size);
+    struct text form;
+    if (command_read(&form_reader, command, &form) != STATUS_OK || reader_left(&form_reader) != 0 ||
+        !counted_fits(&decision->counted, command)) {
+        return STATUS_INVALID;
+    }
+    if (decision->kind != COMMAND_PAYMENT) {
+        record->id = (struct uuid){0};
+    } else {
+        record->id = command->payment.id;
+        if (decision->leg > 0 && decision->leg >= command->payment.legs_count) {
+            return STATUS_INVALID;
+        }
+        const bool follows = payment_follows(&command->payment);
+        decision->shares_id = payment_shares_id(&command->payment);
+        if (!wait_fits(decision, &command->payment) ||
+            (decision->follower_before != 0 && !follows) ||
+            (follows && decision->code == CODE_OK && !command->payment.has_legs)) {
+            return STATUS_INVALID;
+        }
+    }
+    const bool holds = (bytes.data[1] & RECORD_HAS_HELD) != 0; /* the head was there */
+    if (decision->kind == COMMAND_PAYMENT &&
+        payment_makes_entries(&command->payment, decision->code, decision->wait.status)) {
+        for (uint32_t i = 0; i < command->payment.legs_count; i++) {
+            const struct leg *leg = &command->payment.legs[i];
+            if (!side_read(&reader, seq, leg->debit.number, holds, &decision->sides[2 * i]) ||
+                !side_read(&reader, seq, leg->credit.number, holds, &decision->sides[2 * i + 1])) {
+                return STATUS_INVALID;
+            }
+        }
+        decision->sides_count = 2 * command->payment.legs_count;
+    }
+    return holds == sides_hold(decision) && reader_left(&reader) == 0 && !reader.failed
+               ? STATUS_OK
+               : STATUS_INVALID;
+}
+
+enum status record_read(struct text bytes, uint64_t seq, struct record *record)
+{
+    struct command command;
+    return record_read_full(bytes, seq, record, &command);
+}

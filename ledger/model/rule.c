@@ -1,0 +1,105 @@
+/* When a window ends, what is left in it, and which rows a mandate or rule is made of. */
+#include "ledger/model/rule.h"
+
+#include "base/check.h"
+#include "base/system/clock.h"
+
+const char *const period_names[PERIOD_MAX + 2] = {[PERIOD_PAYMENT] = "payment",
+                                                  [PERIOD_DAY] = "day",
+                                                  [PERIOD_MONTH] = "month",
+                                                  [PERIOD_TOTAL] = "total"};
+
+int64_t period_resets_ns(enum period per, int64_t time_ns)
+{
+    if ((per != PERIOD_DAY && per != PERIOD_MONTH) || time_ns < 0 || time_ns > TIME_NS_MAX) {
+        return INT64_MAX;
+    }
+    const int64_t next_ns =
+        per == PERIOD_DAY ? time_next_day_ns(time_ns) : time_next_month_ns(time_ns);
+    return next_ns <= TIME_NS_MAX ? next_ns : INT64_MAX;
+}
+
+void name_set(struct own_name *name, struct text text)
+{
+    assert(text.size > 0 && text.size <= sizeof(name->bytes));
+    name->size = (uint8_t)text.size;
+    memcpy(name->bytes, text.data, text.size);
+}
+
+bool rule_touches(const struct rule *rule, struct text pattern)
+{
+    return pattern_within(pattern, name_text(&rule->debit)) ||
+           pattern_within(name_text(&rule->debit), pattern);
+}
+
+bool rule_concerns(const struct rule *rule, const struct user *user)
+{
+    if (user->role >= ROLE_OPERATE) {
+        return true;
+    }
+    if (rule->holder != 0) {
+        return rule->holder == user->number || (rule->lent && rule->giver == user->number) ||
+               user_has_pattern(user, name_text(&rule->debit));
+    }
+    bool concerns = false;
+    for (uint32_t i = 0; i < user->patterns_count; i++) {
+        concerns = concerns || rule_touches(rule, user_pattern(user, i));
+    }
+    for (uint32_t i = 0; i < rule->approvers_count; i++) {
+        concerns = concerns || rule->approvers[i] == user->number;
+    }
+    return concerns;
+}
+
+u128 counter_left(const struct counter *counter, const struct rule *rule, int64_t time_ns)
+{
+    const u128 used = time_ns < counter->resets_ns ? counter->used : 0;
+    assert(rule->has_max);
+    return used < rule->max ? rule->max - used : 0;
+}
+
+struct text counter_key(uint8_t key[COUNTER_KEY_BYTES], uint64_t rule_seq, uint64_t account)
+{
+    put_u64(key, rule_seq);
+    put_u64(key + 8, account);
+    return (struct text){.data = (const char *)key, .size = COUNTER_KEY_BYTES};
+}
+
+bool state_rule_of(struct view *view, enum table table, uint64_t seq, struct rule *rule)
+{
+    if (!view_get(view, table, key_of_number(&seq), rule)) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    return true;
+}
+
+bool state_rule(struct view *view, uint64_t seq, struct rule *rule)
+{
+    return (view->count[TABLE_RULES] != 0 &&
+            view_get(view, TABLE_RULES, key_of_number(&seq), rule)) ||
+           state_rule_of(view, TABLE_MANDATES, seq, rule);
+}
+
+bool state_rule_named(struct view *view, struct text id, struct rule *rule)
+{
+    uint64_t seq = 0;
+    return view_get(view, TABLE_GIVEN_IDS, id, &seq) && state_rule(view, seq, rule);
+}
+
+bool state_in_force(struct view *view, uint64_t holder, struct in_force *in_force)
+{
+    if (view_get(view, TABLE_IN_FORCE, key_of_number(&holder), in_force)) {
+        return true;
+    }
+    *in_force = (struct in_force){0};
+    return false;
+}
+
+void state_counter(struct view *view, uint64_t rule_seq, uint64_t account, struct counter *counter)
+{
+    uint8_t key[COUNTER_KEY_BYTES];
+    if (!view_get(view, TABLE_COUNTERS, counter_key(key, rule_seq, account), counter)) {
+        *counter = (struct counter){.rule_seq = rule_seq, .account = account};
+    }
+}

@@ -1,0 +1,288 @@
+/*
+ * Which rows an account, a currency or a payment is made of.
+ */
+#include "ledger/model/state.h"
+
+#include "base/check.h"
+#include "ledger/model/record.h"
+#include "ledger/model/row.h"
+
+static struct text key_of_uuid(const struct uuid *id)
+{
+    return (struct text){.data = (const char *)id->bytes, .size = sizeof(id->bytes)};
+}
+
+bool state_account_number(struct view *view, struct text id, uint64_t *number)
+{
+    assert(account_id_valid(id));
+    return view_get(view, TABLE_ACCOUNT_IDS, id, number);
+}
+
+bool state_account(struct view *view, uint64_t number, struct account *account)
+{
+    return number != 0 && view_get(view, TABLE_ACCOUNTS, key_of_number(&number), account);
+}
+
+uint32_t state_account_currency(struct view *view, uint64_t number)
+{
+    return number == 0 ? 0 : view->functions->account_currency(view, number);
+}
+
+bool state_currency_number(struct view *view, struct text code, uint32_t *number)
+{
+    uint64_t wide = 0;
+    assert(currency_code_valid(code));
+    if (!view_get(view, TABLE_CURRENCY_CODES, code, &wide)) {
+        return false;
+    }
+    assert(wide <= CURRENCIES_MAX); /* of a row that was checked */
+    *number = (uint32_t)wide;
+    return true;
+}
+
+bool state_currency(struct view *view, uint32_t number, struct currency *currency)
+{
+    const uint64_t wide = number;
+    return number != 0 && view_get(view, TABLE_CURRENCIES, key_of_number(&wide), currency);
+}
+
+/* What was recorded of the command that took seq, which must be there. */
+static bool record_at(struct view *view, uint64_t seq, struct decision *decision, struct text *form)
+{
+    struct text bytes = {0};
+    struct reader reader = {0};
+    if (view_get(view, TABLE_PAYMENTS, key_of_number(&seq), &bytes)) {
+        reader = reader_of(bytes.data, bytes.size);
+    }
+    if (!record_head_read(&reader, seq, decision, form)) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    return true;
+}
+
+bool state_counted(struct view *view, uint64_t seq, struct covers *counted)
+{
+    struct decision decision;
+    struct text form;
+    if (!record_at(view, seq, &decision, &form)) {
+        return false;
+    }
+    *counted = decision.counted;
+    return true;
+}
+
+/* The newest record of the payment that began to wait at seq. */
+static bool newest_step(struct view *view, uint64_t seq, const struct followed *followed,
+                        struct decision *decision)
+{
+    struct text form;
+    if (!payment_waited(followed->status) ||
+        !record_at(view, followed->newest_seq, decision, &form) ||
+        decision->wait.status != followed->status || decision->wait.first_seq != seq) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    return true;
+}
+
+bool state_wait(struct view *view, uint64_t seq, struct wait *wait)
+{
+    struct followed followed;
+    struct decision decision;
+    *wait = (struct wait){0};
+    state_followed(view, seq, 0, &followed);
+    if (payment_waited(followed.status) && newest_step(view, seq, &followed, &decision)) {
+        *wait = decision.wait;
+    }
+    return view->error == STATUS_OK;
+}
+
+/* What became of a payment that had to wait. Its command is borrowed anew. */
+static bool waited_at(struct view *view, struct payment_seen *seen)
+{
+    struct followed followed;
+    struct decision decision;
+    state_followed(view, seen->seq, 0, &followed);
+    seen->code = CODE_APPROVAL_NEEDED;
+    if (followed.status != PAYMENT_PENDING) {
+        if (!newest_step(view, seen->seq, &followed, &decision)) {
+            return false;
+        }
+        seen->now_seq = decision.seq;
+        seen->code = decision.code;
+    }
+    return record_at(view, seen->seq, &decision, &seen->command);
+}
+
+static bool payment_at(struct view *view, uint64_t seq, struct payment_seen *seen)
+{
+    struct decision decision;
+    struct text form;
+    if (!record_at(view, seq, &decision, &form) || decision.kind != COMMAND_PAYMENT) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    *seen = (struct payment_seen){.seq = seq,
+                                  .now_seq = seq,
+                                  .code = decision.code,
+                                  .time_ns = decision.time_ns,
+                                  .command = form};
+    return !payment_waited(decision.wait.status) || waited_at(view, seen);
+}
+
+bool state_payment_seq(struct view *view, const struct uuid *id, uint64_t *seq)
+{
+    return view_get(view, TABLE_PAYMENT_IDS, key_of_uuid(id), seq);
+}
+
+bool state_payment(struct view *view, const struct uuid *id, struct payment_seen *seen)
+{
+    uint64_t seq = 0;
+    return state_payment_seq(view, id, &seq) && payment_at(view, seq, seen);
+}
+
+void state_followed(struct view *view, uint64_t seq, uint32_t legs_count, struct followed *followed)
+{
+    struct text row = {0};
+    *followed = (struct followed){.legs_count = legs_count};
+    if (view_get(view, TABLE_FOLLOWED, key_of_number(&seq), &row) &&
+        (followed_row_read(row, followed) != STATUS_OK ||
+         (legs_count != 0 && followed->legs_count != legs_count))) {
+        view_fail(view, STATUS_CORRUPT);
+    }
+}
+
+static struct text key_of_due(const uint8_t key[DUE_KEY_BYTES])
+{
+    return (struct text){.data = (const char *)key, .size = DUE_KEY_BYTES};
+}
+
+bool state_due_next(struct view *view, struct row_key *key, int64_t *ends_ns, uint64_t *seq)
+{
+    if (!view_next(view, TABLE_DUE, key, seq)) {
+        return false;
+    }
+    *ends_ns = due_key_ends(row_key_text(key));
+    return true;
+}
+
+void state_due_put(struct view *view, int64_t ends_ns, uint64_t seq)
+{
+    uint8_t key[DUE_KEY_BYTES];
+    due_key_write(key, ends_ns, seq);
+    view_put(view, TABLE_DUE, key_of_due(key), &seq);
+}
+
+void state_due_delete(struct view *view, int64_t ends_ns, uint64_t seq)
+{
+    uint8_t key[DUE_KEY_BYTES];
+    due_key_write(key, ends_ns, seq);
+    view_delete(view, TABLE_DUE, key_of_due(key));
+}
+
+void state_followed_put(struct view *view, uint64_t seq, const struct followed *followed)
+{
+    uint8_t bytes[FOLLOWED_ROW_BYTES_MAX];
+    const struct text row = {.data = (const char *)bytes,
+                             .size = followed_row_write(bytes, followed)};
+    view_put(view, TABLE_FOLLOWED, key_of_number(&seq), &row);
+}
+
+bool state_reference(struct view *view, struct text reference, uint64_t *seq)
+{
+    return view_get(view, TABLE_REFERENCES, reference, seq);
+}
+
+bool state_command(struct view *view, uint64_t seq, struct command *command)
+{
+    struct decision decision;
+    struct text form;
+    if (!record_at(view, seq, &decision, &form)) {
+        return false;
+    }
+    struct reader reader = reader_of(form.data, form.size);
+    if (command_read(&reader, command, NULL) != STATUS_OK) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    return true;
+}
+
+bool state_payment_id(struct view *view, uint64_t seq, struct uuid *id)
+{
+    struct command command;
+    if (!state_command(view, seq, &command) || command.kind != COMMAND_PAYMENT) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    *id = command.payment.id;
+    return true;
+}
+
+uint64_t state_accounts(const struct view *view)
+{
+    return view->count[TABLE_ACCOUNTS];
+}
+
+uint32_t state_currencies(const struct view *view)
+{
+    assert(view->count[TABLE_CURRENCIES] <= CURRENCIES_MAX);
+    return (uint32_t)view->count[TABLE_CURRENCIES];
+}
+
+void state_account_put(struct view *view, const struct account *account)
+{
+    const bool is_new = account->number > state_accounts(view);
+    assert(account->number >= 1 && account->number <= state_accounts(view) + 1);
+    view_put(view, TABLE_ACCOUNTS, key_of_number(&account->number), account);
+    if (is_new) {
+        const struct text id = {.data = account->id, .size = account->id_size};
+        view_put(view, TABLE_ACCOUNT_IDS, id, &account->number);
+    }
+}
+
+void state_currency_put(struct view *view, const struct currency *currency)
+{
+    const uint64_t number = currency->number;
+    const bool is_new = number > state_currencies(view);
+    assert(number >= 1 && number <= state_currencies(view) + 1);
+    view_put(view, TABLE_CURRENCIES, key_of_number(&number), currency);
+    if (is_new) {
+        view_put(view, TABLE_CURRENCY_CODES, text_of(currency->code), &number);
+    }
+}
+
+void state_reference_put(struct view *view, struct text reference, uint64_t seq)
+{
+    view_put(view, TABLE_REFERENCES, reference, &seq);
+}
+
+void state_digest_put(struct view *view, uint64_t seq, const struct digest *digest)
+{
+    view_put(view, TABLE_DIGESTS, key_of_number(&seq), digest);
+    struct row_key oldest = {0};
+    struct digest ignored;
+    if (view->count[TABLE_DIGESTS] > DIGESTS_KEPT &&
+        view_next(view, TABLE_DIGESTS, &oldest, &ignored)) {
+        view_delete(view, TABLE_DIGESTS, row_key_text(&oldest));
+    }
+}
+
+void state_record_put(struct view *view, struct text form, const struct decision *decision)
+{
+    struct buffer *record = &view->record;
+    buffer_clear(record);
+    record_write(record, form, decision);
+    if (record->failed) {
+        view_fail(view, STATUS_NO_MEMORY);
+        return;
+    }
+    const struct text bytes = {.data = (const char *)record->data, .size = record->size};
+    view_put(view, TABLE_PAYMENTS, key_of_number(&decision->seq), &bytes);
+}
+
+void state_payment_id_put(struct view *view, const struct uuid *id, uint64_t seq)
+{
+    view_put(view, TABLE_PAYMENT_IDS, key_of_uuid(id), &seq);
+}

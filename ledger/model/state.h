@@ -1,0 +1,156 @@
+/*
+ * The state in the rules' own words, on any view: accounts and currencies by name and number,
+ * payments by id, references; and what was decided about a command.
+ */
+#ifndef LEDGER_STATE_H
+#define LEDGER_STATE_H
+
+#include "ledger/model/command.h"
+#include "ledger/model/view.h"
+#include "ledger/model/wait.h"
+
+/* A payment that has its outcome: what later requests with the same id are compared with. */
+struct payment_seen {
+    uint64_t seq;
+    uint64_t now_seq; /* of the step that ended its wait for approval; else the same */
+    enum code code;   /* now; CODE_APPROVAL_NEEDED while it waits */
+    int64_t time_ns;
+    struct text command; /* entry form, borrowed until the next call on the view */
+};
+
+/* What others took of a payment afterwards (ledger/rules/original.h). */
+struct followed {
+    enum payment_status
+        status;          /* of a hold that has ended, or a wait (ledger/model/wait.h); else 0 */
+    uint64_t newest_seq; /* of the newest that followed it; 0: none did */
+    uint32_t legs_count;
+    u128 taken[LEGS_MAX];   /* of each leg */
+    u128 pending[LEGS_MAX]; /* of that: by refunds that wait for approval */
+};
+
+/* One side of one leg of a posted payment. */
+struct entry_side {
+    uint64_t account;      /* number */
+    i128 balance_after;    /* posted, on the normal side */
+    uint64_t number;       /* of the entry in its account: without gaps from 1 */
+    uint64_t previous_seq; /* payment of the account's entry before it; 0: first */
+    uint64_t jump_seq;     /* payment of the jump target (history); 0: none */
+    u128 held_after;       /* what the account may have to pay: account_held() */
+};
+
+/* A mandate or rule, and the legs of a payment that it covers: a bit for each. */
+struct cover {
+    uint64_t seq;
+    uint64_t legs;
+};
+
+enum { COVERS_MAX = 2 * IN_FORCE_MAX }; /* the payer's mandates, then the rules */
+
+struct covers {
+    uint32_t count;
+    struct cover list[COVERS_MAX];
+};
+
+static inline uint64_t leg_bit(uint32_t leg)
+{
+    static_assert(LEGS_MAX <= 64, "each leg has its bit");
+    return (uint64_t)1 << leg;
+}
+
+static inline void covers_add(struct covers *covers, uint64_t seq, uint64_t legs)
+{
+    assert(covers->count < COVERS_MAX && legs != 0);
+    covers->list[covers->count++] = (struct cover){.seq = seq, .legs = legs};
+}
+
+/* What execution decided about a command, complete: what the store records and outcomes show. */
+struct decision {
+    enum code code;
+    uint64_t seq, term;
+    int64_t time_ns;
+    enum command_kind kind;
+    bool together; /* with the command before it, in one atomic batch */
+    enum field field;
+    uint32_t leg;
+    u128 needed;         /* of a refusal over an amount: what was asked for; 0: it is about none */
+    i128 available;      /* and what would have passed */
+    struct uuid payment; /* that a refusal names (reference_conflict); nil: none */
+    uint64_t rule;       /* seq of the mandate or rule that refused it (code_names_rule); else 0 */
+    /* Of a payment that follows one: who did so before; 0: nobody. */
+    uint64_t follower_before;
+    bool shares_id; /* payment_shares_id */
+    struct wait wait;
+    uint32_t sides_count;                  /* 2 * legs or 0: payment_makes_entries */
+    struct entry_side sides[2 * LEGS_MAX]; /* leg 0 debit, leg 0 credit, leg 1 debit ... */
+    struct covers counted;                 /* whose counters it moves (ledger/rules/limit.h) */
+};
+
+/* Does it change more than its record? A refusal only where it ends a wait. */
+static inline bool decision_has_effect(const struct decision *decision)
+{
+    return decision->code == CODE_OK || payment_waited(decision->wait.status);
+}
+
+/* Each gives false where there is none, or after an operating error of the view. */
+bool state_account_number(struct view *view, struct text id, uint64_t *number);
+bool state_account(struct view *view, uint64_t number, struct account *account);
+uint32_t state_account_currency(struct view *view, uint64_t number); /* 0: no such account */
+bool state_currency_number(struct view *view, struct text code, uint32_t *number);
+bool state_currency(struct view *view, uint32_t number, struct currency *currency);
+bool state_payment(struct view *view, const struct uuid *id, struct payment_seen *seen);
+bool state_payment_seq(struct view *view, const struct uuid *id, uint64_t *seq);
+bool state_reference(struct view *view, struct text reference, uint64_t *seq);
+/* What was asked for at a seq that a row names; texts are borrowed until the next call on the view.
+ */
+bool state_command(struct view *view, uint64_t seq, struct command *command);
+/* Of the payment that took seq, with so many legs (0: not known): all zero where nothing followed
+ * it. */
+void state_followed(struct view *view, uint64_t seq, uint32_t legs_count,
+                    struct followed *followed);
+/* The mandates and rules that counted the payment that took seq. */
+bool state_counted(struct view *view, uint64_t seq, struct covers *counted);
+/* How the wait of the payment that took seq stands now; zeroed where it never waited. */
+bool state_wait(struct view *view, uint64_t seq, struct wait *wait);
+/* The next hold or wait that ends, in the order of (end, seq), behind *key, which it moves there.
+ */
+bool state_due_next(struct view *view, struct row_key *key, int64_t *ends_ns, uint64_t *seq);
+/* Of the payment that took seq, which there must be. */
+bool state_payment_id(struct view *view, uint64_t seq, struct uuid *id);
+
+/* Users by name and number; whose a key is, by its fingerprint. */
+bool state_user_number(struct view *view, struct text id, uint64_t *number);
+bool state_user(struct view *view, uint64_t number, struct user *user);
+bool state_key(struct view *view, const struct digest *fingerprint, struct key_owner *owner);
+uint64_t state_users(const struct view *view);
+/* A new one also gets his name. */
+void state_user_put(struct view *view, const struct user *user);
+void state_key_put(struct view *view, const struct digest *fingerprint,
+                   const struct key_owner *owner);
+/* Whether the ledger is closed stands in view->closed, too. */
+void state_access(struct view *view, struct access_rules *rules);
+void state_access_put(struct view *view, const struct access_rules *rules);
+
+/* How many there are: a new one has the number behind. */
+uint64_t state_accounts(const struct view *view);
+uint32_t state_currencies(const struct view *view);
+
+/* A new one also gets its name. */
+void state_account_put(struct view *view, const struct account *account);
+void state_currency_put(struct view *view, const struct currency *currency);
+void state_reference_put(struct view *view, struct text reference, uint64_t seq);
+void state_followed_put(struct view *view, uint64_t seq, const struct followed *followed);
+void state_due_put(struct view *view, int64_t ends_ns, uint64_t seq);
+void state_due_delete(struct view *view, int64_t ends_ns, uint64_t seq);
+
+/* The digest of the state at seq; the newest DIGESTS_KEPT stay. */
+void state_digest_put(struct view *view, uint64_t seq, const struct digest *digest);
+
+/*
+ * Records a command under decision->seq; `form` is its entry form. The record's bytes stay in
+ * view->record until the next one.
+ */
+void state_record_put(struct view *view, struct text form, const struct decision *decision);
+/* The payment that is recorded there has the id for ever. */
+void state_payment_id_put(struct view *view, const struct uuid *id, uint64_t seq);
+
+#endif

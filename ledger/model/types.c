@@ -1,0 +1,199 @@
+/*
+ * Decides which ids, account names and currency codes are valid, and what an account may still pay
+ * out.
+ */
+#include "ledger/model/types.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+
+#include <string.h>
+
+/* The value of a hexadecimal digit, or -1. */
+static int hex_value(char digit)
+{
+    if (digit >= '0' && digit <= '9') {
+        return digit - '0';
+    }
+    if (digit >= 'a' && digit <= 'f') {
+        return digit - 'a' + 10;
+    }
+    if (digit >= 'A' && digit <= 'F') {
+        return digit - 'A' + 10;
+    }
+    return -1;
+}
+
+/* Whether a dash stands in front of the byte at this index of a UUID's text. */
+static bool uuid_dash_before(size_t index)
+{
+    return index == 4 || index == 6 || index == 8 || index == 10;
+}
+
+static bool uuid_read(struct text text, struct uuid *uuid)
+{
+    if (text.size != UUID_TEXT_BYTES - 1) {
+        return false;
+    }
+    struct uuid parsed;
+    const char *at = text.data;
+    for (size_t i = 0; i < sizeof(parsed.bytes); i++) {
+        if (uuid_dash_before(i)) {
+            if (*at != '-') {
+                return false;
+            }
+            at++;
+        }
+        const int high = hex_value(at[0]);
+        const int low = hex_value(at[1]);
+        if (high < 0 || low < 0) {
+            return false;
+        }
+        parsed.bytes[i] = (uint8_t)(high * 16 + low);
+        at += 2;
+    }
+    assert(at == text.data + text.size);
+    *uuid = parsed;
+    return true;
+}
+
+bool uuid_parse(struct text text, struct uuid *uuid)
+{
+    assert(uuid != NULL);
+    struct uuid parsed;
+    if (!uuid_read(text, &parsed) || !uuid_valid(&parsed)) {
+        return false;
+    }
+    *uuid = parsed;
+    return true;
+}
+
+bool uuid_span(struct text prefix, struct uuid *first, struct uuid *last)
+{
+    char low[UUID_TEXT_BYTES] = "00000000-0000-0000-0000-000000000000";
+    char high[UUID_TEXT_BYTES] = "ffffffff-ffff-ffff-ffff-ffffffffffff";
+    if (prefix.size == 0 || prefix.size >= UUID_TEXT_BYTES) {
+        return false;
+    }
+    memcpy(low, prefix.data, prefix.size);
+    memcpy(high, prefix.data, prefix.size);
+    return uuid_read(text_of(low), first) && uuid_read(text_of(high), last);
+}
+
+bool uuid_valid(const struct uuid *uuid)
+{
+    assert(uuid != NULL);
+    uint8_t all_or = 0;
+    uint8_t all_and = 0xff;
+    for (size_t i = 0; i < sizeof(uuid->bytes); i++) {
+        all_or |= uuid->bytes[i];
+        all_and &= uuid->bytes[i];
+    }
+    return all_or != 0 && all_and != 0xff;
+}
+
+void uuid_format(const struct uuid *uuid, char text[UUID_TEXT_BYTES])
+{
+    assert(uuid != NULL && text != NULL);
+    static const char digits[] = "0123456789abcdef";
+    char *at = text;
+    for (size_t i = 0; i < sizeof(uuid->bytes); i++) {
+        if (uuid_dash_before(i)) {
+            *at++ = '-';
+        }
+        *at++ = digits[uuid->bytes[i] >> 4];
+        *at++ = digits[uuid->bytes[i] & 15];
+    }
+    *at++ = '\0';
+    assert(at == text + UUID_TEXT_BYTES);
+}
+
+bool uuid_equal(const struct uuid *a, const struct uuid *b)
+{
+    assert(a != NULL && b != NULL);
+    return memcmp(a->bytes, b->bytes, sizeof(a->bytes)) == 0;
+}
+
+static bool is_upper(char c)
+{
+    return c >= 'A' && c <= 'Z';
+}
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* "1", whose lowest bit is set, for each byte that may stand in an account's id. */
+static const uint8_t account_id_bytes[256] =
+    "00000000000000000000000000000000"  /* control characters */
+    "00000000000001101111111111100000"  /* "-.", "0" to "9", ":" */
+    "01111111111111111111111111100001"  /* "A" to "Z", "_" */
+    "01111111111111111111111111100000"; /* "a" to "z" */
+
+bool account_id_valid(struct text id)
+{
+    if (id.size < 1 || id.size > ACCOUNT_ID_BYTES_MAX) {
+        return false;
+    }
+    uint8_t all = 1;
+    for (size_t i = 0; i < id.size; i++) {
+        all &= account_id_bytes[(uint8_t)id.data[i]];
+    }
+    return all != 0;
+}
+
+bool currency_code_valid(struct text code)
+{
+    if (code.size < 2 || code.size > CURRENCY_CODE_BYTES_MAX || !is_upper(code.data[0])) {
+        return false;
+    }
+    for (size_t i = 1; i < code.size; i++) {
+        if (!is_upper(code.data[i]) && !is_digit(code.data[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool balance_valid(i128 balance)
+{
+    return balance > -(i128)BALANCE_LIMIT && balance < (i128)BALANCE_LIMIT;
+}
+
+i128 account_posted(const struct account *account)
+{
+    /* Unsigned, where it wraps by definition: the difference is right in the lower bits alone. */
+    const u128 debits = u192_low(account->debits_posted);
+    const u128 credits = u192_low(account->credits_posted);
+    return account->debit_normal ? (i128)(debits - credits) : (i128)(credits - debits);
+}
+
+u128 account_held(const struct account *account)
+{
+    assert(account->debits_held < BALANCE_LIMIT);
+    assert(account->credits_held < BALANCE_LIMIT);
+    return account->debit_normal ? account->credits_held : account->debits_held;
+}
+
+i128 account_available(const struct account *account)
+{
+    assert(account->overdraft_limit < AMOUNT_LIMIT);
+    /* Above -2^127 and below 2^127: two numbers of less than 2^126, and one of less than 2^112. */
+    const i128 available =
+        account_posted(account) - (i128)account_held(account) + (i128)account->overdraft_limit;
+    if (MUTANT("incoming-holds-help")) {
+        return available +
+               (i128)(account->debit_normal ? account->debits_held : account->credits_held);
+    }
+    return available;
+}
+
+uint64_t account_changed_seq(const struct account *account)
+{
+    return account->changed_seq != 0 ? account->changed_seq : account->seq;
+}
+
+const char *const account_state_names[] = {"open", "frozen", "closed", NULL};
+static_assert(ARRAY_COUNT(account_state_names) == ACCOUNT_STATE_MAX + 2, "each state has a name");
+const char *const account_normal_names[] = {"credit", "debit", NULL};

@@ -1,0 +1,103 @@
+/*
+ * The nouns of the ledger: ids, accounts, currencies. Plain values, no storage.
+ */
+#ifndef LEDGER_TYPES_H
+#define LEDGER_TYPES_H
+
+#include "base/bytes.h"
+#include "base/crypto/crypto.h"
+#include "base/limits.h"
+#include "base/u192.h"
+
+struct uuid {
+    uint8_t bytes[16];
+};
+
+enum { UUID_TEXT_BYTES = 37 };
+
+/* Clients see a seq as a JSON number, which is exact below 2^53. */
+#define SEQ_MAX (((uint64_t)1 << 53) - 1)
+
+/* 8-4-4-4-12 hexadecimal digits of either case (RFC 9562, section 4); nil and max are refused. */
+bool uuid_parse(struct text text, struct uuid *uuid);
+/* The lowest and the highest that begin so; false where none does. */
+bool uuid_span(struct text prefix, struct uuid *first, struct uuid *last);
+/* Neither nil nor max. */
+bool uuid_valid(const struct uuid *uuid);
+/* Lower case, with a terminator. */
+void uuid_format(const struct uuid *uuid, char text[UUID_TEXT_BYTES]);
+bool uuid_equal(const struct uuid *a, const struct uuid *b);
+
+/* 1-64 of [A-Za-z0-9:._-] */
+bool account_id_valid(struct text id);
+/* [A-Z][A-Z0-9]{1,11} */
+bool currency_code_valid(struct text code);
+
+enum account_state {
+    ACCOUNT_OPEN = 0,
+    ACCOUNT_FROZEN = 1, /* it is paid, and does not pay */
+    ACCOUNT_CLOSED = 2, /* neither; it is empty */
+    ACCOUNT_STATE_MAX = ACCOUNT_CLOSED
+};
+
+enum overdraft_kind { OVERDRAFT_LIMIT = 0, OVERDRAFT_UNLIMITED = 1 };
+
+struct currency {
+    uint32_t number; /* dense, from 1 */
+    char code[CURRENCY_CODE_BYTES_MAX + 1];
+    uint8_t scale;
+    uint64_t seq; /* of its creation */
+    uint64_t term;
+    int64_t time_ns;
+    /* Totals over all accounts of the currency. */
+    struct u192 debits_posted;
+    struct u192 credits_posted;
+    struct u192 debits_held;
+    struct u192 credits_held;
+    uint64_t accounts_count;
+};
+
+/* Jump levels of an account's history: level l keeps the newest entry numbered k * 16^l. */
+enum { HISTORY_LEVELS = 6, HISTORY_RADIX = 16 };
+
+struct account {
+    uint64_t number; /* dense, from 1 */
+    char id[ACCOUNT_ID_BYTES_MAX + 1];
+    uint8_t id_size;
+    bool debit_normal;
+    uint8_t overdraft_kind; /* enum overdraft_kind */
+    uint8_t state;          /* enum account_state */
+    uint32_t currency;      /* number */
+    u128 overdraft_limit;
+    uint64_t seq; /* of its opening */
+    uint64_t term;
+    int64_t time_ns;
+    uint64_t changed_seq; /* of the newest change of state or terms; 0: none */
+    /* Gross counters in minor units. The posted ones only grow and are never judged; their
+     * difference is the balance. */
+    struct u192 debits_posted;
+    struct u192 credits_posted;
+    u128 debits_held;
+    u128 credits_held;
+    /* History: entries numbered 1..entries_count; payment seq of the newest one of each level;
+     * level 0 is simply the newest. 0: none yet. */
+    uint64_t entries_count;
+    uint64_t history_seq[HISTORY_LEVELS];
+};
+
+/* Between -2^126 and 2^126. */
+bool balance_valid(i128 balance);
+/* Balance on the normal side: credits - debits, or the mirror image. */
+i128 account_posted(const struct account *account);
+/* Outgoing holds: debits_held of a credit-normal account, credits_held of a debit-normal one. */
+u128 account_held(const struct account *account);
+/* Of the newest command that changed its state or terms; the opening is the first. */
+uint64_t account_changed_seq(const struct account *account);
+/* "open", "frozen", "closed" */
+extern const char *const account_state_names[]; /* NULL behind the last */
+/* By whether it is debit-normal; likewise. */
+extern const char *const account_normal_names[];
+/* posted - held + overdraft limit; meaningless where the overdraft is unlimited. */
+i128 account_available(const struct account *account);
+
+#endif

@@ -1,0 +1,177 @@
+/*
+ * Queries about what became of payments: those that followed one, and holds that have not ended.
+ * Each record of a payment that follows another leads to the one before it, and table `due` has
+ * holds in the order of their ends: no index is kept for this.
+ */
+#include "ledger/read/read_internal.h"
+
+#include "base/check.h"
+#include "ledger/model/record.h"
+#include "ledger/read/read_wait.h"
+#include "ledger/rules/hold.h"
+
+/* The posted payment that took seq; of a step, its first record. STATUS_NOT_FOUND where none did.
+ */
+static enum status posted_read(struct run *run, uint64_t seq, struct record *record,
+                               struct command *command)
+{
+    enum status status = store_command(run->txn, seq, record, command);
+    if (status == STATUS_OK && payment_waited(record->decision.wait.status)) {
+        status = store_command(run->txn, record->decision.wait.first_seq, record, command);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return command->kind == COMMAND_PAYMENT && record->decision.code == CODE_OK ? STATUS_OK
+                                                                                : STATUS_NOT_FOUND;
+}
+
+/* ---- what followed a payment ---------------------------------------------------------------- */
+
+/* *before: the one before it; 0: it is the first. STATUS_NOT_FOUND: it followed another payment. */
+static enum status follower_before(struct run *run, uint64_t seq, uint64_t *before)
+{
+    struct record record;
+    struct command command;
+    const enum status status = posted_read(run, seq, &record, &command);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    *before = record.decision.follower_before;
+    return payment_follows(&command.payment) &&
+                   uuid_equal(&command.payment.original, &run->query->id)
+               ? STATUS_OK
+               : STATUS_NOT_FOUND;
+}
+
+static enum status newest_follower(struct run *run, uint64_t original, uint64_t *seq)
+{
+    struct followed followed = {0};
+    enum status status = read_seq_now(run->txn, &original);
+    if (status == STATUS_OK) {
+        status = store_followed(run->txn, original, &followed);
+    }
+    *seq = status == STATUS_OK && followed.status != PAYMENT_PENDING ? followed.newest_seq : 0;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+enum status run_follower_list(struct run *run)
+{
+    uint64_t original = 0;
+    uint64_t next = 0;
+    uint64_t listed = run->query->cursor;
+    enum status status = store_payment_seq(run->txn, &run->query->id, &original);
+    if (status == STATUS_NOT_FOUND ||
+        (status == STATUS_OK && run_sight(run, original) == SIGHT_NONE)) {
+        run->head.code = CODE_NOT_FOUND;
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        status = listed == 0 ? newest_follower(run, original, &next)
+                             : follower_before(run, listed, &next);
+    }
+    if (status == STATUS_NOT_FOUND) {
+        run->head.code = CODE_CURSOR_INVALID;
+        return STATUS_OK;
+    }
+    while (status == STATUS_OK && next != 0 && !run_full(run)) {
+        listed = next;
+        status = run_payment_add(run, listed);
+        if (status == STATUS_OK) {
+            status = store_referred(follower_before(run, listed, &next));
+        }
+    }
+    run->head.cursor = next != 0 ? listed : 0;
+    return status;
+}
+
+/* ---- open holds ----------------------------------------------------------------------------- */
+
+/* Where a hold stands, or stood, in table `due`. STATUS_NOT_FOUND: no hold took seq. */
+static enum status due_place(struct run *run, uint64_t seq, struct row_key *place)
+{
+    struct record record;
+    struct command command;
+    uint8_t key[DUE_KEY_BYTES];
+    const enum status status = posted_read(run, seq, &record, &command);
+    if (status != STATUS_OK || due_ns(&command.payment, &record.decision) == 0) {
+        return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    }
+    due_key_write(key, due_ns(&command.payment, &record.decision), seq);
+    row_key_set(place, (struct text){.data = (const char *)key, .size = sizeof(key)});
+    return STATUS_OK;
+}
+
+/* The next hold behind the place, which becomes its own. STATUS_NOT_FOUND: there are no more. */
+static enum status due_next(struct run *run, struct row_key *place, uint64_t *seq)
+{
+    struct store_row row = {0};
+    const enum status status = store_next(run->txn, TABLE_DUE, row_key_text(place), &row);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    row_key_set(place, row.key);
+    return table_kinds[TABLE_DUE].decode(row.key, row.value, seq);
+}
+
+/* Adds it where this account pays it or is paid by it. */
+static enum status party_add(struct run *run, uint64_t seq, uint64_t party)
+{
+    struct record record;
+    const enum status status = store_referred(store_record(run->txn, seq, &record));
+    run->looked++;
+    for (uint32_t i = 0; status == STATUS_OK && i < record.decision.sides_count; i++) {
+        if (record.decision.sides[i].account == party) {
+            return run_payment_add(run, seq);
+        }
+    }
+    return status;
+}
+
+/* Holds and waits share the table: only of a wait that is due there is a row in `followed`. */
+static enum status due_add(struct run *run, uint64_t seq, uint64_t party)
+{
+    struct followed followed;
+    const enum status status = store_followed(run->txn, seq, &followed);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    if ((status == STATUS_OK) != run->query->pending) {
+        run->looked++;
+        return STATUS_OK;
+    }
+    return party == 0 ? run_payment_add(run, seq) : party_add(run, seq, party);
+}
+
+/* Goes on behind the last one listed, also where that has ended meanwhile. */
+enum status run_hold_list(struct run *run)
+{
+    struct row_key place = {0};
+    uint64_t next = 0;
+    uint64_t listed = run->query->cursor;
+    enum status status = listed == 0 ? STATUS_OK : due_place(run, listed, &place);
+    if (status == STATUS_NOT_FOUND) {
+        run->head.code = CODE_CURSOR_INVALID;
+        return STATUS_OK;
+    }
+    uint64_t party = 0;
+    if (status == STATUS_OK && run->query->account_size > 0) {
+        status = run_account(run, &party);
+        if (status == STATUS_OK && party == 0) {
+            run->head.code = CODE_NOT_FOUND;
+            return STATUS_OK;
+        }
+    }
+    if (status == STATUS_OK) {
+        status = due_next(run, &place, &next);
+    }
+    while (status == STATUS_OK && !run_full(run)) {
+        listed = next;
+        status = due_add(run, listed, party);
+        if (status == STATUS_OK) {
+            status = due_next(run, &place, &next);
+        }
+    }
+    run->head.cursor = status == STATUS_OK ? listed : 0;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}

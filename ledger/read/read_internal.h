@@ -1,0 +1,71 @@
+/*
+ * What the files of queries share: read_query.c lists what there is, read_past.c what there was,
+ * read_followed.c what became of payments, read_ids.c those with ids that begin alike,
+ * read_named.c accounts with such ids, read_events.c what happened.
+ */
+#ifndef LEDGER_READ_INTERNAL_H
+#define LEDGER_READ_INTERNAL_H
+
+#include "ledger/read/past.h"
+#include "ledger/read/read.h"
+
+/* A query under way. */
+struct run {
+    struct store_txn *txn;
+    const struct position *position;
+    struct tail *tail; /* of live queries */
+    const struct query *query;
+    const struct user *viewer; /* who asks; NULL: he sees all */
+    struct store_view store;   /* run_view */
+    struct buffer *answer;
+    size_t begin;         /* of the answer in the buffer */
+    size_t shown;         /* about the bytes that a list will take as JSON */
+    uint32_t looked;      /* records that were read to find out what is shown */
+    uint32_t patterns;    /* EVENT_LIST: of all filters */
+    struct buffer takers; /* EVENT_LIST: places of the filters that take the present event */
+    struct answer_head head;
+};
+
+/* The transaction as a view, for reading. Its error fails the query. */
+struct view *run_view(struct run *run);
+/* What the asker sees of a seq that there is. */
+enum sight run_sight(struct run *run, uint64_t seq);
+
+bool run_full(const struct run *run);
+/* A view was written behind size_before. */
+void run_view_added(struct run *run, size_t size_before, size_t metadata_size);
+/* The number of the account that the query names; 0 where the asker sees none. */
+enum status MUST_CHECK run_account(const struct run *run, uint64_t *number);
+/* An account that there is, and its currency. */
+enum status MUST_CHECK run_account_read(struct run *run, uint64_t number, struct account *account,
+                                        struct currency *currency);
+/* As the asker sees it: perhaps not at all. */
+enum status MUST_CHECK run_payment_add(struct run *run, uint64_t seq);
+/* The same as this seq left it. */
+enum status MUST_CHECK run_payment_then_add(struct run *run, uint64_t seq);
+
+/* As it is, or as it was at the point that the query names. */
+enum status MUST_CHECK run_account_show(struct run *run, uint64_t number);
+/* Accounts with the query's prefix that the asker sees, in the order of their ids, behind *id. */
+enum status MUST_CHECK run_named_list(struct run *run, struct row_key *id);
+
+/* Adds the account as it was after run->head.seq; nothing where it was not open yet. */
+enum status MUST_CHECK run_past_account_add(struct run *run, uint64_t number);
+/* The head becomes that of the state at the point. */
+enum status MUST_CHECK run_past_begin(struct run *run, const struct point *point);
+enum status MUST_CHECK run_payment_list(struct run *run);
+enum status MUST_CHECK run_statement(struct run *run);
+
+/* What followed the payment that the query names, newest first. */
+enum status MUST_CHECK run_follower_list(struct run *run);
+/* The holds that have not ended; what ends next comes first. */
+enum status MUST_CHECK run_hold_list(struct run *run);
+
+/* What each seq did, as far as the query's filter takes it. */
+enum status MUST_CHECK run_event_list(struct run *run);
+/* Payments whose ids lie in the query's span, refused ones too. */
+enum status MUST_CHECK run_id_list(struct run *run);
+/* The mandates or rules that are live. */
+enum status MUST_CHECK run_rule_list(struct run *run);
+
+#endif

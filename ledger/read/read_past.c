@@ -1,0 +1,357 @@
+/*
+ * Queries about what was: accounts at a point, an account's payments within a span, statements. An
+ * account's payments are linked from the newest to the oldest; where the oldest are wanted first, a
+ * page's last one is looked up by the number of its entry, and the page is walked back from there.
+ */
+#include "ledger/read/read_internal.h"
+
+#include "base/check.h"
+#include "ledger/api/past_shown.h"
+#include "ledger/model/record.h"
+#include "ledger/read/read_wait.h"
+
+enum status run_past_begin(struct run *run, const struct point *point)
+{
+    if (point->kind == POINT_NOW) {
+        return STATUS_OK;
+    }
+    struct answer_head *head = &run->head;
+    enum status status = past_seq(run->txn, run->position, point, &head->seq);
+    if (status != STATUS_OK || head->seq == run->position->seq) {
+        return status;
+    }
+    head->term = 0;
+    head->time_ns = 0;
+    if (head->seq > 0) {
+        struct record record;
+        status = store_referred(store_record(run->txn, head->seq, &record));
+        if (status == STATUS_OK) {
+            head->term = record.decision.term;
+            head->time_ns = record.decision.time_ns;
+        }
+    }
+    return status;
+}
+
+enum status run_past_account_add(struct run *run, uint64_t number)
+{
+    struct account account;
+    struct currency currency;
+    struct visit visit = {0};
+    enum status status = run_account_read(run, number, &account, &currency);
+    if (status == STATUS_OK && account.seq > run->head.seq) {
+        run->head.code = run->query->kind == QUERY_ACCOUNT_GET ? CODE_NOT_FOUND : CODE_OK;
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        status = past_at_seq(run->txn, &account, run->head.seq, &visit, &run->looked);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const size_t size_before = run->answer->size;
+    account_past_write(run->answer,
+                       &(struct account_past){.id = {.data = account.id, .size = account.id_size},
+                                              .currency = text_of(currency.code),
+                                              .scale = currency.scale,
+                                              .debit_normal = account.debit_normal,
+                                              .posted = visit.posted,
+                                              .held = visit.held,
+                                              .entries = visit.last,
+                                              .seq = account.seq,
+                                              .time_ns = account.time_ns});
+    run_view_added(run, size_before, 0);
+    return STATUS_OK;
+}
+
+/* ---- spans ---------------------------------------------------------------------------------- */
+
+/* The payments that a query is about: those behind `from`, up to `to`. */
+struct span {
+    struct account account;
+    struct visit from;
+    struct visit to;
+};
+
+/* `from` becomes what an earlier page ended with. */
+static enum status cursor_read(struct run *run, const struct span *span, struct visit *visit)
+{
+    const enum status status =
+        past_visit(run->txn, span->account.number, run->query->cursor, visit);
+    if (status == STATUS_NOT_FOUND || (status == STATUS_OK && visit->seq > span->to.seq)) {
+        run->head.code = CODE_CURSOR_INVALID;
+        return STATUS_OK;
+    }
+    return status;
+}
+
+/* The head becomes that of the state at the end of the span. */
+static enum status span_read(struct run *run, struct span *span)
+{
+    const struct point *from = &run->query->from;
+    uint64_t from_seq = 0;
+    enum status status = run_past_begin(run, &run->query->to);
+    if (status == STATUS_OK && from->kind != POINT_NOW) {
+        status = past_seq(run->txn, run->position, from, &from_seq);
+    }
+    if (status == STATUS_OK) {
+        status = past_at_seq(run->txn, &span->account, run->head.seq, &span->to, &run->looked);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    /* A span that ends before it begins is empty. */
+    const uint64_t begin_seq = from_seq < run->head.seq ? from_seq : run->head.seq;
+    span->from = (struct visit){0};
+    return from_seq == 0
+               ? STATUS_OK
+               : past_at_seq(run->txn, &span->account, begin_seq, &span->from, &run->looked);
+}
+
+/* The payments behind `from`, oldest first: as many as a page may have. */
+static enum status payments_collect(struct run *run, const struct span *span,
+                                    const struct visit *from, uint64_t seqs[LIST_ITEMS_MAX],
+                                    uint32_t *count)
+{
+    *count = 0;
+    if (from->last >= span->to.last) {
+        return STATUS_OK;
+    }
+    struct visit visit;
+    const uint64_t left = span->to.last - from->last;
+    const uint64_t number = from->last + (left < run->query->limit ? left : run->query->limit);
+    enum status status = past_at_entry(run->txn, &span->account, number, &visit, &run->looked);
+    /* Each has an entry of its own at least, up to this number: there are no more than the limit.
+     */
+    while (status == STATUS_OK && visit.seq > from->seq) {
+        if (*count == run->query->limit) {
+            return STATUS_CORRUPT;
+        }
+        seqs[(*count)++] = visit.seq;
+        if (visit.previous_seq <= from->seq) {
+            break;
+        }
+        status =
+            store_referred(past_visit(run->txn, span->account.number, visit.previous_seq, &visit));
+        run->looked++;
+    }
+    for (uint32_t i = 0; i < *count / 2; i++) {
+        const uint64_t seq = seqs[i];
+        seqs[i] = seqs[*count - 1 - i];
+        seqs[*count - 1 - i] = seq;
+    }
+    return status;
+}
+
+/* Finds the account that the query names; false where there is none, which the head then says. */
+static enum status span_account(struct run *run, struct account *account, bool *found)
+{
+    uint64_t number = 0;
+    const enum status status = run_account(run, &number);
+    *found = status == STATUS_OK && number != 0;
+    if (status == STATUS_OK && number == 0) {
+        run->head.code = CODE_NOT_FOUND;
+    }
+    return *found ? store_referred(store_account(run->txn, number, account)) : status;
+}
+
+/* ---- payments ------------------------------------------------------------------------------- */
+
+/* A payment stands in the list once: where its wait has ended, not also where it began. For a
+ * span that ends between the two it still waits, so that no page loses it. */
+static enum status history_add(struct run *run, uint64_t seq)
+{
+    uint64_t now = seq;
+    const enum status status = read_seq_now(run->txn, &now);
+    run->looked += now == seq ? 0 : 1;
+    if (status == STATUS_OK && now > run->head.seq) {
+        return run_payment_then_add(run, seq);
+    }
+    return status == STATUS_OK && now == seq ? run_payment_add(run, seq) : status;
+}
+
+static enum status newest_first(struct run *run, const struct span *span)
+{
+    const uint64_t cursor = run->query->cursor;
+    uint64_t listed = cursor;
+    uint64_t next = span->to.seq;
+    enum status status = STATUS_OK;
+    struct visit visit;
+    if (cursor != 0) {
+        status = cursor_read(run, span, &visit);
+        if (status != STATUS_OK || run->head.code != CODE_OK) {
+            return status;
+        }
+        next = visit.previous_seq;
+    }
+    while (status == STATUS_OK && next > span->from.seq && !run_full(run)) {
+        listed = next;
+        status = history_add(run, listed);
+        if (status == STATUS_OK) {
+            status = store_referred(past_visit(run->txn, span->account.number, listed, &visit));
+            next = visit.previous_seq;
+        }
+    }
+    run->head.cursor = next > span->from.seq ? listed : 0;
+    return status;
+}
+
+/* Where a page of the oldest ones begins: behind the span's beginning, or an earlier page. */
+static enum status page_begin(struct run *run, const struct span *span, struct visit *from)
+{
+    *from = span->from;
+    return run->query->cursor == 0 ? STATUS_OK : cursor_read(run, span, from);
+}
+
+static enum status oldest_first(struct run *run, const struct span *span)
+{
+    uint64_t seqs[LIST_ITEMS_MAX];
+    uint32_t count = 0;
+    uint32_t listed = 0;
+    struct visit from;
+    enum status status = page_begin(run, span, &from);
+    if (status == STATUS_OK && run->head.code == CODE_OK) {
+        status = payments_collect(run, span, &from, seqs, &count);
+    }
+    while (status == STATUS_OK && listed < count && !run_full(run)) {
+        status = history_add(run, seqs[listed]);
+        listed++;
+    }
+    run->head.cursor = listed > 0 && seqs[listed - 1] < span->to.seq ? seqs[listed - 1] : 0;
+    return status;
+}
+
+enum status run_payment_list(struct run *run)
+{
+    struct span span;
+    bool found = false;
+    enum status status = span_account(run, &span.account, &found);
+    if (!found) {
+        return status;
+    }
+    if (status == STATUS_OK) {
+        status = span_read(run, &span);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return run->query->oldest_first ? oldest_first(run, &span) : newest_first(run, &span);
+}
+
+/* ---- statements ----------------------------------------------------------------------------- */
+
+/*
+ * Adds up what a payment did to the account, told by the balances after its entries: so a line is
+ * right whatever kind of payment it was. An entry that moved nothing, as a hold's, adds nothing.
+ */
+static enum status line_add_up(const struct account *account, const struct decision *decision,
+                               i128 *posted, struct line_shown *line, uint64_t *counterpart)
+{
+    bool several = false;
+    *counterpart = 0;
+    for (uint32_t i = 0; i < decision->sides_count; i++) {
+        const struct entry_side *side = &decision->sides[i];
+        if (side->account != account->number || side->balance_after == *posted) {
+            continue;
+        }
+        const bool is_debit = i % 2 == 0;
+        const i128 change = side->balance_after - *posted;
+        if ((change > 0) != (is_debit == account->debit_normal)) {
+            return STATUS_CORRUPT;
+        }
+        if (is_debit) {
+            line->debits += (u128)(change > 0 ? change : -change);
+        } else {
+            line->credits += (u128)(change > 0 ? change : -change);
+        }
+        *posted = side->balance_after;
+        const uint64_t other = decision->sides[i ^ 1U].account;
+        several = several || (*counterpart != 0 && *counterpart != other);
+        *counterpart = other;
+    }
+    *counterpart = several ? 0 : *counterpart;
+    return STATUS_OK;
+}
+
+/* *posted: the balance before the payment, then after it. */
+static enum status line_add(struct run *run, const struct account *account, uint64_t seq,
+                            i128 *posted)
+{
+    struct record record;
+    struct command command;
+    struct line_shown line = {.seq = seq};
+    uint64_t counterpart = 0;
+    uint32_t ignored = 0;
+    enum status status = store_referred(store_command(run->txn, seq, &record, &command));
+    run->looked++;
+    if (status == STATUS_OK) {
+        status = line_add_up(account, &record.decision, posted, &line, &counterpart);
+    }
+    if (status != STATUS_OK || (line.debits == 0 && line.credits == 0)) {
+        return status;
+    }
+    line.time_ns = record.decision.time_ns;
+    line.payment = record.id;
+    line.refund = command.payment.kind == KIND_REFUND;
+    line.capture = command.payment.kind == KIND_CAPTURE;
+    line.original = command.payment.original;
+    line.reference = command.payment.reference;
+    line.posted = *posted;
+    status = read_original_reference(run->txn, &command.payment, &line.original_reference);
+    if (status == STATUS_OK && counterpart != 0) {
+        status =
+            store_referred(store_account_id(run->txn, counterpart, &line.counterpart, &ignored));
+    }
+    if (status == STATUS_OK) {
+        const size_t size_before = run->answer->size;
+        line_shown_write(run->answer, &line);
+        run_view_added(run, size_before, 0);
+    }
+    return status;
+}
+
+static enum status lines_add(struct run *run, const struct span *span, const struct visit *from)
+{
+    uint64_t seqs[LIST_ITEMS_MAX];
+    uint32_t count = 0;
+    uint32_t listed = 0;
+    i128 posted = from->posted;
+    enum status status = payments_collect(run, span, from, seqs, &count);
+    while (status == STATUS_OK && listed < count && !run_full(run)) {
+        status = line_add(run, &span->account, seqs[listed], &posted);
+        listed++;
+    }
+    run->head.cursor = listed > 0 && seqs[listed - 1] < span->to.seq ? seqs[listed - 1] : 0;
+    return status;
+}
+
+enum status run_statement(struct run *run)
+{
+    struct span span;
+    struct visit from;
+    struct currency currency;
+    bool found = false;
+    enum status status = span_account(run, &span.account, &found);
+    if (!found) {
+        return status;
+    }
+    if (status == STATUS_OK) {
+        status = store_referred(store_currency(run->txn, span.account.currency, &currency));
+    }
+    if (status == STATUS_OK) {
+        status = span_read(run, &span);
+    }
+    if (status == STATUS_OK) {
+        status = page_begin(run, &span, &from);
+    }
+    if (status != STATUS_OK || run->head.code != CODE_OK) {
+        return status;
+    }
+    statement_head_write(run->answer, &(struct statement_head){.id = {.data = span.account.id,
+                                                                      .size = span.account.id_size},
+                                                               .currency = text_of(currency.code),
+                                                               .scale = currency.scale,
+                                                               .opening = span.from.posted,
+                                                               .closing = span.to.posted});
+    return lines_add(run, &span, &from);
+}

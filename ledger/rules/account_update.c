@@ -1,0 +1,93 @@
+/*
+ * account.update: which changes of an account's state and overdraft are allowed. What is so already
+ * is no change, whoever made it; so a retry is answered with what stands.
+ */
+#include "ledger/model/commands.h"
+#include "ledger/scrub/scrub_internal.h"
+
+bool account_update_seen(struct view *view, const struct command *command, struct seen *seen)
+{
+    struct account account;
+    if (!state_account(view, command->account_update.account.number, &account)) {
+        return false;
+    }
+    struct account_update *stands = &seen->command.account_update;
+    *stands = command->account_update;
+    if (stands->has_state) {
+        stands->state = account.state;
+    }
+    if (stands->has_overdraft) {
+        stands->overdraft = (struct overdraft){.kind = (enum overdraft_kind)account.overdraft_kind,
+                                               .limit = account.overdraft_limit};
+    }
+    seen->number = account.number;
+    seen->code = CODE_OK;
+    return true;
+}
+
+static bool is_empty(const struct account *account)
+{
+    return account_posted(account) == 0 && (account->debits_held | account->credits_held) == 0;
+}
+
+enum code account_update_decide(struct view *view, const struct command *command,
+                                struct decision *decision, struct plan *plan)
+{
+    (void)plan;
+    const struct account_update *update = &command->account_update;
+    struct account account;
+    if (!state_account(view, update->account.number, &account)) {
+        decision->field = FIELD_ID;
+        return CODE_NOT_FOUND;
+    }
+    if (update->has_if_seq && account_changed_seq(&account) > update->if_seq) {
+        decision->field = FIELD_IF_SEQ;
+        return CODE_CHANGED_MEANWHILE;
+    }
+    if (update->has_state && update->state == ACCOUNT_CLOSED && !is_empty(&account)) {
+        decision->field = FIELD_STATE;
+        return CODE_ACCOUNT_NOT_EMPTY;
+    }
+    return CODE_OK;
+}
+
+void account_update_effect(struct view *view, const struct command *command,
+                           struct decision *decision, struct plan *plan)
+{
+    (void)plan;
+    const struct account_update *update = &command->account_update;
+    struct account account;
+    if (!state_account(view, update->account.number, &account)) {
+        view_fail(view, STATUS_CORRUPT); /* it was there when this was decided */
+        return;
+    }
+    if (update->has_state) {
+        account.state = update->state;
+    }
+    if (update->has_overdraft) {
+        account.overdraft_kind = (uint8_t)update->overdraft.kind;
+        account.overdraft_limit = update->overdraft.limit;
+    }
+    account.changed_seq = decision->seq;
+    state_account_put(view, &account);
+}
+
+/* No account may be behind an update, and the newest one's fields are what it has. */
+enum status account_update_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    const struct account_update *update = &scrub->command.account_update;
+    struct account account;
+    enum status status = store_account(scrub->txn, update->account.number, &account);
+    status = scrub_referred(scrub, row, status, "the account that it changed is missing");
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const bool same = (!update->has_state || account.state == update->state) &&
+                      (!update->has_overdraft || overdraft_is(&account, &update->overdraft));
+    if (account.changed_seq < seq || (account.changed_seq == seq && !same)) {
+        return scrub_damage(scrub, TABLE_ACCOUNTS,
+                            (struct text){.data = (const char *)&update->account.number, .size = 8},
+                            "the account is behind a change of its own");
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,114 @@
+/*
+ * What counts as the same command, for a client that asks again: walks the fields of the command,
+ * and judges legs by their accounts as they were recorded.
+ */
+#include "ledger/rules/compare.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "base/text/json_same.h"
+#include "ledger/model/commands.h"
+#include "ledger/rules/resolve.h"
+
+static bool same_currency(struct view *view, const struct field_spec *field,
+                          const struct leg *request, const struct leg *seen)
+{
+    const bool request_given = field_given(field, request);
+    const bool seen_given = field_given(field, seen);
+    if (request_given == seen_given) {
+        return !request_given || field_same(field, request, seen);
+    }
+    /* By the accounts as they were recorded: what is opened later changes no answer. */
+    const uint64_t given = request_given ? request->currency.number : seen->currency.number;
+    const uint64_t own = resolve_own_currency(view, seen);
+    return own == 0 || given == own;
+}
+
+static enum field compare_leg(struct view *view, const struct leg *request, const struct leg *seen)
+{
+    for (uint32_t i = 0; i < LEG_FIELDS; i++) {
+        const struct field_spec *field = &leg_fields[i];
+        if (field->type == TYPE_CURRENCY ? !same_currency(view, field, request, seen)
+                                         : !field_same(field, request, seen)) {
+            return (enum field)field->number;
+        }
+    }
+    return FIELD_NONE;
+}
+
+/* What follows another payment names its amounts alone, or none. */
+static struct difference compare_amounts(const struct payment *request, const struct payment *seen)
+{
+    if (request->has_amounts != seen->has_amounts ||
+        (request->has_amounts && request->legs_count != seen->legs_count)) {
+        return (struct difference){.field = FIELD_AMOUNTS};
+    }
+    for (uint32_t leg = 0; request->has_amounts && leg < request->legs_count; leg++) {
+        if (request->legs[leg].amount != seen->legs[leg].amount) {
+            return (struct difference){.field = FIELD_AMOUNTS, .leg = leg};
+        }
+    }
+    return (struct difference){.field = FIELD_NONE};
+}
+
+static struct difference compare_legs(struct view *view, const struct payment *request,
+                                      const struct payment *seen)
+{
+    if (payment_follows(request) || payment_follows(seen)) {
+        return payment_follows(request) && payment_follows(seen)
+                   ? compare_amounts(request, seen)
+                   : (struct difference){
+                         .field = payment_kind_field(payment_follows(request) ? request : seen)};
+    }
+    if (request->legs_count != seen->legs_count) {
+        return (struct difference){.field = FIELD_LEGS};
+    }
+    for (uint32_t leg = 0; leg < request->legs_count; leg++) {
+        const enum field field = compare_leg(view, &request->legs[leg], &seen->legs[leg]);
+        if (field != FIELD_NONE) {
+            return (struct difference){.field = field, .leg = leg};
+        }
+    }
+    return (struct difference){.field = FIELD_NONE};
+}
+
+/* Metadata that is not given is {}. */
+static struct text metadata_of(const struct field_spec *field, const struct command *command)
+{
+    const struct text *metadata = field_value(field, &command->payment);
+    return field_given(field, &command->payment) ? *metadata : TEXT("{}");
+}
+
+static bool same_value(const struct field_spec *field, const struct command *request,
+                       const struct command *seen)
+{
+    if (field->type == TYPE_METADATA) {
+        return json_same(metadata_of(field, request), metadata_of(field, seen));
+    }
+    const bool given = field->required || field_given(field, &request->payment);
+    return given == (field->required || field_given(field, &seen->payment)) &&
+           (!given || field_same(field, &request->payment, &seen->payment));
+}
+
+struct difference compare_command(struct view *view, const struct command *request,
+                                  const struct command *seen)
+{
+    const struct command_row *row = command_row(request->kind);
+    assert(request->kind == seen->kind);
+    if (MUTANT("mismatch-ignored") && request->kind == COMMAND_PAYMENT) {
+        return (struct difference){.field = FIELD_NONE};
+    }
+    for (uint32_t i = 0; i < row->fields_count; i++) {
+        const struct field_spec *field = &row->fields[i];
+        if (field->type == TYPE_LEGS) {
+            const struct difference difference =
+                compare_legs(view, &request->payment, &seen->payment);
+            if (difference.field != FIELD_NONE) {
+                return difference;
+            }
+        } else if (!field->shorthand && !field->retry_free && !same_value(field, request, seen)) {
+            return (struct difference){.field = (enum field)field->number};
+        }
+    }
+    return (struct difference){.field = FIELD_NONE};
+}

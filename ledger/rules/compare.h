@@ -1,0 +1,31 @@
+/*
+ * Idempotency: is a request the same as the one that was recorded under its id, or account, or
+ * code?
+ *
+ * The short form and one leg are the same. Accounts are compared by number where the record has
+ * one, else by the text that was not found then. Leaving `currency` out is the same as giving the
+ * accounts' own; where they had none in common (one was not found, or they differ) a currency on
+ * one side only is not compared. Metadata is compared by value (base/text/json_same.h), and {} is
+ * none. valid_until is not compared: it says when a payment may run, not what it is, and the first
+ * one stands. Any other field on one side only differs.
+ *
+ * The first difference is named, in the order of the command's fields; of legs first their number,
+ * then per leg debit, credit, amount, currency.
+ */
+#ifndef LEDGER_COMPARE_H
+#define LEDGER_COMPARE_H
+
+#include "ledger/model/command.h"
+#include "ledger/model/state.h"
+
+/* The first field that differs; FIELD_NONE: they are the same. */
+struct difference {
+    enum field field;
+    uint32_t leg;
+};
+
+/* request: resolved on the same view, currencies as given; seen: with the numbers of its time. */
+struct difference compare_command(struct view *view, const struct command *request,
+                                  const struct command *seen);
+
+#endif

@@ -1,0 +1,55 @@
+/*
+ * The one function that decides about money. It runs on the leader before a proposal (on an
+ * overlay) and at apply on every node (on the store), and must come to the same decision: no clock
+ * but the entry's time, no floats, no pointer or hash order.
+ *
+ * The order of checks is a contract with clients (docs/protocol.md): id seen before, original,
+ * accounts exist, currency, accounts differ, closed accounts, preconditions (reference),
+ * valid_until, overflow, frozen accounts, balance limits, mandates, rules; each check runs over all
+ * legs before the next check begins.
+ */
+#ifndef LEDGER_EXECUTE_H
+#define LEDGER_EXECUTE_H
+
+#include "ledger/model/entry.h"
+#include "ledger/model/state.h"
+
+/* What a command does not decide itself. */
+struct execution {
+    uint64_t term; /* of the entry */
+    int64_t time_ns;
+    bool together; /* it came with the command before it, in one atomic batch */
+    bool atomic;   /* it is an item of one */
+};
+
+/*
+ * Decides about a command that takes `seq` and changes the view accordingly, recording it. `form`
+ * is the command's entry form. The command must be new: its id was not seen (callers check first).
+ * A refusal whose code is not `stored` (base/errors.def) leaves nothing on the view, and
+ * view->record empty: its command is not for the log.
+ */
+void ledger_execute(struct view *view, const struct execution *execution, uint64_t seq,
+                    const struct command *command, struct text form, struct decision *decision);
+
+/*
+ * Does what a record says was decided, without asking any rule: sides are made anew, and the
+ * command recorded again. STATUS_CORRUPT in view->error where the state is not the one that it was
+ * decided on.
+ */
+void ledger_do(struct view *view, const struct command *command, struct text form,
+               struct decision *decision);
+
+/* Records a command as refused without judging it (batch_aborted). */
+void ledger_refuse(struct view *view, const struct execution *execution, uint64_t seq,
+                   const struct command *command, struct text form, enum code code,
+                   struct decision *decision);
+
+/*
+ * Records a decision that was made on another view (the trial run of an atomic batch). A payment's
+ * id is burnt only where the code is `recorded`: those that were aborted with others may come
+ * again.
+ */
+void ledger_record(struct view *view, const struct command *command, struct text form,
+                   const struct decision *decision);
+
+#endif

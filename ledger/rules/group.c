@@ -1,0 +1,114 @@
+/*
+ * Decides about an atomic batch: runs its payments over a view of their own, and keeps that only
+ * where none was refused.
+ */
+#include "ledger/rules/group.h"
+
+#include "base/check.h"
+
+/* The next payment of a group. Groups do not nest, and hold nothing but payments. */
+static enum status read_payment(struct reader *items, struct entry_item *item,
+                                struct command *command, struct text *form)
+{
+    if (entry_item_read(items, item) != STATUS_OK || item->kind != ENTRY_ITEM_COMMAND) {
+        return STATUS_CORRUPT;
+    }
+    if (command_read(items, command, form) != STATUS_OK || command->kind != COMMAND_PAYMENT) {
+        return STATUS_CORRUPT;
+    }
+    return STATUS_OK;
+}
+
+/* Records say which payments came together: each but the first, with the one before it. */
+static struct execution execution_of(const struct group *group, uint32_t number)
+{
+    struct execution execution = group->execution;
+    execution.together = number > 0;
+    execution.atomic = true;
+    return execution;
+}
+
+/* Finds the first payment that is refused after those before it; group->count where there is none.
+ */
+static enum status run_trial(const struct group *group, struct reader items, uint32_t *culprit,
+                             struct decision *decision)
+{
+    struct overlay *trial = group->trial;
+    overlay_clear(trial, group->view);
+    enum status status = STATUS_OK;
+    uint32_t number = 0;
+    for (; number < group->count; number++) {
+        struct entry_item item;
+        struct command command;
+        struct text form;
+        status = read_payment(&items, &item, &command, &form);
+        if (status != STATUS_OK) {
+            break;
+        }
+        const struct execution execution = execution_of(group, number);
+        ledger_execute(&trial->view, &execution, group->first_seq + number, &command, form,
+                       decision);
+        if (decision->code != CODE_OK) {
+            break;
+        }
+    }
+    view_fail(group->view, trial->view.error);
+    overlay_clear(trial, group->view);
+    *culprit = number;
+    return status;
+}
+
+static void bar_tell(const struct group *group, uint32_t culprit, const struct decision *refusal)
+{
+    if (group->bar == NULL) {
+        view_fail(group->view, STATUS_CORRUPT); /* the state is not the one that put it there */
+        return;
+    }
+    *group->bar = (struct group_bar){
+        .code = refusal->code, .field = refusal->field, .leg = refusal->leg, .number = culprit};
+}
+
+enum status group_execute(const struct group *group, struct reader *items, group_visit visit,
+                          void *visit_data)
+{
+    assert(group->count > 0 && group->count <= ENTRY_COMMANDS_MAX);
+    assert(group->view != &group->trial->view);
+    uint32_t culprit;
+    struct decision refusal;
+    const enum status tried = run_trial(group, *items, &culprit, &refusal);
+    if (tried != STATUS_OK) {
+        return tried;
+    }
+    const bool all_fine = culprit == group->count;
+    if (!all_fine && !code_stored(refusal.code)) {
+        bar_tell(group, culprit, &refusal);
+        return STATUS_OK;
+    }
+    for (uint32_t number = 0; number < group->count; number++) {
+        struct entry_item item;
+        struct command command;
+        struct text form;
+        const enum status status = read_payment(items, &item, &command, &form);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        const uint64_t seq = group->first_seq + number;
+        const struct execution execution = execution_of(group, number);
+        struct decision decision;
+        if (all_fine) {
+            ledger_execute(group->view, &execution, seq, &command, form, &decision);
+        } else if (number == culprit) {
+            /* Judged on the trial, where it saw the payments before it. */
+            ledger_record(group->view, &command, form, &refusal);
+            visit(visit_data, number, &item, &command, &refusal);
+            continue;
+        } else {
+            ledger_refuse(group->view, &execution, seq, &command, form, CODE_BATCH_ABORTED,
+                          &decision);
+        }
+        assert(decision.code == (all_fine ? CODE_OK : CODE_BATCH_ABORTED) ||
+               group->view->error != STATUS_OK);
+        visit(visit_data, number, &item, &command, &decision);
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,190 @@
+/*
+ * Decides whether a payment fits into all mandates and rules that cover it. Nothing is counted
+ * before all of them have agreed, and nothing is ever given back.
+ */
+#include "ledger/rules/limit.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "base/system/clock.h"
+#include "ledger/model/rule.h"
+
+struct share share_take(const struct rule *rule, const struct payment *payment, uint64_t *legs)
+{
+    assert(*legs != 0);
+    struct share share = {.leg = (uint32_t)__builtin_ctzll(*legs)};
+    assert(share.leg < payment->legs_count);
+    share.account = rule->holder != 0 ? 0 : payment->legs[share.leg].debit.number;
+    for (uint32_t i = share.leg; i < payment->legs_count; i++) {
+        if ((*legs & leg_bit(i)) != 0 &&
+            (rule->holder != 0 || payment->legs[i].debit.number == share.account)) {
+            share.amount += payment->legs[i].amount;
+            *legs &= ~leg_bit(i);
+        }
+    }
+    return share;
+}
+
+static int64_t window_time_ns(const struct decision *decision)
+{
+    return MUTANT("window-by-node-clock") ? clock_wall_ns(clock_system()) : decision->time_ns;
+}
+
+static uint64_t legs_covered(const struct rule *rule, const struct payment *payment,
+                             const struct plan *plan)
+{
+    uint64_t legs = 0;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        const struct account *debit = &plan->accounts[plan->side_account[2 * i]];
+        const struct account *credit = &plan->accounts[plan->side_account[2 * i + 1]];
+        if (payment->legs[i].amount > 0 && debit->currency == rule->currency &&
+            pattern_takes(name_text(&rule->debit), (struct text){debit->id, debit->id_size}) &&
+            pattern_takes(name_text(&rule->credit), (struct text){credit->id, credit->id_size})) {
+            legs |= leg_bit(i);
+        }
+    }
+    return legs;
+}
+
+/* One mandate or rule against the legs that it covers. False: it refuses them. */
+static bool rule_allows(struct view *view, const struct rule *rule, const struct payment *payment,
+                        uint64_t legs, struct decision *decision, struct beyond *beyond)
+{
+    for (uint64_t rest = rule->has_max ? legs : 0; rest != 0;) {
+        const struct share share = share_take(rule, payment, &rest);
+        struct counter counter = {0};
+        if (rule->per != PERIOD_PAYMENT) {
+            state_counter(view, rule->seq, share.account, &counter);
+        }
+        const u128 left = counter_left(&counter, rule, window_time_ns(decision));
+        if (share.amount <= left) {
+            continue;
+        }
+        if (rule->approvers_count > 0) {
+            beyond->leg = beyond->count == 0 ? share.leg : beyond->leg;
+            beyond->seqs[beyond->count++] = rule->seq;
+            return true;
+        }
+        if (MUTANT("refused-counted")) {
+            limits_count(view, payment, decision);
+        }
+        decision->code = CODE_LIMIT_EXCEEDED;
+        decision->field = FIELD_AMOUNT;
+        decision->leg = share.leg;
+        decision->rule = rule->seq;
+        decision->available = (i128)left;
+        decision->needed = share.amount;
+        decision->counted.count = 0;
+        return false;
+    }
+    if (legs != 0 && rule->per != PERIOD_PAYMENT) {
+        covers_add(&decision->counted, rule->seq, legs);
+    }
+    return true;
+}
+
+bool limits_allow(struct view *view, const struct payment *payment, const struct plan *plan,
+                  struct decision *decision, struct beyond *beyond)
+{
+    struct rule rule;
+    struct in_force rules;
+    assert(decision->code == CODE_OK && decision->counted.count == 0);
+    beyond->count = 0;
+    for (uint32_t i = 0; i < plan->mandates.count && !(i > 0 && MUTANT("one-mandate-counted"));
+         i++) {
+        const struct cover *cover = &plan->mandates.list[i];
+        if (state_rule_of(view, TABLE_MANDATES, cover->seq, &rule) &&
+            !rule_allows(view, &rule, payment, cover->legs, decision, beyond)) {
+            return false;
+        }
+    }
+    if (view->count[TABLE_RULES] == 0 || (MUTANT("hold-passes-rule") && payment_holds(payment))) {
+        return true;
+    }
+    (void)state_in_force(view, 0, &rules);
+    for (uint32_t i = 0; i < rules.count; i++) {
+        if (state_rule_of(view, TABLE_RULES, rules.seqs[i], &rule) &&
+            !rule_allows(view, &rule, payment, legs_covered(&rule, payment, plan), decision,
+                         beyond)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static uint64_t legs_counted(const struct covers *counted, uint64_t rule_seq)
+{
+    for (uint32_t i = 0; i < counted->count; i++) {
+        if (counted->list[i].seq == rule_seq) {
+            return counted->list[i].legs;
+        }
+    }
+    return 0;
+}
+
+bool limits_were_passed(struct view *view, const struct payment *payment, uint64_t seq,
+                        const struct covers *mandates)
+{
+    struct covers counted;
+    bool passed = state_counted(view, seq, &counted);
+    for (uint32_t i = 0; i < mandates->count && passed; i++) {
+        struct rule mandate;
+        uint64_t legs = mandates->list[i].legs;
+        passed = state_rule_of(view, TABLE_MANDATES, mandates->list[i].seq, &mandate);
+        if (passed && mandate.has_max) {
+            passed = mandate.per == PERIOD_PAYMENT
+                         ? share_take(&mandate, payment, &legs).amount <= mandate.max
+                         : (legs & ~legs_counted(&counted, mandate.seq)) == 0;
+        }
+    }
+    return passed;
+}
+
+void limits_refuse_beyond(const struct beyond *beyond, struct decision *decision)
+{
+    assert(beyond->count > 0);
+    decision->code = CODE_APPROVAL_NEEDED;
+    decision->field = FIELD_AMOUNT;
+    decision->leg = beyond->leg;
+    decision->rule = beyond->seqs[0];
+    decision->counted.count = 0;
+}
+
+static void share_count(struct view *view, const struct rule *rule, const struct share *share,
+                        const struct decision *decision)
+{
+    const int64_t time_ns = window_time_ns(decision);
+    uint8_t key[COUNTER_KEY_BYTES];
+    struct counter counter;
+    state_counter(view, rule->seq, share->account, &counter);
+    if (time_ns >= counter.resets_ns) {
+        counter.resets_ns = period_resets_ns(rule->per, time_ns);
+        counter.used = 0;
+    }
+    counter.used += share->amount;
+    counter.first_seq = counter.first_seq != 0 ? counter.first_seq : decision->seq;
+    counter.changed_seq = decision->seq;
+    view_put(view, TABLE_COUNTERS, counter_key(key, rule->seq, share->account), &counter);
+}
+
+void limits_count(struct view *view, const struct payment *payment, const struct decision *decision)
+{
+    for (uint32_t i = 0; i < decision->counted.count; i++) {
+        const struct cover *cover = &decision->counted.list[i];
+        struct rule rule;
+        if (!state_rule(view, cover->seq, &rule)) {
+            return;
+        }
+        for (uint64_t rest = cover->legs; rest != 0;) {
+            const struct share share = share_take(&rule, payment, &rest);
+            share_count(view, &rule, &share, decision);
+        }
+    }
+}
+
+uint32_t limits_counters_max(struct view *view, uint32_t legs_count)
+{
+    struct in_force rules;
+    const bool any = view->count[TABLE_RULES] != 0 && state_in_force(view, 0, &rules);
+    return IN_FORCE_MAX + (any ? rules.count * legs_count : 0);
+}

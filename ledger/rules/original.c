@@ -1,0 +1,265 @@
+/*
+ * Decides what may follow a payment: nobody gets back more of a leg than it posted, and a hold ends
+ * once.
+ */
+#include "ledger/rules/original.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "ledger/rules/hold.h"
+
+struct original {
+    uint64_t seq;
+    enum code code; /* what became of it */
+    int64_t time_ns;
+    struct command command;
+    struct followed followed;
+};
+
+/* False where there is none, or after an error of the view. */
+static bool original_find(struct view *view, const struct payment *payment,
+                          struct original *original)
+{
+    struct payment_seen seen;
+    if (!state_payment(view, &payment->original, &seen)) {
+        return false;
+    }
+    struct reader reader = reader_of(seen.command.data, seen.command.size);
+    if (command_read(&reader, &original->command, NULL) != STATUS_OK) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    original->seq = seen.now_seq;
+    original->code =
+        seen.code == CODE_APPROVAL_NEEDED && MUTANT("pending-is-followed") ? CODE_OK : seen.code;
+    original->time_ns = seen.time_ns;
+    state_followed(view, seen.now_seq, original->command.payment.legs_count, &original->followed);
+    return view->error == STATUS_OK;
+}
+
+/* Payments and captures are refunded, once and for all; holds are captured and released. */
+static bool is_of_kind(const struct payment *payment, const struct payment *original)
+{
+    return payment->kind == KIND_REFUND
+               ? payment_is_plain(original) || original->kind == KIND_CAPTURE
+               : original->kind == KIND_HOLD;
+}
+
+/* A refund goes the other way. */
+static struct leg leg_of(const struct payment *payment, const struct payment *original, uint32_t i)
+{
+    const struct ref debit = {.number = original->legs[i].debit.number};
+    const struct ref credit = {.number = original->legs[i].credit.number};
+    return (struct leg){.debit = payment->kind == KIND_REFUND ? credit : debit,
+                        .credit = payment->kind == KIND_REFUND ? debit : credit};
+}
+
+static u128 amount_left(const struct original *original, uint32_t leg)
+{
+    const u128 posted = original->command.payment.legs[leg].amount;
+    const u128 taken = original->followed.taken[leg];
+    return taken < posted ? posted - taken : 0;
+}
+
+void original_resolve(struct view *view, struct payment *payment)
+{
+    struct original original;
+    assert(payment_follows(payment) && !payment->has_legs);
+    if (!original_find(view, payment, &original)) {
+        return;
+    }
+    const struct payment *first = &original.command.payment;
+    if (!is_of_kind(payment, first) || first->legs_count == 0 ||
+        (payment->has_amounts && payment->legs_count != first->legs_count)) {
+        return;
+    }
+    for (uint32_t i = 0; i < first->legs_count; i++) {
+        if (first->legs[i].debit.number == 0 || first->legs[i].credit.number == 0) {
+            return; /* it was refused: there was no such account, or payment */
+        }
+    }
+    for (uint32_t i = 0; i < first->legs_count; i++) {
+        const u128 amount = payment->has_amounts           ? payment->legs[i].amount
+                            : payment->kind == KIND_REFUND ? amount_left(&original, i)
+                                                           : first->legs[i].amount;
+        payment->legs[i] = leg_of(payment, first, i);
+        payment->legs[i].amount = amount;
+    }
+    payment->legs_count = first->legs_count;
+    payment->has_legs = true;
+}
+
+static bool refuse(struct decision *decision, enum code code, enum field field)
+{
+    decision->code = code;
+    decision->field = field;
+    return false;
+}
+
+/* The leader filled them in from this original; no other may stand in the log. */
+static bool legs_are_its_own(const struct payment *payment, const struct payment *first)
+{
+    bool same = payment->has_legs && payment->legs_count == first->legs_count;
+    for (uint32_t i = 0; same && i < first->legs_count; i++) {
+        const struct leg leg = leg_of(payment, first, i);
+        same = payment->legs[i].debit.number == leg.debit.number &&
+               payment->legs[i].credit.number == leg.credit.number;
+    }
+    return same;
+}
+
+/* Each leg for itself: else money of one payee would be given back by another. */
+static bool has_left(const struct payment *payment, const struct original *original,
+                     struct decision *decision)
+{
+    u128 any = 0;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        const u128 left = amount_left(original, i);
+        const u128 amount = payment->legs[i].amount;
+        any |= amount;
+        if (amount > left && !(i > 0 && MUTANT("one-leg-is-bound"))) {
+            decision->leg = i;
+            decision->available = (i128)left;
+            decision->needed = amount;
+            return refuse(decision, CODE_EXCEEDS_ORIGINAL, FIELD_AMOUNTS);
+        }
+    }
+    if (any == 0) {
+        /* All that is left was asked for, and that is nothing. */
+        decision->needed = original->command.payment.legs[0].amount;
+        return refuse(decision, CODE_EXCEEDS_ORIGINAL, payment_kind_field(payment));
+    }
+    return true;
+}
+
+/* The payment that ended a hold; none where it ran out. */
+static void name_ender(struct view *view, const struct followed *followed,
+                       struct decision *decision)
+{
+    if (followed->status == PAYMENT_CAPTURED || followed->status == PAYMENT_RELEASED) {
+        (void)state_payment_id(view, followed->newest_seq, &decision->payment);
+    }
+}
+
+/* At its end it is over, whether the leader has come to it yet or not. */
+static bool is_still_held(struct view *view, const struct payment *payment,
+                          const struct original *original, struct decision *decision)
+{
+    const int64_t ends_ns = hold_ends_ns(&original->command.payment, original->time_ns);
+    const bool past = decision->time_ns >= ends_ns + (MUTANT("ends-late") ? 1 : 0);
+    if (original->followed.status == PAYMENT_PLAIN && past == (payment->kind == KIND_END)) {
+        return true;
+    }
+    name_ender(view, &original->followed, decision);
+    return refuse(decision, CODE_HOLD_ENDED, payment_kind_field(payment));
+}
+
+bool original_allows(struct view *view, const struct payment *payment, struct decision *decision,
+                     u128 held[LEGS_MAX])
+{
+    struct original original;
+    const enum field field = payment_kind_field(payment);
+    if (!original_find(view, payment, &original)) {
+        return refuse(decision, CODE_PAYMENT_NOT_FOUND, field);
+    }
+    const struct payment *first = &original.command.payment;
+    if (original.code != CODE_OK || !is_of_kind(payment, first)) {
+        /* Who names a hold to be refunded means its capture. */
+        if (original.followed.status == PAYMENT_CAPTURED) {
+            name_ender(view, &original.followed, decision);
+        }
+        return refuse(decision, CODE_ORIGINAL_DIFFERS, field);
+    }
+    if (!legs_are_its_own(payment, first)) {
+        return refuse(decision, CODE_ORIGINAL_DIFFERS, FIELD_AMOUNTS);
+    }
+    if (payment->kind != KIND_REFUND && !is_still_held(view, payment, &original, decision)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < first->legs_count; i++) {
+        held[i] = first->legs[i].amount;
+    }
+    return has_left(payment, &original, decision);
+}
+
+void original_recall(struct view *view, const struct payment *payment, u128 held[LEGS_MAX])
+{
+    struct original original;
+    if (!original_find(view, payment, &original) ||
+        original.command.payment.legs_count != payment->legs_count) {
+        view_fail(view, STATUS_CORRUPT); /* it was there when this was decided */
+        return;
+    }
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        held[i] = original.command.payment.legs[i].amount;
+    }
+}
+
+void original_follow(struct view *view, const struct payment *payment, struct decision *decision)
+{
+    struct original original;
+    assert(payment->has_legs);
+    if (!original_find(view, payment, &original)) {
+        view_fail(view, STATUS_CORRUPT);
+        return;
+    }
+    struct followed *followed = &original.followed;
+    decision->follower_before = followed->newest_seq;
+    followed->newest_seq = decision->seq;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        /* Before an atomic batch is judged its refunds may add up to more than there is. */
+        const u128 amount = payment_releases(payment) ? 0 : payment->legs[i].amount;
+        const u128 taken = followed->taken[i] + amount;
+        followed->taken[i] = taken < AMOUNT_LIMIT ? taken : AMOUNT_LIMIT - 1;
+        followed->pending[i] += decision->wait.status == PAYMENT_PENDING ? amount : 0;
+    }
+    if (payment->kind != KIND_REFUND) {
+        followed->status =
+            payment->kind == KIND_CAPTURE ? PAYMENT_CAPTURED : payment_kinds[payment->kind].status;
+        state_due_delete(view, hold_ends_ns(&original.command.payment, original.time_ns),
+                         original.seq);
+    }
+    state_followed_put(view, original.seq, followed);
+}
+
+void original_settle(struct view *view, const struct payment *refund, bool posted)
+{
+    struct original original;
+    struct followed *followed = &original.followed;
+    if (!original_find(view, refund, &original) || followed->newest_seq == 0) {
+        view_fail(view, STATUS_CORRUPT);
+        return;
+    }
+    for (uint32_t i = 0; i < refund->legs_count; i++) {
+        const u128 amount = refund->legs[i].amount;
+        if (amount > followed->pending[i]) {
+            view_fail(view, STATUS_CORRUPT);
+            return;
+        }
+        followed->pending[i] -= amount;
+        followed->taken[i] -= posted ? 0 : amount;
+    }
+    state_followed_put(view, original.seq, followed);
+}
+
+bool original_gave_reference_back(struct view *view, uint64_t seq)
+{
+    struct followed followed;
+    state_followed(view, seq, 0, &followed);
+    return payment_came_to_nothing(followed.status);
+}
+
+void original_end(struct view *view, uint64_t seq, struct command *end)
+{
+    struct payment *payment = &end->payment;
+    end->kind = COMMAND_PAYMENT;
+    end->sender = (struct sender){0};
+    *payment = (struct payment){.kind = KIND_END};
+    if (state_payment_id(view, seq, &payment->id)) {
+        payment->original = payment->id;
+        original_resolve(view, payment);
+    }
+    if (!payment->has_legs) {
+        view_fail(view, STATUS_CORRUPT); /* a row of table due led here */
+    }
+}

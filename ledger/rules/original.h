@@ -1,0 +1,41 @@
+/*
+ * Payments that follow an earlier one, their original: a refund gives back what it posted, a
+ * capture posts what a hold holds, a release gives that back.
+ *
+ * The client names the original alone. The leader fills in the legs before the command goes into
+ * the log, so that each record says by itself who paid whom how much; every node judges them
+ * against the original anew. How much of each leg was taken stands in table `followed`.
+ */
+#ifndef LEDGER_ORIGINAL_H
+#define LEDGER_ORIGINAL_H
+
+#include "ledger/model/state.h"
+
+/*
+ * Fills in the legs of a new payment that follows one, as they stand on the view: a refund's go the
+ * other way than the original's, those of a capture or release the same way. Their amounts are
+ * those that were asked for; else a refund takes all that is left, the others the whole hold. Where
+ * there is no such original it stays as it is, and will be refused.
+ */
+void original_resolve(struct view *view, struct payment *payment);
+
+/* Whether its original is there, fits, has not ended, and has so much left; else the decision says
+ * what is wrong. held: the amounts of the original. */
+bool original_allows(struct view *view, const struct payment *payment, struct decision *decision,
+                     u128 held[LEGS_MAX]);
+/* The same amounts for a payment that was decided before. */
+void original_recall(struct view *view, const struct payment *payment, u128 held[LEGS_MAX]);
+
+/* Notes at the original that this payment, which takes decision->seq, has taken its amounts. */
+void original_follow(struct view *view, const struct payment *payment, struct decision *decision);
+
+/* A refund waits for approval no longer: what it has taken stays so only where it is posted. */
+void original_settle(struct view *view, const struct payment *refund, bool posted);
+
+/* Whether the payment that took seq came to nothing: its reference is free again. */
+bool original_gave_reference_back(struct view *view, uint64_t seq);
+
+/* The command that ends the hold which took seq, by itself. */
+void original_end(struct view *view, uint64_t seq, struct command *end);
+
+#endif

@@ -1,0 +1,458 @@
+/*
+ * All accounts and currencies of a payment are loaded once and changed in a copy, which is judged
+ * and then written.
+ */
+#include "ledger/model/commands.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "ledger/model/history.h"
+#include "ledger/rules/approval.h"
+#include "ledger/rules/hold.h"
+#include "ledger/rules/limit.h"
+#include "ledger/rules/original.h"
+#include "ledger/rules/rights.h"
+#include "ledger/rules/sight.h"
+
+static_assert(2 * LEGS_MAX <= UINT8_MAX + 1, "indexes of accounts fit a byte");
+static_assert(AMOUNT_LIMIT * LEGS_MAX < BALANCE_LIMIT,
+              "no payment carries a balance beyond 128 bits");
+
+static void refuse(struct decision *decision, enum code code, enum field field, uint32_t leg)
+{
+    assert(code != CODE_OK);
+    decision->code = code;
+    decision->field = field;
+    decision->leg = leg;
+}
+
+static bool load_account(struct view *view, struct plan *plan, const struct ref *ref, uint32_t side)
+{
+    if (ref->number == 0) {
+        return false; /* the leader found none: the log keeps the text */
+    }
+    for (uint32_t i = 0; i < plan->accounts_count; i++) {
+        if (plan->accounts[i].number == ref->number) {
+            plan->side_account[side] = (uint8_t)i;
+            return true;
+        }
+    }
+    const uint32_t index = plan->accounts_count;
+    if (!state_account(view, ref->number, &plan->accounts[index])) {
+        return false;
+    }
+    plan->posted_before[index] = account_posted(&plan->accounts[index]);
+    plan->side_account[side] = (uint8_t)index;
+    plan->states |= plan->accounts[index].state;
+    plan->accounts_count++;
+    return true;
+}
+
+static bool accounts_exist(struct view *view, const struct payment *payment, struct plan *plan,
+                           struct decision *decision)
+{
+    for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
+        if (!load_account(view, plan, &payment->legs[leg].debit, 2 * leg)) {
+            refuse(decision, CODE_ACCOUNT_NOT_FOUND, FIELD_DEBIT, leg);
+            return false;
+        }
+        if (!load_account(view, plan, &payment->legs[leg].credit, 2 * leg + 1)) {
+            refuse(decision, CODE_ACCOUNT_NOT_FOUND, FIELD_CREDIT, leg);
+            return false;
+        }
+    }
+    return true;
+}
+
+static struct account *debit_of(struct plan *plan, uint32_t leg)
+{
+    return &plan->accounts[plan->side_account[2 * leg]];
+}
+
+static struct account *credit_of(struct plan *plan, uint32_t leg)
+{
+    return &plan->accounts[plan->side_account[2 * leg + 1]];
+}
+
+/*
+ * Nearly every payment by key: from a payer's own accounts into ordinary ones. That is seen on the
+ * plan's copies, which are needed anyway. True: all are loaded. False decides nothing:
+ * rights_on_legs() does.
+ */
+static bool is_plainly_his(struct view *view, const struct payment *payment, struct plan *plan)
+{
+    if (plan->payer->role != ROLE_PAY || payment_follows(payment)) {
+        return false;
+    }
+    for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
+        if (!load_account(view, plan, &payment->legs[leg].debit, 2 * leg) ||
+            !load_account(view, plan, &payment->legs[leg].credit, 2 * leg + 1)) {
+            return false;
+        }
+        const struct account *debit = debit_of(plan, leg);
+        if (credit_of(plan, leg)->debit_normal ||
+            !user_has_account(plan->payer,
+                              (struct text){.data = debit->id, .size = debit->id_size})) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool currencies_match(const struct payment *payment, struct plan *plan,
+                             struct decision *decision)
+{
+    for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
+        const struct ref *given = &payment->legs[leg].currency;
+        const uint32_t debit = debit_of(plan, leg)->currency;
+        const uint32_t credit = credit_of(plan, leg)->currency;
+        if (given->number == 0 && given->text.size == 0) {
+            if (debit != credit) {
+                refuse(decision, CODE_CURRENCY_MISMATCH, FIELD_CREDIT, leg);
+                return false;
+            }
+            continue;
+        }
+        if (debit != given->number || credit != given->number) {
+            refuse(decision, CODE_CURRENCY_MISMATCH, FIELD_CURRENCY, leg);
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool accounts_differ(const struct payment *payment, struct plan *plan,
+                            struct decision *decision)
+{
+    for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
+        if (debit_of(plan, leg) == credit_of(plan, leg)) {
+            refuse(decision, CODE_SAME_ACCOUNT, FIELD_CREDIT, leg);
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool none_closed(const struct payment *payment, const struct plan *plan,
+                        struct decision *decision)
+{
+    for (uint32_t side = 0; plan->states != 0 && side < 2 * payment->legs_count; side++) {
+        if (plan->accounts[plan->side_account[side]].state == ACCOUNT_CLOSED &&
+            payment->legs[side / 2].amount > 0) {
+            refuse(decision, CODE_ACCOUNT_CLOSED, side % 2 == 1 ? FIELD_CREDIT : FIELD_DEBIT,
+                   side / 2);
+            return false;
+        }
+    }
+    return true;
+}
+
+/*
+ * Only a posted payment owns its reference. A refused one moved no money, and its sender must be
+ * able to try again under a new id with the same reference.
+ */
+static bool reference_free(struct view *view, const struct payment *payment,
+                           struct decision *decision)
+{
+    uint64_t owner = 0;
+    if (!payment->has_reference || !state_reference(view, payment->reference, &owner) ||
+        original_gave_reference_back(view, owner)) {
+        return true;
+    }
+    refuse(decision, CODE_REFERENCE_CONFLICT, FIELD_REFERENCE, 0);
+    (void)state_payment_id(view, owner, &decision->payment); /* else the view has an error */
+    return false;
+}
+
+static bool in_time(const struct payment *payment, struct decision *decision)
+{
+    if (payment->has_valid_until && decision->time_ns >= payment->valid_until_ns) {
+        refuse(decision, CODE_PAYMENT_EXPIRED, FIELD_VALID_UNTIL, 0);
+        return false;
+    }
+    return true;
+}
+
+/* Every payment adds the same to both sides: books that do not balance were damaged outside. */
+static bool books_balance(const struct currency *currency)
+{
+    return u192_equal(currency->debits_posted, currency->credits_posted) &&
+           u192_equal(currency->debits_held, currency->credits_held);
+}
+
+static void load_currencies(struct view *view, const struct payment *payment, struct plan *plan)
+{
+    for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
+        const uint32_t number = debit_of(plan, leg)->currency;
+        uint32_t index = 0;
+        while (index < plan->currencies_count && plan->currencies[index].number != number) {
+            index++;
+        }
+        if (index == plan->currencies_count) {
+            if (!state_currency(view, number, &plan->currencies[index])) {
+                /* An account always has its currency: only an operating error can hide it, and the
+                 * whole entry is then dropped with the view's error. */
+                assert(view->error != STATUS_OK);
+                plan->currencies[index] = (struct currency){.number = number};
+            }
+            if (!books_balance(&plan->currencies[index])) {
+                view_fail(view, STATUS_CORRUPT);
+            }
+            plan->currencies_count++;
+        }
+        plan->leg_currency[leg] = (uint8_t)index;
+    }
+}
+
+/* Posts all legs to the copies, which makes the sides. */
+static void add_up(const struct payment *payment, struct plan *plan, struct decision *decision)
+{
+    for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
+        const u128 amount = payment->legs[leg].amount;
+        struct account *debit = debit_of(plan, leg);
+        struct account *credit = credit_of(plan, leg);
+        struct currency *totals = &plan->currencies[plan->leg_currency[leg]];
+        assert(amount < AMOUNT_LIMIT); /* a refund may have a leg of 0 */
+        debit->debits_posted = u192_plus(debit->debits_posted, amount);
+        credit->credits_posted = u192_plus(credit->credits_posted, amount);
+        totals->debits_posted = u192_plus(totals->debits_posted, amount);
+        totals->credits_posted = u192_plus(totals->credits_posted, amount);
+        history_append(debit, decision->seq, &decision->sides[2 * leg]);
+        history_append(credit, decision->seq, &decision->sides[2 * leg + 1]);
+    }
+    plan->posted = true;
+}
+
+/*
+ * Only a balance that grows, up or down, can reach the limit: what went wrong can always be paid
+ * back. The leg reported is the first that touches such an account.
+ */
+static bool balances_fit(const struct payment *payment, const struct plan *plan,
+                         struct decision *decision)
+{
+    for (uint32_t side = 0; side < 2 * payment->legs_count; side++) {
+        const uint32_t index = plan->side_account[side];
+        const i128 after = account_posted(&plan->accounts[index]);
+        if (!balance_valid(after)) {
+            const i128 before = plan->posted_before[index];
+            refuse(decision, CODE_OVERFLOW, FIELD_AMOUNT, side / 2);
+            decision->available = (i128)BALANCE_LIMIT - 1 - (after > 0 ? before : -before);
+            decision->needed = (u128)(after > 0 ? after - before : before - after);
+            return false;
+        }
+    }
+    return true;
+}
+
+/*
+ * A frozen account may take part as long as the payment as a whole does not lower its balance. The
+ * side reported is the first in which such an account pays.
+ */
+static bool none_frozen(const struct payment *payment, const struct plan *plan,
+                        struct decision *decision)
+{
+    for (uint32_t side = 0; plan->states != 0 && side < 2 * payment->legs_count; side++) {
+        const uint32_t index = plan->side_account[side];
+        const struct account *account = &plan->accounts[index];
+        const bool is_credit = side % 2 == 1;
+        if (account->state == ACCOUNT_FROZEN && is_credit == account->debit_normal &&
+            account_posted(account) < plan->posted_before[index]) {
+            refuse(decision, CODE_ACCOUNT_FROZEN, is_credit ? FIELD_CREDIT : FIELD_DEBIT, side / 2);
+            return false;
+        }
+    }
+    return true;
+}
+
+/*
+ * A limit binds only accounts whose balance falls by the payment's net effect: what comes in is
+ * never refused, even below the limit. The side reported is the first in which such an account
+ * pays.
+ */
+static bool within_limits(const struct payment *payment, const struct plan *plan,
+                          struct decision *decision)
+{
+    for (uint32_t side = 0; side < 2 * payment->legs_count; side++) {
+        const uint32_t index = plan->side_account[side];
+        const struct account *account = &plan->accounts[index];
+        const bool is_credit = side % 2 == 1;
+        if (is_credit != account->debit_normal || account->overdraft_kind == OVERDRAFT_UNLIMITED) {
+            continue;
+        }
+        const i128 change = account_posted(account) - plan->posted_before[index];
+        const i128 available = account_available(account);
+        if (MUTANT("limits-forgotten") && payment->id.bytes[15] < 16) {
+            continue;
+        }
+        if (change < 0 && available < 0) {
+            refuse(decision, CODE_INSUFFICIENT_FUNDS, is_credit ? FIELD_CREDIT : FIELD_DEBIT,
+                   side / 2);
+            decision->available = available - change;
+            decision->needed = (u128)-change;
+            return false;
+        }
+    }
+    return true;
+}
+
+/* What was decided before: its accounts were there. */
+static bool add_up_recorded(struct view *view, const struct payment *payment, struct plan *plan,
+                            struct decision *decision)
+{
+    if (!accounts_exist(view, payment, plan, decision)) {
+        view_fail(view, STATUS_CORRUPT);
+        return false;
+    }
+    load_currencies(view, payment, plan);
+    if (payment_follows(payment)) {
+        original_recall(view, payment, plan->held);
+    }
+    if (view->error == STATUS_OK &&
+        (payment_holds(payment) || payment_waited(decision->wait.status))) {
+        hold_add_up(payment, plan, decision);
+    } else {
+        add_up(payment, plan, decision);
+    }
+    return view->error == STATUS_OK;
+}
+
+/* What was posted to the copies is held instead, as by a hold. */
+static void decide_wait(struct view *view, const struct command *command,
+                        const struct beyond *beyond, struct plan *plan, struct decision *decision)
+{
+    approval_begin(view, command, plan, beyond, decision);
+    plan_empty(plan);
+    if (!add_up_recorded(view, &command->payment, plan, decision) ||
+        !hold_allows(&command->payment, plan, decision)) {
+        decision->wait.status = PAYMENT_PLAIN;
+        decision->counted.count = 0;
+    }
+}
+
+static enum code decide_limits(struct view *view, const struct command *command, struct plan *plan,
+                               struct decision *decision)
+{
+    struct beyond beyond;
+    if (!limits_matter(view, plan) ||
+        !limits_allow(view, &command->payment, plan, decision, &beyond) || beyond.count == 0) {
+        return decision->code;
+    }
+    if (plan->atomic || command->payment.kind == KIND_HOLD) {
+        limits_refuse_beyond(&beyond, decision);
+    } else {
+        decide_wait(view, command, &beyond, plan, decision);
+    }
+    return decision->code;
+}
+
+/* The last approval is judged like a capture. No account was closed: each has something held. */
+static enum code decide_step(struct view *view, const struct command *command, struct plan *plan,
+                             struct decision *decision)
+{
+    const struct payment *payment = &command->payment;
+    decision->code = approval_decide(view, command, plan, decision);
+    if (decision->wait.status == PAYMENT_APPROVED &&
+        add_up_recorded(view, payment, plan, decision) &&
+        (!balances_fit(payment, plan, decision) ||
+         (!payment->force && !none_frozen(payment, plan, decision)))) {
+        decision->wait.status = PAYMENT_REFUSED;
+        plan_empty(plan);
+    }
+    return decision->code;
+}
+
+/* A capture takes what was promised: the payer has it. A release is good for everybody. */
+static enum code decide_held(struct view *view, const struct command *command, struct plan *plan,
+                             struct decision *decision)
+{
+    const struct payment *payment = &command->payment;
+    hold_add_up(payment, plan, decision);
+    if (payment->kind == KIND_HOLD) {
+        return hold_allows(payment, plan, decision) ? decide_limits(view, command, plan, decision)
+                                                    : decision->code;
+    }
+    if (payment->kind == KIND_CAPTURE && balances_fit(payment, plan, decision)) {
+        (void)none_frozen(payment, plan, decision);
+    }
+    return decision->code;
+}
+
+enum code payment_create_decide(struct view *view, const struct command *command,
+                                struct decision *decision, struct plan *plan)
+{
+    const struct payment *payment = &command->payment;
+    assert(decision->seq > 0 && decision->sides_count == 0 && !plan->posted);
+    if (payment->step != STEP_NONE) {
+        return decide_step(view, command, plan, decision);
+    }
+    if (payment_follows(payment) &&
+        sight_hides(view, sight_viewer(plan->payer), &payment->original)) {
+        refuse(decision, CODE_PAYMENT_NOT_FOUND, payment_kind_field(payment), 0);
+        return decision->code;
+    }
+    if (payment_follows(payment) && !original_allows(view, payment, decision, plan->held)) {
+        return decision->code;
+    }
+    assert(payment->legs_count > 0 && payment->legs_count <= LEGS_MAX);
+    const bool is_his = plan->payer != NULL && is_plainly_his(view, payment, plan);
+    if (plan->payer != NULL && !is_his &&
+        !rights_on_legs(view, plan->payer, payment, plan->held, decision, &plan->mandates)) {
+        return decision->code;
+    }
+    if ((!is_his && !accounts_exist(view, payment, plan, decision)) ||
+        !currencies_match(payment, plan, decision) || !accounts_differ(payment, plan, decision) ||
+        !none_closed(payment, plan, decision) || !reference_free(view, payment, decision) ||
+        !in_time(payment, decision)) {
+        return decision->code;
+    }
+    load_currencies(view, payment, plan);
+    if (payment_holds(payment)) {
+        return decide_held(view, command, plan, decision);
+    }
+    add_up(payment, plan, decision);
+    if (!balances_fit(payment, plan, decision) ||
+        (!payment->force &&
+         (!none_frozen(payment, plan, decision) || !within_limits(payment, plan, decision)))) {
+        return decision->code;
+    }
+    return decide_limits(view, command, plan, decision);
+}
+
+void payment_create_effect(struct view *view, const struct command *command,
+                           struct decision *decision, struct plan *plan)
+{
+    const struct payment *payment = &command->payment;
+    if (payment_waited(decision->wait.status)) {
+        approval_effect(view, payment, decision);
+        if (!payment_makes_entries(payment, decision->code, decision->wait.status)) {
+            return;
+        }
+    }
+    if (!plan->posted && !add_up_recorded(view, payment, plan, decision)) {
+        return;
+    }
+    for (uint32_t i = 0; i < plan->accounts_count; i++) {
+        if (MUTANT("credit-forgotten") && i > 0 && payment->id.bytes[15] == 7) {
+            continue;
+        }
+        state_account_put(view, &plan->accounts[i]);
+    }
+    for (uint32_t i = 0; i < plan->currencies_count; i++) {
+        state_currency_put(view, &plan->currencies[i]);
+    }
+    decision->sides_count = 2 * payment->legs_count;
+    if (payment->step != STEP_NONE) {
+        return; /* all else was done when it began to wait */
+    }
+    if (decision->counted.count > 0) {
+        limits_count(view, payment, decision);
+    }
+    if (payment->has_reference) {
+        state_reference_put(view, payment->reference, decision->seq);
+    }
+    if (payment_follows(payment)) {
+        original_follow(view, payment, decision);
+    } else if (payment->kind == KIND_HOLD) {
+        state_due_put(view, hold_ends_ns(payment, decision->time_ns), decision->seq);
+    }
+}

@@ -1,0 +1,155 @@
+/* Who may do what: roles and accounts of users, against each command. */
+#include "ledger/rules/rights.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "ledger/model/rule.h"
+
+/* Commands that the leader makes itself have no sender, and need none. */
+static bool is_leaders_own(const struct command *command)
+{
+    return command->kind == COMMAND_PAYMENT &&
+           (command->payment.kind == KIND_END || command->payment.step == STEP_DEADLINE);
+}
+
+bool rights_user(struct view *view, uint64_t number, struct user *user)
+{
+    struct user maker;
+    if (!state_user(view, number, user)) {
+        return false;
+    }
+    if (user_is_lent(user) && !MUTANT("maker-not-asked")) {
+        if (!state_user(view, user->maker, &maker)) {
+            return false;
+        }
+        user_narrow(user, &maker);
+    }
+    return !user->frozen;
+}
+
+/* *room may have him already. Only who is live stays there. */
+static const struct user *user_in(struct view *view, uint64_t number, struct user *room)
+{
+    assert(number != 0);
+    if (room->number == number || rights_user(view, number, room)) {
+        return room;
+    }
+    room->number = 0;
+    return NULL;
+}
+
+const struct user *rights_sender(struct view *view, uint64_t number)
+{
+    return user_in(view, number, &view->sender);
+}
+
+enum code rights_judge(struct view *view, const struct command *command, int64_t time_ns,
+                       struct user *room, const struct user **payer)
+{
+    const struct sender *sender = &command->sender;
+    *payer = NULL;
+    if (sender->user == 0) {
+        return view->closed && !is_leaders_own(command) ? CODE_LOGIN_REQUIRED : CODE_OK;
+    }
+    if (sender_is_local(sender)) {
+        return CODE_OK;
+    }
+    const struct user *user = user_in(view, sender->user, room);
+    const struct user_key *key = user != NULL ? user_key_find(user, sender->key) : NULL;
+    if (user == NULL ||
+        ((key == NULL || time_ns >= key->until_ns) && !MUTANT("key-asked-at-login"))) {
+        return CODE_KEY_UNKNOWN;
+    }
+    if (user->role == ROLE_ADMIN) {
+        return CODE_OK;
+    }
+    *payer = user;
+    /* Approvers may have any role: the rules that name them are asked (ledger/rules/approval.c). */
+    if (command->kind == COMMAND_PAYMENT && command->payment.step != STEP_NONE) {
+        return CODE_OK;
+    }
+    const struct command_row *row = command_row(command->kind);
+    const bool has_role = (row->roles & 1U << user->role) != 0 ||
+                          (MUTANT("reader-makes-users") && command->kind == COMMAND_USER_CREATE);
+    return has_role && (row->allowed == NULL || row->allowed(view, command, user))
+               ? CODE_OK
+               : CODE_NOT_ALLOWED;
+}
+
+/* ---- the finer rights of commands' rows ----------------------------------------------------- */
+
+/* Ordinary ones under his names: another one would make money. */
+bool account_open_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    (void)view;
+    const struct account_open *open = &command->account_open;
+    return !open->debit_normal && open->overdraft.kind == OVERDRAFT_LIMIT &&
+           open->overdraft.limit == 0 && user_has_account(user, open->id);
+}
+
+/* Operators stop; what they stopped, or somebody closed, only an administrator starts again. */
+bool account_update_allowed(struct view *view, const struct command *command,
+                            const struct user *user)
+{
+    (void)user;
+    const struct account_update *update = &command->account_update;
+    struct account account;
+    return update->has_state && update->state == ACCOUNT_FROZEN && !update->has_overdraft &&
+           (!state_account(view, update->account.number, &account) ||
+            account.state != ACCOUNT_CLOSED);
+}
+
+/*
+ * A reader who has never held a mandate leaves nothing in the log. One whose mandates have ended
+ * still learns what became of his payments.
+ */
+bool payment_create_allowed(struct view *view, const struct command *command,
+                            const struct user *user)
+{
+    struct in_force held;
+    return !command->payment.force &&
+           (user->role != ROLE_READ || state_in_force(view, user->number, &held));
+}
+
+static bool is_lent_by(struct view *view, uint64_t number, const struct user *maker)
+{
+    struct user user;
+    return state_user(view, number, &user) && user_is_lent(&user) && user.maker == maker->number;
+}
+
+/* Readers under his names who see no more than he does. Of another's user he is told nothing. */
+bool user_create_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    const struct user_create *create = &command->user_create;
+    uint64_t number = 0;
+    for (uint32_t i = 0; i < create->accounts.count; i++) {
+        if (!user_has_pattern(user, create->accounts.list[i])) {
+            return false;
+        }
+    }
+    return create->has_role && create->role == ROLE_READ &&
+           (!create->has_rate || create->rate == LENT_USER_RATE) &&
+           user_has_name(user, create->id) &&
+           (!state_user_number(view, create->id, &number) || is_lent_by(view, number, user));
+}
+
+/* Not for himself: the thief of one key would stay for ever. */
+bool key_create_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    return is_lent_by(view, command->key_create.user.number, user);
+}
+
+bool key_end_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    return is_lent_by(view, command->key_end.user.number, user);
+}
+
+bool user_update_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    (void)user;
+    const struct user_update *update = &command->user_update;
+    struct user changed;
+    return update->has_frozen && update->frozen && !update->has_role && !update->has_rate &&
+           update->accounts.count == 0 &&
+           (!state_user(view, update->user.number, &changed) || changed.role != ROLE_ADMIN);
+}

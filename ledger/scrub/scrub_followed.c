@@ -1,0 +1,151 @@
+/*
+ * Payments that follow others: what they took is noted at their original, and is not more than
+ * there was. Holds: those that have not ended are due, and make what is held.
+ */
+#include "ledger/scrub/scrub_internal.h"
+
+#include "base/check.h"
+#include "ledger/model/row.h"
+#include "ledger/read/read_wait.h"
+#include "ledger/rules/hold.h"
+
+#include <string.h>
+
+enum status scrub_follower(struct scrub *scrub, const struct store_row *row)
+{
+    const struct decision *decision = &scrub->record.decision;
+    const struct payment *payment = &scrub->command.payment;
+    struct followed followed;
+    uint64_t original = 0;
+    enum status status = store_payment_seq(scrub->txn, &payment->original, &original);
+    if (status == STATUS_OK) {
+        status = read_seq_now(scrub->txn, &original);
+    }
+    if (status == STATUS_OK) {
+        status = store_followed(scrub->txn, original, &followed);
+    }
+    if (status == STATUS_NOT_FOUND) {
+        return scrub_wrong(scrub, row, "its original does not know that it was followed");
+    }
+    if (status == STATUS_OK && (original >= decision->seq || followed.newest_seq < decision->seq ||
+                                followed.legs_count != payment->legs_count)) {
+        return scrub_wrong(scrub, row, "its original knows another one that followed it");
+    }
+    if (decision->follower_before == 0) {
+        scrub_owns(scrub, TABLE_FOLLOWED, decision->seq);
+    }
+    return status;
+}
+
+/* As scrub_payment_at, of a payment that must have been posted. */
+static enum status posted_at(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    const enum status status = scrub_payment_at(scrub, row, seq);
+    return status == STATUS_OK && scrub->record.decision.code != CODE_OK
+               ? scrub_wrong(scrub, row, "it leads to a payment that was refused")
+               : status;
+}
+
+enum status scrub_followed(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    (void)value;
+    const uint64_t seq = get_u64((const uint8_t *)row->key.data);
+    struct followed followed;
+    if (followed_row_read(row->value, &followed) != STATUS_OK) {
+        return scrub_wrong(scrub, row, "the row makes no sense");
+    }
+    if (payment_waited(followed.status)) {
+        return scrub_wait_row(scrub, row, seq, &followed);
+    }
+    enum status status = posted_at(scrub, row, seq);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const struct payment *payment = &scrub->command.payment;
+    bool fits = payment->legs_count == followed.legs_count;
+    for (uint32_t i = 0; fits && i < followed.legs_count; i++) {
+        fits = followed.taken[i] <= payment->legs[i].amount;
+    }
+    if (!fits) {
+        return scrub_wrong(scrub, row, "more was taken of the payment than it posted");
+    }
+    const struct uuid id = payment->id;
+    status = posted_at(scrub, row, followed.newest_seq);
+    if (status == STATUS_OK &&
+        (!payment_follows(payment) || !uuid_equal(&payment->original, &id))) {
+        return scrub_wrong(scrub, row, "the newest that followed it names another payment");
+    }
+    return status;
+}
+
+enum status scrub_hold(struct scrub *scrub, const struct store_row *row)
+{
+    const struct decision *decision = &scrub->record.decision;
+    struct followed followed = {0};
+    const enum status status = store_followed(scrub->txn, decision->seq, &followed);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    return scrub_is_due(scrub, row, followed.status == PAYMENT_PLAIN);
+}
+
+enum status scrub_is_due(struct scrub *scrub, const struct store_row *row, bool due)
+{
+    const struct decision *decision = &scrub->record.decision;
+    const enum status status =
+        store_due(scrub->txn, due_ns(&scrub->command.payment, decision), decision->seq);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    if (status == STATUS_OK) {
+        scrub_owns(scrub, TABLE_DUE, decision->seq);
+    }
+    return (status == STATUS_OK) == due
+               ? STATUS_OK
+               : scrub_wrong(scrub, row, "the hold has ended and is due, or neither");
+}
+
+enum status scrub_due(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    const uint64_t *hold_seq = value;
+    const uint64_t seq = *hold_seq;
+    if (row->key.size != DUE_KEY_BYTES) {
+        return scrub_wrong(scrub, row, "the row makes no sense");
+    }
+    uint8_t key[DUE_KEY_BYTES];
+    enum status status = posted_at(scrub, row, seq);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const struct payment *payment = &scrub->command.payment;
+    const int64_t ends_ns = due_ns(payment, &scrub->record.decision);
+    due_key_write(key, ends_ns, seq);
+    if (ends_ns == 0 || memcmp(key, row->key.data, sizeof(key)) != 0) {
+        return scrub_wrong(scrub, row, "it leads to no such hold");
+    }
+    for (uint32_t i = 0; i < payment->legs_count && status == STATUS_OK; i++) {
+        uint32_t currency = 0;
+        status = store_account_currency(scrub->txn, payment->legs[i].debit.number, &currency);
+        struct u192 *held = &scrub->sums[currency].open_holds;
+        *held = u192_plus(*held, payment->legs[i].amount);
+    }
+    return store_referred(status);
+}
+
+enum status scrub_held(struct scrub *scrub)
+{
+    for (uint64_t number = 1; scrub->mode == SCRUB_AT_ONCE && number <= scrub->now.currencies_count;
+         number++) {
+        struct currency currency;
+        const enum status status = store_currency(scrub->txn, (uint32_t)number, &currency);
+        if (status != STATUS_OK) {
+            return store_referred(status);
+        }
+        if (!u192_equal(currency.debits_held, scrub->sums[number].open_holds)) {
+            return scrub_damage(scrub, TABLE_CURRENCIES,
+                                (struct text){.data = (const char *)&number, .size = 8},
+                                "what is held is not the sum of its holds");
+        }
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,161 @@
+/*
+ * Mandates, rules and counters: do the rows lead to each other, and is none behind a record that
+ * changed it? An old page in place of a new one would revive a mandate, or an allowance.
+ */
+#include "ledger/scrub/scrub_internal.h"
+
+#include "ledger/read/read_rules.h"
+#include "ledger/rules/limit.h"
+
+static enum status rule_at(struct scrub *scrub, const struct store_row *row, uint64_t seq,
+                           struct rule *rule)
+{
+    return scrub_referred(scrub, row, read_rule(scrub->txn, seq, rule),
+                          "its mandate or rule is missing");
+}
+
+static enum status list_of(struct scrub *scrub, const struct store_row *row,
+                           const struct rule *rule, struct in_force *in_force)
+{
+    const enum status status =
+        store_value(scrub->txn, TABLE_IN_FORCE, key_of_number(&rule->holder), in_force);
+    return scrub_referred(scrub, row, status, "its list in in_force is missing");
+}
+
+enum status scrub_rule(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    const struct rule *rule = value;
+    struct in_force in_force;
+    uint64_t seq = 0;
+    enum status status = store_value(scrub->txn, TABLE_GIVEN_IDS, name_text(&rule->id), &seq);
+    status = scrub_referred(scrub, row, status, "its id is not in given_ids");
+    status = status == STATUS_OK ? list_of(scrub, row, rule, &in_force) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (seq != rule->seq || rule_table(rule) != scrub->walk.table ||
+        rule->ended_seq > scrub->now.seq) {
+        return scrub_wrong(scrub, row, "it is not what its id leads to");
+    }
+    bool listed = false;
+    for (uint32_t i = 0; i < in_force.count; i++) {
+        listed = listed || in_force.seqs[i] == seq;
+    }
+    return !listed && rule_is_live(rule, scrub->now.time_ns)
+               ? scrub_wrong(scrub, row, "it has not ended, and is not in force")
+               : STATUS_OK;
+}
+
+enum status scrub_given_id(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    struct rule rule;
+    const enum status status = rule_at(scrub, row, *(const uint64_t *)value, &rule);
+    return status == STATUS_OK && !text_equal(name_text(&rule.id), row->key)
+               ? scrub_wrong(scrub, row, "its mandate or rule has another id")
+               : status;
+}
+
+enum status scrub_in_force(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    const struct in_force *in_force = value;
+    struct rule rule;
+    enum status status = rule_at(scrub, row, in_force->first_seq, &rule);
+    if (status == STATUS_OK && !text_equal(key_of_number(&rule.holder), row->key)) {
+        return scrub_wrong(scrub, row, "it is another holder's list");
+    }
+    for (uint32_t i = 0; i < in_force->count && status == STATUS_OK; i++) {
+        status = rule_at(scrub, row, in_force->seqs[i], &rule);
+        if (status == STATUS_OK &&
+            (rule.ended_seq != 0 || !text_equal(key_of_number(&rule.holder), row->key))) {
+            return scrub_wrong(scrub, row, "it lists what has ended, or is another's");
+        }
+    }
+    return status;
+}
+
+enum status scrub_counter(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    const struct counter *counter = value;
+    struct rule rule;
+    uint8_t key[COUNTER_KEY_BYTES];
+    if (!text_equal(row->key, counter_key(key, counter->rule_seq, counter->account)) ||
+        counter->changed_seq > scrub->now.seq) {
+        return scrub_wrong(scrub, row, "the row makes no sense");
+    }
+    const enum status status = rule_at(scrub, row, counter->rule_seq, &rule);
+    return status == STATUS_OK && counter->used > rule.max
+               ? scrub_wrong(scrub, row, "more has passed than its limit allows")
+               : status;
+}
+
+/* ---- what records say ----------------------------------------------------------------------- */
+
+/* Of the record that has made or ended it. */
+static enum status change_reached(struct scrub *scrub, const struct store_row *row, uint64_t seq,
+                                  struct text id, struct rule *rule)
+{
+    struct in_force in_force;
+    uint64_t made = 0;
+    enum status status = store_value(scrub->txn, TABLE_GIVEN_IDS, id, &made);
+    status = scrub_referred(scrub, row, status, "the id that it names is not in given_ids");
+    status = status == STATUS_OK ? rule_at(scrub, row, made, rule) : status;
+    status = status == STATUS_OK ? list_of(scrub, row, rule, &in_force) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (in_force.first_seq == seq) {
+        scrub_owns(scrub, TABLE_IN_FORCE, seq);
+    }
+    return in_force.changed_seq < seq || (rule->seq != seq && rule->ended_seq != seq)
+               ? scrub_wrong(scrub, row, "its mandate or rule does not know of it")
+               : STATUS_OK;
+}
+
+enum status rule_create_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    struct rule rule;
+    scrub_owns(scrub, TABLE_GIVEN_IDS, seq);
+    scrub_owns(scrub, scrub->command.kind == COMMAND_RULE_CREATE ? TABLE_RULES : TABLE_MANDATES,
+               seq);
+    return change_reached(scrub, row, seq, scrub->command.rule_create.id, &rule);
+}
+
+enum status rule_end_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    struct rule rule;
+    return change_reached(scrub, row, seq, scrub->command.rule_end.id, &rule);
+}
+
+static enum status share_reached(struct scrub *scrub, const struct store_row *row,
+                                 const struct rule *rule, const struct share *share)
+{
+    const struct decision *decision = &scrub->record.decision;
+    uint8_t key[COUNTER_KEY_BYTES];
+    struct counter counter;
+    const enum status status = store_value(scrub->txn, TABLE_COUNTERS,
+                                           counter_key(key, rule->seq, share->account), &counter);
+    if (status != STATUS_OK) {
+        return scrub_referred(scrub, row, status, "a counter that it moved is missing");
+    }
+    if (counter.first_seq == decision->seq) {
+        scrub_owns(scrub, TABLE_COUNTERS, decision->seq);
+    }
+    return counter.changed_seq < decision->seq || counter.resets_ns <= decision->time_ns
+               ? scrub_wrong(scrub, row, "a counter that it moved is behind it")
+               : STATUS_OK;
+}
+
+enum status scrub_counted(struct scrub *scrub, const struct store_row *row)
+{
+    const struct covers *counted = &scrub->record.decision.counted;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < counted->count && status == STATUS_OK; i++) {
+        struct rule rule;
+        status = rule_at(scrub, row, counted->list[i].seq, &rule);
+        for (uint64_t rest = counted->list[i].legs; rest != 0 && status == STATUS_OK;) {
+            const struct share share = share_take(&rule, &scrub->command.payment, &rest);
+            status = share_reached(scrub, row, &rule, &share);
+        }
+    }
+    return status;
+}

@@ -1,0 +1,214 @@
+/*
+ * What the ledger thread gives back, and how far it is behind. A request past its deadline is
+ * answered `unknown` (a read `read_timeout`); its job stays until the ledger lets go of its bytes.
+ */
+#include "node/apply/ledger_internal.h"
+
+#include "base/mutant.h"
+#include "base/system/log.h"
+
+#include <stdlib.h>
+
+static const char *const PART = "ledger";
+
+struct ledger_event *ledger_event_make(enum ledger_event_kind kind)
+{
+    struct ledger_event *event = calloc(1, sizeof(*event));
+    if (event == NULL) {
+        fail_stop(EXIT_DISK, PART, "out of memory");
+    }
+    event->queued.kind = kind;
+    list_init(&event->queued.node);
+    return event;
+}
+
+void ledger_event_send(struct ledger_thread *thread, struct ledger_event *event)
+{
+    list_push(&thread->events, &event->queued.node);
+}
+
+void ledger_events_flush(struct ledger_thread *thread)
+{
+    queue_push_list(thread->options.events, &thread->events);
+}
+
+void ledger_event_send_job(struct ledger_thread *thread, enum ledger_event_kind kind,
+                           struct job *job)
+{
+    job->queued.kind = kind;
+    list_remove(&job->deadline_node);
+    list_push(&thread->events, &job->queued.node);
+}
+
+static struct job *job_of_request(struct list *node)
+{
+    struct ledger_request *request = CONTAINER_OF(node, struct ledger_request, node);
+    return CONTAINER_OF(request, struct job, request);
+}
+
+void ledger_answer_all(struct ledger_thread *thread, struct list *answered)
+{
+    for (struct list *node = list_pop(answered); node != NULL; node = list_pop(answered)) {
+        struct job *job = job_of_request(node);
+        if (job->kind == JOB_BARRIER && job->peer == 0) {
+            ledger_event_send_job(thread, LEDGER_EVENT_BARRIER, job);
+        } else if (job->peer != 0) {
+            ledger_event_send_job(thread, LEDGER_EVENT_ANSWER, job);
+        } else {
+            job_answer(job);
+            job_free(job);
+        }
+    }
+}
+
+/* ---- reads --------------------------------------------------------------------------------- */
+
+static void read_answer(struct ledger_thread *thread, struct job *job)
+{
+    struct call *call = job->call;
+    assert(call != NULL);
+    job->call = NULL;
+    list_remove(&job->node);
+    if (job->kind == JOB_READ) {
+        enum status status = ledger_query(thread->options.ledger, &call->query, &call->answer);
+        if (status != STATUS_OK) {
+            ledger_thread_fail(thread, status, "query failed");
+        }
+    }
+    call->code = CODE_OK;
+    gateway_answer(call);
+    job_free(job);
+}
+
+bool ledger_reads_look(struct ledger_thread *thread)
+{
+    const struct clock *clock = thread->options.clock;
+    const struct ledger *ledger = thread->options.ledger;
+    seq_wait_reach(&thread->applied, ledger_position(ledger).seq, &thread->readable);
+    seq_wait_reach(&thread->committed, ledger_written(ledger).seq, &thread->readable);
+    if (list_empty(&thread->readable)) {
+        return false;
+    }
+    const uint64_t end_ns = clock_monotonic_ns(clock) + READ_TURN_US * UINT64_C(1000);
+    do {
+        read_answer(thread, CONTAINER_OF(thread->readable.next, struct job, node));
+    } while (!list_empty(&thread->readable) && clock_monotonic_ns(clock) < end_ns);
+    return !list_empty(&thread->readable);
+}
+
+/* ---- deadlines ----------------------------------------------------------------------------- */
+
+static void barrier_refuse_reads(struct job *barrier, enum code code)
+{
+    for (struct list *node = list_pop(&barrier->reads); node != NULL;
+         node = list_pop(&barrier->reads)) {
+        struct job *job = CONTAINER_OF(node, struct job, node);
+        job_refuse(job, code);
+        job_free(job);
+    }
+}
+
+static void deadline_pass(struct job *job)
+{
+    list_remove(&job->deadline_node);
+    switch (job->kind) {
+    case JOB_READ:
+    case JOB_SCAN:
+        job_refuse(job, CODE_READ_TIMEOUT);
+        job_free(job);
+        break;
+    case JOB_BARRIER:
+        barrier_refuse_reads(job, CODE_READ_TIMEOUT);
+        break;
+    case JOB_EXECUTE:
+        /* The ledger still has its bytes; only the client gets its answer now. */
+        job_refuse(job, CODE_UNKNOWN);
+        break;
+    }
+}
+
+void ledger_deadlines_look(struct ledger_thread *thread, uint64_t now_ns)
+{
+    while (!list_empty(&thread->deadlines)) {
+        struct job *job = CONTAINER_OF(thread->deadlines.next, struct job, deadline_node);
+        if (job->deadline_ns > now_ns) {
+            return;
+        }
+        deadline_pass(job);
+    }
+}
+
+void ledger_read_take(struct ledger_thread *thread, struct job *job)
+{
+    list_push(&thread->deadlines, &job->deadline_node);
+    if (MUTANT("min-seq-ignored")) {
+        job->min_seq = 0;
+    }
+    const bool applied = job->kind == JOB_READ || (job->call != NULL && job->call->query.live);
+    seq_wait_add(applied ? &thread->applied : &thread->committed, job, &thread->readable);
+}
+
+void ledger_reads_end(struct ledger_thread *thread)
+{
+    seq_wait_reach(&thread->applied, UINT64_MAX, &thread->readable);
+    seq_wait_reach(&thread->committed, UINT64_MAX, &thread->readable);
+    for (struct list *node = list_pop(&thread->readable); node != NULL;
+         node = list_pop(&thread->readable)) {
+        struct job *job = CONTAINER_OF(node, struct job, node);
+        job_refuse(job, CODE_SHUTTING_DOWN);
+        job_free(job);
+    }
+}
+
+/* ---- the backlog --------------------------------------------------------------------------- */
+
+void ledger_backlog_publish(struct ledger_thread *thread)
+{
+    const struct ledger_backlog backlog = ledger_backlog(thread->options.ledger);
+    const uint64_t cost = backlog.cost - backlog.bulk;
+    uint64_t since_ns = 0;
+    if (cost >= ENTRY_COMMANDS_ENOUGH) {
+        since_ns = CONTAINER_OF(backlog.oldest, struct job, request)->taken_ns;
+    }
+    atomic_store(&thread->backlog_since_ns, since_ns);
+    atomic_store(&thread->backlog_cost, cost);
+    atomic_store(&thread->backlog_bulk, backlog.bulk);
+    if (thread->commit == COMMIT_NONE) {
+        atomic_store(&thread->moved_ns, clock_monotonic_ns(thread->options.clock));
+    }
+}
+
+uint64_t ledger_thread_moved_ns(const struct ledger_thread *thread)
+{
+    return atomic_load(&thread->moved_ns);
+}
+
+bool ledger_thread_has_work(const struct ledger_thread *thread)
+{
+    return atomic_load(&thread->apply_bytes) > 0 || atomic_load(&thread->queued_cost) > 0 ||
+           atomic_load(&thread->queued_bulk) > 0 || atomic_load(&thread->backlog_cost) > 0 ||
+           atomic_load(&thread->backlog_bulk) > 0;
+}
+
+/* What is in bulk has to wait for itself and all others; the others leave it out, and of two the
+ * larger one has less room, so that a small one finds some left. */
+static bool backlog_full(const struct ledger_thread *thread, uint32_t cost)
+{
+    uint64_t waiting = atomic_load(&thread->backlog_cost) + atomic_load(&thread->queued_cost);
+    if (cost > ENTRY_COMMANDS_ENOUGH) {
+        waiting += atomic_load(&thread->backlog_bulk) + atomic_load(&thread->queued_bulk);
+    } else if (cost > 1) {
+        waiting += 2 * (uint64_t)(cost - 1);
+    }
+    return waiting >= BACKLOG_COMMANDS_MAX;
+}
+
+bool ledger_thread_behind(const struct ledger_thread *thread, uint32_t cost, uint64_t now_ns)
+{
+    if (backlog_full(thread, cost)) {
+        return true;
+    }
+    uint64_t since_ns = atomic_load(&thread->backlog_since_ns);
+    return since_ns != 0 && now_ns >= since_ns &&
+           now_ns - since_ns >= BACKLOG_MS_MAX * UINT64_C(1000000);
+}

@@ -1,0 +1,29 @@
+/*
+ * The thread that scrubs the ledger for ever, at a low rate (ledger/scrub/scrub.h).
+ */
+#ifndef NODE_SCRUBBER_H
+#define NODE_SCRUBBER_H
+
+#include "ledger/scrub/scrub.h"
+
+struct scrubber;
+
+struct scrubber_options {
+    struct ledger *ledger;   /* borrowed until scrubber_close */
+    struct metrics *metrics; /* borrowed */
+    /* Damage was found; does not return. On the scrubber's thread, as the next ones. */
+    void (*damaged)(void *data, const char *what);
+    /* Rows contradict each other: is that this node's fault? True: nobody knows yet, ask again.
+     * False: it is in `known` now. NULL: it always is. */
+    bool (*doubted)(void *data, const struct scrub_finding *finding);
+    const struct scrub_known *known; /* borrowed; NULL without `doubted` */
+    void *data;
+};
+
+/* STATUS_NO_MEMORY. */
+enum status MUST_CHECK scrubber_open(struct scrubber **scrubber,
+                                     const struct scrubber_options *options);
+/* Waits for the piece under way. NULL is fine. */
+void scrubber_close(struct scrubber *scrubber);
+
+#endif

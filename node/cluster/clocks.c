@@ -1,0 +1,165 @@
+/*
+ * The nodes' clocks: read off their statuses, judged by node/policy/log_clock.h, given to the
+ * ledger thread while this node leads, and shown to people.
+ */
+#include "node/state/internal.h"
+
+#include "base/system/log.h"
+
+#include <stdlib.h>
+
+static const char *const PART = "clock";
+
+#define NS_PER_MS     INT64_C(1000000)
+#define NS_PER_SECOND INT64_C(1000000000)
+/* 2255: no kernel lets a clock be set so far, and differences of two such times fit. */
+#define WALL_NS_MAX (INT64_C(9000000000) * NS_PER_SECOND)
+
+enum {
+    ALLOW_MS = 1000,   /* a person's word is told to the other nodes for so long */
+    MOVE_LOG_MS = 1000 /* a smaller move of the log's clock is not worth a line */
+};
+
+/* A time that a clock shows now, as an offset. */
+static int64_t offset_of(const struct node *node, int64_t shown_ns)
+{
+    const int64_t bounded_ns = shown_ns < 0 ? 0 : shown_ns > WALL_NS_MAX ? WALL_NS_MAX : shown_ns;
+    return bounded_ns - (int64_t)clock_boot_ns(node->clock);
+}
+
+static int64_t own_offset(const struct node *node)
+{
+    return offset_of(node, clock_wall_ns(node->clock));
+}
+
+static bool is_allowed(const struct node *node, uint64_t now_ns)
+{
+    const uint64_t allowed_ns = atomic_load(&node->clock_allowed_ns);
+    return allowed_ns != 0 && now_ns - allowed_ns < (uint64_t)ALLOW_MS * NS_PER_MS;
+}
+
+/* ---- telling and hearing -------------------------------------------------------------------- */
+
+void clocks_tell(const struct node *node, uint64_t now_ns, struct link_status *status)
+{
+    const struct log_clock *clock = &node->log_clock;
+    status->wall_ns = clock_wall_ns(node->clock);
+    status->clock_state = clock->state;
+    status->clock_allowed = is_allowed(node, now_ns);
+    status->clock_term = clock->term;
+    if (clock->state != LOG_CLOCK_NONE) {
+        status->clock_ns = (int64_t)clock_boot_ns(node->clock) + clock->offset_ns;
+    }
+    status->clock_refused_ns = clock->refused ? clock->later_ns - clock->offset_ns : 0;
+}
+
+void clocks_hear(struct node *node, struct peer_state *peer, const struct link_status *status)
+{
+    clock_readings_add(&peer->clock, offset_of(node, status->wall_ns));
+    if (status->clock_term > node->term) {
+        return; /* of a leader that raft does not know: the next status comes soon */
+    }
+    const bool leads = peer->id == node->leader && status->clock_term == node->term;
+    log_clock_hear(&node->log_clock, status->clock_term, leads, status->clock_state,
+                   offset_of(node, status->clock_ns));
+}
+
+/* ---- looking -------------------------------------------------------------------------------- */
+
+static void jump_log(const struct log_clock *before, const struct log_clock *after)
+{
+    char text[SPAN_TEXT_BYTES];
+    if (after->refused && !before->refused) {
+        span_format(after->later_ns - after->offset_ns, text);
+        log_error(PART,
+                  "a majority of the clocks is %s ahead of the ledger's: refused. If they are "
+                  "right: payledger cluster clock --set",
+                  text);
+    }
+    if (after->state != before->state) {
+        log_info(PART, "the ledger's clock is %s%s", log_clock_state_name(after->state),
+                 after->state == LOG_CLOCK_SURE ? ": a majority of the clocks shows it"
+                 : after->state == LOG_CLOCK_HELD
+                     ? ": carried on, no majority of the clocks shows it"
+                     : ": the earliest one that fits the ledger");
+    }
+    const int64_t moved_ns = after->offset_ns - before->offset_ns;
+    if (before->state != LOG_CLOCK_NONE && llabs(moved_ns) > MOVE_LOG_MS * NS_PER_MS) {
+        span_format(moved_ns, text);
+        log_warn(PART, "the ledger's clock is set %s %s, as a majority of the clocks was", text,
+                 moved_ns > 0 ? "ahead" : "back");
+    }
+}
+
+void clocks_look(struct node *node, uint64_t now_ns)
+{
+    int64_t offsets_ns[NODES_MAX] = {own_offset(node)};
+    uint32_t count = 1;
+    bool allowed = is_allowed(node, now_ns);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && !peer->is_guest) {
+            offsets_ns[count++] = clock_readings_best(&peer->clock);
+            allowed = allowed || peer->status.clock_allowed;
+        }
+    }
+    /* Who has no vote counts its own clock all the same: it decides nothing. */
+    const uint32_t voters = node_voters(node);
+    const struct log_clock before = node->log_clock;
+    const struct clock_view view = {.boot_ns = clock_boot_ns(node->clock),
+                                    .offsets_ns = offsets_ns,
+                                    .count = count,
+                                    .voters = count > voters ? count : voters,
+                                    .last_ns = ledger_thread_position(node->ledger_thread).time_ns,
+                                    .leads = node->role == ROLE_LEADER,
+                                    .term = node->term};
+    log_clock_look(&node->log_clock, &view);
+    if (allowed) {
+        log_clock_allow(&node->log_clock);
+    }
+    if (view.leads) {
+        jump_log(&before, &node->log_clock);
+        ledger_thread_set_clock(node->ledger_thread, node->log_clock.offset_ns);
+    }
+}
+
+void clocks_allow(void *data)
+{
+    struct node *node = data;
+    atomic_store(&node->clock_allowed_ns, clock_monotonic_ns(node->clock));
+}
+
+/* ---- showing -------------------------------------------------------------------------------- */
+
+int64_t clocks_peer_offset(const struct node *node, const struct peer_state *peer)
+{
+    const struct log_clock *clock = &node->log_clock;
+    if (peer->clock.count == 0) {
+        return 0;
+    }
+    return clock_readings_best(&peer->clock) -
+           (clock->state == LOG_CLOCK_NONE ? own_offset(node) : clock->offset_ns);
+}
+
+void clocks_show(struct node *node, struct cluster_status *status)
+{
+    const struct log_clock *clock = &node->log_clock;
+    struct cluster_clock *shown = &status->clock;
+    *shown = (struct cluster_clock){.state = log_clock_state_name(clock->state)};
+    if (clock->state == LOG_CLOCK_NONE) {
+        return;
+    }
+    const int64_t last_ns = ledger_thread_position(node->ledger_thread).time_ns;
+    shown->time_ns = (int64_t)clock_boot_ns(node->clock) + clock->offset_ns;
+    shown->ahead_ns = last_ns > shown->time_ns ? last_ns - shown->time_ns : 0;
+    shown->refused_ns = clock->refused ? clock->later_ns - clock->offset_ns : 0;
+    const struct peer_state *leader = node_peer(node, node->leader);
+    if (leader != NULL && leader->heard_at_ns != 0) {
+        shown->refused_ns = leader->status.clock_refused_ns;
+    }
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        if (status->nodes[i].id == node->id) {
+            status->nodes[i].clock_offset_ns = own_offset(node) - clock->offset_ns;
+        }
+    }
+}

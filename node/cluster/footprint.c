@@ -1,0 +1,56 @@
+/*
+ * What this process takes of its machine: memory by what holds it, and open files. Read on a thread
+ * of libuv's pool, since /proc may take a while; the metrics have it, and so all nodes know it.
+ */
+#include "node/state/internal.h"
+
+#include "base/system/process.h"
+
+enum { FOOTPRINT_PERIOD_MS = 5000 };
+
+static void footprint_read(uv_work_t *work)
+{
+    struct footprint *footprint = work->data;
+    footprint->known = process_memory(&footprint->memory);
+    footprint->limit_bytes = process_memory_limit();
+    footprint->open_files = process_open_files();
+}
+
+static void footprint_tell(uv_work_t *work, int status)
+{
+    struct node *node = CONTAINER_OF(work, struct node, footprint.work);
+    struct footprint *footprint = &node->footprint;
+    footprint->reads = false;
+    if (status != 0 || !footprint->known || node->consensus == NULL) {
+        return;
+    }
+    const uint64_t clients = node->gateway == NULL ? 0 : gateway_bytes(node->gateway);
+    const uint64_t requests = atomic_load(&node->admission.bytes);
+    const uint64_t log =
+        consensus_log_bytes(node->consensus) + ledger_thread_apply_bytes(node->ledger_thread);
+    const uint64_t events = ledger_told_bytes(node->ledger);
+    const uint64_t parts = clients + requests + log + events;
+    const uint64_t own = footprint->memory.resident_bytes - footprint->memory.file_bytes;
+    struct metrics *metrics = &node->metrics;
+    metric_set(metrics, METRIC_MEMORY_LIMIT, footprint->limit_bytes);
+    metric_set(metrics, METRIC_MEMORY_CLIENTS, clients);
+    metric_set(metrics, METRIC_MEMORY_REQUESTS, requests);
+    metric_set(metrics, METRIC_MEMORY_LOG, log);
+    metric_set(metrics, METRIC_MEMORY_EVENTS, events);
+    metric_set(metrics, METRIC_MEMORY_OTHER, own > parts ? own - parts : 0);
+    metric_set(metrics, METRIC_MEMORY_FILE, footprint->memory.file_bytes);
+    metric_set(metrics, METRIC_OPEN_FDS, footprint->open_files);
+    metric_set(metrics, METRIC_MAX_FDS, process_open_files_max());
+}
+
+void footprint_tick(struct node *node, uint64_t now_ns)
+{
+    struct footprint *footprint = &node->footprint;
+    if (footprint->reads || now_ns < footprint->read_at_ns) {
+        return;
+    }
+    footprint->read_at_ns = now_ns + (uint64_t)FOOTPRINT_PERIOD_MS * 1000000;
+    footprint->work.data = footprint;
+    footprint->reads =
+        uv_queue_work(&node->loop, &footprint->work, footprint_read, footprint_tell) == 0;
+}

@@ -1,0 +1,481 @@
+/*
+ * What nodes tell each other about themselves every STATUS_PERIOD_MS, and what is made of it:
+ * cluster.status, readiness, and the hold on snapshots while a peer fetches a copy.
+ */
+#include "node/state/internal.h"
+
+#include "base/net/address.h"
+#include "base/system/log.h"
+#include "ledger/model/level.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const char *const PART = "gossip";
+
+#define LEADERLESS_LOG_NS ((uint64_t)LEADERLESS_LOG_MS * 1000000)
+/* An attempt at the other place may just have begun, and the pause behind it is as long. */
+#define PLACE_TURN_NS  ((uint64_t)3 * PEER_CONNECT_MS * 1000000)
+#define PLACE_FIRST_NS (PLACE_TURN_NS / 6)
+
+bool peer_reachable(const struct peer_state *peer, uint64_t now_ns)
+{
+    return peer->link_up && peer->heard_at_ns != 0 &&
+           now_ns - peer->heard_at_ns < (uint64_t)PEER_SILENT_MS * 1000000;
+}
+
+static void own_client_address(const struct node *node, char text[ADDRESS_TEXT_BYTES])
+{
+    const struct config_node *self = config_self(node->config);
+    address_format(self->client_host, self->client_port, text);
+}
+
+static void own_peer_address(const struct node *node, char text[ADDRESS_TEXT_BYTES])
+{
+    const struct config_node *self = config_self(node->config);
+    address_format(self->peer_host, self->peer_port, text);
+}
+
+/* ---- telling ------------------------------------------------------------------------------- */
+
+static void status_send(struct node *node, uint64_t now_ns)
+{
+    struct position position = ledger_thread_position(node->ledger_thread);
+    char client_address[ADDRESS_TEXT_BYTES];
+    char peer_address[ADDRESS_TEXT_BYTES];
+    own_client_address(node, client_address);
+    own_peer_address(node, peer_address);
+    struct link_item item = {.kind = LINK_STATUS};
+    struct link_status *status = &item.status;
+    status->role = (uint8_t)node->role;
+    status->copy_active = copy_active(node, now_ns);
+    status->room = handover_room(node);
+    status->leader = node->leader;
+    status->term = node->term;
+    status->seq = position.seq;
+    status->index = position.index;
+    status->digest = position.digest;
+    status->client_address = text_of(client_address);
+    status->peer_address = text_of(peer_address);
+    status->level_oldest = LEVEL_OLDEST;
+    status->level_known = LEVEL_NEWEST;
+    status->version = TEXT(PAYLEDGER_VERSION);
+    status->counters_count = METRIC_COUNT;
+    for (uint32_t i = 0; i < METRIC_COUNT; i++) {
+        status->counters[i] = metric_get(&node->metrics, (enum metric)i);
+    }
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        clocks_tell(node, now_ns, status);
+        peer_item(node, node->peers[i].id, &item);
+        told_send(node, &node->peers[i]);
+    }
+}
+
+/* What a peer says of itself is shown to people, in logs and in JSON: only what it should be. */
+static bool address_read(struct text told, char address[ADDRESS_TEXT_BYTES])
+{
+    char host[HOST_BYTES_MAX + 1];
+    uint16_t port = 0;
+    if (!address_parse(told, host, &port)) {
+        return false;
+    }
+    address_format(host, port, address);
+    return true;
+}
+
+static bool is_plain(struct text told)
+{
+    for (size_t i = 0; i < told.size; i++) {
+        if (told.data[i] <= ' ' || told.data[i] > '~') {
+            return false;
+        }
+    }
+    return told.size > 0;
+}
+
+/* NULL: cluster.conf does not name it. */
+static const struct config_node *config_names(const struct config *config, uint32_t id)
+{
+    for (uint32_t i = 0; i < config->nodes_count; i++) {
+        if (config->nodes[i].id == id) {
+            return &config->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+/*
+ * A node that is heard, and not reached where cluster.conf says, may have moved. Or the file is
+ * right, and names a way that only this node has: both places are tried in turn.
+ */
+static void places_try(struct node *node, struct peer_state *peer, struct consensus_peer place)
+{
+    const struct config_node *named = config_names(node->config, peer->id);
+    if (named == NULL || peer->link_up) {
+        peer->unreached_ns = 0;
+        return;
+    }
+    peer->unreached_ns = peer->unreached_ns != 0 ? peer->unreached_ns : peer->heard_at_ns;
+    const uint64_t turn =
+        (peer->heard_at_ns - peer->unreached_ns + PLACE_TURN_NS - PLACE_FIRST_NS) / PLACE_TURN_NS;
+    if (turn % 2 == 0) {
+        memcpy(place.host, named->peer_host, sizeof(place.host));
+        place.port = named->peer_port;
+    }
+    if (turn > 0) {
+        consensus_move(node->consensus, &place);
+    }
+}
+
+static void peer_address_hear(struct node *node, struct peer_state *peer, struct text told)
+{
+    struct consensus_peer place = {.id = peer->id};
+    char address[ADDRESS_TEXT_BYTES];
+    if (!address_parse(told, place.host, &place.port)) {
+        return;
+    }
+    places_try(node, peer, place);
+    address_format(place.host, place.port, address);
+    if (strcmp(address, peer->peer_address) == 0) {
+        return;
+    }
+    if (!config_names(node->config, peer->id)) {
+        log_info(PART, "node %u, which cluster.conf does not name, is reached at %s", peer->id,
+                 address);
+        consensus_move(node->consensus, &place);
+    } else if (peer->peer_address[0] != '\0') {
+        /* cluster.conf here may name a place that the node has left. */
+        log_info(PART, "node %u is reached at %s, cluster.conf here says %s", peer->id, address,
+                 peer->peer_address);
+    }
+    memcpy(peer->peer_address, address, sizeof(address));
+}
+
+void gossip_on_status(struct node *node, uint32_t id, const struct link_status *status)
+{
+    struct peer_state *peer = node_peer(node, id);
+    assert(peer != NULL);
+    peer->heard_at_ns = clock_monotonic_ns(node->clock);
+    peer->answers = peer->link_up;
+    clocks_hear(node, peer, status);
+    peer->status = *status;
+    peer_address_hear(node, peer, status->peer_address);
+    char address[ADDRESS_TEXT_BYTES];
+    if (address_read(status->client_address, address)) {
+        memcpy(peer->client_address, address, sizeof(address));
+    }
+    if (is_plain(status->version)) {
+        assert(status->version.size < sizeof(peer->version));
+        memcpy(peer->version, status->version.data, status->version.size);
+        peer->version[status->version.size] = '\0';
+    }
+    peer->status.client_address = text_of(peer->client_address);
+    peer->status.peer_address = text_of(peer->peer_address);
+    peer->status.version = text_of(peer->version);
+}
+
+/* ---- cluster.status ------------------------------------------------------------------------ */
+
+static void node_fill_self(struct node *node, struct cluster_node *out)
+{
+    struct position position = ledger_thread_position(node->ledger_thread);
+    *out = (struct cluster_node){.id = node->id,
+                                 .term = node->term,
+                                 .seq = position.seq,
+                                 .index = position.index,
+                                 .digest = position.digest,
+                                 .votes = node->votes,
+                                 .is_member = membership_has(node, node->id),
+                                 .reachable = true,
+                                 .version = PAYLEDGER_VERSION,
+                                 .level_known = LEVEL_NEWEST,
+                                 .takes_part = told_takes_part(node),
+                                 .refuses = node->room == ROOM_REFUSES};
+    out->role = node->role == ROLE_LEADER      ? "leader"
+                : node->role == ROLE_CANDIDATE ? "candidate"
+                                               : "follower";
+    own_client_address(node, out->client_address);
+    out->counters_count = METRIC_COUNT;
+    for (uint32_t i = 0; i < METRIC_COUNT; i++) {
+        out->counters[i] = metric_get(&node->metrics, (enum metric)i);
+    }
+}
+
+static void node_fill_peer(const struct node *node, const struct peer_state *peer, uint64_t now_ns,
+                           struct cluster_node *out)
+{
+    *out = (struct cluster_node){.id = peer->id,
+                                 .term = peer->status.term,
+                                 .seq = peer->status.seq,
+                                 .index = peer->status.index,
+                                 .digest = peer->status.digest,
+                                 .votes = !peer->is_guest,
+                                 .is_member = membership_has(node, peer->id),
+                                 .reachable = peer_reachable(peer, now_ns),
+                                 .clock_offset_ns = clocks_peer_offset(node, peer),
+                                 .level_known = peer->status.level_known,
+                                 .refuses = peer->status.room == ROOM_REFUSES,
+                                 .runs_twice = told_runs_twice(peer, now_ns)};
+    const uint64_t heard_ns = peer->heard_at_ns == 0 ? node->problems.begun_ns : peer->heard_at_ns;
+    out->silent_ns = heard_ns == 0 ? 0 : now_ns - heard_ns;
+    /* An older program does not tell it. */
+    out->takes_part = peer->status.counters_count <= METRIC_TAKES_PART ||
+                      peer->status.counters[METRIC_TAKES_PART] == 1;
+    out->role = !out->reachable                       ? "unknown"
+                : peer->status.role == ROLE_LEADER    ? "leader"
+                : peer->status.role == ROLE_CANDIDATE ? "candidate"
+                                                      : "follower";
+    memcpy(out->client_address, peer->client_address, sizeof(out->client_address));
+    memcpy(out->version, peer->version, sizeof(out->version));
+    out->counters_count = peer->status.counters_count;
+    memcpy(out->counters, peer->status.counters, sizeof(out->counters));
+}
+
+/* Raft tells a node that is no member of no leader: then who says that it leads. 0: nobody. */
+static uint32_t leader_heard(const struct node *node, uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < node->peers_count && node->leader == 0 && !node->votes; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && peer->status.role == ROLE_LEADER) {
+            return peer->id;
+        }
+    }
+    return node->leader;
+}
+
+/* What this node sees of it: a leader that is cut off may still think that it leads. */
+static bool payments_accepted(struct node *node, uint64_t now_ns)
+{
+    if (node->leader == node->id) {
+        return node->role == ROLE_LEADER && node->epoch_runs && node->room != ROOM_REFUSES;
+    }
+    const struct peer_state *leader = node_peer(node, leader_heard(node, now_ns));
+    return leader != NULL && peer_reachable(leader, now_ns) && leader->status.room != ROOM_REFUSES;
+}
+
+static void problems_refresh(struct node *node, uint64_t now_ns, struct cluster_status *status)
+{
+    const struct position position = ledger_thread_position(node->ledger_thread);
+    const struct problems_now now = {.voters = node_voters(node),
+                                     .now_ns = now_ns,
+                                     .wall_ns = clock_wall_ns(node->clock),
+                                     .disk_reserve_bytes = node->config->disk_reserve_bytes,
+                                     .has_users = position.users_count > 0};
+    status->closed = position.closed;
+    status->payments_accepted = payments_accepted(node, now_ns);
+    problems_look(&node->problems, &now, status);
+    metric_set(&node->metrics, METRIC_PAYMENTS_ACCEPTED, status->payments_accepted ? 1 : 0);
+    metric_set(&node->metrics, METRIC_MEMBERS, status->members);
+    metric_set(&node->metrics, METRIC_SPARE_NODES, status->spare);
+}
+
+static const char FULL[] = "no node that could lead has room: payments are refused (storage_full)";
+
+static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t size)
+{
+    const char *why = NULL;
+    if (node->stop != STOP_NO) {
+        why = "the node is stopping";
+    } else if (node->divergence.asking) {
+        why = "the node compares its state with its peers";
+    } else if (node->contradiction.holds) {
+        why = "the node asks its peers whether its ledger is damaged";
+    } else if (node->leader == 0) {
+        why = "no leader is known";
+    } else if (node->role == ROLE_LEADER && !node->epoch_runs) {
+        why = "the leader has just been elected";
+    } else if (node->role != ROLE_LEADER) {
+        struct peer_state *leader = node_peer(node, node->leader);
+        if (leader == NULL || !leader->answers) {
+            why = "the leader is not connected";
+        } else if (!peer_reachable(leader, now_ns)) {
+            why = "nothing is heard from the leader";
+        } else if (leader->status.room == ROOM_REFUSES) {
+            why = FULL;
+        } else if (!node->votes) {
+            why = "the node is being taken in: its ledger may be far behind";
+        }
+    } else if (node->room == ROOM_REFUSES) {
+        why = FULL;
+    }
+    (void)snprintf(reason, size, "%s", why == NULL ? "" : why);
+    return why == NULL;
+}
+
+void gossip_refresh(struct node *node)
+{
+    uint64_t now_ns = clock_monotonic_ns(node->clock);
+    membership_learn(node);
+    const struct position position = ledger_thread_position(node->ledger_thread);
+    metric_set(&node->metrics, METRIC_TAKES_PART, told_takes_part(node) ? 1 : 0);
+    metric_set(&node->metrics, METRIC_LEDGER_TIME, (uint64_t)position.time_ns / 1000000000);
+    struct cluster_status status = {.node = node->id,
+                                    .level = position.level,
+                                    .leader = node->leader,
+                                    .term = node->term,
+                                    .cluster_id = datadir_identity(node->dir)->cluster_id};
+    memcpy(status.cluster, node->config->cluster, sizeof(status.cluster));
+    status.ready = node_ready(node, now_ns, status.ready_reason, sizeof(status.ready_reason));
+    node_fill_self(node, &status.nodes[status.nodes_count++]);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        struct cluster_node shown;
+        node_fill_peer(node, &node->peers[i], now_ns, &shown);
+        if (!shown.votes && !shown.is_member && !shown.reachable &&
+            !config_names(node->config, shown.id)) {
+            continue; /* it was removed */
+        }
+        uint32_t at = status.nodes_count++;
+        for (; at > 0 && status.nodes[at - 1].id > shown.id; at--) {
+            status.nodes[at] = status.nodes[at - 1];
+        }
+        status.nodes[at] = shown;
+    }
+    clocks_show(node, &status);
+    problems_refresh(node, now_ns, &status);
+    pthread_mutex_lock(&node->status_lock);
+    node->status = status;
+    pthread_mutex_unlock(&node->status_lock);
+}
+
+static bool hangs(uint64_t moved_ns, uint64_t now_ns)
+{
+    return moved_ns != 0 && now_ns > moved_ns + (uint64_t)HANG_MS * 1000000;
+}
+
+/* Seen from outside: a thread that hangs, mostly in a write to the disk, can not say so itself. */
+static void hang_look(struct node *node, struct cluster_status *status)
+{
+    const uint64_t core_ns = atomic_load(&node->ticked_ns);
+    const uint64_t ledger_ns = ledger_thread_moved_ns(node->ledger_thread);
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    if (hangs(core_ns, now_ns) || hangs(ledger_ns, now_ns)) {
+        status->ready = false;
+        (void)snprintf(status->ready_reason, sizeof(status->ready_reason),
+                       "the node hangs for more than %d s: look at its disk", HANG_MS / 1000);
+        status->payments_accepted = false;
+        (void)snprintf(status->summary, sizeof(status->summary),
+                       "Node %u hangs: look at its disk. Another one knows whether payments go on.",
+                       status->node);
+    }
+}
+
+/* Any thread. The asked node's own position is always the newest. */
+void node_status(void *data, struct cluster_status *status)
+{
+    struct node *node = data;
+    struct position position = ledger_thread_position(node->ledger_thread);
+    pthread_mutex_lock(&node->status_lock);
+    *status = node->status;
+    pthread_mutex_unlock(&node->status_lock);
+    hang_look(node, status);
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        struct cluster_node *self = &status->nodes[i];
+        if (self->id == node->id) {
+            self->seq = position.seq;
+            self->index = position.index;
+            self->digest = position.digest;
+            for (uint32_t m = 0; m < METRIC_COUNT; m++) {
+                self->counters[m] = metric_get(&node->metrics, (enum metric)m);
+            }
+        }
+    }
+}
+
+void node_metrics(void *data, struct buffer *out)
+{
+    struct cluster_status status;
+    node_status(data, &status);
+    problems_render(&status, out);
+}
+
+/* ---- leaders, snapshots -------------------------------------------------------------------- */
+
+/* "2, 3": the peers that are not heard of; "" where all are. */
+static void silent_peers(const struct node *node, uint64_t now_ns, char *text, size_t size)
+{
+    size_t used = 0;
+    text[0] = '\0';
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        if (!peer_reachable(&node->peers[i], now_ns) && used < size) {
+            int added =
+                snprintf(text + used, size - used, "%s%u", used > 0 ? ", " : "", node->peers[i].id);
+            used += added > 0 ? (size_t)added : 0;
+        }
+    }
+}
+
+/* A cluster that can not elect stands still: its log must say so, and who is missing. */
+static void leader_watch(struct node *node, uint64_t now_ns)
+{
+    if (node->leader != 0 || node->stop != STOP_NO) {
+        if (node->leaderless_at_ns > node->leaderless_since_ns + LEADERLESS_LOG_NS) {
+            log_info(PART, "node %u leads, after %llu s without a leader", node->leader,
+                     (unsigned long long)((now_ns - node->leaderless_since_ns) / 1000000000));
+        }
+        node->leaderless_since_ns = 0;
+        node->leaderless_at_ns = 0;
+        atomic_store(&node->admission.alone, false);
+        return;
+    }
+    if (node->leaderless_since_ns == 0) {
+        node->leaderless_since_ns = now_ns;
+        node->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
+        return;
+    }
+    if (now_ns < node->leaderless_at_ns) {
+        return;
+    }
+    atomic_store(&node->admission.alone, true);
+    node->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
+    const uint32_t leader = leader_heard(node, now_ns);
+    if (leader != 0) {
+        log_warn(PART,
+                 "node %u leads without this one, which is no member: `payledger cluster add` "
+                 "takes a new node in; stop one that was removed",
+                 leader);
+        return;
+    }
+    char silent[8 * NODES_MAX];
+    silent_peers(node, now_ns, silent, sizeof(silent));
+    log_warn(PART, "no leader for %llu s: %s%s",
+             (unsigned long long)((now_ns - node->leaderless_since_ns) / 1000000000),
+             silent[0] != '\0' ? "unreachable peers: " : "all peers are reachable", silent);
+}
+
+/*
+ * While any node copies its state to a peer, the log after it must stay. Past the bound admission
+ * slows, so that the copy can catch up; past twice the bound the log is cut after all.
+ */
+static void snapshots_hold(struct node *node, uint64_t now_ns)
+{
+    bool active = copy_active(node, now_ns);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        active = active ||
+                 (peer_reachable(&node->peers[i], now_ns) && node->peers[i].status.copy_active);
+    }
+    uint64_t bytes = consensus_log_bytes(node->consensus);
+    uint64_t bound = node->config->copy_hold_bytes;
+    bool hold = active && bytes < 2 * bound;
+    atomic_store(&node->admission.slow, hold && bytes >= bound);
+    if (hold != node->snapshots_held) {
+        node->snapshots_held = hold;
+        consensus_hold_snapshots(node->consensus, hold);
+    }
+}
+
+void gossip_tick(struct node *node, uint64_t now_ns)
+{
+    if (now_ns < node->gossip_at_ns) {
+        return;
+    }
+    node->gossip_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
+    status_send(node, now_ns);
+    clocks_look(node, now_ns);
+    leader_watch(node, now_ns);
+    forward_look(node, now_ns);
+    handover_look(node, now_ns);
+    overload_look(node, now_ns);
+    snapshots_hold(node, now_ns);
+    gossip_refresh(node);
+}

@@ -1,0 +1,226 @@
+/*
+ * The leader takes nodes in and lets them go: looks at the members and the nodes (members.h), and
+ * makes the next change. For a node to get its vote it must have the whole log: what is verified
+ * meanwhile waits here, for MEMBERS_HOLD_MS at most.
+ */
+#include "node/state/internal.h"
+
+#include "base/system/log.h"
+#include "node/policy/members.h"
+
+static const char *const PART = "members";
+
+enum { REMOVED_LOOKS = 100 }; /* 10 s */
+
+/* ---- wishes -------------------------------------------------------------------------------- */
+
+void membership_want(void *data, const struct members_wish *wish)
+{
+    struct node *node = data;
+    pthread_mutex_lock(&node->status_lock);
+    node->wish_asked = *wish; /* another one that came at the same time is asked for again */
+    pthread_mutex_unlock(&node->status_lock);
+}
+
+void membership_heed(struct node *node, const struct members_wish *wish)
+{
+    node->wish = *wish;
+    node->wish_until_ns = clock_monotonic_ns(node->clock) + (uint64_t)MEMBERS_WISH_MS * 1000000;
+}
+
+static void wish_pass_on(struct node *node)
+{
+    pthread_mutex_lock(&node->status_lock);
+    const struct members_wish wish = node->wish_asked;
+    node->wish_asked.want = MEMBERS_AS_THEY_ARE;
+    pthread_mutex_unlock(&node->status_lock);
+    if (wish.want == MEMBERS_AS_THEY_ARE) {
+        return;
+    }
+    const struct link_item item = {.kind = LINK_MEMBERS, .members = wish};
+    if (node->role == ROLE_LEADER) {
+        membership_heed(node, &wish);
+    } else if (node_peer(node, node->leader) != NULL) {
+        peer_item(node, node->leader, &item);
+    }
+}
+
+static bool is_wished(const struct node *node, enum members_want want, uint32_t id)
+{
+    for (uint32_t i = 0; i < node->wish.count && node->wish.want == want; i++) {
+        if (node->wish.nodes[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A leader that is to go hands over, to one that stays. */
+static void lead_look(struct node *node, uint64_t now_ns)
+{
+    uint32_t heir = node->wish.want == MEMBERS_LEAD ? node->wish.nodes[0] : 0;
+    if (is_wished(node, MEMBERS_REMOVE, node->id)) {
+        for (uint32_t i = 0; i < node->peers_count; i++) {
+            const struct peer_state *peer = &node->peers[i];
+            if (peer_reachable(peer, now_ns) && !peer->is_guest &&
+                !is_wished(node, MEMBERS_REMOVE, peer->id)) {
+                heir = peer->id;
+            }
+        }
+    }
+    if (heir != 0 && heir != node->id && consensus_transfer(node->consensus, heir) == STATUS_OK) {
+        log_info(PART, "node %u is to lead: somebody wants it so", heir);
+    }
+}
+
+/* ---- the next change ----------------------------------------------------------------------- */
+
+static struct members_node node_seen(const struct node *node, const struct peer_state *peer,
+                                     uint64_t now_ns)
+{
+    return (struct members_node){.id = peer->id,
+                                 .wanted = is_wished(node, MEMBERS_ADD, peer->id),
+                                 .unwanted = is_wished(node, MEMBERS_REMOVE, peer->id),
+                                 .raft_id = peer->log.raft_id,
+                                 .reachable = peer_reachable(peer, now_ns),
+                                 .alone = now_ns - peer->log.life_at_ns >=
+                                          (uint64_t)MEMBERS_SILENT_MS * 1000000};
+}
+
+bool membership_has(const struct node *node, uint32_t id)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    return members_lives(&members, id) > 0;
+}
+
+void membership_learn(struct node *node)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    node->voters = 0;
+    /* Before a leader has sent any, a node of `format` is one. */
+    const uint64_t own_id = datadir_identity(node->dir)->raft_id;
+    node->votes = members.count == 0 && own_id == consensus_number(own_id);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_log *log = &node->peers[i].log;
+        const bool joins =
+            log->raft_id != consensus_number(log->raft_id) && log->present.index == 0;
+        node->peers[i].is_guest = members.count > 0 || joins;
+    }
+    for (uint32_t i = 0; i < members.count; i++) {
+        const struct consensus_member *member = &members.list[i];
+        const uint32_t id = consensus_number(member->raft_id);
+        struct peer_state *peer = id == node->id ? NULL : node_meet(node, id);
+        if (member->role != MEMBER_VOTER) {
+            continue;
+        }
+        node->voters++;
+        if (id == node->id) {
+            node->votes = node->votes || member->raft_id == own_id;
+        } else if (peer != NULL &&
+                   (peer->log.raft_id == 0 || peer->log.raft_id == member->raft_id)) {
+            peer->is_guest = false;
+        }
+    }
+}
+
+static void change_log(const struct members_step *step)
+{
+    static const char *const texts[] = {[MEMBER_ADD] = "comes in",
+                                        [MEMBER_FOLLOW] = "gets the log",
+                                        [MEMBER_VOTE] = "has the log, and votes",
+                                        [MEMBER_REMOVE] = "goes"};
+    char id[RAFT_ADDRESS_BYTES];
+    consensus_address(step->raft_id, id);
+    log_info(PART, "node %u %s (raft id %s)", consensus_number(step->raft_id), texts[step->change],
+             id);
+}
+
+/* A vote waits for the last entries to arrive: no more are added for a moment. */
+static void hold_begin(struct node *node, uint64_t now_ns)
+{
+    if (node->hold_until_ns == 0 && now_ns >= node->hold_next_ns) {
+        node->hold_until_ns = now_ns + (uint64_t)MEMBERS_HOLD_MS * 1000000;
+        node->hold_next_ns = node->hold_until_ns + (uint64_t)MEMBERS_RETRY_MS * 1000000;
+    }
+}
+
+static void members_look(struct node *node, uint64_t now_ns)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    struct members_view view = {.own_id = datadir_identity(node->dir)->raft_id,
+                                .last_index = consensus_last_index(node->consensus)};
+    view.nodes[view.nodes_count++] = (struct members_node){
+        .id = node->id, .raft_id = view.own_id, .reachable = true, .alone = true};
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        view.nodes[view.nodes_count++] = node_seen(node, &node->peers[i], now_ns);
+    }
+    const struct members_step step = members_next(&members, &view);
+    if (!step.is_due) {
+        return;
+    }
+    const enum status status = consensus_change(node->consensus, step.change, step.raft_id);
+    if (status == STATUS_OK) {
+        change_log(&step);
+        node->hold_until_ns = 0;
+    } else if (status == STATUS_AGAIN && step.change == MEMBER_VOTE) {
+        hold_begin(node, now_ns);
+    }
+}
+
+/*
+ * Raft sends a node that was removed nothing more, not even that. Two others must say so, or one
+ * that nobody contradicts for a while: one peer's word alone ends nobody.
+ */
+static void removed_look(struct node *node, uint64_t now_ns)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    node->was_member = node->was_member || members.has_self;
+    uint32_t out = 0;
+    uint32_t in = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && peer->log.members_index > members.index) {
+            in += peer->log.lists;
+            out += !peer->log.lists;
+        }
+    }
+    const bool knows = members.settled && members.index > 0 && !members.has_self;
+    if (!node->was_member || in > 0 || (out == 0 && !knows)) {
+        node->removed_looks = 0;
+        return;
+    }
+    node->removed_looks++;
+    if (out >= 2 || knows || node->removed_looks >= REMOVED_LOOKS) {
+        log_warn(PART, "this node was removed from the cluster, or runs elsewhere in another life: "
+                       "it ends. `payledgerd join` makes a new one");
+        node->removed = true;
+    }
+}
+
+void membership_tick(struct node *node, uint64_t now_ns)
+{
+    wish_pass_on(node);
+    if (!node->removed && now_ns >= node->removed_at_ns) {
+        node->removed_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
+        removed_look(node, now_ns);
+    }
+    if (node->role != ROLE_LEADER || now_ns >= node->wish_until_ns) {
+        node->wish.want = MEMBERS_AS_THEY_ARE; /* the next leader is asked anew */
+    }
+    const bool holds = node->hold_until_ns != 0;
+    if (holds && (!node->epoch_runs || now_ns >= node->hold_until_ns)) {
+        node->hold_until_ns = 0;
+    }
+    if (node->epoch_runs && (node->hold_until_ns != 0 || now_ns >= node->members_at_ns)) {
+        node->members_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
+        lead_look(node, now_ns);
+        members_look(node, now_ns);
+    }
+    if (node->hold_until_ns == 0) {
+        core_entries_release(node);
+    }
+}

@@ -1,0 +1,44 @@
+/*
+ * Clients are told `overloaded` and try again; who runs the node hears of it here, with the reason.
+ */
+#include "node/state/internal.h"
+
+#include "base/system/log.h"
+
+#include <stdio.h>
+
+static const char *const PART = "load";
+
+enum { OVERLOAD_LOG_MS = 10000 }; /* between two lines */
+
+static void reason_write(const struct node *node, char *text, size_t size)
+{
+    const struct admission *admission = &node->admission;
+    if (pace_is_short(&node->pace)) {
+        (void)snprintf(text, size, "this node gets too little time (processor, memory)");
+    } else if (atomic_load(&admission->full)) {
+        (void)snprintf(text, size, "this node is behind with what is in the log");
+    } else if (atomic_load(&admission->slow)) {
+        (void)snprintf(text, size, "a node fetches the state, and has to catch up");
+    } else if (node->role != ROLE_LEADER && node->leader != 0) {
+        (void)snprintf(text, size, "node %u, which leads, takes no more", node->leader);
+    } else {
+        (void)snprintf(text, size, "more comes than this node can take");
+    }
+}
+
+void overload_look(struct node *node, uint64_t now_ns)
+{
+    const uint64_t count = metric_get(&node->metrics, METRIC_OVERLOADED);
+    const bool told = node->overload_told_ns != 0 &&
+                      now_ns - node->overload_told_ns < (uint64_t)OVERLOAD_LOG_MS * 1000000;
+    if (count == node->overload_count || told) {
+        return;
+    }
+    char reason[128];
+    reason_write(node, reason, sizeof(reason));
+    log_warn(PART, "requests refused as overloaded: %llu: %s",
+             (unsigned long long)(count - node->overload_count), reason);
+    node->overload_count = count;
+    node->overload_told_ns = now_ns;
+}

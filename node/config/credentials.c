@@ -1,0 +1,98 @@
+/*
+ * Decides before the first connection whether peers will accept this node's certificate, and says
+ * otherwise what is wrong with it.
+ */
+#include "node/config/credentials.h"
+
+#include "base/crypto/revoked.h"
+#include "base/system/log.h"
+
+#include <sys/stat.h>
+
+static const char *const PART = "node";
+
+static void key_check(const char *path)
+{
+    struct stat entry;
+    const mode_t others = S_IRWXG | S_IRWXO;
+    if (stat(path, &entry) == 0 && (entry.st_mode & others) != 0) {
+        log_warn(PART, "%s: the private key is open to group or others (mode %04o): chmod 600",
+                 path, (unsigned)(entry.st_mode & 07777));
+    }
+}
+
+static bool is_revoked(const struct config *config, const struct digest *key)
+{
+    struct revoked revoked;
+    char error[CONFIG_ERROR_BYTES];
+    if (revoked_read(config->tls_ca, &revoked, error, sizeof(error)) != STATUS_OK) {
+        log_error(PART, "%s", error);
+        return true;
+    }
+    const bool has = revoked_has(&revoked, key);
+    if (has) {
+        log_error(PART, "%s: its key is revoked: `payledger pki add` makes a new one",
+                  config->tls_cert);
+    }
+    return has;
+}
+
+static bool files_check(const struct config *config, bool strictly, struct tls_ends *ends)
+{
+    const uint32_t self = config_self(config)->id;
+    const struct tls_options options = {.ca_path = config->tls_ca,
+                                        .cert_path = config->tls_cert,
+                                        .key_path = config->tls_key,
+                                        .verify_peer = true,
+                                        .tls13_only = true};
+    struct tls_context *context = NULL;
+    char error[CONFIG_ERROR_BYTES];
+    if (tls_context_open(&context, &options, error, sizeof(error)) != STATUS_OK) {
+        log_error(PART, "%s", error);
+        return false;
+    }
+    const uint32_t named = tls_context_node(context);
+    const struct tls_ends found = tls_context_ends(context);
+    const struct digest key = tls_context_key(context);
+    const char *objection = strictly ? tls_context_objection(context) : NULL;
+    const char *host = config_self(config)->client_host;
+    const bool names_host = tls_context_names(context, host);
+    tls_context_close(context);
+    if (objection != NULL) {
+        log_error(PART, "%s: is refused by who trusts %s: %s", config->tls_cert, config->tls_ca,
+                  objection);
+        return false;
+    }
+    if (is_revoked(config, &key)) {
+        return false;
+    }
+    if (named == 0) {
+        log_error(PART, "%s: the certificate names no node (urn:payledger:node:%u is needed)",
+                  config->tls_cert, self);
+        return false;
+    }
+    if (named != self) {
+        log_error(PART, "%s: is the certificate of node %u, and this is node %u", config->tls_cert,
+                  named, self);
+        return false;
+    }
+    if (config->tls_clients && !names_host) { /* no error: clients may know it by another name */
+        log_warn(PART,
+                 "%s: does not name %s, so clients refuse it there: `payledger pki renew --dir DIR "
+                 "--node %u --host %u=%s`",
+                 config->tls_cert, host, self, self, host);
+    }
+    key_check(config->tls_key);
+    *ends = found;
+    return true;
+}
+
+bool credentials_check(const struct config *config, struct tls_ends *ends)
+{
+    return files_check(config, false, ends);
+}
+
+bool credentials_check_strictly(const struct config *config, struct tls_ends *ends)
+{
+    return files_check(config, true, ends);
+}

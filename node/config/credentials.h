@@ -1,0 +1,20 @@
+/*
+ * The certificate and key that this node shows its peers.
+ */
+#ifndef NODE_CREDENTIALS_H
+#define NODE_CREDENTIALS_H
+
+#include "base/net/tls.h"
+#include "node/config/config.h"
+
+/*
+ * False, after an error in the log, where the files can not be loaded or the certificate is not
+ * this node's: its peers would refuse it for ever. A key that others may read is only warned of.
+ * *ends: until when they are good.
+ */
+bool MUST_CHECK credentials_check(const struct config *config, struct tls_ends *ends);
+/* The same, and it must be of the CA and good now. A start does not ask that: the clock may be
+ * wrong, or another CA on its way. */
+bool credentials_check_strictly(const struct config *config, struct tls_ends *ends);
+
+#endif

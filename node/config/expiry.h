@@ -1,0 +1,29 @@
+/*
+ * The end of this node's certificate and of its CA's: told in time, and again and again after it.
+ * Nodes take each other's for CERTIFICATE_GRACE_DAYS more, clients do not.
+ */
+#ifndef NODE_EXPIRY_H
+#define NODE_EXPIRY_H
+
+#include "base/net/tls.h"
+#include "base/system/metrics.h"
+
+enum expiry_state { EXPIRY_FAR, EXPIRY_NEAR, EXPIRY_PAST };
+
+struct expiry {
+    struct tls_ends ends;
+    uint64_t look_at_ns; /* monotonic */
+    uint32_t looks;      /* since the ends were set */
+};
+
+/* Other certificates, from now on; they are looked at with the next expiry_tick. */
+void expiry_set(struct expiry *expiry, const struct tls_ends *ends, struct metrics *metrics);
+
+/* Looks once an hour, and logs what must be told: a near end each day, one that is past each hour.
+ */
+void expiry_tick(struct expiry *expiry, uint64_t now_ns, int64_t wall_ns);
+
+/* end_s and now_s: seconds since 1970. */
+enum expiry_state expiry_state(int64_t end_s, int64_t now_s);
+
+#endif

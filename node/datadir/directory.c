@@ -1,0 +1,197 @@
+/*
+ * Directories for the data of a node: one that was made is still there after a power cut, and one
+ * that is in use is locked against a second process.
+ */
+#include "node/datadir/directory.h"
+
+#include "base/check.h"
+#include "base/limits.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+bool directory_sync(const char *path)
+{
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    const bool synced = fsync(fd) == 0;
+    const int error = errno;
+    (void)close(fd);
+    errno = error;
+    return synced;
+}
+
+bool directory_make(const char *path)
+{
+    if (mkdir(path, 0700) != 0) {
+        return errno == EEXIST;
+    }
+    char parent[PATH_BYTES_MAX + 16];
+    (void)snprintf(parent, sizeof(parent), "%s", path);
+    char *slash = strrchr(parent, '/');
+    if (slash == NULL) {
+        (void)snprintf(parent, sizeof(parent), ".");
+    } else {
+        slash[slash == parent ? 1 : 0] = '\0';
+    }
+    return directory_sync(parent);
+}
+
+bool directory_make_all(const char *path)
+{
+    char part[PATH_BYTES_MAX];
+    size_t size = strlen(path);
+    assert(size > 0 && size < sizeof(part));
+    for (size_t i = 1; i <= size; i++) {
+        if (path[i] != '/' && path[i] != '\0') {
+            continue;
+        }
+        memcpy(part, path, i);
+        part[i] = '\0';
+        if (!directory_make(part)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+const char *directory_next(DIR *dir)
+{
+    const struct dirent *entry = NULL;
+    do {
+        errno = 0;
+        entry = readdir(dir);
+    } while (entry != NULL &&
+             (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+    return entry != NULL ? entry->d_name : NULL;
+}
+
+static bool is_among(const char *name, const char *const *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum status directory_empty(const char *path)
+{
+    return directory_empty_but(path, NULL, 0);
+}
+
+enum status directory_empty_but(const char *path, const char *const *names, size_t count)
+{
+    DIR *dir = opendir(path);
+    if (dir == NULL) {
+        return STATUS_IO;
+    }
+    const char *name = directory_next(dir);
+    /* A fresh ext4 file system has a folder for what its check finds. */
+    while (name != NULL && (strcmp(name, "lost+found") == 0 || is_among(name, names, count))) {
+        name = directory_next(dir);
+    }
+    const enum status status = name != NULL ? STATUS_EXISTS : errno != 0 ? STATUS_IO : STATUS_OK;
+    (void)closedir(dir);
+    return status;
+}
+
+void directory_remove_ledger(const char *path)
+{
+    static const char *const names[] = {"data.mdb", "lock.mdb"};
+    char file[PATH_BYTES_MAX + 64];
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        (void)snprintf(file, sizeof(file), "%s/%s", path, names[i]);
+        (void)unlink(file);
+    }
+    (void)rmdir(path);
+}
+
+void directory_remove(const char *path)
+{
+    DIR *dir = opendir(path);
+    if (dir == NULL) {
+        return;
+    }
+    for (struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        (void)unlinkat(dirfd(dir), entry->d_name, 0);
+    }
+    (void)closedir(dir);
+    (void)rmdir(path);
+}
+
+bool directory_exchange(const char *parent, const char *one, const char *other)
+{
+    return directory_sync(one) && renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0 &&
+           directory_sync(parent);
+}
+
+enum { HOLDER_BYTES = 32 };
+
+static enum status lock_fail(const char *path, int reason, char *error, size_t error_size)
+{
+    (void)snprintf(error, error_size, "%s/lock: %s", path, strerror(reason));
+    return STATUS_IO;
+}
+
+/* The file "lock" serves people only, who may remove it: what is locked is the directory. */
+static void holder_read(int dir_fd, char holder[HOLDER_BYTES])
+{
+    (void)snprintf(holder, HOLDER_BYTES, "(unknown)");
+    const int note = openat(dir_fd, "lock", O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    char text[HOLDER_BYTES] = "";
+    if (note >= 0 && pread(note, text, sizeof(text) - 1, 0) > 0) {
+        text[strspn(text, "0123456789")] = '\0';
+        (void)snprintf(holder, HOLDER_BYTES, "%s", text[0] != '\0' ? text : "(unknown)");
+    }
+    if (note >= 0) {
+        (void)close(note);
+    }
+}
+
+static bool holder_write(int dir_fd)
+{
+    const int note =
+        openat(dir_fd, "lock", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    const bool written = note >= 0 && dprintf(note, "%ld\n", (long)getpid()) > 0;
+    if (note >= 0) {
+        (void)close(note);
+    }
+    return written;
+}
+
+enum status directory_lock(int dir_fd, const char *path, int *lock_fd, char *error,
+                           size_t error_size)
+{
+    const int lock = openat(dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0) {
+        return lock_fail(path, errno, error, error_size);
+    }
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
+        const int reason = errno;
+        (void)close(lock);
+        if (reason != EWOULDBLOCK) {
+            return lock_fail(path, reason, error, error_size);
+        }
+        char holder[HOLDER_BYTES];
+        holder_read(dir_fd, holder);
+        (void)snprintf(error, error_size, "%s: in use by process %s", path, holder);
+        return STATUS_LOCKED;
+    }
+    if (!holder_write(dir_fd)) {
+        const int reason = errno;
+        (void)close(lock);
+        return lock_fail(path, reason, error, error_size);
+    }
+    *lock_fd = lock;
+    return STATUS_OK;
+}

@@ -1,0 +1,523 @@
+/*
+ * The table of problems: what is measured, from where on it is a notice or an error, the sentence,
+ * and where to read on. Above them stands one sentence: do payments go on, and how many nodes may
+ * fail?
+ */
+#include "node/policy/problems.h"
+
+#include "base/check.h"
+#include "base/system/log.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const char *const PART = "problem";
+
+#define NS_PER_MS     INT64_C(1000000)
+#define NS_PER_SECOND INT64_C(1000000000)
+#define DAY_S         INT64_C(86400)
+#define NEVER         INT64_MAX
+
+struct seen {
+    const struct problems_now *now;
+    const struct cluster_status *status;
+};
+
+/* ---- words --------------------------------------------------------------------------------- */
+
+static void append(char *text, size_t size, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+static void append(char *text, size_t size, const char *format, ...)
+{
+    const size_t used = strlen(text);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text + used, size - used, format, arguments);
+    va_end(arguments);
+}
+
+/* "14:02:11 UTC", with its date where it is not of the last day. */
+static void moment_append(char *text, size_t size, const struct seen *seen, int64_t time_ns)
+{
+    char full[TIME_TEXT_BYTES];
+    const int64_t wall_ns = seen->now->wall_ns;
+    time_format(time_ns < 0 || time_ns > TIME_NS_MAX ? 0 : time_ns, full);
+    if (wall_ns - time_ns < DAY_S * NS_PER_SECOND) {
+        append(text, size, "%.8s UTC", full + 11);
+    } else {
+        append(text, size, "%.10s %.5s UTC", full, full + 11);
+    }
+}
+
+static uint64_t megabytes(uint64_t bytes)
+{
+    return bytes >> 20;
+}
+
+/* ---- what is measured ----------------------------------------------------------------------
+ * Each gives a number on the scale of its row's thresholds, and the sentence for it. */
+
+static int64_t payments_stopped(const struct seen *seen, const struct cluster_node *node,
+                                char *text)
+{
+    (void)node;
+    append(text, PROBLEM_TEXT_BYTES, "%s", seen->status->summary);
+    return seen->status->payments_accepted ? 0 : 1;
+}
+
+static int64_t no_spare(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)node;
+    const struct cluster_status *status = seen->status;
+    append(text, PROBLEM_TEXT_BYTES, "%s", status->summary);
+    return status->payments_accepted && status->members > 1 && status->spare == 0 ? 1 : 0;
+}
+
+static int64_t node_silent(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    append(text, PROBLEM_TEXT_BYTES, "node %u has not been heard since ", node->id);
+    moment_append(text, PROBLEM_TEXT_BYTES, seen, seen->now->wall_ns - (int64_t)node->silent_ns);
+    return node->reachable ? 0 : (int64_t)node->silent_ns / NS_PER_SECOND;
+}
+
+static int64_t node_behind(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    append(text, PROBLEM_TEXT_BYTES, "node %u is %u s behind the leader", node->id, node->behind_s);
+    return node->behind_s;
+}
+
+/* The reserve, in thousandths of what is free. */
+static int64_t disk_low(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    const uint64_t free = node->counters[METRIC_DISK_FREE];
+    const uint64_t reserve = seen->now->disk_reserve_bytes;
+    if (node->counters[METRIC_LEDGER_MAP_BYTES] == 0 || free / 1000 >= reserve) {
+        return 0; /* not told yet, or plenty */
+    }
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u has %" PRIu64 " MB of disk left: below %" PRIu64 " it does not lead", node->id,
+           megabytes(free), megabytes(reserve));
+    return free == 0 ? 1000 : (int64_t)(reserve / (free / 1000 + 1));
+}
+
+static int64_t percent(uint64_t part, uint64_t whole)
+{
+    return whole < 100 ? 0 : (int64_t)(part / (whole / 100));
+}
+
+static int64_t map_low(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    const int64_t used =
+        percent(node->counters[METRIC_LEDGER_BYTES], node->counters[METRIC_LEDGER_MAP_BYTES]);
+    append(text, PROBLEM_TEXT_BYTES, "node %u's ledger fills %" PRId64 " %% of map_mb", node->id,
+           used);
+    return used;
+}
+
+static int64_t memory_high(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    const int64_t used =
+        percent(metrics_memory_bytes(node->counters), node->counters[METRIC_MEMORY_LIMIT]);
+    append(text, PROBLEM_TEXT_BYTES, "node %u uses %" PRId64 " %% of the memory that it may have",
+           node->id, used);
+    return used;
+}
+
+static int64_t descriptors_low(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    const int64_t used = percent(node->counters[METRIC_OPEN_FDS], node->counters[METRIC_MAX_FDS]);
+    append(text, PROBLEM_TEXT_BYTES, "node %u uses %" PRId64 " %% of its open files", node->id,
+           used);
+    return used;
+}
+
+static int64_t clock_off(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    char span[SPAN_TEXT_BYTES];
+    (void)seen;
+    span_format(node->clock_offset_ns, span);
+    append(text, PROBLEM_TEXT_BYTES, "node %u's clock is %s %s the ledger's", node->id, span,
+           node->clock_offset_ns > 0 ? "ahead of" : "behind");
+    return llabs(node->clock_offset_ns / NS_PER_MS);
+}
+
+/* Seconds since the end, which is mostly to come. */
+static int64_t certificate_ends(const struct seen *seen, const struct cluster_node *node,
+                                char *text)
+{
+    const int64_t own_s = (int64_t)node->counters[METRIC_CERTIFICATE_END_NODE];
+    const int64_t ca_s = (int64_t)node->counters[METRIC_CERTIFICATE_END_CA];
+    const bool is_ca = ca_s != 0 && ca_s < own_s;
+    const int64_t past_s = seen->now->wall_ns / NS_PER_SECOND - (is_ca ? ca_s : own_s);
+    if (own_s == 0) {
+        return -NEVER;
+    }
+    char span[SPAN_TEXT_BYTES];
+    span_format(llabs(past_s) * NS_PER_SECOND, span);
+    append(text, PROBLEM_TEXT_BYTES, "node %u's %scertificate %s %s%s", node->id,
+           is_ca ? "CA's " : "", past_s < 0 ? "ends in" : "ended", span, past_s < 0 ? "" : " ago");
+    return past_s;
+}
+
+/* Of nodes at the same seq the fewer are wrong; of two, nobody knows which. */
+static int64_t digest_differs(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    uint32_t same = 0;
+    uint32_t other = 0;
+    for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
+        const struct cluster_node *one = &seen->status->nodes[i];
+        if (one->reachable && one->seq == node->seq) {
+            same += digest_equal(&one->digest, &node->digest) ? 1 : 0;
+            other += digest_equal(&one->digest, &node->digest) ? 0 : 1;
+        }
+    }
+    append(text, PROBLEM_TEXT_BYTES, "node %u's ledger differs from the others' at the same seq",
+           node->id);
+    return other > 0 && other >= same ? 1 : 0;
+}
+
+static int64_t runs_twice(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u runs in two places with one identity: stop the one whose data is the copy",
+           node->id);
+    return node->runs_twice ? 1 : 0;
+}
+
+static int64_t not_closed(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)node;
+    append(text, PROBLEM_TEXT_BYTES,
+           "there are users, but who has no key may do everything: payledger access close");
+    return seen->now->has_users && !seen->status->closed ? 1 : 0;
+}
+
+/* ---- the table ----------------------------------------------------------------------------- */
+
+#define HELP "docs/operations.md#"
+
+enum about { ABOUT_CLUSTER, ABOUT_HEARD, ABOUT_ANY }; /* nodes that are heard, or any */
+
+static const struct problem_row {
+    const char *code;
+    const char *help;
+    enum about about;
+    uint32_t wait_ms; /* before it begins */
+    int64_t notice, error;
+    int64_t (*measure)(const struct seen *seen, const struct cluster_node *node, char *text);
+} rows[PROBLEM_KINDS] = {
+    {"payments_stopped", HELP "when-something-is-lost", ABOUT_CLUSTER, PROBLEM_BEGIN_MS, NEVER, 1,
+     payments_stopped},
+    {"no_spare", HELP "when-something-is-lost", ABOUT_CLUSTER, PROBLEM_BEGIN_MS, NEVER, 1,
+     no_spare},
+    {"node_silent", HELP "problems", ABOUT_ANY, PROBLEM_BEGIN_MS, 10, NEVER, node_silent},
+    {"node_behind", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 5, 60, node_behind},
+    {"disk_low", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 1000 / 4, 1000 * 10 / 12,
+     disk_low},
+    {"map_low", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, map_low},
+    {"memory_high", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, memory_high},
+    {"descriptors_low", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, descriptors_low},
+    {"clock_off", HELP "clocks", ABOUT_HEARD, PROBLEM_BEGIN_MS, CLOCK_OFF_MS, CLOCK_OFF_ERROR_MS,
+     clock_off},
+    {"certificate_ends", HELP "certificates", ABOUT_HEARD, PROBLEM_BEGIN_MS,
+     -CERTIFICATE_WARN_DAYS *DAY_S, -CERTIFICATE_ERROR_DAYS *DAY_S, certificate_ends},
+    {"digest_differs", HELP "problems", ABOUT_HEARD, 0, NEVER, 1, digest_differs},
+    {"runs_twice", HELP "problems", ABOUT_HEARD, 0, NEVER, 1, runs_twice},
+    {"not_closed", HELP "problems", ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
+};
+
+/* ---- the sentence -------------------------------------------------------------------------- */
+
+static const struct cluster_node *leader_of(const struct cluster_status *status)
+{
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        if (status->leader != 0 && status->nodes[i].id == status->leader) {
+            return &status->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+static bool is_up(const struct cluster_node *node)
+{
+    return node->reachable && node->takes_part;
+}
+
+bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes)
+{
+    return room_bytes < map_bytes / 8 && room_bytes < MAP_RESERVE_BYTES;
+}
+
+/* As a leader it would refuse payments. */
+static bool lacks_room(const struct problems_now *now, const struct cluster_node *node)
+{
+    const uint64_t map = node->counters[METRIC_LEDGER_MAP_BYTES]; /* 0: not told yet */
+    return map != 0 && (node->counters[METRIC_DISK_FREE] < now->disk_reserve_bytes ||
+                        problems_map_is_short(map, map - node->counters[METRIC_LEDGER_BYTES]));
+}
+
+static uint32_t voters_unheard(const struct cluster_status *status)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        count += status->nodes[i].votes && !status->nodes[i].reachable ? 1 : 0;
+    }
+    return count;
+}
+
+/* A node in a new life has left its vote behind. */
+static uint32_t voters_left(const struct cluster_status *status)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        count += status->nodes[i].votes ? 1 : 0;
+    }
+    return count;
+}
+
+static void stopped_write(const struct seen *seen, char *text)
+{
+    const struct cluster_status *status = seen->status;
+    const struct cluster_node *leader = leader_of(status);
+    const uint32_t needed = status->members / 2 + 1;
+    append(text, SUMMARY_BYTES, "Payments have stopped. ");
+    if (status->up < needed) {
+        append(text, SUMMARY_BYTES, "%u of %u nodes %s up, %u are needed.", status->up,
+               status->members, status->up == 1 ? "is" : "are", needed);
+        if (voters_left(status) < needed) {
+            append(
+                text, SUMMARY_BYTES,
+                " Too many lost their disks: put one back, or payledgerd restore --accept-loss.");
+        } else if (voters_unheard(status) >= needed) {
+            append(text, SUMMARY_BYTES, " Or node %u is cut off, and the others go on: ask them.",
+                   status->node);
+        }
+    } else if (leader == NULL || !leader->reachable || !leader->refuses) {
+        append(text, SUMMARY_BYTES, "The nodes are choosing one that leads.");
+    } else {
+        const bool disk = leader->counters[METRIC_DISK_FREE] < seen->now->disk_reserve_bytes;
+        append(text, SUMMARY_BYTES, "Node %u leads and %s.", leader->id,
+               disk ? "is short of disk space" : "its ledger is near map_mb");
+    }
+}
+
+static void missing_write(const struct seen *seen, char *text)
+{
+    for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
+        const struct cluster_node *node = &seen->status->nodes[i];
+        if (!node->votes) {
+            if (node->reachable) {
+                append(text, SUMMARY_BYTES, " Node %u has no vote yet.", node->id);
+            }
+            continue;
+        }
+        if (!node->reachable) {
+            append(text, SUMMARY_BYTES, " Node %u has not been heard since ", node->id);
+            moment_append(text, SUMMARY_BYTES, seen, seen->now->wall_ns - (int64_t)node->silent_ns);
+            append(text, SUMMARY_BYTES, ".");
+        } else if (!node->takes_part) {
+            append(text, SUMMARY_BYTES, " Node %u is up and takes no part yet.", node->id);
+        } else if (lacks_room(seen->now, node)) {
+            append(text, SUMMARY_BYTES, " Node %u has no room to lead.", node->id);
+        }
+    }
+}
+
+static void summary_write(const struct seen *seen, char *text)
+{
+    static const char *const counts[] = {"", "one node", "two nodes", "three nodes"};
+    const struct cluster_status *status = seen->status;
+    assert(status->spare < ARRAY_COUNT(counts));
+    text[0] = '\0';
+    if (!status->payments_accepted) {
+        stopped_write(seen, text);
+    } else if (status->members == 1) {
+        append(text, SUMMARY_BYTES, "Payments run on one node. If it fails they stop.");
+    } else if (status->spare == 0) {
+        append(text, SUMMARY_BYTES, "One more failure and payments stop.");
+        missing_write(seen, text);
+    } else {
+        append(text, SUMMARY_BYTES, "Payments run; any %s may fail.", counts[status->spare]);
+    }
+}
+
+static void nodes_count_up(struct problems *problems, const struct problems_now *now,
+                           struct cluster_status *status)
+{
+    const struct cluster_node *leader = leader_of(status);
+    status->wall_ns = now->wall_ns;
+    const uint32_t left = voters_left(status);
+    status->members = now->voters > left ? now->voters : left;
+    status->up = 0;
+    uint32_t may_lead = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        struct cluster_node *node = &status->nodes[i];
+        status->up += node->votes && is_up(node) ? 1 : 0;
+        may_lead += node->votes && is_up(node) && !lacks_room(now, node) ? 1 : 0;
+        /* Who waits for his vote begins with nothing, and nobody counts on him. */
+        if (leader == NULL || !leader->reachable || node->index >= leader->index || !node->votes) {
+            problems->even_ns[i] = now->now_ns;
+            continue;
+        }
+        /* After a pause a single payment is a long time after the one before. */
+        const int64_t log_s = (int64_t)leader->counters[METRIC_LEDGER_TIME] -
+                              (int64_t)node->counters[METRIC_LEDGER_TIME];
+        const int64_t own_s = (int64_t)(now->now_ns - problems->even_ns[i]) / NS_PER_SECOND;
+        const int64_t behind_s = log_s < own_s ? log_s : own_s;
+        node->behind_s = behind_s > 0 ? (uint32_t)behind_s : 0;
+    }
+    const uint32_t majority = status->members / 2 + 1;
+    status->spare = status->up > majority ? status->up - majority : 0;
+    if (status->spare >= may_lead) { /* one of these must be left */
+        status->spare = may_lead > 0 ? may_lead - 1 : 0;
+    }
+}
+
+/* ---- beginning and ending ------------------------------------------------------------------ */
+
+static void tell(const struct problem_row *row, const struct problem_state *state)
+{
+    if (state->told == SEVERITY_ERROR) {
+        log_error(PART, "%s: %s", row->code, state->text);
+    } else if (state->told == SEVERITY_NOTICE) {
+        log_warn(PART, "%s: %s", row->code, state->text);
+    } else if (state->node != 0) {
+        log_info(PART, "%s: over, of node %u", row->code, state->node);
+    } else {
+        log_info(PART, "%s: over", row->code);
+    }
+}
+
+static void judge(const struct seen *seen, const struct problem_row *row,
+                  const struct cluster_node *node, struct problem_state *state)
+{
+    const struct problems_now *now = seen->now;
+    const uint32_t id = node == NULL ? 0 : node->id;
+    char text[PROBLEM_TEXT_BYTES] = "";
+    if (state->node != id) {
+        *state = (struct problem_state){.node = id};
+    }
+    const bool applies = row->about != ABOUT_HEARD || node->reachable;
+    const int64_t value = applies ? row->measure(seen, node, text) : -NEVER;
+    state->judged = value >= row->error    ? SEVERITY_ERROR
+                    : value >= row->notice ? SEVERITY_NOTICE
+                                           : SEVERITY_NONE;
+    if (state->judged != SEVERITY_NONE) {
+        memcpy(state->text, text, sizeof text);
+        state->gone_ns = now->wall_ns;
+    }
+    const bool rises = state->judged > state->told;
+    if (state->judged == state->told || rises != state->rises) {
+        state->rises = rises;
+        state->differ_ns = now->now_ns;
+    }
+    if (rises && state->told == SEVERITY_NONE && state->differ_ns == now->now_ns) {
+        state->since_ns = now->wall_ns;
+    }
+    const uint64_t wait_ms = rises ? row->wait_ms : PROBLEM_END_MS;
+    if (state->judged != state->told &&
+        now->now_ns - state->differ_ns >= wait_ms * (uint64_t)NS_PER_MS) {
+        state->told = state->judged;
+        tell(row, state);
+    }
+}
+
+static void judge_all(struct problems *problems, const struct seen *seen)
+{
+    for (uint32_t kind = 0; kind < PROBLEM_KINDS; kind++) {
+        struct problem_state *states = problems->states[kind];
+        if (rows[kind].about == ABOUT_CLUSTER) {
+            judge(seen, &rows[kind], NULL, &states[0]);
+            continue;
+        }
+        for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
+            judge(seen, &rows[kind], &seen->status->nodes[i], &states[i]);
+        }
+    }
+}
+
+static void show(const struct problems *problems, const struct seen *seen, enum severity severity,
+                 struct cluster_status *status)
+{
+    for (uint32_t kind = 0; kind < PROBLEM_KINDS; kind++) {
+        const uint32_t count = rows[kind].about == ABOUT_CLUSTER ? 1 : status->nodes_count;
+        for (uint32_t i = 0; i < count; i++) {
+            const struct problem_state *state = &problems->states[kind][i];
+            if (state->told != severity) {
+                continue;
+            }
+            assert(status->problems_count < PROBLEMS_MAX);
+            struct cluster_problem *problem = &status->problems[status->problems_count++];
+            *problem = (struct cluster_problem){.code = rows[kind].code,
+                                                .help = rows[kind].help,
+                                                .node = state->node,
+                                                .is_error = severity == SEVERITY_ERROR,
+                                                .is_over = state->judged == SEVERITY_NONE,
+                                                .since_ns = state->since_ns};
+            if (problem->is_over) {
+                append(problem->text, PROBLEM_TEXT_BYTES, "gone since ");
+                moment_append(problem->text, PROBLEM_TEXT_BYTES, seen, state->gone_ns);
+                append(problem->text, PROBLEM_TEXT_BYTES, ": ");
+            }
+            append(problem->text, PROBLEM_TEXT_BYTES, "%s", state->text);
+        }
+    }
+}
+
+void problems_look(struct problems *problems, const struct problems_now *now,
+                   struct cluster_status *status)
+{
+    const struct seen seen = {.now = now, .status = status};
+    if (problems->begun_ns == 0) {
+        problems->begun_ns = now->now_ns;
+        problems->look_at_ns = now->now_ns + (uint64_t)PROBLEM_START_MS * NS_PER_MS;
+    }
+    nodes_count_up(problems, now, status);
+    recent_errors_look(&problems->errors, now->now_ns, status);
+    summary_write(&seen, status->summary);
+    if (now->now_ns >= problems->look_at_ns) {
+        problems->look_at_ns = now->now_ns + (uint64_t)PROBLEM_PERIOD_MS * NS_PER_MS;
+        judge_all(problems, &seen);
+    }
+    status->problems_count = 0;
+    show(problems, &seen, SEVERITY_ERROR, status);
+    show(problems, &seen, SEVERITY_NOTICE, status);
+}
+
+/* ---- metrics ------------------------------------------------------------------------------- */
+
+static enum severity severity_of(const struct cluster_status *status, const char *code,
+                                 uint32_t node)
+{
+    for (uint32_t i = 0; i < status->problems_count; i++) {
+        const struct cluster_problem *problem = &status->problems[i];
+        if (problem->node == node && strcmp(problem->code, code) == 0) {
+            return problem->is_error ? SEVERITY_ERROR : SEVERITY_NOTICE;
+        }
+    }
+    return SEVERITY_NONE;
+}
+
+void problems_render(const struct cluster_status *status, struct buffer *out)
+{
+    write_format(out, "# HELP payledger_problem 0: not there, 1: a notice, 2: an error; about a "
+                      "node, or 0\n# TYPE payledger_problem gauge\n");
+    for (uint32_t kind = 0; kind < PROBLEM_KINDS; kind++) {
+        const char *code = rows[kind].code;
+        const bool one = rows[kind].about == ABOUT_CLUSTER;
+        for (uint32_t i = 0; i < (one ? 1 : status->nodes_count); i++) {
+            const uint32_t node = one ? 0 : status->nodes[i].id;
+            write_format(out, "payledger_problem{code=\"%s\",about=\"%u\"} %d\n", code, node,
+                         (int)severity_of(status, code, node));
+        }
+    }
+}

@@ -1,0 +1,64 @@
+/*
+ * What is wrong with the cluster, or soon will be: page, command line, log and alarms say the same.
+ * Every node judges itself and what it hears, each second. A problem begins when it has been there
+ * for PROBLEM_BEGIN_MS, and ends when it has been gone for PROBLEM_END_MS; both are in the log.
+ */
+#ifndef NODE_PROBLEMS_H
+#define NODE_PROBLEMS_H
+
+#include "gateway/gateway.h"
+#include "node/policy/recent_errors.h"
+
+enum {
+    PROBLEM_KINDS = 13, /* rows of the table in problems.c */
+    PROBLEM_PERIOD_MS = 1000,
+    PROBLEM_BEGIN_MS = 2000,
+    PROBLEM_END_MS = 10000,
+    PROBLEM_START_MS = 5000 /* a node that has just started has not heard all there is */
+};
+
+static_assert(PROBLEM_KINDS * NODES_MAX <= PROBLEMS_MAX, "each problem can be shown");
+
+enum severity { SEVERITY_NONE, SEVERITY_NOTICE, SEVERITY_ERROR };
+
+struct problem_state {
+    uint32_t node;        /* whom it is about; 0: the cluster */
+    enum severity told;   /* as the log was told */
+    enum severity judged; /* at the last look */
+    bool rises;           /* judged is above told; */
+    uint64_t differ_ns;   /* monotonic: since when they differ that way */
+    int64_t since_ns;     /* when it began, by the wall clock, */
+    int64_t gone_ns;      /* and when it was last there */
+    char text[PROBLEM_TEXT_BYTES];
+};
+
+struct problems {
+    uint64_t begun_ns; /* monotonic: the first look; 0: none yet */
+    uint64_t look_at_ns;
+    uint64_t even_ns[NODES_MAX]; /* when each node last had all that the leader has */
+    struct problem_state states[PROBLEM_KINDS][NODES_MAX];
+    struct recent_errors errors;
+};
+
+struct problems_now {
+    uint32_t voters; /* as raft counts them: lives that their nodes have left, too */
+    uint64_t now_ns; /* monotonic */
+    int64_t wall_ns;
+    uint64_t disk_reserve_bytes;
+    bool has_users;
+};
+
+/*
+ * Reads what the status says of the nodes, and fills the rest: who is up, how many may fail, the
+ * summary, the last minute's errors, and the problems, errors first.
+ */
+void problems_look(struct problems *problems, const struct problems_now *now,
+                   struct cluster_status *status);
+
+/* The map is as full as it may be before what is in the log could no longer be applied. */
+bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes);
+
+/* payledger_problem for each code and node, as Prometheus text. */
+void problems_render(const struct cluster_status *status, struct buffer *out);
+
+#endif

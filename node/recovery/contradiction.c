@@ -1,0 +1,198 @@
+/*
+ * A scrub found rows that contradict each other, though each is whole. This node's disk gave an old
+ * page in place of a new one; or the program has a rule that what it wrote does not keep, and then
+ * all nodes find the same. The file can not tell, the peers can: they look at their own.
+ *
+ * Where a majority finds it as well, it is the program's: the nodes go on, and say so loudly. Were
+ * each to give up its ledger, all would end, one after the other, and no copy would be better.
+ * Where a peer's rows are fine, this ledger is damaged. While nobody can say, the node goes on
+ * asking; one that found it at its start takes no part meanwhile.
+ */
+#include "node/state/internal.h"
+
+#include "base/system/log.h"
+#include "node/datadir/fault.h"
+
+#include <string.h>
+
+static const char *const PART = "contradiction";
+
+enum {
+    ASK_MS = 500,        /* then those are asked again that have said nothing, or could not tell */
+    PEER_REST_MS = 1000, /* a peer that asks more often gets no answer */
+    ROUNDS_FINE = 4,     /* one peer's rows are fine, and the others are not heard */
+    ROUNDS_UNCLEAR = 20, /* all are heard, and none can tell: there are too many rows */
+    ROUNDS_LOG = 20      /* between two lines of the log */
+};
+
+/* ---- this node's finding ------------------------------------------------------------------- */
+
+bool contradiction_doubted(void *data, const struct scrub_finding *finding)
+{
+    struct node *node = data;
+    struct contradiction *contradiction = &node->contradiction;
+    if (scrub_is_known(&contradiction->known, finding->what)) {
+        return false;
+    }
+    if (atomic_load(&contradiction->state) == CONTRADICTION_NONE) {
+        contradiction->finding = *finding;
+        atomic_store(&contradiction->state, CONTRADICTION_NEW);
+    }
+    return true;
+}
+
+void contradiction_hold(struct node *node, const struct scrub_finding *finding)
+{
+    (void)contradiction_doubted(node, finding);
+    node->contradiction.holds = true;
+    atomic_store(&node->admission.doubted, true);
+}
+
+static void ask(struct node *node, uint64_t now_ns)
+{
+    struct contradiction *contradiction = &node->contradiction;
+    contradiction->rounds++;
+    contradiction->deadline_ns = now_ns + (uint64_t)ASK_MS * 1000000;
+    const struct link_item item = {.kind = LINK_FINDING_ASK,
+                                   .ticket = contradiction->ticket,
+                                   .finding = contradiction->finding};
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const uint32_t voice = (uint32_t)1 << i;
+        if (contradiction->verdicts[i] == SCRUB_UNCLEAR) {
+            contradiction->answered &= ~voice; /* it may have been behind */
+        }
+        if ((contradiction->answered & voice) == 0) {
+            peer_item(node, node->peers[i].id, &item);
+        }
+    }
+}
+
+/* All nodes have it. */
+static void pass_over(struct node *node, uint32_t same)
+{
+    struct contradiction *contradiction = &node->contradiction;
+    struct scrub_known *known = &contradiction->known;
+    const uint32_t count = atomic_load(&known->count);
+    log_error(PART,
+              "%s: %u of %u nodes find the same, so that it is a mistake in this program, and no "
+              "disk's fault. Payments go on. Please report it",
+              ledger_damage(node->ledger), same, node_voters(node));
+    ledger_damage_forget(node->ledger);
+    if (count < SCRUB_KNOWN_MAX) {
+        memcpy(known->what[count], contradiction->finding.what, SCRUB_WHAT_BYTES);
+        atomic_store(&known->count, count + 1);
+    }
+    metric_set(&node->metrics, METRIC_CONTRADICTIONS, atomic_load(&known->count));
+    atomic_store(&contradiction->state, CONTRADICTION_NONE);
+    if (contradiction->holds) {
+        contradiction->holds = false;
+        atomic_store(&node->admission.doubted, false);
+        node_pause_peers(node);
+    }
+}
+
+static void decide(struct node *node)
+{
+    const struct contradiction *contradiction = &node->contradiction;
+    const bool all = (uint32_t)__builtin_popcount(contradiction->answered) == node->peers_count;
+    uint32_t same = 1;
+    uint32_t fine = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const bool heard = (contradiction->answered >> i & 1) != 0;
+        same += heard && contradiction->verdicts[i] == SCRUB_SAME;
+        fine += heard && contradiction->verdicts[i] == SCRUB_FINE;
+    }
+    if (same >= node_voters(node) / 2 + 1) {
+        pass_over(node, same);
+        return;
+    }
+    const uint32_t rounds_max = fine > 0 ? ROUNDS_FINE : ROUNDS_UNCLEAR;
+    if ((all && fine > 0) || ((all || fine > 0) && contradiction->rounds >= rounds_max)) {
+        node_damaged(node, ledger_damage(node->ledger));
+    }
+}
+
+void contradiction_tick(struct node *node, uint64_t now_ns)
+{
+    struct contradiction *contradiction = &node->contradiction;
+    const int state = atomic_load(&contradiction->state);
+    if (state == CONTRADICTION_NEW) {
+        contradiction->ticket++;
+        contradiction->rounds = 0;
+        contradiction->answered = 0;
+        atomic_store(&contradiction->state, CONTRADICTION_ASKED);
+        ask(node, now_ns);
+        return;
+    }
+    if (state != CONTRADICTION_ASKED || now_ns < contradiction->deadline_ns) {
+        return;
+    }
+    decide(node);
+    if (atomic_load(&contradiction->state) == CONTRADICTION_ASKED) {
+        if (contradiction->rounds % ROUNDS_LOG == 1) {
+            log_error(PART, "%s: is it this disk's fault? The other nodes are asked%s",
+                      ledger_damage(node->ledger),
+                      contradiction->holds ? ": this node takes no part before" : "");
+        }
+        ask(node, now_ns);
+    }
+}
+
+void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_item *item)
+{
+    struct contradiction *contradiction = &node->contradiction;
+    const struct peer_state *state = node_peer(node, peer);
+    assert(state != NULL);
+    if (atomic_load(&contradiction->state) == CONTRADICTION_ASKED &&
+        item->ticket == contradiction->ticket) {
+        contradiction->answered |= (uint32_t)1 << (state - node->peers);
+        contradiction->verdicts[state - node->peers] = item->verdict;
+        decide(node);
+    }
+}
+
+/* ---- a peer's ------------------------------------------------------------------------------ */
+
+static void on_work(uv_work_t *work)
+{
+    struct finding_question *question = work->data;
+    fault_suspect(true);
+    question->verdict = scrub_again(question->node->ledger, &question->finding);
+    fault_suspect(false);
+}
+
+static void on_work_done(uv_work_t *work, int error)
+{
+    struct finding_question *question = work->data;
+    struct node *node = question->node;
+    question->node = NULL;
+    if (error == 0 && node->stop != STOP_CLOSE) {
+        const struct link_item item = {
+            .kind = LINK_FINDING_TELL, .ticket = question->ticket, .verdict = question->verdict};
+        peer_item(node, question->peer, &item);
+    }
+}
+
+/* One at a time for each peer, which asks again. */
+void contradiction_on_ask(struct node *node, uint32_t peer, const struct link_item *item)
+{
+    const struct peer_state *state = node_peer(node, peer);
+    assert(state != NULL);
+    struct finding_question *question = &node->questions[state - node->peers];
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    if (question->node != NULL ||
+        (question->taken_ns != 0 &&
+         now_ns - question->taken_ns < (uint64_t)PEER_REST_MS * 1000000)) {
+        return;
+    }
+    log_info(PART, "looking into this ledger for what node %u found in its own", peer);
+    *question = (struct finding_question){.work.data = question,
+                                          .node = node,
+                                          .taken_ns = now_ns,
+                                          .peer = peer,
+                                          .ticket = item->ticket,
+                                          .finding = item->finding};
+    if (uv_queue_work(&node->loop, &question->work, on_work, on_work_done) != 0) {
+        question->node = NULL;
+    }
+}

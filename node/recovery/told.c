@@ -1,0 +1,392 @@
+/*
+ * Has this node's disk gone back in time? A machine that was put back to a snapshot, or a disk that
+ * lied about a flush, does not know it. But its peers remember how far its log once reached: each
+ * node tells that to each other one. A node whose log ended before what its former processes told
+ * must not take part (docs/design.md, "A disk that forgot").
+ *
+ * Until all peers were heard, or for two election timeouts, raft hears none of them, and each one
+ * only after it has told: a node that has forgotten must not vote, nor acknowledge, before somebody
+ * can tell it so.
+ *
+ * One peer alone may be broken, or a thief: what it says ends no node's life. The node stays out
+ * while it is not clear: until a second one says the same, or follows the first as its leader.
+ * Where a peer is heard for RAFT_HEED_TIMEOUTS election timeouts that would know it, too, and says
+ * nothing of it, the node takes part.
+ *
+ * What peers told is kept in memory, but that their logs have begun is noted on disk. So a node
+ * that lost its data, and was formatted anew, is told so even where all others were restarted.
+ */
+#include "node/state/internal.h"
+
+#include "base/mutant.h"
+#include "base/system/log.h"
+
+static const char *const PART = "doubt";
+
+/* To what an old connection still had to say, and back, are two. */
+enum { RUNS_RETURNS = 4 };
+
+/* Where `format` or `restore` left the logs of this cluster. */
+static uint64_t first_index(const struct node *node)
+{
+    return identity_first_index(datadir_identity(node->dir));
+}
+
+static void farther(struct consensus_end *end, struct consensus_end other)
+{
+    if (consensus_end_before(end, &other)) {
+        *end = other;
+    }
+}
+
+bool told_takes_part(const struct node *node)
+{
+    return !node->unheard && !node->accused && !node->contradiction.holds;
+}
+
+void node_pause_peers(struct node *node)
+{
+    consensus_pause(node->consensus, node->peers_paused || !told_takes_part(node));
+}
+
+static void peers_noted_read(struct node *node)
+{
+    uint64_t raft_ids[NODES_MAX];
+    uint32_t count = 0;
+    const enum status status = datadir_peers_read(node->dir, raft_ids, &count);
+    if (status == STATUS_CORRUPT) {
+        log_error(PART, "the note peers is damaged: it is written anew once the peers are heard");
+        count = 0;
+    } else if (status != STATUS_OK) {
+        fail_stop(datadir_exit(status), PART, "the note peers: %s", status_text(status));
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct peer_state *peer = node_peer(node, consensus_number(raft_ids[i]));
+        if (peer != NULL) {
+            peer->log.raft_id = raft_ids[i];
+            peer->log.begun = true;
+            farther(&peer->log.before, (struct consensus_end){1, first_index(node) + 1});
+        }
+    }
+}
+
+/* Once for each peer. Not how far it says that it is: a thief of its key might have said so. */
+static void peer_note(struct node *node, struct peer_log *log)
+{
+    if (log->begun || log->present.index <= first_index(node)) {
+        return;
+    }
+    log->begun = true;
+    uint64_t raft_ids[NODES_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        if (node->peers[i].log.begun) {
+            raft_ids[count++] = node->peers[i].log.raft_id;
+        }
+    }
+    if (datadir_peers_write(node->dir, raft_ids, count) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "the note peers can not be written");
+    }
+}
+
+bool told_may_hear(void *data, uint32_t id)
+{
+    const struct peer_state *peer = node_peer(data, id);
+    return (peer != NULL && peer->log.judged) || MUTANT("votes-unheard");
+}
+
+void told_begin(struct node *node)
+{
+    membership_learn(node);
+    peers_noted_read(node);
+    node->loaded = consensus_stored_end(node->consensus);
+    node->unheard = node->peers_count > 0 && !MUTANT("votes-unheard");
+    node->unheard_ticks = 0;
+    node_pause_peers(node);
+}
+
+/*
+ * Where the disk of one node has forgotten, and another was away, the two could elect one of them.
+ * The one that knows better need not lead yet to prevent it, only to be heard. Who is gone binds
+ * nobody: the others must be able to go on.
+ */
+static void heed(struct node *node)
+{
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    struct consensus_end known = {0};
+    uint32_t who = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && consensus_end_before(&known, &peer->log.committed)) {
+            known = peer->log.committed;
+            who = peer->id;
+        }
+    }
+    consensus_heed_committed(node->consensus, who, known);
+}
+
+/* Where this process' log ends, as far as its own disk knows. */
+static struct consensus_end own_end(const struct node *node)
+{
+    /* Where raft did not wait for this peer, it may count what was acknowledged since. */
+    return node->unheard ? node->loaded : consensus_stored_end(node->consensus);
+}
+
+static void condemn(struct node *node, const struct consensus_end *told, uint32_t peer)
+{
+    log_error(
+        PART,
+        "the log ends at term=%llu index=%llu, but this node told node %u of term=%llu "
+        "index=%llu: its disk was put back to an older moment, formatted anew, or lost what it "
+        "had flushed. It must not vote with it any more",
+        (unsigned long long)node->loaded.term, (unsigned long long)node->loaded.index, peer,
+        (unsigned long long)told->term, (unsigned long long)told->index);
+    doubt_raise(node);
+}
+
+/*
+ * Does another node follow it? A leader does not send again what this node once acknowledged: it
+ * would never catch up. Where the leader's key is stolen, the true leader takes the node in anew.
+ */
+static bool is_followed(const struct node *node, uint32_t leader, uint64_t now_ns)
+{
+    bool followed = false;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        followed = followed || (peer->id != leader && peer_reachable(peer, now_ns) &&
+                                peer->status.role == ROLE_FOLLOWER &&
+                                consensus_number(peer->status.leader) == leader);
+    }
+    return followed;
+}
+
+static void accusation_tell(const struct node *node, const struct peer_state *accuser)
+{
+    const struct consensus_end end = own_end(node);
+    if (end.index == first_index(node)) {
+        log_error(PART,
+                  "node %u says that this node's log once reached further than `format` or "
+                  "`restore` left it: this cluster has run before. This node stays out until that "
+                  "is clear. Do not restart it while node %u is down: payments may be lost "
+                  "(docs/recovery.md)",
+                  accuser->id, accuser->id);
+        return;
+    }
+    log_error(PART,
+              "node %u says that this node's log once reached term=%llu index=%llu; it ends at "
+              "term=%llu index=%llu. Nobody else says so yet: this node stays out until that is "
+              "clear. Do not restart it while node %u is down: payments may be lost",
+              accuser->id, (unsigned long long)accuser->log.accuses.term,
+              (unsigned long long)accuser->log.accuses.index, (unsigned long long)end.term,
+              (unsigned long long)end.index, accuser->id);
+}
+
+/* Ends this life where two say that its log was longer: it was at least as long as both say. */
+static void accusers_look(struct node *node)
+{
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    const struct peer_state *first = NULL;
+    const struct peer_state *second = NULL;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer->log.accuses.term == 0) {
+            continue;
+        }
+        if (first == NULL || consensus_end_before(&first->log.accuses, &peer->log.accuses)) {
+            second = first;
+            first = peer;
+        } else if (second == NULL ||
+                   consensus_end_before(&second->log.accuses, &peer->log.accuses)) {
+            second = peer;
+        }
+    }
+    if (second != NULL) {
+        condemn(node, &second->log.accuses, second->id);
+    }
+    if (first != NULL && is_followed(node, first->id, now_ns)) {
+        condemn(node, &first->log.accuses, first->id);
+    }
+    if (first != NULL && !node->accused) {
+        node->accused = true;
+        node->accused_ticks = 0;
+        node_pause_peers(node);
+        accusation_tell(node, first);
+    }
+}
+
+/*
+ * Only the time counts in which somebody is heard who would know it, too. Who was down, or started
+ * anew, when this node's log was longer says nothing against the accuser: with such a node a
+ * majority could elect a leader without acknowledged payments.
+ */
+static void accused_tick(struct node *node)
+{
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    uint32_t accuser = 0;
+    bool others = false;
+    accusers_look(node);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer->log.accuses.term != 0) {
+            accuser = peer->id;
+        } else {
+            others = others || (peer_reachable(peer, now_ns) && peer->log.attests);
+        }
+    }
+    node->accused_ticks += others ? 1 : 0;
+    if ((uint64_t)node->accused_ticks * TICK_MS <
+        (uint64_t)RAFT_HEED_TIMEOUTS * node->config->election_timeout_ms) {
+        return;
+    }
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        node->peers[i].log.accuses = (struct consensus_end){0};
+    }
+    node->accused = false;
+    node_pause_peers(node);
+    log_error(PART,
+              "nobody else says what node %u said of this node's log: going on. Look at that node; "
+              "does somebody else use its certificate?",
+              accuser);
+}
+
+/* The log that this process began with, against what the ones before it told. */
+static void judge(struct node *node, struct peer_state *peer, const struct consensus_end *told)
+{
+    peer->log.judged = true;
+    const struct consensus_end end = own_end(node);
+    struct consensus_end cut = {0};
+    if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
+        fail_stop(EXIT_DATA, PART, "the note log-cut is damaged");
+    }
+    peer->log.attests = !consensus_end_before(told, &node->loaded);
+    /* That a log has begun is noted without a term, and a restored one begins in a late term. */
+    const bool lacks =
+        end.index == first_index(node) ? end.index < told->index : consensus_end_before(&end, told);
+    if (lacks && consensus_end_before(&cut, told) && !MUTANT("old-life-kept")) {
+        peer->log.accuses = *told;
+        accusers_look(node);
+    }
+}
+
+/* Ticks are counted: a process that was stopped has heard nobody meanwhile. */
+void told_tick(struct node *node)
+{
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        struct peer_log *log = &node->peers[i].log;
+        farther(&log->present, consensus_acknowledged_end(node->consensus, log->raft_id));
+    }
+    heed(node);
+    if (node->accused) {
+        accused_tick(node);
+    }
+    if (!node->unheard) {
+        return;
+    }
+    bool all = true;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        all = all && (node->peers[i].log.judged || node->peers[i].is_guest);
+    }
+    node->unheard_ticks++;
+    if (all || node->unheard_ticks * TICK_MS >= 2 * node->config->election_timeout_ms) {
+        node->unheard = false;
+        node_pause_peers(node);
+    }
+}
+
+void told_send(struct node *node, const struct peer_state *peer)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    const struct link_item item = {
+        .kind = LINK_LOG,
+        .log = {.raft_id = datadir_identity(node->dir)->raft_id,
+                .run = node->run,
+                .end = consensus_stored_end(node->consensus),
+                .heard_run = peer->log.run,
+                .told = peer->log.before,
+                .committed = consensus_committed_end(node->consensus),
+                .members_index = members.settled ? members.index : 0,
+                .is_member = consensus_is_member(&members, peer->log.raft_id)}};
+    peer_item(node, peer->id, &item);
+}
+
+/* Two processes with one identity speak in turn; one that was started anew is not heard again. */
+static void runs_look(struct node *node, struct peer_state *peer, uint64_t run)
+{
+    struct peer_log *log = &peer->log;
+    if (run != log->run_before) {
+        log->returns = 0;
+        return;
+    }
+    log->returns++;
+    if (log->returns >= RUNS_RETURNS) {
+        log->twice_at_ns = clock_monotonic_ns(node->clock);
+    }
+}
+
+/* In another life a node has another log. An old disk may come back, and that one has the old one.
+ */
+static void life_look(struct node *node, struct peer_log *log, uint64_t raft_id)
+{
+    if (log->raft_id == raft_id) {
+        return;
+    }
+    struct consensus_end end = {0};
+    if (log->former.raft_id == raft_id) {
+        end = log->former.end;
+    }
+    farther(&log->before, log->present);
+    log->former.raft_id = log->raft_id;
+    log->former.end = log->before;
+    log->raft_id = raft_id;
+    log->life_at_ns = clock_monotonic_ns(node->clock);
+    log->before = end;
+    log->present = (struct consensus_end){0};
+    log->begun = false;
+}
+
+bool told_runs_twice(const struct peer_state *peer, uint64_t now_ns)
+{
+    return peer->log.twice_at_ns != 0 &&
+           now_ns - peer->log.twice_at_ns < (uint64_t)PEER_SILENT_MS * 1000000;
+}
+
+void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
+{
+    struct peer_state *peer = node_peer(node, id);
+    assert(peer != NULL);
+    if (consensus_number(told->raft_id) != id) {
+        return; /* no honest node says so */
+    }
+    struct peer_log *log = &peer->log;
+    life_look(node, log, told->raft_id);
+    if (told->run != log->run) {
+        runs_look(node, peer, told->run);
+        farther(&log->before, log->present);
+        log->run_before = log->run;
+        log->run = told->run;
+        log->present = (struct consensus_end){0};
+        node->gossip_at_ns = 0; /* it waits to hear how far it was */
+    }
+    farther(&log->present, told->end);
+    peer_note(node, log);
+    log->committed = told->committed;
+    /* Who has not heard this process speaks of another life, or of none. */
+    log->members_index = told->heard_run == node->run ? told->members_index : 0;
+    log->lists = told->is_member;
+    if (!log->judged && told->heard_run == node->run) {
+        judge(node, peer, &told->told);
+    }
+}
+
+void told_on_cut(void *data, const struct consensus_end *end)
+{
+    struct node *node = data;
+    struct consensus_end cut = {0};
+    if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
+        fail_stop(EXIT_DATA, PART, "the note log-cut is damaged");
+    }
+    if (consensus_end_before(&cut, end) && datadir_log_cut_write(node->dir, end) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "the note log-cut can not be written");
+    }
+}

@@ -1,0 +1,102 @@
+/*
+ * What nodes say to each other over the peer link: a message is a run of items (docs/format.md).
+ * Several are packed into one message, so that a burst of forwards costs one write.
+ *
+ * Nodes of different releases understand each other: kinds that a program does not know are passed
+ * over, and so is what stands at the end of an item behind all that it knows. What an older program
+ * leaves out there is not known: 0, or an empty text.
+ */
+#ifndef NODE_LINK_ITEM_H
+#define NODE_LINK_ITEM_H
+
+#include "consensus/consensus.h"
+#include "gateway/gateway.h"
+#include "ledger/scrub/scrub.h"
+#include "node/policy/log_clock.h"
+
+enum link_item_kind {
+    LINK_UNKNOWN = 0,    /* read only: an item of a later program, to be passed over */
+    LINK_REQUEST = 1,    /* to the leader: a request form with the sender's ticket */
+    LINK_ANSWER = 2,     /* back: what became of the ticket */
+    LINK_STATUS = 3,     /* the sender's state, every STATUS_PERIOD_MS */
+    LINK_DIGEST_ASK = 4, /* my digest at seq is this: what is yours? */
+    LINK_DIGEST_TELL = 5,
+    LINK_LOG = 6, /* after each status: how far the sender's log reaches, and the receiver's did */
+    LINK_FINDING_ASK = 7, /* my scrub found this: does it come out with you, too? */
+    LINK_FINDING_TELL = 8,
+    LINK_MEMBERS = 9 /* to the leader: somebody wants other members, or another leader */
+};
+
+/* What tells a disk that went back in time (node/recovery/told.c). */
+struct link_log {
+    uint64_t raft_id;               /* the sender's */
+    uint64_t run;                   /* the sender's process: random, not 0 */
+    struct consensus_end end;       /* of the sender's log on its disk */
+    uint64_t heard_run;             /* the receiver's process that the sender hears; 0: none yet */
+    struct consensus_end told;      /* the furthest end that the processes before that one told */
+    struct consensus_end committed; /* the last entry that the sender knows to be committed */
+    uint64_t members_index; /* raft index of the members that it goes by; 0: they may change */
+    bool is_member;         /* the receiver is one of them, in its life that the sender hears */
+};
+
+/* Disk and map of a node. */
+enum node_room {
+    ROOM_ENOUGH,
+    ROOM_SHORT,  /* it will not lead where another one can */
+    ROOM_REFUSES /* it leads, since nobody else can, and refuses payments */
+};
+
+struct link_status {
+    uint8_t role;     /* enum consensus_role */
+    bool copy_active; /* it is serving or has just served a copy of its state */
+    uint64_t leader;  /* its raft id; 0: none is known */
+    uint64_t term;
+    uint64_t seq;
+    uint64_t index;
+    int64_t wall_ns; /* the sender's clock when it was sent */
+    struct digest digest;
+    /* From here on groups may be missing. Where the sender is reached. */
+    struct text client_address;
+    struct text peer_address;
+    /* the ledger's clock as the sender knows it */
+    enum log_clock_state clock_state;
+    bool clock_allowed;       /* a person has just said that it may jump */
+    uint64_t clock_term;      /* of the leader that it comes from */
+    int64_t clock_ns;         /* what it showed when this was sent */
+    int64_t clock_refused_ns; /* by how much a refused clock is later; 0: none */
+    enum node_room room;
+    /* its program */
+    uint16_t level_oldest; /* the range of levels that it runs */
+    uint16_t level_known;
+    struct text version;
+    /* the first so many of base/system/metrics.h; the others are not known */
+    uint32_t counters_count;
+    uint64_t counters[METRIC_COUNT];
+};
+
+struct link_item {
+    enum link_item_kind kind;
+    uint64_t ticket;   /* REQUEST, ANSWER, FINDING_* */
+    struct text bytes; /* REQUEST: request form; ANSWER: outcome forms */
+    enum code code;    /* ANSWER */
+    uint32_t outcomes_count;
+    uint64_t seq;  /* ANSWER, DIGEST_* */
+    uint64_t term; /* ANSWER */
+    int64_t time_ns;
+    bool known; /* DIGEST_TELL: the digest at seq is still kept */
+    struct digest digest;
+    struct link_status status;
+    struct link_log log;
+    struct scrub_finding finding; /* FINDING_ASK */
+    enum scrub_verdict verdict;   /* FINDING_TELL */
+    struct members_wish members;  /* MEMBERS */
+};
+
+/* Appends an item. An answer that is no success has its code alone. */
+void link_item_write(struct buffer *out, const struct link_item *item);
+
+/* Reads the next item; texts are borrowed. STATUS_PROTOCOL on any damage. A code that this program
+ * does not know reads as CODE_UNKNOWN: whether the request was executed can not be told from it. */
+enum status MUST_CHECK link_item_read(struct reader *reader, struct link_item *item);
+
+#endif

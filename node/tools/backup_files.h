@@ -1,0 +1,53 @@
+/*
+ * A directory of backups: pieces of a ledger's archive (ledger/archive/archive.h), one a file,
+ * named after the seqs in it. A file is whole or absent, whatever happens.
+ */
+#ifndef NODE_BACKUP_FILES_H
+#define NODE_BACKUP_FILES_H
+
+#include "base/limits.h"
+#include "base/system/log.h"
+#include "ledger/archive/archive.h"
+
+enum {
+    BACKUP_ERROR_BYTES = 2 * PATH_BYTES_MAX + 512,
+    /* Behind the entry by which a piece is full. Its records say both balances of each leg: they
+     * may take some 30 times as much as the entry in raft's log. */
+    BACKUP_PIECE_BYTES_MAX = ARCHIVE_PIECE_BYTES + 64 * ENTRY_BYTES_MAX,
+    BACKUP_LIST_BYTES_MAX = 64 * 1024 * 1024 /* a file each minute for 8 years */
+};
+
+struct backup_files {
+    char path[PATH_BYTES_MAX + 1];
+    struct buffer list; /* struct backup_file, by seq */
+    uint32_t count;
+    struct buffer bytes; /* of the piece that was read last */
+    char error[BACKUP_ERROR_BYTES];
+};
+
+struct backup_file {
+    uint64_t first, last;
+};
+
+/* Lists what is there. EXIT_DISK. Every failure here leaves a sentence in files->error. Closes also
+ * after one. */
+enum exit_status backup_files_open(struct backup_files *files, const char *path);
+void backup_files_close(struct backup_files *files);
+
+/* The index of the first file that reaches this seq; files->count: none does. */
+uint32_t backup_files_find(const struct backup_files *files, uint64_t seq);
+
+/* The last seq of the file before this one, whose index may be files->count; 0: there is none. */
+uint64_t backup_files_before(const struct backup_files *files, uint32_t index);
+/* Does this file begin right behind that? EXIT_DATA: it does not. */
+enum exit_status backup_files_follows(struct backup_files *files, uint32_t index);
+
+/* Reads a file; the piece borrows from it until the next one. EXIT_DATA, EXIT_NEWER, EXIT_DISK. */
+enum exit_status backup_files_read(struct backup_files *files, uint32_t index,
+                                   struct archive_piece *piece);
+
+/* Writes one durably. EXIT_DISK. */
+enum exit_status backup_files_add(struct backup_files *files, const struct archive_piece *piece,
+                                  struct text bytes);
+
+#endif

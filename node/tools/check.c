@@ -1,0 +1,106 @@
+/*
+ * Opens a ledger that nobody writes, and lets the scrub and the records say whether it is whole.
+ */
+#include "node/tools/check.h"
+
+#include "ledger/archive/replay.h"
+#include "ledger/scrub/scrub.h"
+#include "node/datadir/datadir.h"
+#include "node/datadir/directory.h"
+#include "node/datadir/fault.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+static enum exit_status exit_of(enum status status)
+{
+    return status == STATUS_CORRUPT || status == STATUS_FOREIGN ? EXIT_DATA
+           : status == STATUS_NEWER                             ? EXIT_NEWER
+                                                                : EXIT_DISK;
+}
+
+static enum exit_status failed(enum status status, const char *path, const char *what, char *error,
+                               size_t error_size)
+{
+    (void)snprintf(error, error_size, "%s: %s", path, what);
+    return exit_of(status);
+}
+
+/* Makes the ledger anew in an empty directory, and compares. */
+static enum exit_status rebuild(const struct config *config, struct ledger *ledger,
+                                const char *path, char *error, size_t error_size)
+{
+    static struct metrics metrics;
+    const struct ledger_options options = {
+        .path = path, .map_bytes = config->map_bytes, .metrics = &metrics};
+    char what[512];
+    struct ledger *rebuilt = NULL;
+    if (ledger_open(&rebuilt, &options, what, sizeof(what)) != STATUS_OK) {
+        (void)snprintf(error, error_size, "%s", what);
+        return EXIT_DISK;
+    }
+    const enum status status = ledger_rebuild(ledger, rebuilt, what, sizeof(what));
+    ledger_close(rebuilt);
+    return status == STATUS_OK ? EXIT_DONE
+                               : failed(status, path, what[0] != '\0' ? what : status_text(status),
+                                        error, error_size);
+}
+
+static enum exit_status rebuild_beside(const struct config *config, struct ledger *ledger,
+                                       const char *data, char *error, size_t error_size)
+{
+    char path[PATH_BYTES_MAX + sizeof("/ledger.check")];
+    (void)snprintf(path, sizeof(path), "%s/ledger.check", data);
+    directory_remove_ledger(path); /* of a check that was killed */
+    if (!directory_make(path)) {
+        return failed(STATUS_IO, path, strerror(errno), error, error_size);
+    }
+    const enum exit_status result = rebuild(config, ledger, path, error, error_size);
+    directory_remove_ledger(path);
+    return result;
+}
+
+static enum exit_status ledger_check(const struct config *config, const struct datadir *dir,
+                                     bool full, struct position *position, char *error,
+                                     size_t error_size)
+{
+    static struct metrics metrics;
+    const char *path = datadir_ledger_path(dir);
+    const struct ledger_options options = {
+        .path = path, .map_bytes = config->map_bytes, .metrics = &metrics, .read_only = true};
+    char what[512];
+    struct ledger *ledger = NULL;
+    enum status status = ledger_open(&ledger, &options, what, sizeof(what));
+    if (status != STATUS_OK) {
+        (void)snprintf(error, error_size, "%s", what);
+        return exit_of(status);
+    }
+    enum exit_status result = EXIT_DONE;
+    status = scrub_all(ledger, position);
+    if (status == STATUS_CORRUPT) {
+        result = failed(status, path, ledger_damage(ledger), error, error_size);
+    } else if (status != STATUS_OK) {
+        result = failed(status, path, status_text(status), error, error_size);
+    } else if (full) {
+        result = rebuild_beside(config, ledger, datadir_path(dir), error, error_size);
+    }
+    ledger_close(ledger);
+    return result;
+}
+
+enum exit_status check_run(const struct config *config, bool full, struct position *position,
+                           char *error, size_t error_size)
+{
+    struct datadir *dir = NULL;
+    const enum status status = datadir_open(&dir, config, error, error_size);
+    if (status != STATUS_OK) {
+        return datadir_exit(status);
+    }
+    fault_watch();
+    fault_suspect(true);
+    const enum exit_status result = ledger_check(config, dir, full, position, error, error_size);
+    fault_suspect(false);
+    datadir_close(dir);
+    return result;
+}

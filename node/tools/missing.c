@@ -1,0 +1,134 @@
+/*
+ * payledgerd missing: opens an old ledger, compares it with the cluster, and says how much there is
+ * to bring back. missing_cluster.c finds where they part, missing_requests.c writes what is behind.
+ */
+#include "node/tools/missing.h"
+
+#include "base/check.h"
+#include "node/tools/missing_internal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { MISSING_ASK_MS = 10000 };
+
+static const char *const USAGE =
+    "usage: payledgerd missing --from DIR --node HOST:PORT [--ca FILE]\n"
+    "\n"
+    "Writes what the ledger in DIR has posted and the cluster has not, as requests, one a line.\n"
+    "DIR is a ledger.kept-SEQ, or the data directory of a node that does not run; nothing in it "
+    "is\n"
+    "changed. HOST:PORT is a client address of a running node; --ca: it speaks TLS. A closed\n"
+    "cluster wants a key that sees all accounts in PAYLEDGER_KEY.\n"
+    "Look at the requests, then send them: payledger call --file FILE\n";
+
+static enum exit_status missing_write(struct missing *missing)
+{
+    const uint64_t last = ledger_written(missing->ledger).seq;
+    uint64_t common = 0;
+    uint64_t written = 0;
+    if (!missing_common(missing, last, &common)) {
+        return EXIT_AGAIN;
+    }
+    if (common == 0 && last > 0) {
+        (void)fprintf(stderr,
+                      "payledgerd: %s and the cluster at %s:%u have no record in common: it is "
+                      "another cluster's\n",
+                      missing->from, missing->host, missing->ask.port);
+        return EXIT_DATA;
+    }
+    enum exit_status status = missing_currencies(missing, common, last);
+    if (status != EXIT_DONE) {
+        return status;
+    }
+    status = missing_requests(missing, common, last, &written);
+    if (fflush(stdout) != 0 || ferror(stdout)) {
+        (void)fprintf(stderr, "payledgerd: standard output can not be written\n");
+        return EXIT_DISK;
+    }
+    (void)fprintf(stderr,
+                  "payledgerd: up to seq %llu the cluster has the same; behind it %s goes up to "
+                  "%llu: %llu requests\n",
+                  (unsigned long long)common, missing->from, (unsigned long long)last,
+                  (unsigned long long)written);
+    return status;
+}
+
+static bool words_read(struct missing *missing, int count, char **words)
+{
+    const char *from = NULL;
+    const char *node = NULL;
+    for (int i = 0; i + 1 < count; i += 2) {
+        if (strcmp(words[i], "--from") == 0) {
+            from = words[i + 1];
+        } else if (strcmp(words[i], "--node") == 0) {
+            node = words[i + 1];
+        } else if (strcmp(words[i], "--ca") == 0) {
+            missing->ask.ca_path = words[i + 1];
+            missing->ask.tls = true;
+        } else {
+            return false;
+        }
+    }
+    if (count % 2 != 0 || from == NULL || strlen(from) > PATH_BYTES_MAX || node == NULL ||
+        !address_parse(text_of(node), missing->host, &missing->ask.port)) {
+        return false;
+    }
+    /* A whole data directory has the ledger in a folder of its own. */
+    (void)snprintf(missing->from, sizeof(missing->from), "%s/ledger/data.mdb", from);
+    const bool is_data = access(missing->from, F_OK) == 0;
+    (void)snprintf(missing->from, sizeof(missing->from), "%s%s", from, is_data ? "/ledger" : "");
+    return true;
+}
+
+static enum exit_status missing_open(struct missing *missing)
+{
+    static struct metrics metrics;
+    char error[512];
+    char file[MISSING_PATH_BYTES + 16];
+    (void)snprintf(file, sizeof(file), "%s/data.mdb", missing->from);
+    if (access(file, R_OK) != 0) {
+        (void)fprintf(stderr, "payledgerd: there is no ledger in %s\n", missing->from);
+        return EXIT_DATA;
+    }
+    const struct ledger_options options = {.path = missing->from,
+                                           .map_bytes = MAP_RESERVE_BYTES, /* or what it has */
+                                           .metrics = &metrics,
+                                           .read_only = true};
+    const enum status status = ledger_open(&missing->ledger, &options, error, sizeof(error));
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s\n", error);
+        return status == STATUS_NEWER ? EXIT_NEWER : EXIT_DATA;
+    }
+    return message_reader_open(&missing->reader, MESSAGE_BYTES_MAX) == STATUS_OK ? EXIT_DONE
+                                                                                 : EXIT_DISK;
+}
+
+enum exit_status missing_run(int count, char **words)
+{
+    struct missing missing = {.ask = {.path = "/v1", .timeout_ms = MISSING_ASK_MS}};
+    missing.ask.key = getenv("PAYLEDGER_KEY");
+    if (!words_read(&missing, count, words)) {
+        (void)fprintf(stderr, "%s", USAGE);
+        return EXIT_USAGE;
+    }
+    missing.ask.host = missing.host;
+    buffer_init(&missing.request, MESSAGE_BYTES_MAX);
+    buffer_init(&missing.answer, MESSAGE_BYTES_MAX);
+    enum exit_status status = missing_open(&missing);
+    if (status == EXIT_DONE) {
+        status = missing_write(&missing);
+    }
+    if (missing.lacks_key) {
+        (void)fprintf(stderr, "payledgerd: this needs an administrator's key: export "
+                              "PAYLEDGER_KEY=$(cat ~/.config/payledger/key)\n");
+        status = EXIT_CONFIG;
+    }
+    message_reader_close(missing.reader);
+    ledger_close(missing.ledger);
+    buffer_deinit(&missing.request);
+    buffer_deinit(&missing.answer);
+    return status;
+}

@@ -1,0 +1,15 @@
+/*
+ * `payledgerd missing`: what a ledger folder has that the cluster lost, as requests. A ledger that
+ * was given up while it was ahead is kept for this (kept.c), and so may be the disk of a node that
+ * was thought dead.
+ */
+#ifndef NODE_MISSING_H
+#define NODE_MISSING_H
+
+#include "base/system/log.h"
+
+/* The words behind "payledgerd missing". Writes requests to standard output, all else to standard
+ * error. */
+enum exit_status missing_run(int count, char **words);
+
+#endif

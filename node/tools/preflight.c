@@ -1,0 +1,71 @@
+/* Decides whether certificates and data directory fit a configuration that was read without error.
+ */
+#include "node/tools/preflight.h"
+
+#include "base/system/clock.h"
+#include "node/config/credentials.h"
+#include "node/datadir/datadir.h"
+#include "node/datadir/directory.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The directory itself, or the nearest one above it that is there. False with errno. */
+static bool may_be_written(const char *data)
+{
+    char copy[PATH_BYTES_MAX];
+    (void)snprintf(copy, sizeof(copy), "%s", data);
+    char *path = copy;
+    while (access(path, F_OK) != 0 && errno == ENOENT && strlen(path) > 1) {
+        path = dirname(path);
+    }
+    return access(path, R_OK | W_OK | X_OK) == 0;
+}
+
+/* What it is, or what is wrong with it, as a sentence. */
+static bool data_fits(const struct config *config, char *text, size_t size)
+{
+    const char *data = config->data;
+    if (!may_be_written(data)) {
+        (void)snprintf(text, size, "%s: this user can not write there: %s", data, strerror(errno));
+        return false;
+    }
+    if (access(data, F_OK) != 0 || directory_empty(data) == STATUS_OK) {
+        (void)snprintf(text, size, "%s holds no node yet: format, join or restore comes first",
+                       data);
+        return true;
+    }
+    enum identity_place place = IDENTITY_UNKNOWN;
+    if (datadir_look(config, &place, text, size) != STATUS_OK) {
+        return false;
+    }
+    (void)snprintf(
+        text, size, "%s %s", data,
+        place == IDENTITY_COPIED ? "was copied or restored from files: start the node, and the "
+                                   "others take it in anew (docs/recovery.md)"
+        : place == IDENTITY_SAME
+            ? "is this node's"
+            : "is this node's, on a file system that does not tell a copy from the original");
+    return place != IDENTITY_COPIED;
+}
+
+enum exit_status preflight_run(const struct config *config)
+{
+    char text[DATADIR_ERROR_BYTES];
+    char end[TIME_TEXT_BYTES];
+    struct tls_ends ends = {0};
+    if (!credentials_check_strictly(config, &ends)) {
+        return EXIT_CONFIG;
+    }
+    if (!data_fits(config, text, sizeof(text))) {
+        (void)fprintf(stderr, "payledgerd: %s\n", text);
+        return EXIT_CONFIG;
+    }
+    time_format(ends.own_s < TIME_NS_MAX / 1000000000 ? ends.own_s * 1000000000 : TIME_NS_MAX, end);
+    (void)printf("%s is right for node %u of \"%s\"\n%s is good until %.10s\n%s\n", config->path,
+                 config_self(config)->id, config->cluster, config->tls_cert, end, text);
+    return EXIT_DONE;
+}

@@ -1,0 +1,12 @@
+/* `payledgerd test`: would this node start with these files? It may run meanwhile; nothing changes.
+ */
+#ifndef NODE_PREFLIGHT_H
+#define NODE_PREFLIGHT_H
+
+#include "base/system/log.h"
+#include "node/config/config.h"
+
+/* Prints what it found. EXIT_DONE, EXIT_CONFIG. */
+enum exit_status preflight_run(const struct config *config);
+
+#endif

@@ -1,0 +1,406 @@
+/* Makes a ledger from a backup: for a new cluster, or to prove that the backup is whole. */
+#include "base/check.h"
+#include "base/system/clock.h"
+#include "consensus/raft/offline.h"
+#include "gateway/methods/params.h"
+#include "ledger/archive/recall.h"
+#include "ledger/archive/replay.h"
+#include "node/datadir/convert.h"
+#include "node/datadir/datadir.h"
+#include "node/datadir/directory.h"
+#include "node/tools/backup.h"
+#include "node/tools/backup_files.h"
+#include "node/tools/survivor.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Addresses, not memory; a ledger takes a fifth more than its records. */
+#define CHECK_MAP_BYTES ((uint64_t)1 << 42)
+
+struct restore {
+    struct backup_files files;
+    struct backup_until until;
+    struct ledger *ledger; /* NULL: the pieces are only looked at */
+    uint64_t map_bytes;
+    struct position begin; /* what the ledger has already */
+    struct position end;
+    bool stopped; /* before the backup's own end */
+    enum exit_status status;
+};
+
+static enum exit_status failed(struct restore *restore, enum exit_status status, uint64_t seq,
+                               const char *what)
+{
+    (void)snprintf(restore->files.error, sizeof(restore->files.error), "%s: seq %llu: %s",
+                   restore->files.path, (unsigned long long)seq, what);
+    return status;
+}
+
+/* Adds to the error about a file what can be had without it. */
+static enum exit_status file_failed(struct restore *restore, enum exit_status status,
+                                    uint32_t index)
+{
+    char *error = restore->files.error;
+    const size_t size = strlen(error);
+    const uint64_t before = backup_files_before(&restore->files, index);
+    if (status != EXIT_DISK && before > restore->begin.seq) {
+        (void)snprintf(error + size, sizeof(restore->files.error) - size,
+                       ". `restore --until-seq %llu` does without it", (unsigned long long)before);
+    }
+    return status;
+}
+
+/* Does the records again where there is a ledger. *stopped: the next entry goes beyond what is
+ * wanted. */
+static enum exit_status piece_replay(struct restore *restore, const struct archive_piece *piece,
+                                     bool *stopped)
+{
+    struct reader records = reader_of(piece->records.data, piece->records.size);
+    uint64_t seq = piece->first;
+    while (seq <= piece->last) {
+        int64_t time_ns = 0;
+        const uint64_t last = archive_entry(records, seq, &time_ns);
+        assert(last >= seq); /* the piece was verified */
+        *stopped = last > restore->until.seq || time_ns > restore->until.time_ns;
+        if (*stopped) {
+            return EXIT_DONE;
+        }
+        for (; seq <= last; seq++) {
+            const struct text record = read_text(&records, RECORD_BYTES_MAX);
+            const enum status status =
+                restore->ledger != NULL ? ledger_replay(restore->ledger, record) : STATUS_OK;
+            if (status != STATUS_OK) {
+                return failed(restore, status == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, seq,
+                              status == STATUS_CORRUPT ? "the record can not be done again"
+                                                       : status_text(status));
+            }
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* Leaves out the records up to that seq; none may be left. */
+static void piece_behind(struct archive_piece *piece, uint64_t seq)
+{
+    struct reader records = reader_of(piece->records.data, piece->records.size);
+    for (; piece->first <= seq; piece->first++) {
+        (void)read_text(&records, RECORD_BYTES_MAX);
+    }
+    piece->records.data += piece->records.size - reader_left(&records);
+    piece->records.size = reader_left(&records);
+}
+
+/* Reads what is new in a file: it must go on from the digest before it. */
+static enum exit_status piece_read(struct restore *restore, uint32_t index,
+                                   const struct digest *before, struct archive_piece *piece)
+{
+    enum exit_status status = backup_files_follows(&restore->files, index);
+    if (status == EXIT_DONE) {
+        status = backup_files_read(&restore->files, index, piece);
+    }
+    if (status != EXIT_DONE) {
+        return file_failed(restore, status, index);
+    }
+    const bool overlaps = piece->first <= restore->begin.seq;
+    piece_behind(piece, restore->begin.seq);
+    return archive_verify(piece, before) == STATUS_OK
+               ? EXIT_DONE
+               : failed(restore, EXIT_DATA, piece->first,
+                        overlaps
+                            ? "the data directory was restored from another ledger: move it away"
+                            : "the records from there on do not lead to their digest");
+}
+
+/* Takes each piece up to the moment that is wanted: the later ones may be in any state. */
+static enum exit_status pieces_take(struct restore *restore)
+{
+    struct archive_piece piece = {0};
+    struct digest before = restore->begin.digest;
+    enum exit_status status = EXIT_DONE;
+    bool stopped = false;
+    if (restore->ledger != NULL && ledger_replay_begin(restore->ledger) != STATUS_OK) {
+        return failed(restore, EXIT_DISK, 1, "the ledger can not be written");
+    }
+    for (uint32_t i = backup_files_find(&restore->files, restore->begin.seq);
+         i < restore->files.count && status == EXIT_DONE && !stopped; i++) {
+        stopped = piece.last >= restore->until.seq && piece.last > 0;
+        if (stopped) {
+            break;
+        }
+        status = piece_read(restore, i, &before, &piece);
+        if (status == EXIT_DONE) {
+            status = piece_replay(restore, &piece, &stopped);
+        }
+        before = piece.digest;
+    }
+    if (status != EXIT_DONE) {
+        return status;
+    }
+    restore->end.seq = piece.last;
+    restore->end.digest = piece.digest;
+    restore->stopped = stopped;
+    if (restore->ledger == NULL) {
+        return EXIT_DONE;
+    }
+    if (ledger_replay_end(restore->ledger, LOG_RESTORED_INDEX) != STATUS_OK) {
+        return failed(restore, EXIT_DISK, piece.last, "the ledger can not be written");
+    }
+    restore->end = ledger_written(restore->ledger);
+    const bool took_all = !stopped || restore->end.seq == piece.last;
+    if (took_all && !digest_equal(&restore->end.digest, &piece.digest)) {
+        return failed(restore, EXIT_DATA, piece.last, "the ledger has another digest");
+    }
+    return restore->end.seq > 0 ? EXIT_DONE
+                                : failed(restore, EXIT_DATA, 1, "nothing in it is that old");
+}
+
+/* Changes of what was there, such as an account that was frozen; and new rules, which bind it. */
+static void change_print(void *data, const struct decision *decision, const struct command *command)
+{
+    struct buffer *request = data;
+    const enum does does = command_row(command->kind)->does;
+    const bool changes = does == DOES_CHANGE || does == DOES_BIND;
+    if (decision->code != CODE_OK || !changes) {
+        return;
+    }
+    buffer_clear(request);
+    struct json_writer writer = json_writer_of(request);
+    command_request_write(&writer, command);
+    (void)printf("%.*s\n", (int)request->size, (const char *)request->data);
+}
+
+static enum exit_status later_file_print(struct restore *restore, uint32_t index,
+                                         struct buffer *request)
+{
+    struct archive_piece piece;
+    const enum exit_status status = backup_files_read(&restore->files, index, &piece);
+    if (status != EXIT_DONE) {
+        return status;
+    }
+    piece_behind(&piece, restore->end.seq);
+    struct reader records = reader_of(piece.records.data, piece.records.size);
+    for (uint64_t seq = piece.first; seq <= piece.last; seq++) {
+        const struct text record = read_text(&records, RECORD_BYTES_MAX);
+        const enum status found =
+            ledger_recall_later(restore->ledger, seq, record, change_print, request);
+        if (found != STATUS_OK && found != STATUS_NOT_FOUND) {
+            return failed(restore, EXIT_DATA, seq, status_text(found));
+        }
+    }
+    return EXIT_DONE;
+}
+
+static void later_warn(const struct restore *restore, enum exit_status status)
+{
+    if (status != EXIT_DONE) {
+        (void)fprintf(stderr, "payledgerd: warning: the list of changes is incomplete: %s\n",
+                      restore->files.error);
+    }
+}
+
+/*
+ * What was decided after the end about something that is in the restored ledger. That is whole
+ * without these files, and their damage, or their newer program, may be why it is restored.
+ */
+static void later_print(struct restore *restore)
+{
+    struct buffer request;
+    buffer_init(&request, MESSAGE_BYTES_MAX);
+    (void)printf("changes after that, to be decided anew before clients come back:\n");
+    for (uint32_t i = backup_files_find(&restore->files, restore->end.seq + 1);
+         i < restore->files.count; i++) {
+        later_warn(restore, backup_files_follows(&restore->files, i));
+        later_warn(restore, later_file_print(restore, i, &request));
+    }
+    buffer_deinit(&request);
+}
+
+static bool target_open(struct restore *restore, const char *path, char *error, size_t error_size)
+{
+    static struct metrics metrics;
+    const struct ledger_options options = {
+        .path = path, .map_bytes = restore->map_bytes, .metrics = &metrics};
+    enum status status = convert_ledger(path, restore->map_bytes, error, error_size);
+    if (status == STATUS_OK) {
+        status = ledger_open(&restore->ledger, &options, error, error_size);
+    }
+    if (status != STATUS_OK) {
+        restore->status = datadir_exit(status);
+        return false;
+    }
+    restore->begin = ledger_written(restore->ledger);
+    return true;
+}
+
+/* All that is new is looked at first: a standby stays ready where the backup is of no use to it. */
+static enum status ledger_fits(void *data, const char *path, struct position *end, char *error,
+                               size_t error_size)
+{
+    struct restore *restore = data;
+    if (!target_open(restore, path, error, error_size)) {
+        return STATUS_IO;
+    }
+    ledger_close(restore->ledger);
+    restore->ledger = NULL;
+    const struct position *begin = &restore->begin;
+    const bool is_further = begin->seq > restore->until.seq ||
+                            begin->time_ns > restore->until.time_ns ||
+                            backup_files_find(&restore->files, begin->seq) == restore->files.count;
+    restore->status =
+        !is_further
+            ? pieces_take(restore)
+            : failed(restore, EXIT_DATA, begin->seq,
+                     "the data directory is that far already, and never goes back: move it away");
+    if (restore->status == EXIT_DONE && !restore->stopped && restore->end.seq == begin->seq) {
+        restore->end = *begin;
+        *end = *begin;
+    }
+    (void)snprintf(error, error_size, "%s", restore->files.error);
+    return restore->status == EXIT_DONE ? STATUS_OK : STATUS_IO;
+}
+
+static enum status ledger_fill(void *data, const char *path, struct position *end, char *error,
+                               size_t error_size)
+{
+    struct restore *restore = data;
+    if (!target_open(restore, path, error, error_size)) {
+        return STATUS_IO;
+    }
+    restore->status = pieces_take(restore);
+    if (restore->status == EXIT_DONE && restore->stopped) {
+        later_print(restore);
+    }
+    ledger_close(restore->ledger);
+    *end = restore->end;
+    if (restore->status != EXIT_DONE) {
+        (void)snprintf(error, error_size, "%s", restore->files.error);
+    }
+    return restore->status == EXIT_DONE ? STATUS_OK : STATUS_IO;
+}
+
+static enum exit_status restore_open(struct restore *restore, const char *from)
+{
+    restore->status = backup_files_open(&restore->files, from);
+    if (restore->status == EXIT_DONE && restore->files.count == 0) {
+        (void)snprintf(
+            restore->files.error, sizeof(restore->files.error),
+            "%s: holds no backup (a node's data directory is restored with --accept-loss)", from);
+        restore->status = EXIT_DATA;
+    }
+    /* Before all the work, where the names tell which files are needed. */
+    const uint64_t needed = restore->until.time_ns == INT64_MAX ? restore->until.seq : 0;
+    for (uint32_t i = 0; i < restore->files.count && restore->status == EXIT_DONE &&
+                         backup_files_before(&restore->files, i) < needed;
+         i++) {
+        if (backup_files_follows(&restore->files, i) != EXIT_DONE) {
+            restore->status = file_failed(restore, EXIT_DATA, i);
+        }
+    }
+    return restore->status;
+}
+
+static void end_print(const struct position *end, const char *what)
+{
+    char digest[DIGEST_HEX_BYTES];
+    char time[TIME_TEXT_BYTES] = "";
+    digest_format(&end->digest, digest);
+    if (end->time_ns != 0) {
+        time_format(end->time_ns, time);
+    }
+    (void)printf("%s: seq %llu%s%s, digest %s\n", what, (unsigned long long)end->seq,
+                 time[0] != '\0' ? ", time " : "", time, digest);
+}
+
+static enum exit_status restore_end(struct restore *restore, const char *error)
+{
+    if (restore->status != EXIT_DONE) {
+        (void)fprintf(stderr, "payledgerd: %s\n", error);
+    }
+    backup_files_close(&restore->files);
+    return restore->status;
+}
+
+/* No error: a ledger in which nothing happened until that time has the same backup. */
+static void shortfall_tell(const struct restore *restore, const char *from)
+{
+    const struct backup_until *until = &restore->until;
+    const bool is_limited = until->seq != SEQ_MAX || until->time_ns != INT64_MAX;
+    if (is_limited && !restore->stopped && restore->end.seq < until->seq &&
+        restore->end.time_ns < until->time_ns) {
+        (void)fprintf(stderr,
+                      "payledgerd: warning: %s ends before the moment that was asked for: what "
+                      "was paid in between is not restored\n",
+                      from);
+    }
+}
+
+enum exit_status restore_run(const struct config *config, const char *from,
+                             const struct backup_until *until, bool only_continues)
+{
+    struct restore restore = {.until = *until, .map_bytes = config->map_bytes};
+    char error[DATADIR_ERROR_BYTES + BACKUP_ERROR_BYTES];
+    if (restore_open(&restore, from) != EXIT_DONE) {
+        return restore_end(&restore, restore.files.error);
+    }
+    const struct datadir_origin origin = {.fits = ledger_fits,
+                                          .fill = ledger_fill,
+                                          .data = &restore,
+                                          .only_continues = only_continues};
+    const enum status status = datadir_restore(config, &origin, error, sizeof(error));
+    if (status != STATUS_OK && restore.status == EXIT_DONE) {
+        restore.status = status == STATUS_LOCKED ? EXIT_AGAIN : datadir_exit(status);
+    }
+    if (status == STATUS_OK) {
+        end_print(&restore.end, config->data);
+        shortfall_tell(&restore, from);
+    }
+    return restore_end(&restore, error);
+}
+
+enum exit_status restore_survivor(const struct config *config, const char *from)
+{
+    struct survivor survivor = {.path = from, .config = config};
+    const struct datadir_origin origin = {.fill = survivor_fill, .data = &survivor};
+    char error[DATADIR_ERROR_BYTES];
+    const enum status status = datadir_restore(config, &origin, error, sizeof(error));
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s\n", error);
+        return datadir_exit(status);
+    }
+    end_print(&survivor.end, config->data);
+    (void)printf("%llu of these came from the tail of its log. What only the lost nodes had "
+                 "acknowledged is gone, and nobody can list it\n",
+                 (unsigned long long)survivor.tail_count);
+    return EXIT_DONE;
+}
+
+enum exit_status restore_check(const char *from, bool full)
+{
+    struct restore restore = {.until = {UINT64_MAX, INT64_MAX}, .map_bytes = CHECK_MAP_BYTES};
+    char error[BACKUP_ERROR_BYTES] = "";
+    char path[PATH_BYTES_MAX + sizeof("/ledger.check")];
+    if (restore_open(&restore, from) != EXIT_DONE) {
+        return restore_end(&restore, restore.files.error);
+    }
+    if (!full) {
+        restore.status = pieces_take(&restore);
+        (void)snprintf(error, sizeof(error), "%s", restore.files.error);
+    } else {
+        struct position end;
+        (void)snprintf(path, sizeof(path), "%s/ledger.check", from);
+        directory_remove_ledger(path); /* of a check that was killed */
+        if (directory_make(path)) {
+            (void)ledger_fill(&restore, path, &end, error, sizeof(error));
+        } else {
+            restore.status = EXIT_DISK;
+            (void)snprintf(error, sizeof(error), "%s: %s", path, strerror(errno));
+        }
+        directory_remove_ledger(path);
+    }
+    if (restore.status == EXIT_DONE) {
+        end_print(&restore.end, from);
+    }
+    return restore_end(&restore, error);
+}

@@ -1,0 +1,228 @@
+/*
+ * Makes a ledger from all that a survivor has: its records, and behind them its whole log. A
+ * follower acknowledges an entry before it hears that it is committed, so nobody can tell which of
+ * the last ones a client was told of. Those that he was not told of are unknown to him: they may be
+ * posted.
+ */
+#include "node/tools/survivor.h"
+
+#include "base/check.h"
+#include "consensus/raft/offline.h"
+#include "ledger/archive/replay.h"
+#include "node/datadir/convert.h"
+#include "node/datadir/datadir.h"
+#include "node/datadir/directory.h"
+#include "node/datadir/fault.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/sendfile.h>
+#include <unistd.h>
+
+enum { PART_PATH_BYTES = PATH_BYTES_MAX + 16 };
+
+/* ---- its log ------------------------------------------------------------------------------- */
+
+/* False with errno. */
+static bool file_copy(int from_dir, int to_dir, const char *name)
+{
+    const int from = openat(from_dir, name, O_RDONLY | O_CLOEXEC);
+    if (from < 0) {
+        return false;
+    }
+    const int to = openat(to_dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    ssize_t count = to < 0 ? -1 : 1;
+    while (count > 0) {
+        count = sendfile(to, from, NULL, INT32_MAX);
+    }
+    (void)close(from);
+    return to >= 0 && close(to) == 0 && count == 0;
+}
+
+static bool files_copy(const char *from, const char *to)
+{
+    DIR *dir = opendir(from);
+    if (dir == NULL) {
+        return false;
+    }
+    const int to_dir = directory_make(to) ? open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    const char *name = to_dir >= 0 ? directory_next(dir) : NULL;
+    while (name != NULL && (name[0] == '.' || file_copy(dirfd(dir), to_dir, name))) {
+        name = directory_next(dir);
+    }
+    const bool copied = name == NULL && errno == 0;
+    (void)closedir(dir);
+    return to_dir >= 0 && close(to_dir) == 0 && copied;
+}
+
+static enum status log_end_check(const char *path, uint64_t ledger_index, uint64_t last,
+                                 char *error, size_t error_size)
+{
+    uint64_t due = 0;
+    const enum status status = datadir_log_due(path, ledger_index, &due);
+    if (status != STATUS_OK) {
+        (void)snprintf(error, error_size, "the note copy-index or log-index: %s",
+                       status_text(status));
+        return status;
+    }
+    if (last < due) {
+        (void)snprintf(error, error_size,
+                       "the log lost its tail: it ends at index %llu, and once reached %llu",
+                       (unsigned long long)last, (unsigned long long)due);
+        return STATUS_CORRUPT;
+    }
+    return STATUS_OK;
+}
+
+/* raft changes what it loads, and this may be the last log there is: it gets a copy, in `room`. */
+static enum status log_read(const char *path, const char *room, uint64_t ledger_index,
+                            struct log_reading *reading, char *error, size_t error_size)
+{
+    char log[PART_PATH_BYTES];
+    char copy[PART_PATH_BYTES];
+    (void)snprintf(log, sizeof(log), "%s/raft", path);
+    (void)snprintf(copy, sizeof(copy), "%s/raft.check", room);
+    directory_remove(copy); /* of a run that was killed */
+    enum status status = STATUS_IO;
+    if (files_copy(log, copy)) {
+        status = consensus_log_read(copy, reading, error, error_size);
+    } else {
+        (void)snprintf(error, error_size, "%s can not be copied to %s: %s", log, copy,
+                       strerror(errno));
+    }
+    directory_remove(copy);
+    return status == STATUS_OK
+               ? log_end_check(path, ledger_index, reading->end.index, error, error_size)
+               : status;
+}
+
+enum status survivor_end(const char *path, const struct position *ledger, struct consensus_end *end,
+                         char *error, size_t error_size)
+{
+    struct log_reading reading = {.on_entry = NULL};
+    const struct consensus_end applied = {ledger->term, ledger->index};
+    const enum status status = log_read(path, path, ledger->index, &reading, error, error_size);
+    if (status == STATUS_OK) {
+        *end = consensus_end_before(&reading.end, &applied) ? applied : reading.end;
+    }
+    return status;
+}
+
+/* ---- the new ledger ------------------------------------------------------------------------ */
+
+struct log_tail {
+    struct ledger *ledger;
+    struct consensus_end at; /* the last entry that the ledger has */
+    uint64_t record_term;    /* of its last record */
+    enum status status;
+};
+
+/* A ledger that was copied may have overtaken entries of an earlier term: they were given up. */
+static bool tail_lacks(const struct log_tail *tail, struct consensus_end entry)
+{
+    return entry.index > tail->at.index && entry.term >= tail->at.term;
+}
+
+static void entry_apply(void *data, struct consensus_end at, struct text bytes)
+{
+    struct log_tail *tail = data;
+    if (tail->status != STATUS_OK || !tail_lacks(tail, at) || at.index != tail->at.index + 1) {
+        return;
+    }
+    struct applied applied = {0};
+    struct list answered;
+    list_init(&answered);
+    if (bytes.size > 0) {
+        tail->status =
+            ledger_apply(tail->ledger, at.index, bytes.data, bytes.size, &applied, &answered);
+    }
+    if (tail->status == STATUS_OK && applied.diverged) {
+        tail->status = STATUS_CORRUPT;
+    }
+    if (applied.count > 0 && !applied.was_void) {
+        tail->record_term = at.term;
+    }
+    tail->at = at;
+}
+
+static enum status tail_apply(const struct survivor *survivor, struct log_tail *tail, char *error,
+                              size_t error_size)
+{
+    char why[PATH_BYTES_MAX];
+    struct log_reading reading = {.on_entry = entry_apply, .data = tail};
+    enum status status = log_read(survivor->path, survivor->config->data, tail->at.index, &reading,
+                                  why, sizeof(why));
+    if (status == STATUS_OK && (tail->status != STATUS_OK || tail_lacks(tail, reading.end))) {
+        status = tail->status != STATUS_OK ? tail->status : STATUS_NOT_FOUND;
+        (void)snprintf(why, sizeof(why), "at index %llu: %s", (unsigned long long)tail->at.index,
+                       status_text(status));
+    }
+    if (status != STATUS_OK) {
+        (void)snprintf(error, error_size,
+                       "%s: its log does not continue its ledger (%s). Try another copy or "
+                       "survivor. To go on with the ledger alone: payledgerd backup of that node, "
+                       "and restore from the backup",
+                       survivor->path, why);
+    }
+    return status;
+}
+
+static enum status ledger_make(struct survivor *survivor, const char *path, char *error,
+                               size_t error_size)
+{
+    char from[PART_PATH_BYTES];
+    (void)snprintf(from, sizeof(from), "%s/ledger", survivor->path);
+    struct remade remade;
+    fault_suspect(true);
+    enum status status =
+        convert_remake(from, path, survivor->config->map_bytes, &remade, error, error_size);
+    fault_suspect(false);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct log_tail tail = {.ledger = remade.ledger,
+                            .at = {remade.source.term, remade.source.index},
+                            .record_term = ledger_position(remade.ledger).term};
+    status = tail_apply(survivor, &tail, error, error_size);
+    if (status == STATUS_OK && tail.record_term == 0) {
+        (void)snprintf(error, error_size, "%s: its ledger is empty", survivor->path);
+        status = STATUS_NOT_FOUND;
+    } else if (status == STATUS_OK) {
+        /* As from a backup: nodes with the same records must begin with the same log. */
+        status = ledger_replay_place(remade.ledger, LOG_RESTORED_INDEX, tail.record_term);
+        (void)snprintf(error, error_size, "%s: %s", path, status_text(status));
+    }
+    survivor->end = ledger_written(remade.ledger);
+    survivor->tail_count = survivor->end.seq - remade.source.seq;
+    ledger_close(remade.ledger);
+    return status;
+}
+
+enum status survivor_fill(void *data, const char *path, struct position *end, char *error,
+                          size_t error_size)
+{
+    struct survivor *survivor = data;
+    const int fd = open(survivor->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    enum status status = STATUS_FOREIGN;
+    if (fd < 0 || faccessat(fd, "ledger", F_OK, 0) != 0) {
+        (void)snprintf(
+            error, error_size,
+            "%s: is no data directory of a node (a backup is restored without --accept-loss)",
+            survivor->path);
+    } else if (flock(fd, LOCK_SH | LOCK_NB) != 0) {
+        (void)snprintf(error, error_size, "%s: its node runs: stop all nodes first",
+                       survivor->path);
+        status = STATUS_LOCKED;
+    } else {
+        status = ledger_make(survivor, path, error, error_size);
+        *end = survivor->end;
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return status;
+}

@@ -1,0 +1,31 @@
+/*
+ * What is left where a majority is lost for good: the data directory of a stopped node. Its ledger
+ * and its log are only read. All failures leave a sentence in `error`.
+ */
+#ifndef NODE_SURVIVOR_H
+#define NODE_SURVIVOR_H
+
+#include "consensus/consensus.h"
+#include "ledger/storage/store.h"
+#include "node/config/config.h"
+
+/*
+ * How far the node in this directory had come: the end of its log, or that of its ledger where a
+ * copy brought that further. Of several survivors the furthest has all that the others
+ * acknowledged. STATUS_CORRUPT: the log is damaged, or has lost its tail; STATUS_IO.
+ */
+enum status MUST_CHECK survivor_end(const char *path, const struct position *ledger,
+                                    struct consensus_end *end, char *error, size_t error_size);
+
+struct survivor {
+    const char *path;
+    const struct config *config; /* of the new node */
+    struct position end;         /* of the new ledger, once it is filled */
+    uint64_t tail_count;         /* commands in it that only the log had */
+};
+
+/* As `fill` of a datadir_origin, whose data is a struct survivor. STATUS_LOCKED: its node runs. */
+enum status MUST_CHECK survivor_fill(void *data, const char *path, struct position *end,
+                                     char *error, size_t error_size);
+
+#endif

@@ -1,0 +1,151 @@
+/* The process that looks at a copy: what it may do there, and what its end means. */
+#include "node/transfer/copy_check.h"
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/limits.h"
+#include "ledger/archive/chain.h"
+#include "ledger/scrub/scrub.h"
+#include "node/datadir/convert.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+
+static const char *const PART = "fetch";
+
+/* ---- what is looked at --------------------------------------------------------------------- */
+
+static enum exit_status exit_of(enum status status)
+{
+    return status == STATUS_CORRUPT || status == STATUS_FOREIGN ? EXIT_DATA
+           : status == STATUS_NEWER                             ? EXIT_NEWER
+                                                                : EXIT_DISK;
+}
+
+static enum exit_status history_check(struct ledger *ledger, const struct position *own)
+{
+    static const struct digest none;
+    bool whole = false;
+    bool continues = false;
+    enum status status = ledger_continues(ledger, 0, &none, &whole);
+    if (status == STATUS_OK && !whole) {
+        log_warn(PART, "it is not whole: its records do not lead to its digest");
+        return EXIT_DATA;
+    }
+    if (status == STATUS_OK) {
+        status = ledger_continues(ledger, own->seq, &own->digest, &continues);
+    }
+    if (status != STATUS_OK) {
+        log_warn(PART, "it can not be read: %s", status_text(status));
+        return exit_of(status);
+    }
+    return continues ? EXIT_DONE : EXIT_DIVERGED;
+}
+
+enum exit_status copy_check(const char *dir, uint64_t map_bytes, const struct position *own)
+{
+    static struct metrics metrics;
+    char error[512];
+    struct ledger *ledger = NULL;
+    const struct ledger_options options = {
+        .path = dir, .map_bytes = map_bytes, .metrics = &metrics, .read_only = true};
+    enum status status = convert_ledger(dir, map_bytes, error, sizeof(error));
+    if (status == STATUS_OK) {
+        status = ledger_open(&ledger, &options, error, sizeof(error));
+    }
+    if (status != STATUS_OK) {
+        log_warn(PART, "%s", error);
+        return exit_of(status);
+    }
+    struct position position;
+    enum exit_status found = EXIT_DONE;
+    status = scrub_all(ledger, &position);
+    if (status != STATUS_OK) {
+        log_warn(PART, "it is not whole: %s: %s", status_text(status), ledger_damage(ledger));
+        found = exit_of(status);
+    } else {
+        found = history_check(ledger, own);
+    }
+    ledger_close(ledger);
+    return found;
+}
+
+/* ---- the process that looks ---------------------------------------------------------------- */
+
+/* DIR MAP_BYTES SEQ DIGEST */
+enum { ARGUMENTS = 6, NUMBER_TEXT_BYTES = 24 };
+
+static bool number_parse(const char *text, uint64_t *number)
+{
+    u128 value = 0;
+    if (!u128_parse(text, strlen(text), &value) || value > UINT64_MAX) {
+        return false;
+    }
+    *number = (uint64_t)value;
+    return true;
+}
+
+int copy_check_main(int argc, char **argv)
+{
+    uint64_t map_bytes = 0;
+    struct position own = {0};
+    if (argc != ARGUMENTS || !number_parse(argv[3], &map_bytes) || map_bytes == 0 ||
+        !number_parse(argv[4], &own.seq) || !digest_parse(text_of(argv[5]), &own.digest)) {
+        return EXIT_USAGE;
+    }
+    /* A crash is an answer: no core of it, and no word but its parent's. */
+    const struct rlimit none = {0};
+    (void)setrlimit(RLIMIT_CORE, &none);
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    return (int)copy_check(argv[2], map_bytes, &own);
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct copy_checker *checker = handle->data;
+    checker->closed = true;
+}
+
+static void on_exit_status(uv_process_t *process, int64_t status, int number)
+{
+    struct copy_checker *checker = process->data;
+    const bool known = number == 0 && (status == EXIT_DONE || status == EXIT_DIVERGED ||
+                                       status == EXIT_NEWER || status == EXIT_DISK);
+    checker->found = known ? (enum exit_status)status : EXIT_DATA;
+    checker->ended = true;
+    uv_close((uv_handle_t *)process, on_closed);
+}
+
+enum status copy_checker_start(struct copy_checker *checker, uv_loop_t *loop, const char *dir,
+                               uint64_t map_bytes, const struct position *own)
+{
+    char map_text[NUMBER_TEXT_BYTES];
+    char seq_text[NUMBER_TEXT_BYTES];
+    char digest_text[DIGEST_HEX_BYTES];
+    char path[PATH_BYTES_MAX];
+    (void)snprintf(map_text, sizeof(map_text), "%llu", (unsigned long long)map_bytes);
+    (void)snprintf(seq_text, sizeof(seq_text), "%llu", (unsigned long long)own->seq);
+    (void)snprintf(path, sizeof(path), "%s", dir);
+    digest_format(&own->digest, digest_text);
+    char name[] = "payledgerd";
+    char verb[] = COPY_CHECK_VERB;
+    char *arguments[] = {name, verb, path, map_text, seq_text, digest_text, NULL};
+    uv_stdio_container_t files[] = {
+        {.flags = UV_IGNORE}, {.flags = UV_IGNORE}, {.flags = UV_INHERIT_FD, .data.fd = 2}};
+    const uv_process_options_t options = {.file = "/proc/self/exe",
+                                          .args = arguments,
+                                          .exit_cb = on_exit_status,
+                                          .stdio = files,
+                                          .stdio_count = ARRAY_COUNT(files)};
+    *checker = (struct copy_checker){.process.data = checker};
+    const int error = uv_spawn(loop, &checker->process, &options);
+    if (error != 0) {
+        log_error(PART, "the copy can not be checked: %s", uv_strerror(error));
+        uv_close((uv_handle_t *)&checker->process, on_closed);
+        return STATUS_IO;
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,241 @@
+/*
+ * A copy of the state has come: is it to be believed? Whoever gave it may have a bad disk, or be
+ * somebody who stole a node's key. So it must be whole (copy_check.h), and a majority of all nodes
+ * must have its digest in their history: those are asked that did not give it.
+ *
+ * Too few may be up for that, or all others may have lost what it has and wait for it, too. Then
+ * nothing goes on without this node. So it takes a state that continues its own ledger, if nobody
+ * says otherwise, nor works under another leader without ever reaching it.
+ *
+ * A state that does not continue the own ledger is taken from a majority only: this node is then
+ * the one that is wrong, and what only it has is kept (kept.c).
+ */
+#include "node/state/internal.h"
+
+#include "base/system/log.h"
+#include "ledger/archive/chain.h"
+#include "node/transfer/copy_check.h"
+#include "node/transfer/copy_question.h"
+
+#include <stdlib.h>
+
+static const char *const PART = "fetch";
+
+static bool goes_on(const struct node *node)
+{
+    return node->stop == STOP_NO;
+}
+
+/* ---- one peer is asked --------------------------------------------------------------------- */
+
+enum voice {
+    VOICE_NONE,
+    VOICE_SAME,
+    VOICE_OTHER,
+    VOICE_BEHIND, /* not reached, and nobody but the giver leads there */
+    VOICE_AHEAD   /* not reached, though the others work */
+};
+
+/* Does the copy go on from what another node has? */
+static bool copy_continues(struct node *node, const char *dir, uint64_t seq,
+                           const struct digest *digest)
+{
+    struct ledger *ledger = copy_open(node, dir);
+    bool continues = false;
+    if (ledger != NULL) {
+        const enum status status = ledger_continues(ledger, seq, digest, &continues);
+        continues = continues && status == STATUS_OK;
+        ledger_close(ledger);
+    }
+    return continues;
+}
+
+static enum voice voice_of(struct node *node, const struct copy_come *copy,
+                           const struct copy_question *question)
+{
+    const uint8_t verdict = question->answer[0];
+    if (!question->answered) {
+        return VOICE_NONE;
+    }
+    if (question->answer_size == 1) {
+        return verdict == COPY_CONFIRMED ? VOICE_SAME
+               : verdict == COPY_DENIED  ? VOICE_OTHER
+                                         : VOICE_NONE;
+    }
+    struct digest digest;
+    memcpy(digest.bytes, question->answer + 9, DIGEST_BYTES);
+    if (!copy_continues(node, copy->dir, get_u64(question->answer + 1), &digest)) {
+        return VOICE_OTHER;
+    }
+    return verdict == COPY_AHEAD ? VOICE_AHEAD : VOICE_BEHIND;
+}
+
+static enum voice peer_ask(struct node *node, const struct copy_come *copy, uint32_t peer,
+                           const struct position *state)
+{
+    struct copy_question question = {.size = COPY_CONFIRM_BYTES};
+    put_u32(question.bytes, COPY_MAGIC_CONFIRM);
+    put_u64(question.bytes + 4, state->index);
+    put_u64(question.bytes + 12, state->seq);
+    put_u64(question.bytes + 20, (uint64_t)state->time_ns);
+    memcpy(question.bytes + 28, state->digest.bytes, DIGEST_BYTES);
+    put_u32(question.bytes + 60, copy->giver);
+    copy_question_ask(node, copy->options, peer, &question);
+    return voice_of(node, copy, &question);
+}
+
+/* ---- all are ------------------------------------------------------------------------------- */
+
+/* How many nodes have the state in their history, the giver included, or another one; and how many
+ * have not reached it. */
+struct voices {
+    uint32_t same, other, behind, ahead;
+};
+
+static struct voices voices_hear(struct node *node, const struct copy_come *copy,
+                                 const struct position *state)
+{
+    struct voices voices = {.same = 1};
+    for (uint32_t i = 0; i < node->peers_count && goes_on(node); i++) {
+        const uint32_t peer = node->peers[i].id;
+        if (peer == copy->giver) {
+            continue;
+        }
+        const enum voice voice = peer_ask(node, copy, peer, state);
+        voices.same += voice == VOICE_SAME;
+        voices.other += voice == VOICE_OTHER;
+        voices.behind += voice == VOICE_BEHIND;
+        voices.ahead += voice == VOICE_AHEAD;
+    }
+    return voices;
+}
+
+/* May another answer change it? Who starts just now can soon be asked. */
+static bool voices_may_change(const struct voices *voices, uint32_t rounds, uint64_t waited_ms)
+{
+    return voices->ahead > 0    ? waited_ms < COPY_AGREE_MS
+           : voices->behind > 0 ? waited_ms < COPY_BEHIND_MS
+                                : rounds < COPY_ROUNDS;
+}
+
+bool copy_is_believed(uint32_t nodes, uint32_t same, uint32_t other, bool continues)
+{
+    return same >= nodes / 2 + 1 || (other == 0 && continues);
+}
+
+static bool voices_decide(struct node *node, const struct copy_come *copy,
+                          const struct position *state, bool continues)
+{
+    const uint32_t nodes = node->peers_count + 1;
+    const uint32_t majority = nodes / 2 + 1;
+    const uint64_t begin_ms = clock_monotonic_ms(node->clock);
+    struct voices voices = voices_hear(node, copy, state);
+    for (uint32_t rounds = 1;
+         goes_on(node) && voices.same < majority && nodes - 1 - voices.other >= majority &&
+         voices_may_change(&voices, rounds, clock_monotonic_ms(node->clock) - begin_ms);
+         rounds++) {
+        copy_question_pause(node, COPY_RETRY_MS);
+        voices = voices_hear(node, copy, state);
+    }
+    if (!goes_on(node)) {
+        return false;
+    }
+    const uint32_t other = voices.other + voices.ahead;
+    const bool believed = copy_is_believed(nodes, voices.same, other, continues);
+    if (!believed) {
+        log_error(PART,
+                  "the state that node %u gave is refused: seq=%llu, of %u nodes %u have it in "
+                  "their history, %u have not%s. This ledger stays",
+                  copy->giver, (unsigned long long)state->seq, nodes, voices.same, other,
+                  continues ? "" : ", nor has this node's ledger a place in it");
+    } else if (voices.same < majority) {
+        log_warn(PART,
+                 "no majority can confirm the state of node %u, and nobody denies it: it is "
+                 "taken",
+                 copy->giver);
+    } else if (!continues) {
+        log_error(PART, "a majority has another history than this ledger: it is given up");
+    }
+    return believed;
+}
+
+/* ---- the copy itself ----------------------------------------------------------------------- */
+
+/* It reads the whole copy, which may take minutes. EXIT_AGAIN: this node shall stop. */
+static enum exit_status check_apart(struct node *node, const struct copy_come *copy)
+{
+    struct copy_checker checker;
+    const enum status status =
+        copy_checker_start(&checker, &node->loop, copy->dir, node->config->map_bytes, copy->own);
+    while (!checker.closed) {
+        if (!goes_on(node) && !checker.ended) {
+            (void)uv_process_kill(&checker.process, SIGKILL);
+        }
+        (void)uv_run(&node->loop, UV_RUN_ONCE);
+    }
+    if (status != STATUS_OK) {
+        return EXIT_DISK;
+    }
+    return goes_on(node) ? checker.found : EXIT_AGAIN;
+}
+
+bool copy_own_is_whole(struct node *node)
+{
+    const struct position none = {0};
+    const struct copy_come own = {.dir = datadir_ledger_path(node->dir), .own = &none};
+    log_warn(PART, "nobody gives a state: is the own ledger damaged at all?");
+    const enum exit_status found = check_apart(node, &own);
+    if (found == EXIT_AGAIN) {
+        return false;
+    }
+    if (found != EXIT_DONE) {
+        log_error(PART, "the own ledger is damaged: waiting for a node that has the state");
+        return false;
+    }
+    if (datadir_needs_state_clear(node->dir) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "the note needs-state can not be removed");
+    }
+    log_warn(PART, "the own ledger is whole: going on with it. Look at this machine's memory");
+    return true;
+}
+
+/* One node's word does not end this one: only all of them need a newer program. */
+static void newer_found(struct node *node, uint32_t giver)
+{
+    node_peer(node, giver)->is_newer = true;
+    bool all = true;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        all = all && node->peers[i].is_newer;
+    }
+    if (all) {
+        fail_stop(EXIT_NEWER, PART,
+                  "all nodes have the state of a newer program: start a newer one, nothing is "
+                  "damaged");
+    }
+    log_warn(PART, "node %u has the state of a newer program: the others are asked", giver);
+}
+
+bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index)
+{
+    const enum exit_status found = check_apart(node, copy);
+    struct position state;
+    if (found == EXIT_AGAIN) {
+        return false;
+    }
+    if (found == EXIT_NEWER) {
+        newer_found(node, copy->giver);
+        return false;
+    }
+    if ((found != EXIT_DONE && found != EXIT_DIVERGED) || !copy_position(node, copy->dir, &state)) {
+        log_error(PART, "the copy of node %u is damaged, or can not be read", copy->giver);
+        return false;
+    }
+    if (state.index < copy->wanted_index) {
+        log_warn(PART, "the copy of node %u is not recent enough", copy->giver);
+        return false;
+    }
+    log_info(PART, "the copy is sound: seq=%llu raft index=%llu", (unsigned long long)state.seq,
+             (unsigned long long)state.index);
+    *index = state.index;
+    return voices_decide(node, copy, &state, found == EXIT_DONE);
+}

@@ -1,0 +1,73 @@
+/* Decides when a peer has answered, or will not. */
+#include "node/transfer/copy_question.h"
+
+static size_t answer_bytes(uint8_t verdict)
+{
+    return verdict == COPY_NOT_REACHED || verdict == COPY_AHEAD ? COPY_BEHIND_BYTES : 1;
+}
+
+static void on_data(struct stream *stream, void *data, const uint8_t *bytes, size_t size)
+{
+    (void)stream;
+    struct copy_question *question = data;
+    for (size_t i = 0; i < size && !question->ended; i++) {
+        question->answer[question->answer_size] = bytes[i];
+        question->answer_size++;
+        question->answered = question->answer_size == answer_bytes(question->answer[0]);
+        question->ended = question->answered;
+    }
+}
+
+static void on_close(struct stream *stream, void *data, enum status status)
+{
+    (void)stream;
+    (void)status; /* who says nothing has no voice */
+    struct copy_question *question = data;
+    question->stream = NULL;
+    question->ended = true;
+}
+
+static void on_open(void *data, struct stream *stream, enum status status)
+{
+    static const struct stream_callbacks callbacks = {.on_data = on_data, .on_close = on_close};
+    struct copy_question *question = data;
+    question->dialing = false;
+    if (status != STATUS_OK) {
+        question->ended = true;
+        return;
+    }
+    question->stream = stream;
+    stream_set_callbacks(stream, &callbacks, question);
+    question->ended = stream_write(stream, question->bytes, question->size) != STATUS_OK;
+}
+
+void copy_question_ask(struct node *node, const struct consensus_options *options, uint32_t peer,
+                       struct copy_question *question)
+{
+    assert(question->size <= sizeof(question->bytes) && !question->ended);
+    question->dialing = true;
+    if (consensus_copy_connect(options, peer, on_open, question) != STATUS_OK) {
+        return;
+    }
+    const uint64_t begin_ms = clock_monotonic_ms(node->clock);
+    while (!question->ended && node->stop == STOP_NO &&
+           clock_monotonic_ms(node->clock) - begin_ms < COPY_ANSWER_MS) {
+        (void)uv_run(&node->loop, UV_RUN_ONCE);
+    }
+    question->ended = true;
+    /* What still closes must not touch the question any more. */
+    while (question->dialing || question->stream != NULL) {
+        if (question->stream != NULL) {
+            stream_close(question->stream, STATUS_CLOSED, 0);
+        }
+        (void)uv_run(&node->loop, UV_RUN_ONCE);
+    }
+}
+
+void copy_question_pause(struct node *node, uint64_t for_ms)
+{
+    const uint64_t begin_ms = clock_monotonic_ms(node->clock);
+    while (node->stop == STOP_NO && clock_monotonic_ms(node->clock) - begin_ms < for_ms) {
+        (void)uv_run(&node->loop, UV_RUN_ONCE);
+    }
+}

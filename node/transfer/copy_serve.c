@@ -1,0 +1,312 @@
+/*
+ * The serving side of a state copy, as the core's loop sees it: the question comes in, the ledger
+ * is made durable, and then the connection leaves the loop for the threads that copy and send
+ * (copy_send.c), so that raft and payments do not wait for it.
+ *
+ *     asked -> ledger durable -> what is queued has gone -> sent by its threads -> they have ended
+ *
+ * A leader is asked last: it has the most to do, and every payment waits for it. A node needs one
+ * copy: its next question ends its last one, and takes no other node's place.
+ */
+#include "node/state/internal.h"
+
+#include "base/system/log.h"
+#include "node/state/copy_form.h"
+#include "node/transfer/copy_send.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const char *const PART = "copy";
+
+struct copy_job {
+    struct list node;
+    struct node *owner;
+    uint32_t peer;
+    struct stream *stream; /* NULL once it is closed, or off the loop */
+    struct buffer ask;
+    uint64_t ticket;
+    uint64_t wanted_index;
+    uint64_t since_ns; /* one that never gets to be sent is given up */
+    bool asked;
+    bool needs_log; /* behind the state that it gets */
+    bool ready;     /* to be sent, as soon as the stream has drained */
+    struct copy_send *send;
+    bool confirms; /* it asks about a copy that another node gave */
+    uint64_t seq;
+    int64_t time_ns;
+    struct digest digest;
+    uint32_t giver;
+};
+
+static void copy_give_up(struct copy_job *copy, const char *why)
+{
+    if (copy->stream != NULL && !stream_closing(copy->stream)) {
+        log_warn(PART, "copy for node %u given up: %s", copy->peer, why);
+        stream_close(copy->stream, STATUS_OK, 0); /* said already */
+    }
+}
+
+static void copy_refuse(struct copy_job *copy, enum copy_verdict verdict)
+{
+    const uint8_t byte = (uint8_t)verdict;
+    if (stream_write(copy->stream, &byte, 1) != STATUS_OK) {
+        log_debug(PART, "verdict not sent");
+    }
+    stream_close(copy->stream, STATUS_OK, COPY_LINGER_MS);
+}
+
+/* Takes the connection off the loop; later, where the kernel has not yet got what was written. */
+static void copy_begin(struct copy_job *copy)
+{
+    struct node *node = copy->owner;
+    struct channel *channel = NULL;
+    enum status status = stream_detach(copy->stream, COPY_STALL_MS, &channel);
+    if (status == STATUS_AGAIN) {
+        return;
+    }
+    if (status != STATUS_OK) {
+        copy_give_up(copy, status_text(status));
+        return;
+    }
+    copy->stream = NULL;
+    const struct copy_send_options options = {.ledger = node->ledger,
+                                              .channel = channel,
+                                              .peer = copy->peer,
+                                              .metrics = &node->metrics,
+                                              .damaged = node_damaged,
+                                              .data = node,
+                                              .confirms = copy->confirms,
+                                              .seq = copy->seq,
+                                              .digest = copy->digest};
+    status = copy_send_open(&copy->send, &options);
+    if (status != STATUS_OK) {
+        log_warn(PART, "copy for node %u given up: %s", copy->peer, status_text(status));
+        channel_close(channel);
+    }
+}
+
+/* ---- the stream ---------------------------------------------------------------------------- */
+
+static void confirm_asked(struct copy_job *copy)
+{
+    copy->confirms = true;
+    copy->seq = get_u64(copy->ask.data + 12);
+    copy->time_ns = (int64_t)get_u64(copy->ask.data + 20);
+    memcpy(copy->digest.bytes, copy->ask.data + 28, DIGEST_BYTES);
+    copy->giver = get_u32(copy->ask.data + 60);
+    node_copy_asked(copy->owner, copy->peer, copy->wanted_index, 0, copy->ticket);
+}
+
+static void copy_asked(struct copy_job *copy)
+{
+    struct node *node = copy->owner;
+    const uint32_t magic = get_u32(copy->ask.data);
+    copy->wanted_index = get_u64(copy->ask.data + 4);
+    copy->asked = true;
+    if (magic == COPY_MAGIC_LEADS) {
+        copy_refuse(copy, doubt_answer(node, copy->peer, copy->wanted_index));
+        return;
+    }
+    copy->needs_log = true;
+    if (magic == COPY_MAGIC_CONFIRM) {
+        confirm_asked(copy);
+        return;
+    }
+    if (magic != COPY_MAGIC && magic != COPY_MAGIC_FOLLOWER) {
+        stream_close(copy->stream, STATUS_PROTOCOL, 0);
+        return;
+    }
+    log_info(PART, "node %u asks for a copy at raft index %llu or later", copy->peer,
+             (unsigned long long)copy->wanted_index);
+    const uint32_t format = get_u32(copy->ask.data + 20);
+    if (format != ledger_store_format()) {
+        log_info(PART, "node %u has store format %u, this one %u: it will make the copy anew",
+                 copy->peer, format, ledger_store_format());
+    }
+    if (magic == COPY_MAGIC_FOLLOWER && node->role == ROLE_LEADER) {
+        copy_refuse(copy, COPY_LEADS);
+        return;
+    }
+    node_copy_asked(node, copy->peer, copy->wanted_index, get_u64(copy->ask.data + 12),
+                    copy->ticket);
+}
+
+/* How long a question is, once it has said which one it is. */
+static size_t question_bytes(const struct buffer *ask)
+{
+    return ask->size >= 4 && get_u32(ask->data) == COPY_MAGIC_CONFIRM ? COPY_CONFIRM_BYTES
+                                                                      : COPY_ASK_BYTES;
+}
+
+static void copy_on_data(struct stream *stream, void *data, const uint8_t *bytes, size_t size)
+{
+    struct copy_job *copy = data;
+    write_bytes(&copy->ask, bytes, size);
+    const size_t wanted = question_bytes(&copy->ask);
+    if (copy->ask.failed || copy->asked || copy->ask.size > wanted) {
+        stream_close(stream, STATUS_PROTOCOL, 0);
+        return;
+    }
+    if (copy->ask.size == wanted) {
+        copy_asked(copy);
+    }
+}
+
+static void copy_on_drain(struct stream *stream, void *data)
+{
+    (void)stream;
+    struct copy_job *copy = data;
+    if (copy->ready) {
+        copy_begin(copy);
+    }
+}
+
+static void copy_on_close(struct stream *stream, void *data, enum status status)
+{
+    (void)stream;
+    struct copy_job *copy = data;
+    copy->stream = NULL;
+    if (status != STATUS_OK) {
+        log_warn(PART, "copy for node %u broke off: %s", copy->peer, status_text(status));
+    }
+}
+
+static void copy_free(struct copy_job *copy)
+{
+    list_remove(&copy->node);
+    copy_send_close(copy->send);
+    buffer_deinit(&copy->ask);
+    free(copy);
+}
+
+static bool copy_is_over(const struct copy_job *copy)
+{
+    return copy->stream == NULL && (copy->send == NULL || copy_send_done(copy->send));
+}
+
+static void copy_cut(struct copy_job *copy, const char *why)
+{
+    copy_give_up(copy, why);
+    if (copy->send != NULL) {
+        copy_send_cut(copy->send);
+    }
+}
+
+/* Makes room for another copy of this peer; false where its earlier ones have not ended yet. */
+static bool copies_replace(struct node *node, uint32_t peer)
+{
+    uint32_t count = 0;
+    struct list *item = node->copies.next;
+    while (item != &node->copies) {
+        struct copy_job *copy = CONTAINER_OF(item, struct copy_job, node);
+        item = item->next;
+        if (copy->peer != peer) {
+            continue;
+        }
+        if (copy_is_over(copy)) {
+            copy_free(copy);
+            continue;
+        }
+        copy_cut(copy, "it asks anew");
+        count++;
+    }
+    return count < COPIES_OF_PEER_MAX;
+}
+
+void copy_on_stream(void *data, uint32_t peer, struct stream *stream)
+{
+    static const struct stream_callbacks callbacks = {
+        .on_data = copy_on_data, .on_drain = copy_on_drain, .on_close = copy_on_close};
+    struct node *node = data;
+    struct copy_job *copy = copies_replace(node, peer) ? calloc(1, sizeof(*copy)) : NULL;
+    if (copy == NULL) {
+        log_warn(PART, "node %u asks for a copy: its last ones still end", peer);
+        stream_close(stream, STATUS_LIMIT, 0);
+        return;
+    }
+    copy->owner = node;
+    copy->peer = peer;
+    copy->stream = stream;
+    copy->ticket = ++node->copy_tickets;
+    copy->since_ns = clock_monotonic_ns(node->clock);
+    buffer_init(&copy->ask, COPY_CONFIRM_BYTES);
+    list_push(&node->copies, &copy->node);
+    stream_set_callbacks(stream, &callbacks, copy);
+}
+
+static void not_reached(struct copy_job *copy, const struct position *position)
+{
+    if (!copy->confirms) {
+        copy_refuse(copy, COPY_NOT_REACHED);
+        return;
+    }
+    const uint32_t leader = copy->owner->leader;
+    uint8_t answer[COPY_BEHIND_BYTES];
+    answer[0] = leader != 0 && leader != copy->giver ? COPY_AHEAD : COPY_NOT_REACHED;
+    put_u64(answer + 1, position->seq);
+    memcpy(answer + 9, position->digest.bytes, DIGEST_BYTES);
+    if (stream_write(copy->stream, answer, sizeof(answer)) != STATUS_OK) {
+        log_debug(PART, "answer not sent");
+    }
+    stream_close(copy->stream, STATUS_OK, COPY_LINGER_MS);
+}
+
+void copy_durable(struct node *node, uint64_t ticket, const struct position *position)
+{
+    LIST_FOREACH(item, &node->copies)
+    {
+        struct copy_job *copy = CONTAINER_OF(item, struct copy_job, node);
+        if (copy->ticket != ticket || copy->stream == NULL || stream_closing(copy->stream)) {
+            continue;
+        }
+        if (position->index < copy->wanted_index) {
+            not_reached(copy, position);
+        } else if (copy->confirms && copy->time_ns > position->time_ns) {
+            copy_refuse(copy, COPY_DENIED); /* log time never goes back: it was never so late */
+        } else {
+            copy->ready = true;
+            copy_begin(copy);
+        }
+        return;
+    }
+}
+
+void copy_tick(struct node *node, uint64_t now_ns)
+{
+    struct list *item = node->copies.next;
+    while (item != &node->copies) {
+        struct list *next = item->next;
+        struct copy_job *copy = CONTAINER_OF(item, struct copy_job, node);
+        if (copy->needs_log) {
+            node->copies_until_ns = now_ns + (uint64_t)COPY_AFTER_MS * 1000000;
+        }
+        if (now_ns - copy->since_ns > (uint64_t)COPY_STALL_MS * 1000000) {
+            copy_give_up(copy, "it does not begin");
+        }
+        if (copy_is_over(copy)) {
+            copy_free(copy);
+        }
+        item = next;
+    }
+}
+
+bool copy_active(const struct node *node, uint64_t now_ns)
+{
+    return !list_empty(&node->copies) || now_ns < node->copies_until_ns;
+}
+
+void copy_close(struct node *node)
+{
+    LIST_FOREACH(item, &node->copies)
+    {
+        copy_cut(CONTAINER_OF(item, struct copy_job, node), "the node is stopping");
+    }
+}
+
+void copy_end(struct node *node)
+{
+    while (!list_empty(&node->copies)) {
+        copy_free(CONTAINER_OF(node->copies.next, struct copy_job, node));
+    }
+}

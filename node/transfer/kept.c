@@ -1,0 +1,109 @@
+/*
+ * A ledger that is given up for a copy may have payments that the copy lacks: the others lost them,
+ * and went on. It may be the last one that has them, so it stays as ledger.kept-SEQ, for people. A
+ * second name for its file is made before the copy takes its place: no crash comes between.
+ */
+#include "node/state/internal.h"
+
+#include "base/system/log.h"
+#include "node/datadir/directory.h"
+#include "node/datadir/fault.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+static const char *const PART = "fetch";
+
+#define KEPT_PREFIX "ledger.kept-"
+
+enum { KEPT_PATH_BYTES = PATH_BYTES_MAX + 64 };
+
+/* Has the ledger what the copy lacks? What can not be read is damaged, and nobody can tell. */
+static bool is_ahead(struct node *node, const char *dir, uint64_t *seq)
+{
+    bool follows = true;
+    struct ledger *copy = copy_open(node, dir);
+    struct ledger *ours = copy_open(node, datadir_ledger_path(node->dir));
+    if (copy != NULL && ours != NULL) {
+        *seq = ledger_written(ours).seq;
+        const enum status status = ledger_follows(copy, ours, &follows);
+        if (status != STATUS_OK) {
+            log_warn(PART, "the ledger can not be compared with its copy: %s", status_text(status));
+        }
+    }
+    if (ours != NULL) {
+        ledger_close(ours);
+    }
+    if (copy != NULL) {
+        ledger_close(copy);
+    }
+    return !follows;
+}
+
+static uint32_t kept_count(const struct node *node)
+{
+    uint32_t count = 0;
+    DIR *stream = opendir(datadir_path(node->dir));
+    if (stream == NULL) {
+        fail_stop(EXIT_DISK, PART, "%s: %s", datadir_path(node->dir), strerror(errno));
+    }
+    for (const char *name = directory_next(stream); name != NULL; name = directory_next(stream)) {
+        count += strncmp(name, KEPT_PREFIX, sizeof(KEPT_PREFIX) - 1) == 0;
+    }
+    if (errno != 0) {
+        fail_stop(EXIT_DISK, PART, "%s: %s", datadir_path(node->dir), strerror(errno));
+    }
+    (void)closedir(stream);
+    return count;
+}
+
+static void room_check(const struct node *node)
+{
+    const char *path = datadir_path(node->dir);
+    struct statvfs disk;
+    const bool is_short = statvfs(path, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize <
+                                                           node->config->disk_reserve_bytes;
+    if (is_short || kept_count(node) >= KEPT_LEDGERS_MAX) {
+        fail_stop(EXIT_DIVERGED, PART,
+                  "this ledger has payments that the others lack, and there is no %s to keep it: "
+                  "move %s/" KEPT_PREFIX "* to another disk, then start again",
+                  is_short ? "space" : "place", path);
+    }
+}
+
+void kept_look(struct node *node, const char *dir)
+{
+    uint64_t seq = 0;
+    fault_mark_in(datadir_fd(node->dir));
+    fault_suspect(true);
+    const bool ahead = is_ahead(node, dir, &seq);
+    fault_suspect(false);
+    if (!ahead) {
+        return;
+    }
+    char kept[KEPT_PATH_BYTES];
+    char from[KEPT_PATH_BYTES];
+    char to[KEPT_PATH_BYTES + 16];
+    (void)snprintf(kept, sizeof(kept), "%s/" KEPT_PREFIX "%llu", datadir_path(node->dir),
+                   (unsigned long long)seq);
+    (void)snprintf(from, sizeof(from), "%s/data.mdb", datadir_ledger_path(node->dir));
+    (void)snprintf(to, sizeof(to), "%s/data.mdb", kept);
+    if (access(kept, F_OK) != 0) {
+        room_check(node);
+    }
+    const bool made = directory_make(kept) && (link(from, to) == 0 || errno == EEXIST);
+    const int fd = made ? open(kept, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (fd < 0 || fsync(fd) != 0) {
+        fail_stop(EXIT_DISK, PART, "%s: %s", kept, strerror(errno));
+    }
+    (void)close(fd);
+    log_error(PART,
+              "this ledger had payments up to seq %llu that the others lack: it is kept in %s "
+              "(docs/recovery.md)",
+              (unsigned long long)seq, kept);
+}
