@@ -29,8 +29,7 @@ struct ledger_options {
 
 enum status MUST_CHECK ledger_open(struct ledger **ledger, const struct ledger_options *options,
                                    char *error, size_t error_size);
-/* The form of the files that this program writes; and that of a ledger which is open. */
-uint32_t ledger_store_format(void);
+/* The store format of an open ledger. */
 uint32_t ledger_format(const struct ledger *ledger);
 /* Drops what was not committed (raft replays it). No epoch may be running. */
 void ledger_close(struct ledger *ledger);

@@ -6,7 +6,24 @@
 #ifndef LEDGER_ROW_H
 #define LEDGER_ROW_H
 
-#include "ledger/storage/store.h"
+#include "ledger/model/entry.h"
+#include "ledger/model/state.h"
+
+/* Where the state stands. Stored in the same transaction as the effects. */
+struct position {
+    uint32_t level;       /* of the ledger; LEVEL_OLDEST in a new one */
+    uint64_t index;       /* raft index of the newest entry in it */
+    uint64_t seq;         /* newest command */
+    uint64_t term;        /* of the newest entry */
+    int64_t time_ns;      /* log time */
+    struct digest digest; /* of all entries with commands */
+    uint64_t accounts_count;
+    uint32_t currencies_count;
+    uint64_t payments_count; /* records of payments, refused ones included */
+    /* These two stand in the tables `meta` and `users`, not in the position's own row. */
+    bool closed;
+    uint64_t users_count;
+};
 
 enum {
     ACCOUNT_ROW_BYTES_MAX = 188 + ACCOUNT_ID_BYTES_MAX, /* everything wide; the id is at the end */

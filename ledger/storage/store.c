@@ -7,7 +7,6 @@
 #include "ledger/storage/store_internal.h"
 
 #include "base/check.h"
-#include "ledger/ledger.h"
 #include "ledger/model/level.h"
 #include "ledger/model/row.h"
 

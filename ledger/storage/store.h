@@ -14,23 +14,9 @@
 #define LEDGER_STORE_H
 
 #include "ledger/model/entry.h"
+#include "ledger/model/record.h"
+#include "ledger/model/row.h"
 #include "ledger/model/state.h"
-
-/* Where the state stands. Stored in the same transaction as the effects. */
-struct position {
-    uint32_t level;       /* of the ledger; LEVEL_OLDEST in a new one */
-    uint64_t index;       /* raft index of the newest entry in it */
-    uint64_t seq;         /* newest command */
-    uint64_t term;        /* of the newest entry */
-    int64_t time_ns;      /* log time */
-    struct digest digest; /* of all entries with commands */
-    uint64_t accounts_count;
-    uint32_t currencies_count;
-    uint64_t payments_count; /* records of payments, refused ones included */
-    /* These two stand in the tables `meta` and `users`, not in the position's own row. */
-    bool closed;
-    uint64_t users_count;
-};
 
 struct store;
 
@@ -53,6 +39,8 @@ struct store_options {
 enum status MUST_CHECK store_open(struct store **store, const struct store_options *options,
                                   char *error, size_t error_size);
 void store_close(struct store *store);
+/* The store format that this program writes, and that of an open store. */
+uint32_t ledger_store_format(void);
 uint32_t store_format(const struct store *store);
 
 /* The first damage that any read of this store met, as a sentence that names table and key; "" for
@@ -112,13 +100,6 @@ static inline enum status store_referred(enum status status)
 enum status MUST_CHECK store_value(struct store_txn *txn, enum table table, struct text key,
                                    void *value);
 
-/* A record of table payments, decoded. */
-struct record {
-    struct decision decision; /* sides as recorded */
-    struct uuid id;           /* payments */
-    struct text form;         /* entry form of the command */
-};
-
 /* STATUS_NOT_FOUND where there is none under the seq. */
 enum status MUST_CHECK store_record(struct store_txn *txn, uint64_t seq, struct record *record);
 /* With what was asked for; texts are borrowed from the store. */
@@ -126,9 +107,6 @@ enum status MUST_CHECK store_command(struct store_txn *txn, uint64_t seq, struct
                                      struct command *command);
 /* Its bytes, undecoded (record_write's). */
 enum status MUST_CHECK store_record_bytes(struct store_txn *txn, uint64_t seq, struct text *bytes);
-void record_write(struct buffer *out, struct text form, const struct decision *decision);
-/* STATUS_INVALID on any damage; *record is then undefined. */
-enum status MUST_CHECK record_read(struct text bytes, uint64_t seq, struct record *record);
 
 enum status MUST_CHECK store_payment_seq(struct store_txn *txn, const struct uuid *id,
                                          uint64_t *seq);
