@@ -17,18 +17,12 @@ struct misfit {
 
 enum misfit_status { MISFIT_UNKNOWN, MISFIT_TAKEN, MISFIT_REFUSED };
 
-struct decision;
 struct outcome;
-struct store_txn;
 
 static inline bool code_has_misfit(enum code code)
 {
     return code == CODE_ORIGINAL_DIFFERS || code == CODE_HOLD_ENDED;
 }
-
-/* Of a payment that was refused with such a code. The same for ever. Errors: those of the store. */
-enum status MUST_CHECK misfit_find(struct store_txn *txn, const struct decision *refusal,
-                                   const struct payment *payment, struct misfit *misfit);
 
 void misfit_write(struct buffer *out, const struct misfit *misfit);
 /* False on any damage. */

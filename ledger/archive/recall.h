@@ -9,9 +9,6 @@
 #include "ledger/ledger.h"
 #include "ledger/model/commands.h"
 
-/* The same of a command in hand: its texts then point into LMDB's map, as all that is read. */
-enum status MUST_CHECK recall_names(struct store_txn *txn, struct command *command);
-
 /* Texts are borrowed for the call. */
 typedef void (*recall_use)(void *data, const struct decision *decision,
                            const struct command *command);

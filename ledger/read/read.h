@@ -52,6 +52,17 @@ enum status MUST_CHECK read_original_reference(struct store_txn *txn, const stru
 enum status MUST_CHECK read_payment_then(struct store_txn *txn, const struct record *record,
                                          const struct command *command, struct payment_shown *view);
 
+/* Of a payment that was refused with a code of code_has_misfit. The same for ever. Errors: those of
+ * the store. */
+enum status MUST_CHECK misfit_find(struct store_txn *txn, const struct decision *refusal,
+                                   const struct payment *payment, struct misfit *misfit);
+
+/* Replaces the numbers in a command by names, which point into LMDB's map. STATUS_NOT_FOUND: it
+ * names something that is not there. */
+enum status MUST_CHECK command_named(struct store_txn *txn, struct command *command);
+/* The same for a recorded command, where a missing name is STATUS_CORRUPT. */
+enum status MUST_CHECK recall_names(struct store_txn *txn, struct command *command);
+
 /* Views of values in memory; their texts point into these. */
 void account_shown_of(const struct account *account, const struct currency *currency,
                       struct account_shown *view);

@@ -10,7 +10,6 @@
 #include "ledger/read/read_internal.h"
 
 #include "base/check.h"
-#include "ledger/archive/recall.h"
 #include "ledger/model/access.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/record.h"
