@@ -1,5 +1,5 @@
 /*
- * Which tables there are, how their rows are written, and in which order their keys stand.
+ * Which tables there are, and how their rows are written.
  */
 #include "ledger/model/table.h"
 
@@ -15,12 +15,6 @@ static_assert((int)ACCOUNT_ROW_BYTES_MAX <= (int)ROW_BYTES_MAX &&
                   (int)POSITION_ROW_BYTES <= (int)ROW_BYTES_MAX &&
                   (int)USER_ROW_BYTES_MAX <= (int)ROW_BYTES_MAX,
               "every row fits the room that its writer is given");
-
-static uint64_t number_of(struct text key)
-{
-    assert(key.size == sizeof(uint64_t));
-    return get_u64((const uint8_t *)key.data);
-}
 
 static size_t account_encode(const void *value, uint8_t *row)
 {
@@ -238,38 +232,3 @@ const struct table_kind table_kinds[] = {
                         .scrub = scrub_in_force},
 };
 static_assert(ARRAY_COUNT(table_kinds) == TABLE_COUNT, "each table has its row");
-
-int key_compare(enum table table, struct text a, struct text b)
-{
-    assert(table < TABLE_COUNT);
-    if (table_kinds[table].key != KEY_BYTES) {
-        const uint64_t left = number_of(a);
-        const uint64_t right = number_of(b);
-        return left < right ? -1 : left > right;
-    }
-    const size_t size = a.size < b.size ? a.size : b.size;
-    const int order = memcmp(a.data, b.data, size);
-    if (order != 0) {
-        return order;
-    }
-    return a.size < b.size ? -1 : a.size > b.size;
-}
-
-void due_key_write(uint8_t key[DUE_KEY_BYTES], int64_t ends_ns, uint64_t seq)
-{
-    const uint64_t parts[2] = {(uint64_t)ends_ns, seq};
-    assert(ends_ns >= 0);
-    for (int i = 0; i < DUE_KEY_BYTES; i++) {
-        key[i] = (uint8_t)(parts[i / 8] >> (56 - 8 * (i % 8)));
-    }
-}
-
-int64_t due_key_ends(struct text key)
-{
-    uint64_t ends = 0;
-    assert(key.size == DUE_KEY_BYTES);
-    for (int i = 0; i < 8; i++) {
-        ends = ends << 8 | (uint8_t)key.data[i];
-    }
-    return (int64_t)ends;
-}

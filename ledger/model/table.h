@@ -83,6 +83,12 @@ static inline struct text key_of_number(const uint64_t *number)
     return (struct text){.data = (const char *)number, .size = sizeof(*number)};
 }
 
+static inline uint64_t number_of(struct text key)
+{
+    assert(key.size == sizeof(uint64_t));
+    return get_u64((const uint8_t *)key.data);
+}
+
 /* Below, at or above 0, as the keys are ordered in the table. */
 int key_compare(enum table table, struct text a, struct text b);
 

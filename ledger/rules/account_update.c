@@ -3,7 +3,7 @@
  * is no change, whoever made it; so a retry is answered with what stands.
  */
 #include "ledger/model/commands.h"
-#include "ledger/scrub/scrub_internal.h"
+#include "ledger/model/state.h"
 
 bool account_update_seen(struct view *view, const struct command *command, struct seen *seen)
 {
@@ -70,24 +70,4 @@ void account_update_effect(struct view *view, const struct command *command,
     }
     account.changed_seq = decision->seq;
     state_account_put(view, &account);
-}
-
-/* No account may be behind an update, and the newest one's fields are what it has. */
-enum status account_update_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)
-{
-    const struct account_update *update = &scrub->command.account_update;
-    struct account account;
-    enum status status = store_account(scrub->txn, update->account.number, &account);
-    status = scrub_referred(scrub, row, status, "the account that it changed is missing");
-    if (status != STATUS_OK) {
-        return status;
-    }
-    const bool same = (!update->has_state || account.state == update->state) &&
-                      (!update->has_overdraft || overdraft_is(&account, &update->overdraft));
-    if (account.changed_seq < seq || (account.changed_seq == seq && !same)) {
-        return scrub_damage(scrub, TABLE_ACCOUNTS,
-                            (struct text){.data = (const char *)&update->account.number, .size = 8},
-                            "the account is behind a change of its own");
-    }
-    return STATUS_OK;
 }

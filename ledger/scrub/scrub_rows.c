@@ -122,6 +122,26 @@ enum status scrub_account_id(struct scrub *scrub, const struct store_row *row, c
                : status;
 }
 
+/* No account may be behind an update, and the newest one's fields are what it has. */
+enum status account_update_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    const struct account_update *update = &scrub->command.account_update;
+    struct account account;
+    enum status status = store_account(scrub->txn, update->account.number, &account);
+    status = scrub_referred(scrub, row, status, "the account that it changed is missing");
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const bool same = (!update->has_state || account.state == update->state) &&
+                      (!update->has_overdraft || overdraft_is(&account, &update->overdraft));
+    if (account.changed_seq < seq || (account.changed_seq == seq && !same)) {
+        return scrub_damage(scrub, TABLE_ACCOUNTS,
+                            (struct text){.data = (const char *)&update->account.number, .size = 8},
+                            "the account is behind a change of its own");
+    }
+    return STATUS_OK;
+}
+
 /* ---- what belongs to the position ---------------------------------------------------------- */
 
 enum status scrub_digest(struct scrub *scrub, const struct store_row *row, const void *value)
