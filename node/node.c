@@ -8,11 +8,15 @@
 
 #include "base/system/process.h"
 #include "ledger/model/level.h"
+#include "node/cluster/cluster.h"
 #include "node/config/credentials.h"
 #include "node/config/descriptors.h"
 #include "node/datadir/fault.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
 #include "node/start.h"
-#include "node/state/internal.h"
+#include "node/transfer/transfer.h"
+#include "node/wiring.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -48,51 +52,10 @@ static void on_check(uv_check_t *handle)
     forward_flush(node);
 }
 
-static sigset_t signals_held(void)
-{
-    sigset_t held;
-    sigemptyset(&held);
-    sigaddset(&held, SIGTERM);
-    sigaddset(&held, SIGINT);
-    sigaddset(&held, SIGHUP);
-    return held;
-}
-
 void node_hold_signals(void)
 {
     const sigset_t held = signals_held();
     (void)pthread_sigmask(SIG_BLOCK, &held, NULL);
-}
-
-void node_restart(struct node *node)
-{
-    atomic_store(&node->giving_up, true);
-    if (atomic_load(&node->admission.closed)) {
-        log_info(PART, "stopped; the next start does the rest");
-        (void)fflush(NULL);
-        log_flush(LOG_END_MS);
-        _exit(EXIT_DONE);
-    }
-    /* By its path, so that the process keeps its name; the link itself serves a deleted file. */
-    char path[PATH_BYTES_MAX] = {0};
-    if (readlink("/proc/self/exe", path, sizeof(path) - 1) <= 0 || access(path, X_OK) != 0) {
-        (void)snprintf(path, sizeof(path), "/proc/self/exe");
-    }
-    (void)fflush(NULL);
-    log_flush(LOG_STOP_MS);
-    /*
-     * Closed by exec itself, which ends the other threads first: a descriptor closed before would
-     * be given to the next file that one of them opens, while the ledger still writes to its
-     * number.
-     */
-    if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {
-        fail_stop(EXIT_DISK, PART, "descriptors can not be closed at the restart");
-    }
-    /* Those that come now are for the process to come: what is blocked stays so, and waits. */
-    const sigset_t held = signals_held();
-    (void)pthread_sigmask(SIG_SETMASK, &held, NULL);
-    (void)execv(path, node->argv);
-    fail_stop(EXIT_DISK, PART, "the process can not be started anew");
 }
 
 /* ---- stopping ------------------------------------------------------------------------------ */

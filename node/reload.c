@@ -2,7 +2,7 @@
  * SIGHUP: cluster.conf and the certificates are read again. Whatever is wrong with them leaves the
  * node as it is, and it never ends because of it. All is read before the first part is exchanged.
  */
-#include "node/state/internal.h"
+#include "node/wiring.h"
 
 #include "base/system/log.h"
 #include "node/config/config_change.h"

@@ -8,7 +8,10 @@
 #include "node/await.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/fault.h"
+#include "node/recovery/recovery.h"
 #include "node/transfer/copy_question.h"
+#include "node/transfer/transfer.h"
+#include "node/wiring.h"
 
 static const char *const PART = "node";
 

@@ -2,7 +2,11 @@
  * What the parts of a node tell each other, and how a node's struct begins: everything here is free
  * of loops, sockets and processes, so that the simulation runs it as it is.
  */
-#include "node/state/internal.h"
+#include "node/wiring.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
+#include "node/transfer/transfer.h"
 
 #include "base/net/address.h"
 #include "base/system/log.h"
@@ -141,18 +145,6 @@ static void node_on_snapshot(void *data, uint64_t index)
     assert(node->snapshot_index == 0);
     node->snapshot_index = index;
     ledger_thread_make_durable(node->ledger_thread, index, 0);
-}
-
-void node_copy_asked(struct node *node, uint32_t peer, uint64_t index, uint64_t term,
-                     uint64_t ticket)
-{
-    if (!consensus_learn_committed(node->consensus, peer, index, term)) {
-        log_info(PART, "node %u wants the state at raft index %llu; here it is applied up to %llu",
-                 peer, (unsigned long long)index,
-                 (unsigned long long)consensus_last_applied(node->consensus));
-    }
-    ledger_thread_make_durable(node->ledger_thread, consensus_last_applied(node->consensus),
-                               ticket);
 }
 
 bool node_on_restore(void *data, const struct consensus_manifest *manifest)

@@ -2,7 +2,7 @@
  * The nodes' clocks: read off their statuses, judged by node/policy/log_clock.h, given to the
  * ledger thread while this node leads, and shown to people.
  */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
 
 #include "base/system/log.h"
 

@@ -10,7 +10,10 @@
  *        ^                        |                            |
  *        +------ role, term ------+---- refused, lost ---------+--> (leader still) new barrier
  */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
+#include "node/transfer/transfer.h"
 
 #include "base/mutant.h"
 #include "base/system/log.h"

@@ -2,7 +2,7 @@
  * What this process takes of its machine: memory by what holds it, and open files. Read on a thread
  * of libuv's pool, since /proc may take a while; the metrics have it, and so all nodes know it.
  */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
 
 #include "base/system/process.h"
 

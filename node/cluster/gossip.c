@@ -2,7 +2,10 @@
  * What nodes tell each other about themselves every STATUS_PERIOD_MS, and what is made of it:
  * cluster.status, readiness, and the hold on snapshots while a peer fetches a copy.
  */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
+#include "node/transfer/transfer.h"
 
 #include "base/net/address.h"
 #include "base/system/log.h"
@@ -18,12 +21,6 @@ static const char *const PART = "gossip";
 /* An attempt at the other place may just have begun, and the pause behind it is as long. */
 #define PLACE_TURN_NS  ((uint64_t)3 * PEER_CONNECT_MS * 1000000)
 #define PLACE_FIRST_NS (PLACE_TURN_NS / 6)
-
-bool peer_reachable(const struct peer_state *peer, uint64_t now_ns)
-{
-    return peer->link_up && peer->heard_at_ns != 0 &&
-           now_ns - peer->heard_at_ns < (uint64_t)PEER_SILENT_MS * 1000000;
-}
 
 static void own_client_address(const struct node *node, char text[ADDRESS_TEXT_BYTES])
 {

@@ -4,7 +4,7 @@
  * swapped), to any. Payments are refused (storage_full) only where nobody is left who could take
  * them; a leader that is slow goes on where all are.
  */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
 
 #include "base/system/log.h"
 

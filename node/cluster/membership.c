@@ -3,7 +3,8 @@
  * makes the next change. For a node to get its vote it must have the whole log: what is verified
  * meanwhile waits here, for MEMBERS_HOLD_MS at most.
  */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/request/request.h"
 
 #include "base/system/log.h"
 #include "node/policy/members.h"
@@ -92,37 +93,6 @@ bool membership_has(const struct node *node, uint32_t id)
     struct consensus_members members;
     consensus_members(node->consensus, &members);
     return members_lives(&members, id) > 0;
-}
-
-void membership_learn(struct node *node)
-{
-    struct consensus_members members;
-    consensus_members(node->consensus, &members);
-    node->voters = 0;
-    /* Before a leader has sent any, a node of `format` is one. */
-    const uint64_t own_id = datadir_identity(node->dir)->raft_id;
-    node->votes = members.count == 0 && own_id == consensus_number(own_id);
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        const struct peer_log *log = &node->peers[i].log;
-        const bool joins =
-            log->raft_id != consensus_number(log->raft_id) && log->present.index == 0;
-        node->peers[i].is_guest = members.count > 0 || joins;
-    }
-    for (uint32_t i = 0; i < members.count; i++) {
-        const struct consensus_member *member = &members.list[i];
-        const uint32_t id = consensus_number(member->raft_id);
-        struct peer_state *peer = id == node->id ? NULL : node_meet(node, id);
-        if (member->role != MEMBER_VOTER) {
-            continue;
-        }
-        node->voters++;
-        if (id == node->id) {
-            node->votes = node->votes || member->raft_id == own_id;
-        } else if (peer != NULL &&
-                   (peer->log.raft_id == 0 || peer->log.raft_id == member->raft_id)) {
-            peer->is_guest = false;
-        }
-    }
 }
 
 static void change_log(const struct members_step *step)

@@ -1,7 +1,7 @@
 /*
  * Clients are told `overloaded` and try again; who runs the node hears of it here, with the reason.
  */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
 
 #include "base/system/log.h"
 

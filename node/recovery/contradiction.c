@@ -8,7 +8,8 @@
  * Where a peer's rows are fine, this ledger is damaged. While nobody can say, the node goes on
  * asking; one that found it at its start takes no part meanwhile.
  */
-#include "node/state/internal.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
 
 #include "base/system/log.h"
 #include "node/datadir/fault.h"

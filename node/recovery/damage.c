@@ -6,7 +6,7 @@
  * whole. raft's log is not touched: it has what the copy may lack. Alone, the node stops: an
  * operator must decide.
  */
-#include "node/state/internal.h"
+#include "node/recovery/recovery.h"
 
 #include "base/system/log.h"
 #include "ledger/scrub/scrub.h"

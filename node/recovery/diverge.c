@@ -9,7 +9,8 @@
  * says that this state is right. So this node looks for a majority as long as there is none,
  * without new requests, and ends only against one.
  */
-#include "node/state/internal.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
 
 #include "base/system/log.h"
 

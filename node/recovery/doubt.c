@@ -6,7 +6,7 @@
  * is built for members that never come back. Until then its log stays: an operator may still vouch
  * for it, or need it.
  */
-#include "node/state/internal.h"
+#include "node/recovery/recovery.h"
 
 #include "base/system/log.h"
 

@@ -16,7 +16,8 @@
  * What peers told is kept in memory, but that their logs have begun is noted on disk. So a node
  * that lost its data, and was formatted anew, is told so even where all others were restarted.
  */
-#include "node/state/internal.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
 
 #include "base/mutant.h"
 #include "base/system/log.h"

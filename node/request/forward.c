@@ -8,7 +8,7 @@
  * When the link breaks or the deadline passes, the outcome is unknown: the leader may have proposed
  * it. What the link surely never took is refused: no_leader, or overloaded where the link is full.
  */
-#include "node/state/internal.h"
+#include "node/request/request.h"
 
 #include "base/system/log.h"
 
@@ -48,33 +48,6 @@ void forward_close(struct node *node)
     json_scan_deinit(&node->forwards.recheck);
     free(node->forwards.slots);
     node->forwards.slots = NULL;
-}
-
-struct peer_state *node_peer(struct node *node, uint32_t id)
-{
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        if (node->peers[i].id == id) {
-            return &node->peers[i];
-        }
-    }
-    return NULL;
-}
-
-struct peer_state *node_meet(struct node *node, uint32_t id)
-{
-    struct peer_state *known = node_peer(node, id);
-    if (known != NULL || node->peers_count == NODES_MAX - 1) {
-        return known;
-    }
-    struct peer_state *met = &node->peers[node->peers_count++];
-    met->id = id;
-    buffer_init(&met->out, LINK_FRAME_BYTES_MAX);
-    return met;
-}
-
-uint32_t node_voters(const struct node *node)
-{
-    return node->voters > 0 ? node->voters : node->peers_count + 1;
 }
 
 /* Freed ones first, then those that never were used: pages of the table that are not needed stay

@@ -3,7 +3,7 @@
  * a follower the core forwards it over the peer link, one hop only. Linearizable reads share a
  * barrier that was not issued when they came: it yields a seq, and each waits for that seq here.
  */
-#include "node/state/internal.h"
+#include "node/request/request.h"
 
 #include "base/mutant.h"
 #include "ledger/model/level.h"

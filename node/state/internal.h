@@ -1,31 +1,6 @@
 /*
- * struct node: one running process, shared by the files of this folder. Everything below belongs to
+ * struct node: one running process, shared by the files under node/. Everything below belongs to
  * the core loop's thread unless it says otherwise.
- *
- *   admin.c    whose keys the gateway hears of
- *   submit.c   calls of the gateway come in; routing: keep, forward or refuse
- *   core.c     roles, epochs, proposals, applies; events of the ledger thread
- *   forward.c  requests to and from other nodes over the peer link
- *   gossip.c   what nodes tell each other about themselves; cluster.status
- *   clocks.c   the nodes' clocks and the ledger's (log_clock: its rules)
- *   handover.c a leader that can not work hands over (pace: does it get its time?)
- *   membership.c   the leader takes nodes in and lets them go (members: its rules)
- *   problems.c what is wrong or soon will be, and whether payments go on
- *   footprint.c  memory and open files that the process has
- *   overload.c why requests are refused as overloaded, for the log
- *   diverge.c  digests that differ: who is in the majority
- *   damage.c   the ledger's file is damaged: what then; the check at a start
- *   contradiction.c  rows that contradict each other: the disk's fault, or the program's?
- *   doubt.c    a folder or a log that is older than it should be: the node begins a new life
- *   told.c     the same, where only its peers can tell; a node that runs twice
- *   copy_serve.c, copy_fetch.c   state transfer (copy_send, copy_file: its bytes)
- *   copy_judge.c   is a copy to be believed (copy_check: is it whole)
- *   kept.c     a ledger that has what the copy in its place lacks
- *   wiring.c   what the parts tell each other
- *   await.c    a start waits for the network
- *   reload.c   SIGHUP; expiry.c: certificates that end
- *   start.c    with which state a node begins
- *   node.c     starting and stopping all of it in order
  */
 #ifndef NODE_INTERNAL_H
 #define NODE_INTERNAL_H
@@ -48,6 +23,8 @@
 #include "node/state/admin.h"
 #include "node/state/copy_form.h"
 #include "node/state/link_item.h"
+
+#include <signal.h>
 
 enum {
     TICK_MS = 10,          /* the core's timer: deadlines, retries, marks */
@@ -302,270 +279,30 @@ struct node {
 struct access node_access(void *data);
 enum status node_login(void *data, const struct digest *fingerprint, struct login *login);
 
-/* ---- submit.c */
-enum status node_submit(void *data, struct call *call);
-/* True while requests to execute are refused. Any thread; its data is the node. */
-bool node_busy(void *data);
-bool node_doubted(void *data);
-/* Routes jobs that came in through the inbox. */
-void node_inbox(struct node *node);
-/* Keeps, forwards or refuses a job, whoever it came from. Takes ownership. */
-void node_route(struct node *node, struct job *job);
-/* A barrier is done: its reads go on to the ledger; with a code other than OK they are refused. */
-void node_barrier_done(struct node *node, struct job *barrier, enum code code);
-/* Issues a barrier for the waiting reads, unless one is under way. */
-void node_barrier_issue(struct node *node);
-
-/* ---- core.c */
-void core_on_role(void *data, enum consensus_role role, uint64_t term, uint32_t leader);
-void core_on_apply(void *data, uint64_t index, const uint8_t *bytes, size_t size);
-void core_events(struct node *node);
-/* Proposes the entries that were held. */
-void core_entries_release(struct node *node);
-void core_tick(struct node *node, uint64_t now_ns);
-
-/* ---- forward.c */
-enum status MUST_CHECK forward_open(struct node *node);
-void forward_close(struct node *node);
-void forward_send(struct node *node, struct job *job, uint32_t peer);
-/* The link to a peer broke: what it took is unknown, the rest surely not executed. */
-void forward_link_down(struct node *node, uint32_t peer);
-/* Each STATUS_PERIOD_MS: a leader that was cut off answers no more. Once another one leads, what
- * the former one was asked is unknown, and need not wait for its deadline. */
-void forward_look(struct node *node, uint64_t now_ns);
-void forward_on_request(struct node *node, uint32_t peer, const struct link_item *item);
-/* The same of a node that is no member: nothing is done. */
-void forward_on_stranger(struct node *node, uint32_t peer, const struct link_item *item);
-void forward_on_answer(struct node *node, uint32_t peer, const struct link_item *item);
-/* The answer of a job of another node; frees the job. */
-void forward_answer(struct node *node, struct job *job, enum code code);
-void forward_tick(struct node *node, uint64_t now_ns);
+/* ---- peers.c */
 struct peer_state *node_peer(struct node *node, uint32_t id);
 /* The same for one that may be new: of the members, or heard for the first time. NULL: there are as
  * many as there may be. */
 struct peer_state *node_meet(struct node *node, uint32_t id);
 /* So many nodes are asked where a majority decides. */
 uint32_t node_voters(const struct node *node);
-/* Queues an item for a peer; sent by forward_flush at the end of the loop's round. Lost where the
- * link is down, or as full as what waits here. */
-void peer_item(struct node *node, uint32_t peer, const struct link_item *item);
-void forward_flush(struct node *node);
-
-/* ---- gossip.c */
-void gossip_tick(struct node *node, uint64_t now_ns);
-void gossip_on_status(struct node *node, uint32_t peer, const struct link_status *status);
-void gossip_refresh(struct node *node);
 /* Heard of within PEER_SILENT_MS. */
 bool peer_reachable(const struct peer_state *peer, uint64_t now_ns);
-void node_status(void *data, struct cluster_status *status);
-
-/* Appends payledger_problem; its data is the node. Any thread. */
-void node_metrics(void *data, struct buffer *out);
-
-/* ---- footprint.c */
-void footprint_tick(struct node *node, uint64_t now_ns);
-
-/* ---- handover.c */
-/* Each STATUS_PERIOD_MS. */
-void handover_look(struct node *node, uint64_t now_ns);
-/* The reachable peer with room whose ledger is furthest, and not far behind; 0: none. */
-uint32_t handover_heir(const struct node *node, uint64_t now_ns);
-/* What the others are told: may this node lead? */
-enum node_room handover_room(const struct node *node);
-
-/* ---- membership.c */
-/* Each TICK_MS. */
-void membership_tick(struct node *node, uint64_t now_ns);
-/* As members_want of the gateway; its data is the node. Any thread. */
-void membership_want(void *data, const struct members_wish *wish);
-/* A client of another node wants it of this one, if it leads. */
-void membership_heed(struct node *node, const struct members_wish *wish);
-/* Is the node a member in any life, with a vote or without? A leader knows; others may lag. */
-bool membership_has(const struct node *node, uint32_t id);
 /* Each STATUS_PERIOD_MS, on every node: who votes? */
 void membership_learn(struct node *node);
 
-/* ---- overload.c */
-/* Each STATUS_PERIOD_MS. */
-void overload_look(struct node *node, uint64_t now_ns);
+/* ---- restart.c */
+static inline sigset_t signals_held(void)
+{
+    sigset_t held;
+    sigemptyset(&held);
+    sigaddset(&held, SIGTERM);
+    sigaddset(&held, SIGINT);
+    sigaddset(&held, SIGHUP);
+    return held;
+}
 
-/* ---- clocks.c */
-void clocks_tell(const struct node *node, uint64_t now_ns, struct link_status *status);
-void clocks_hear(struct node *node, struct peer_state *peer, const struct link_status *status);
-/* Each STATUS_PERIOD_MS. */
-void clocks_look(struct node *node, uint64_t now_ns);
-/* A person says that log time may jump as far as a majority's clocks are. Any thread; the leader
- * hears of it within STATUS_PERIOD_MS. */
-void clocks_allow(void *data);
-/* How far a peer's clock is ahead of the ledger's; of this node's where there is none yet. */
-int64_t clocks_peer_offset(const struct node *node, const struct peer_state *peer);
-void clocks_show(struct node *node, struct cluster_status *status);
-
-/* ---- told.c */
-/* This node hears its peers, and they may count on it. */
-bool told_takes_part(const struct node *node);
-/* Two processes have the peer's identity. */
-bool told_runs_twice(const struct peer_state *peer, uint64_t now_ns);
-/* Once raft has loaded its log, before the loop runs. */
-void told_begin(struct node *node);
-void told_tick(struct node *node);
-void told_send(struct node *node, const struct peer_state *peer);
-void told_on_log(struct node *node, uint32_t peer, const struct link_log *told);
-/* may_hear of consensus; its data is the node. */
-bool told_may_hear(void *data, uint32_t peer);
-/* on_cut of consensus; its data is the node. */
-void told_on_cut(void *data, const struct consensus_end *end);
-/* Raft's streams are read unless one of the reasons against it holds. */
-void node_pause_peers(struct node *node);
-
-/* ---- diverge.c */
-void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours);
-void diverge_on_digest(struct node *node, uint32_t peer, uint64_t seq, bool known,
-                       const struct digest *ours, const struct digest *theirs);
-void diverge_on_ask(struct node *node, uint32_t peer, const struct link_item *item);
-void diverge_on_tell(struct node *node, uint32_t peer, const struct link_item *item);
-void diverge_tick(struct node *node, uint64_t now_ns);
-
-/* ---- damage.c */
-/* This thread is about to write the note needs-state and to end the process; another one that comes
- * here waits for that. Any thread. */
-void node_give_up(struct node *node);
-/*
- * Before the ledger is given up for a copy: notes up to where raft's log must reach. The log had
- * what this ledger has from it, or a tail of it was lost: after the exchange nothing else would
- * tell. Any thread.
- */
-void damage_log_note(struct node *node);
-/* What the ledger had from the log when it was opened; 0 where all of it was copied. */
-uint64_t damage_opened_index(struct node *node);
-/* Its data is the node. Any thread; the process restarts to fetch the state, or ends. */
-void node_damaged(void *data, const char *what) __attribute__((noreturn));
-/* At a start: was the ledger marked as damaged? Then the note needs-state is there afterwards. */
-enum exit_status damage_look(struct node *node);
-/* At a start, before this node votes or answers: a scrub, as far as SCRUB_START_MS reaches. */
-void damage_check(struct node *node);
-
-/* ---- contradiction.c */
-/* As the scrubber's `doubted`; its data is the node. Any thread, one at a time. */
-bool contradiction_doubted(void *data, const struct scrub_finding *finding);
-/* Found at a start: the node takes no part before it is clear. */
-void contradiction_hold(struct node *node, const struct scrub_finding *finding);
-void contradiction_tick(struct node *node, uint64_t now_ns);
-void contradiction_on_ask(struct node *node, uint32_t peer, const struct link_item *item);
-void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_item *item);
-
-/* ---- doubt.c */
-/* At a start: is the directory a copy, or did an earlier process find that its disk forgot? */
-bool doubt_look(struct node *node);
-/* Peers say that its disk forgot: notes that for good, and restarts. */
-void doubt_raise(struct node *node) __attribute__((noreturn));
-/* For a node in doubt whose ledger is at this raft index. COPY_LEADS: it may begin a new life. */
-enum copy_verdict doubt_answer(struct node *node, uint32_t peer, uint64_t index);
-/* Once a leader said so, with the ledger open and raft not: restarts as another member. */
-void doubt_new_life(struct node *node, uint32_t leader) __attribute__((noreturn));
-/* After raft has loaded its log: may this node vote? */
-bool node_log_is_whole(struct node *node);
-/* Up to this raft index the log had what was applied: raft may never cut it there. */
-uint64_t doubt_applied_index(struct node *node);
-
-/* ---- copy_serve.c */
-void copy_on_stream(void *data, uint32_t peer, struct stream *stream);
-void copy_durable(struct node *node, uint64_t ticket, const struct position *position);
-void copy_tick(struct node *node, uint64_t now_ns);
-bool copy_active(const struct node *node, uint64_t now_ns);
-void copy_close(struct node *node);
-/* After the loop: waits for the copies' threads, which still read the ledger, and frees them. */
-void copy_end(struct node *node);
-
-/* ---- copy_accept.c */
-/* Where a copy grows, in the data directory. */
-#define COPY_DIR "ledger.new"
-/* At a start that needs no copy: takes away the old ledger that an exchange left which a crash cut
- * short. */
-void copy_left_remove(struct node *node);
-/* A ledger that nobody writes; NULL: it can not be read, as the log says. */
-struct ledger *copy_open(struct node *node, const char *dir);
-/* Where it stands; false: it can not be read. */
-bool copy_position(struct node *node, const char *dir, struct position *position);
-/*
- * Puts it in place of the ledger, in one step, clears the note needs-state and takes the old ledger
- * away. readable: it is not given up for its damage; where it has what the copy lacks it is kept.
- */
-void copy_exchange(struct node *node, const char *dir, uint64_t index, bool readable);
-
-/* ---- copy_judge.c */
-/* A copy whose last byte has come. */
-struct copy_come {
-    const struct consensus_options *options;
-    const char *dir; /* data.mdb alone */
-    uint32_t giver;
-    uint64_t wanted_index;
-    const struct position *own; /* of this node's ledger; zeroed: it says nothing */
-};
-/* May it take the ledger's place? Gives the raft index at which it was taken. Runs the loop; false
- * also where the node shall stop. */
-bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index);
-/* Is this node's own ledger whole after all, which was given up for its damage? Then the note
- * needs-state is gone. Nobody has opened it. Runs the loop. */
-bool copy_own_is_whole(struct node *node);
-/*
- * Of so many nodes `same` have the state in their history, `other` have not. continues: it goes on
- * from this node's ledger.
- */
-bool copy_is_believed(uint32_t nodes, uint32_t same, uint32_t other, bool continues);
-
-/* ---- kept.c */
-/* Before a copy in `dir` takes the ledger's place: keeps what only the ledger has. */
-void kept_look(struct node *node, const char *dir);
-
-/* ---- offer.c */
-/* on_offer of consensus; its data is the node. Where the state is to be fetched first the process
- * restarts. */
-bool offer_look(void *data, uint32_t peer, const struct consensus_end *end);
-/*
- * At a start: which state must be fetched first? STATUS_NOT_FOUND: none; STATUS_CORRUPT: the note
- * needs-state is damaged. `offered`: only a leader said that there is one, and the next start knows
- * nothing of it.
- */
-enum status MUST_CHECK offer_or_need(struct node *node, struct consensus_manifest *manifest,
-                                     bool *offered);
-
-/* ---- copy_fetch.c */
-/*
- * Fetches the ledger from a peer until it has a state at or past the note's manifest; runs the loop
- * itself. STATUS_CLOSED: asked to stop meanwhile. STATUS_NOT_FOUND: it was only offered, and nobody
- * gave it for COPY_OFFER_MS.
- */
-enum status MUST_CHECK copy_fetch(struct node *node, const struct consensus_options *options,
-                                  const struct consensus_manifest *manifest, bool offered);
-
-/* ---- wiring.c */
-/* The lists, peers, queues and forwards of a zeroed struct node. */
-enum status MUST_CHECK node_prepare(struct node *node, const struct config *config,
-                                    const struct clock *clock, queue_wake wake);
-/* Events and calls, while all parts are open. */
-void node_work(struct node *node);
-/* Each TICK_MS, while all parts are open. */
-void node_tick(struct node *node, uint64_t now_ns);
-/* What consensus calls; its data is the node. */
-struct consensus_callbacks node_consensus_callbacks(void);
-/*
- * A peer wants a copy at or past a raft index; it knows the entry there, of that term (0: unknown),
- * to be committed. Makes what is applied durable and then calls copy_durable with the ticket.
- */
-void node_copy_asked(struct node *node, uint32_t peer, uint64_t index, uint64_t term,
-                     uint64_t ticket);
-/* This node lost a state that raft wants it to have: notes that durably and restarts. */
-bool node_on_restore(void *data, const struct consensus_manifest *manifest);
-
-/* ---- reload.c */
-/* Reads configuration and certificates again, as far as a running node can take them. */
-void node_reload(struct node *node);
-
-/* ---- node.c */
-/* What consensus is opened with; texts are borrowed from the configuration. */
-void node_consensus_options(struct node *node, const struct config *config,
-                            struct consensus_peer *peers, struct consensus_options *options);
 /* Restarts the process in place (exec): the same arguments, a fresh state. Does not return. */
 void node_restart(struct node *node) __attribute__((noreturn));
+
 #endif

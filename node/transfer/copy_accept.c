@@ -1,7 +1,7 @@
 /*
  * Ledgers that nobody writes: how they are looked at, and how a copy takes the ledger's place.
  */
-#include "node/state/internal.h"
+#include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
 #include "node/datadir/directory.h"

@@ -13,7 +13,7 @@
  * Where the disk is full the rest of the copy is only counted: then it is known how much room is
  * missing, and no peer is asked again before there is as much.
  */
-#include "node/state/internal.h"
+#include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
 #include "node/datadir/directory.h"

@@ -10,7 +10,7 @@
  * A state that does not continue the own ledger is taken from a majority only: this node is then
  * the one that is wrong, and what only it has is kept (kept.c).
  */
-#include "node/state/internal.h"
+#include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
 #include "ledger/archive/chain.h"

@@ -8,7 +8,8 @@
  * A leader is asked last: it has the most to do, and every payment waits for it. A node needs one
  * copy: its next question ends its last one, and takes no other node's place.
  */
-#include "node/state/internal.h"
+#include "node/recovery/recovery.h"
+#include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
 #include "node/state/copy_form.h"

@@ -3,7 +3,7 @@
  * and went on. It may be the last one that has them, so it stays as ledger.kept-SEQ, for people. A
  * second name for its file is made before the copy takes its place: no crash comes between.
  */
-#include "node/state/internal.h"
+#include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
 #include "node/datadir/directory.h"

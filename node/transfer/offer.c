@@ -5,7 +5,8 @@
  * it was offered, restarts, and fetches; if nobody has it, it goes on with its ledger and log as
  * they are. Once the ledger is there raft takes the snapshot, as the leader offers it again.
  */
-#include "node/state/internal.h"
+#include "node/recovery/recovery.h"
+#include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
 

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "node/state/copy_form.h"
 #include "node/transfer/copy_check.h"
+#include "node/transfer/transfer.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/wire.h"
 

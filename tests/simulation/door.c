@@ -4,6 +4,8 @@
 #include "gateway/events/feed.h"
 #include "gateway/session/exchange.h"
 #include "gateway/session/login.h"
+#include "node/cluster/cluster.h"
+#include "node/request/request.h"
 #include "tests/simulation/approvals.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/faults.h"

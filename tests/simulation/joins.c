@@ -2,6 +2,8 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,6 +2,8 @@
 
 #include "consensus/raft/internal.h"
 #include "gateway/methods/method.h"
+#include "node/request/request.h"
+#include "node/wiring.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

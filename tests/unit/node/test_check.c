@@ -1,6 +1,7 @@
 /* `payledgerd check`: whole, damaged, foreign and in use. */
 #include "node/tools/check.h"
 
+#include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

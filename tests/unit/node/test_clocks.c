@@ -1,4 +1,6 @@
 /* The nodes' clocks as one of three nodes hears them, and the time that it gives the ledger. */
+#include "node/cluster/cluster.h"
+#include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

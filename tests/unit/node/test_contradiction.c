@@ -1,5 +1,7 @@
 /* Rows that contradict each other: the other nodes say whether it is this one's fault. */
 #include "consensus/raft/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

@@ -5,6 +5,7 @@
 #include "ledger/scrub/scrub.h"
 #include "ledger/storage/store_internal.h"
 #include "node/datadir/directory.h"
+#include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

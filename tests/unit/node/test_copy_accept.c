@@ -1,5 +1,7 @@
 /* A fetched copy: where it stands, and how it takes the ledger's place. */
 #include "ledger/storage/store.h"
+#include "node/request/request.h"
+#include "node/transfer/transfer.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -1,5 +1,5 @@
 /* Whose state is believed. Who asks whom is in tests/cluster/test_thief.py. */
-#include "node/state/internal.h"
+#include "node/transfer/transfer.h"
 #include "tests/support/check.h"
 
 static void a_majority_decides(void **state)

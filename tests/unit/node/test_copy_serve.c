@@ -1,5 +1,6 @@
 /* Who gets a copy of the state: each node one at a time, and none at the cost of another. */
 #include "node/state/copy_form.h"
+#include "node/transfer/transfer.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

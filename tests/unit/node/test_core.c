@@ -2,6 +2,8 @@
  * Epochs on a real raft instance: a node that leads alone, its ledger thread stepped by hand.
  */
 #include "consensus/raft/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 #include "tests/support/trio.h"

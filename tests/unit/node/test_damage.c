@@ -3,6 +3,8 @@
  * alone it stops.
  */
 #include "node/datadir/fault.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

@@ -2,7 +2,7 @@
  * Who is in the majority when a digest differs: each node has one voice.
  */
 #include "base/system/log.h"
-#include "node/state/internal.h"
+#include "node/recovery/recovery.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

@@ -1,5 +1,7 @@
 /* Digests that differ: who goes on, and who stops. */
 #include "consensus/raft/internal.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

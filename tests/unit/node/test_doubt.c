@@ -1,5 +1,6 @@
 /* A rig's node has an empty log of raft, and peers. */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
 
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"

@@ -1,4 +1,5 @@
 /* What the process takes is in the metrics, read beside the core's loop. */
+#include "node/cluster/cluster.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -1,4 +1,6 @@
 /* Requests to the leader and answers from it, as items for the links. */
+#include "node/cluster/cluster.h"
+#include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -1,5 +1,6 @@
 /* What nodes tell of themselves, and what cluster.status makes of it. */
 #include "consensus/raft/internal.h"
+#include "node/cluster/cluster.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -1,4 +1,6 @@
 /* When a leader hands over, to whom, and when it refuses payments instead. */
+#include "node/cluster/cluster.h"
+#include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

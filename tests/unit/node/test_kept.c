@@ -1,4 +1,6 @@
 /* A ledger that is given up: is it kept where the copy lacks what it has? */
+#include "node/request/request.h"
+#include "node/transfer/transfer.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -1,5 +1,7 @@
 /* A node and the cluster's members: wishes, entries that wait for a vote, and its own removal. */
 #include "consensus/raft/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

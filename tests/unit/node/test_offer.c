@@ -1,6 +1,9 @@
 /* A state that a leader offers: what is believed, and what the next start makes of it. */
 #include "consensus/raft/internal.h"
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
+#include "node/request/request.h"
+#include "node/transfer/transfer.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
 #include "tests/support/node_rig.h"

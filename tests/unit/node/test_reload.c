@@ -1,7 +1,7 @@
 /* A running node reads its files again: all of what can be taken, or nothing. */
 #include "base/net/certificate.h"
 #include "node/config/config_scan.h"
-#include "node/state/internal.h"
+#include "node/wiring.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>

@@ -1,4 +1,7 @@
 /* Where calls go: to the ledger, to the leader, or back to the client. */
+#include "node/cluster/cluster.h"
+#include "node/request/request.h"
+#include "node/wiring.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 

@@ -1,5 +1,6 @@
 /* What peers remember of a node's log, and what a node makes of it. */
-#include "node/state/internal.h"
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
 
 #include "consensus/raft/internal.h"
 #include "tests/support/check.h"

@@ -1,0 +1,61 @@
+/* Roles and proposals, gossip, clocks, membership and leadership transfer. */
+#ifndef NODE_CLUSTER_H
+#define NODE_CLUSTER_H
+
+#include "node/state/internal.h"
+
+/* ---- core.c */
+void core_on_role(void *data, enum consensus_role role, uint64_t term, uint32_t leader);
+void core_on_apply(void *data, uint64_t index, const uint8_t *bytes, size_t size);
+void core_events(struct node *node);
+/* Proposes the entries that were held. */
+void core_entries_release(struct node *node);
+void core_tick(struct node *node, uint64_t now_ns);
+
+/* ---- gossip.c */
+void gossip_tick(struct node *node, uint64_t now_ns);
+void gossip_on_status(struct node *node, uint32_t peer, const struct link_status *status);
+void gossip_refresh(struct node *node);
+void node_status(void *data, struct cluster_status *status);
+
+/* Appends payledger_problem; its data is the node. Any thread. */
+void node_metrics(void *data, struct buffer *out);
+
+/* ---- footprint.c */
+void footprint_tick(struct node *node, uint64_t now_ns);
+
+/* ---- handover.c */
+/* Each STATUS_PERIOD_MS. */
+void handover_look(struct node *node, uint64_t now_ns);
+/* The reachable peer with room whose ledger is furthest, and not far behind; 0: none. */
+uint32_t handover_heir(const struct node *node, uint64_t now_ns);
+/* What the others are told: may this node lead? */
+enum node_room handover_room(const struct node *node);
+
+/* ---- membership.c */
+/* Each TICK_MS. */
+void membership_tick(struct node *node, uint64_t now_ns);
+/* As members_want of the gateway; its data is the node. Any thread. */
+void membership_want(void *data, const struct members_wish *wish);
+/* A client of another node wants it of this one, if it leads. */
+void membership_heed(struct node *node, const struct members_wish *wish);
+/* Is the node a member in any life, with a vote or without? A leader knows; others may lag. */
+bool membership_has(const struct node *node, uint32_t id);
+
+/* ---- overload.c */
+/* Each STATUS_PERIOD_MS. */
+void overload_look(struct node *node, uint64_t now_ns);
+
+/* ---- clocks.c */
+void clocks_tell(const struct node *node, uint64_t now_ns, struct link_status *status);
+void clocks_hear(struct node *node, struct peer_state *peer, const struct link_status *status);
+/* Each STATUS_PERIOD_MS. */
+void clocks_look(struct node *node, uint64_t now_ns);
+/* A person says that log time may jump as far as a majority's clocks are. Any thread; the leader
+ * hears of it within STATUS_PERIOD_MS. */
+void clocks_allow(void *data);
+/* How far a peer's clock is ahead of the ledger's; of this node's where there is none yet. */
+int64_t clocks_peer_offset(const struct node *node, const struct peer_state *peer);
+void clocks_show(struct node *node, struct cluster_status *status);
+
+#endif

@@ -1,0 +1,74 @@
+/* Detection of lost writes, corruption and divergence, and what the node does then. */
+#ifndef NODE_RECOVERY_H
+#define NODE_RECOVERY_H
+
+#include "node/state/internal.h"
+
+/* ---- told.c */
+/* This node hears its peers, and they may count on it. */
+bool told_takes_part(const struct node *node);
+/* Two processes have the peer's identity. */
+bool told_runs_twice(const struct peer_state *peer, uint64_t now_ns);
+/* Once raft has loaded its log, before the loop runs. */
+void told_begin(struct node *node);
+void told_tick(struct node *node);
+void told_send(struct node *node, const struct peer_state *peer);
+void told_on_log(struct node *node, uint32_t peer, const struct link_log *told);
+/* may_hear of consensus; its data is the node. */
+bool told_may_hear(void *data, uint32_t peer);
+/* on_cut of consensus; its data is the node. */
+void told_on_cut(void *data, const struct consensus_end *end);
+/* Raft's streams are read unless one of the reasons against it holds. */
+void node_pause_peers(struct node *node);
+
+/* ---- diverge.c */
+void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours);
+void diverge_on_digest(struct node *node, uint32_t peer, uint64_t seq, bool known,
+                       const struct digest *ours, const struct digest *theirs);
+void diverge_on_ask(struct node *node, uint32_t peer, const struct link_item *item);
+void diverge_on_tell(struct node *node, uint32_t peer, const struct link_item *item);
+void diverge_tick(struct node *node, uint64_t now_ns);
+
+/* ---- damage.c */
+/* This thread is about to write the note needs-state and to end the process; another one that comes
+ * here waits for that. Any thread. */
+void node_give_up(struct node *node);
+/*
+ * Before the ledger is given up for a copy: notes up to where raft's log must reach. The log had
+ * what this ledger has from it, or a tail of it was lost: after the exchange nothing else would
+ * tell. Any thread.
+ */
+void damage_log_note(struct node *node);
+/* What the ledger had from the log when it was opened; 0 where all of it was copied. */
+uint64_t damage_opened_index(struct node *node);
+/* Its data is the node. Any thread; the process restarts to fetch the state, or ends. */
+void node_damaged(void *data, const char *what) __attribute__((noreturn));
+/* At a start: was the ledger marked as damaged? Then the note needs-state is there afterwards. */
+enum exit_status damage_look(struct node *node);
+/* At a start, before this node votes or answers: a scrub, as far as SCRUB_START_MS reaches. */
+void damage_check(struct node *node);
+
+/* ---- contradiction.c */
+/* As the scrubber's `doubted`; its data is the node. Any thread, one at a time. */
+bool contradiction_doubted(void *data, const struct scrub_finding *finding);
+/* Found at a start: the node takes no part before it is clear. */
+void contradiction_hold(struct node *node, const struct scrub_finding *finding);
+void contradiction_tick(struct node *node, uint64_t now_ns);
+void contradiction_on_ask(struct node *node, uint32_t peer, const struct link_item *item);
+void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_item *item);
+
+/* ---- doubt.c */
+/* At a start: is the directory a copy, or did an earlier process find that its disk forgot? */
+bool doubt_look(struct node *node);
+/* Peers say that its disk forgot: notes that for good, and restarts. */
+void doubt_raise(struct node *node) __attribute__((noreturn));
+/* For a node in doubt whose ledger is at this raft index. COPY_LEADS: it may begin a new life. */
+enum copy_verdict doubt_answer(struct node *node, uint32_t peer, uint64_t index);
+/* Once a leader said so, with the ledger open and raft not: restarts as another member. */
+void doubt_new_life(struct node *node, uint32_t leader) __attribute__((noreturn));
+/* After raft has loaded its log: may this node vote? */
+bool node_log_is_whole(struct node *node);
+/* Up to this raft index the log had what was applied: raft may never cut it there. */
+uint64_t doubt_applied_index(struct node *node);
+
+#endif

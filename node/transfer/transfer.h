@@ -1,0 +1,86 @@
+/* State transfer: serving, fetching, checking and installing a copy of the ledger. */
+#ifndef NODE_TRANSFER_H
+#define NODE_TRANSFER_H
+
+#include "node/state/internal.h"
+
+/* ---- copy_serve.c */
+void copy_on_stream(void *data, uint32_t peer, struct stream *stream);
+void copy_durable(struct node *node, uint64_t ticket, const struct position *position);
+void copy_tick(struct node *node, uint64_t now_ns);
+bool copy_active(const struct node *node, uint64_t now_ns);
+void copy_close(struct node *node);
+/* After the loop: waits for the copies' threads, which still read the ledger, and frees them. */
+void copy_end(struct node *node);
+
+/* ---- copy_accept.c */
+/* Where a copy grows, in the data directory. */
+#define COPY_DIR "ledger.new"
+/* At a start that needs no copy: takes away the old ledger that an exchange left which a crash cut
+ * short. */
+void copy_left_remove(struct node *node);
+/* A ledger that nobody writes; NULL: it can not be read, as the log says. */
+struct ledger *copy_open(struct node *node, const char *dir);
+/* Where it stands; false: it can not be read. */
+bool copy_position(struct node *node, const char *dir, struct position *position);
+/*
+ * Puts it in place of the ledger, in one step, clears the note needs-state and takes the old ledger
+ * away. readable: it is not given up for its damage; where it has what the copy lacks it is kept.
+ */
+void copy_exchange(struct node *node, const char *dir, uint64_t index, bool readable);
+
+/* ---- copy_judge.c */
+/* A copy whose last byte has come. */
+struct copy_come {
+    const struct consensus_options *options;
+    const char *dir; /* data.mdb alone */
+    uint32_t giver;
+    uint64_t wanted_index;
+    const struct position *own; /* of this node's ledger; zeroed: it says nothing */
+};
+/* May it take the ledger's place? Gives the raft index at which it was taken. Runs the loop; false
+ * also where the node shall stop. */
+bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index);
+/* Is this node's own ledger whole after all, which was given up for its damage? Then the note
+ * needs-state is gone. Nobody has opened it. Runs the loop. */
+bool copy_own_is_whole(struct node *node);
+/*
+ * Of so many nodes `same` have the state in their history, `other` have not. continues: it goes on
+ * from this node's ledger.
+ */
+bool copy_is_believed(uint32_t nodes, uint32_t same, uint32_t other, bool continues);
+
+/* ---- kept.c */
+/* Before a copy in `dir` takes the ledger's place: keeps what only the ledger has. */
+void kept_look(struct node *node, const char *dir);
+
+/* ---- offer.c */
+/* on_offer of consensus; its data is the node. Where the state is to be fetched first the process
+ * restarts. */
+bool offer_look(void *data, uint32_t peer, const struct consensus_end *end);
+/*
+ * At a start: which state must be fetched first? STATUS_NOT_FOUND: none; STATUS_CORRUPT: the note
+ * needs-state is damaged. `offered`: only a leader said that there is one, and the next start knows
+ * nothing of it.
+ */
+enum status MUST_CHECK offer_or_need(struct node *node, struct consensus_manifest *manifest,
+                                     bool *offered);
+
+/* ---- copy_fetch.c */
+/*
+ * Fetches the ledger from a peer until it has a state at or past the note's manifest; runs the loop
+ * itself. STATUS_CLOSED: asked to stop meanwhile. STATUS_NOT_FOUND: it was only offered, and nobody
+ * gave it for COPY_OFFER_MS.
+ */
+enum status MUST_CHECK copy_fetch(struct node *node, const struct consensus_options *options,
+                                  const struct consensus_manifest *manifest, bool offered);
+
+/* ---- copy_asked.c */
+/*
+ * A peer wants a copy at or past a raft index; it knows the entry there, of that term (0: unknown),
+ * to be committed. Makes what is applied durable and then calls copy_durable with the ticket.
+ */
+void node_copy_asked(struct node *node, uint32_t peer, uint64_t index, uint64_t term,
+                     uint64_t ticket);
+
+#endif
