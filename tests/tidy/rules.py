@@ -8,15 +8,32 @@ FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
 COLUMNS_MAX = 100
 
-# What a folder may include of the others; client sees only those headers of ledger and gateway.
+# What a top directory may include of the others, as path prefixes.
 MAY_INCLUDE = {
-    "base": {"base"},
-    "ledger": {"base", "ledger"},
-    "consensus": {"base", "consensus"},
-    "gateway": {"base", "ledger", "gateway"},
-    "node": {"base", "ledger", "consensus", "gateway", "node"},
-    "cli": {"base", "cli", "ledger", "gateway"},
+    "base": (),
+    "ledger": ("base/",),
+    "consensus": ("base/",),
+    "gateway": ("base/", "ledger/"),
+    "node": ("base/", "ledger/", "consensus/", "gateway/"),
+    "cli": ("base/", "ledger/model/", "ledger/api/", "gateway/json/", "gateway/http/",
+            "gateway/methods/"),
 }
+
+# The dependency order. The longest matching prefix gives a file its rank, and a file may not
+# include a later rank. Prefixes in one string share a rank.
+ORDER = (
+    "base/", "base/text/", "base/system/", "base/crypto/", "base/net/",
+    "ledger/model/", "ledger/api/", "ledger/storage/", "ledger/rules/", "ledger/read/",
+    "ledger/ledger.h", "ledger/engine/", "ledger/scrub/", "ledger/archive/", "ledger/",
+    "consensus/consensus.h", "consensus/transport/", "consensus/log/", "consensus/raft/",
+    "gateway/json/", "gateway/http/", "gateway/call.h gateway/gateway.h", "gateway/methods/",
+    "gateway/render/", "gateway/page/", "gateway/session/ gateway/events/", "gateway/",
+    "node/config/", "node/datadir/", "node/tools/", "node/apply/", "node/policy/", "node/state/",
+    "node/request/", "node/recovery/", "node/transfer/", "node/cluster/", "node/",
+    "cli/rpc/", "cli/console/", "cli/batch/", "cli/bench/", "cli/commands/", "cli/",
+)
+RANKS = {prefix: rank for rank, row in enumerate(ORDER) for prefix in row.split()}
+DIRECTORY_FILES_MAX = 40
 
 # Foreign header -> where it may be included; tests may open the doors that they
 # test. The pattern is matched against the name between the angle brackets.
@@ -74,6 +91,10 @@ WITHOUT_TEST = {
     "node/tools/missing_holds.c": "tests/cluster/test_missing.py",
     "gateway/methods/params.c": "tests/cluster/test_missing.py",
     "ledger/archive/recall.c": "tests/cluster/test_missing.py",
+    "ledger/rules/seen.c": "tests/unit/ledger/test_classify.c",
+    "node/state/peers.c": "tests/unit/node/test_membership.c",
+    "node/state/restart.c": "tests/cluster/test_lagging.py",
+    "node/transfer/copy_asked.c": "tests/cluster/test_lagging.py",
     "node/cluster/overload.c": "tests/unit/node/test_handover.c",
     "node/policy/pace.c": "tests/unit/node/test_handover.c",
 }
@@ -127,20 +148,39 @@ def includes(text):
             yield number, found.group(1) == '"', found.group(2)
 
 
+def rank(path):
+    prefixes = [prefix for prefix in RANKS if path.startswith(prefix)]
+    return RANKS[max(prefixes, key=len)] if prefixes else len(ORDER)
+
+
 def include_order(tree):
-    """A folder includes itself and those before it in the stack."""
+    """A file includes its own directory and those before it in ORDER."""
     for path, text in tree.c_files().items():
         folder = path.split("/")[0]
         if folder not in MAY_INCLUDE:
             continue
+        allowed = (folder + "/", *MAY_INCLUDE[folder])
         for number, own, name in includes(text):
-            allowed = MAY_INCLUDE[folder]
-            if own and name.endswith((".def", ".inc")):
+            if not own or name.endswith((".def", ".inc")):
                 continue  # tables, and what the build generates
-            if own and "/" not in name:
-                yield path, number, f'"{name}": own headers are included as FOLDER/FILE.h'
-            elif own and name.split("/")[0] not in allowed and name not in allowed:
-                yield path, number, f'{folder}/ must not include "{name}"'
+            if "/" not in name:
+                yield path, number, f'"{name}": own headers are included by their whole path'
+            elif not name.startswith(allowed) or rank(name) > rank(path):
+                yield path, number, f'{os.path.dirname(path)}/ must not include "{name}"'
+
+
+def directories(tree):
+    """Each source directory has its place in ORDER, and a listing that fits a screen."""
+    files = {}
+    for path in sorted(tree.files):
+        if path.split("/")[0] in CODE_FOLDERS:
+            files.setdefault(os.path.dirname(path) + "/", []).append(path)
+    for folder, paths in files.items():
+        for path in paths:
+            if folder not in RANKS and path not in RANKS:
+                yield path, 1, f"{folder} has no place in ORDER (tests/tidy/rules.py)"
+        if len(paths) > DIRECTORY_FILES_MAX:
+            yield paths[-1], 1, f"{folder} has {len(paths)} files, at most {DIRECTORY_FILES_MAX}"
 
 
 def doors(tree):
@@ -240,5 +280,5 @@ def no_struct_typedef(tree):
                 yield path, number, "structs have no typedef"
 
 
-RULES = (include_order, doors, banned_calls, ledger_is_deterministic, file_length, function_length,
-         has_test, no_tabs, line_length, nothing_unfinished, no_struct_typedef)
+RULES = (include_order, directories, doors, banned_calls, ledger_is_deterministic, file_length,
+         function_length, has_test, no_tabs, line_length, nothing_unfinished, no_struct_typedef)

@@ -13,6 +13,13 @@ BREAKS = (
     (rules.include_order, "gateway/x.c", '#include "consensus/consensus.h"\n', 1),
     (rules.include_order, "cli/x.c", '#include "consensus/consensus.h"\n', 1),
     (rules.include_order, "node/x.c", '#include "node.h"\n', 1),
+    (rules.include_order, "cli/rpc/x.c", '#include "ledger/storage/store.h"\n', 1),
+    (rules.include_order, "ledger/model/x.c", '#include "ledger/storage/store.h"\n', 1),
+    (rules.include_order, "ledger/read/x.c", '#include "ledger/ledger.h"\n', 1),
+    (rules.include_order, "node/tools/x.c", '#include "node/state/internal.h"\n', 1),
+    (rules.include_order, "node/request/x.c", '#include "node/wiring.h"\n', 1),
+    (rules.directories, "node/unlisted/x.h", "", 1),
+    (rules.directories, "base/text/x.h", "", 1),
     (rules.doors, "ledger/x.c", "#include <uv.h>\n", 1),
     (rules.doors, "base/bytes.c", "#include <uv.h>\n", 1),
     (rules.doors, "node/x.c", "#include <raft.h>\n", 1),
@@ -49,6 +56,8 @@ FINE = (
     ("tests/unit/base/test_fine.c", '#include "tests/support/check.h"\n#include "ledger/x.h"\n'),
     ("ledger/fine.c", '#include "base/fine.h"\n/* no double here */\n'),
     ("tests/unit/ledger/test_fine.c", ""),
+    ("gateway/session/fine.h", '#include "gateway/events/feed.h"\n#include "gateway/call.h"\n'),
+    *((f"base/text/full{number}.h", "") for number in range(rules.DIRECTORY_FILES_MAX)),
     *((path, "") for source_and_place in rules.WITHOUT_TEST.items() for path in source_and_place),
 )
 
