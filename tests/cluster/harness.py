@@ -7,6 +7,7 @@ import argparse
 import asyncio
 import glob
 import importlib
+import json
 import os
 import shutil
 import signal
@@ -16,20 +17,13 @@ import traceback
 
 from client import Client
 from cluster import Cluster, slow, stop_everything
-from jobs import run_jobs
+from jobs import ALONE, run_jobs
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.dirname(os.path.dirname(HERE))
-# The order of the report: first what everything else rests on.
-TOPICS = ["start_stop", "boot", "envelope", "values", "payments", "refunds", "holds", "idempotency",
-          "order", "batches", "reads", "access", "sight", "events", "foreign_rules", "numbers",
-          "http", "frames", "hostile", "metrics", "cli", "cli_money", "cli_batch", "docs",
-          "interop", "examples", "certificates", "peers", "links", "thief", "forwarding",
-          "overload", "overdraft", "bench", "clocks", "disk", "starved", "damage", "doubt",
-          "segments",
-          "missing", "backup", "upkeep", "lagging", "kill_all", "kill_leader", "upgrade",
-          "problems", "page", "alarms", "log", "members", "mandates", "approvals", "package",
-          "berka"]
+# How long each test takes, as --record measured it. Tests above SLOW_S are left out by --quick.
+SECONDS_FILE = os.path.join(HERE, "seconds.json")
+SLOW_S = 8
 
 CASES = []
 
@@ -39,22 +33,24 @@ class Skip(Exception):
 
 
 class Case:
-    def __init__(self, topic, function, limit_s, long_only):
+    def __init__(self, topic, function, limit_s, long_only, is_slow):
         self.topic = topic
         self.function = function
         self.limit_s = limit_s
         self.long_only = long_only
+        self.is_slow = is_slow or topic in ALONE
+        self.seconds = 1
 
     @property
     def name(self):
         return f"{self.topic}/{self.function.__name__}"
 
 
-def case(limit_s=30, long_only=False):
-    """Marks a test. limit_s: after so many seconds it has failed."""
+def case(limit_s=30, long_only=False, slow=False):
+    """Marks a test. limit_s: after so many seconds it has failed. slow: --quick leaves it out."""
     def mark(function):
         topic = function.__module__.removeprefix("test_")
-        CASES.append(Case(topic, function, limit_s, long_only))
+        CASES.append(Case(topic, function, limit_s, long_only, slow))
         return function
     return mark
 
@@ -209,14 +205,25 @@ def report(case_, verdict, text, run, seconds):
 
 
 def load():
-    known = set(TOPICS)
     for path in sorted(glob.glob(os.path.join(HERE, "test_*.py"))):
-        module = os.path.basename(path)[:-3]
-        topic = module.removeprefix("test_")
-        if topic not in known:
-            raise SystemExit(f"{path}: the topic is missing in harness.TOPICS")
-        importlib.import_module(module)
-    CASES.sort(key=lambda one: TOPICS.index(one.topic))
+        importlib.import_module(os.path.basename(path)[:-3])
+    with open(SECONDS_FILE, encoding="utf-8") as file:
+        recorded = json.load(file)
+    for one in CASES:
+        one.seconds = recorded.get(one.name, one.seconds)
+        one.is_slow = one.is_slow or one.seconds > SLOW_S
+
+
+def record(report_path):
+    """Updates SECONDS_FILE from the saved report of a run."""
+    seconds = {one.name: one.seconds for one in CASES}
+    with open(report_path, encoding="utf-8") as file:
+        for words in map(str.split, file):
+            if len(words) == 4 and words[0] in seconds and words[1] == "ok":
+                seconds[words[0]] = round(float(words[2]))
+    with open(SECONDS_FILE, "w", encoding="utf-8") as file:
+        json.dump({name: value for name, value in seconds.items() if value > 1}, file, indent=0)
+        file.write("\n")
 
 
 def choose(names):
@@ -238,6 +245,9 @@ def parse(arguments):
     parser.add_argument("--jobs", type=int, default=1, choices=range(1, 9), metavar="N",
                         help="topics that run at the same time")
     parser.add_argument("--long", action="store_true", help="more rounds, and the long tests")
+    parser.add_argument("--quick", action="store_true", help="leave out the slow tests")
+    parser.add_argument("--record", metavar="REPORT",
+                        help="update seconds.json from the saved output of a run, and stop")
     parser.add_argument("--list", action="store_true", help="print the names and stop")
     parser.add_argument("names", nargs="*")
     options = parser.parse_args(arguments)
@@ -274,7 +284,10 @@ def run_all(chosen, options):
 def main(arguments):
     options = parse(arguments)
     load()
-    chosen = choose(options.names)
+    if options.record:
+        record(options.record)
+        return 0
+    chosen = [one for one in choose(options.names) if not (options.quick and one.is_slow)]
     if not options.long and not options.names:
         chosen = [one for one in chosen if not one.long_only]
     if options.list:

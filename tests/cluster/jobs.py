@@ -72,11 +72,12 @@ def run_jobs(chosen, options):
     """Runs the tests with options.jobs topics at the same time; those of ALONE come last, one by
     one. Returns the exit status."""
     topics = {}
+    seconds = {case.name: case.seconds for case in chosen}
     for case in chosen:
         topics.setdefault(case.topic, []).append(case.name)
     # The longest first, so that none is left over at the end.
     together = sorted((names for topic, names in topics.items() if topic not in ALONE),
-                      key=len, reverse=True)
+                      key=lambda names: sum(seconds[name] for name in names), reverse=True)
     jobs = Jobs(options)
     try:
         jobs.run(together, options.jobs)

@@ -47,7 +47,7 @@ async def open_next(run, cluster, book, name):
                                    **more}
 
 
-@case(120)
+@case(120, slow=True)
 async def there_and_back_and_there_under_load(run):
     new = next_build(run)
     cluster = await run.started()
@@ -115,7 +115,7 @@ async def there_and_back(run, cluster, book, stream, new):
     await stream.flowing(50)
 
 
-@case()
+@case(slow=True)
 async def a_new_cluster_begins_at_the_newest_level(run):
     cluster = run.cluster()
     new = next_build(run)
@@ -130,7 +130,7 @@ async def a_new_cluster_begins_at_the_newest_level(run):
     assert (await levels(cluster))[0] == 2
 
 
-@case(90)
+@case(90, slow=True)
 async def a_state_is_copied_between_store_formats(run):
     new = next_build(run)
     cluster = await run.started()
@@ -148,7 +148,7 @@ async def a_state_is_copied_between_store_formats(run):
         assert await cluster.wait_equal() == end
 
 
-@case(90)
+@case(90, slow=True)
 async def a_ledger_that_can_not_be_made_anew_is_fetched(run):
     new = next_build(run)
     cluster = await run.started()
