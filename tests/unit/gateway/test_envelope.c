@@ -1,43 +1,10 @@
 #include "gateway/json/message.h"
 
 #include "base/check.h"
-#include "tests/support/check.h"
+#include "tests/support/reader_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
-
-static struct message_reader *reader;
-
-static int open_reader(void **state)
-{
-    (void)state;
-    return message_reader_open(&reader, MESSAGE_BYTES_MAX) == STATUS_OK ? 0 : -1;
-}
-
-static int close_reader(void **state)
-{
-    (void)state;
-    message_reader_close(reader);
-    return 0;
-}
-
-static const struct value *parse(const char *json)
-{
-    const struct value *root = NULL;
-    struct failure failure;
-    enum code code = message_parse(reader, text_of(json), &root, &failure);
-    if (code != CODE_OK) {
-        fail_msg("%s: %s", json, failure.message);
-    }
-    return root;
-}
-
-static void assert_text(struct text text, const char *wanted)
-{
-    if (!text_equal(text, text_of(wanted))) {
-        fail_msg("'%.*s', wanted '%s'", (int)text.size, text.data, wanted);
-    }
-}
 
 static void failures_are_cut_between_characters(void **state)
 {

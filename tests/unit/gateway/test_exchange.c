@@ -1,49 +1,11 @@
 /* gateway/session/exchange.h over real sockets: which reply a request gets, and when. */
 #include "base/check.h"
 #include "base/limits.h"
-#include "tests/support/check.h"
 #include "tests/support/gateway_rig.h"
+#include "tests/support/peer_payments.h"
 
 #include <stdio.h>
 #include <string.h>
-
-enum { REPLY_MS = 5000, REQUEST_BYTES = 512 };
-
-static const char *text_of_peer(const struct peer *peer)
-{
-    return (const char *)peer->text.data;
-}
-
-static void check_has(const struct peer *peer, const char *wanted)
-{
-    if (strstr(text_of_peer(peer), wanted) == NULL) {
-        fail_msg("no '%s' in '%s'", wanted, text_of_peer(peer));
-    }
-}
-
-static void check_reply(struct peer *peer, const char *wanted)
-{
-    if (!peer_reply(peer, REPLY_MS)) {
-        fail_msg("no reply, wanted '%s'", wanted);
-    }
-    check_has(peer, wanted);
-}
-
-static void pay(char text[REQUEST_BYTES], uint32_t id)
-{
-    (void)snprintf(text, REQUEST_BYTES,
-                   "{\"jsonrpc\":\"2.0\",\"id\":%u,\"method\":\"payment.create\",\"params\":{"
-                   "\"id\":\"0198d2c4-a0f0-7c3e-9b1f-%012x\",\"debit\":\"alice\","
-                   "\"credit\":\"shop\",\"amount\":\"1999\"}}",
-                   (unsigned)id, (unsigned)id);
-}
-
-static void send_payment(struct peer *peer, uint32_t id)
-{
-    char text[REQUEST_BYTES];
-    pay(text, id);
-    peer_message(peer, text);
-}
 
 static void test_replies_find_their_requests_in_any_order(void **state)
 {

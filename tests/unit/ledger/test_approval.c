@@ -6,7 +6,7 @@
 #include "ledger/engine/internal.h"
 #include "ledger/read/read.h"
 #include "ledger/scrub/scrub.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/follow_rig.h"
 #include "tests/support/model_office.h"
 #include "tests/support/users_rig.h"
@@ -14,7 +14,6 @@
 #define SECOND_NS ((int64_t)1000000000)
 enum { RUNS = 20, ROUNDS = 300, AT_ONCE_MAX = 5 };
 
-static struct driver driver;
 static struct office office;
 static struct outcome outcome;
 
@@ -36,13 +35,6 @@ static int set_up(void **state)
 }
 
 /* With a scrub, and the ledger made anew from its records. */
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
-    return 0;
-}
-
 static void money_is(uint32_t number, int64_t posted, int64_t held)
 {
     struct account account;

@@ -1,10 +1,9 @@
 /* Which ledgers continue another one: the records must lead from its digest to theirs. */
 #include "ledger/archive/chain.h"
 
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
 
-static struct driver driver;
 static const struct digest none;
 
 static int set_up(void **state)
@@ -12,13 +11,6 @@ static int set_up(void **state)
     (void)state;
     driver_open(&driver);
     driver_lead(&driver);
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

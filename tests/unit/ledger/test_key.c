@@ -1,11 +1,10 @@
 /* Keys: numbers that are never given out anew, and ends that are for ever. */
 #include "base/check.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/users_rig.h"
 
 #include <stdio.h>
 
-static struct driver driver;
 static struct outcome outcome;
 
 /* ann may pay from all accounts; her first key is "ann". */
@@ -17,13 +16,6 @@ static int set_up(void **state)
     driver_make_bank(&driver);
     const struct command ann = make_user("ann", ROLE_PAY, "*");
     return driver_do(&driver, &ann, NULL) == CODE_OK ? 0 : -1;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
-    return 0;
 }
 
 static enum code do_it(struct command command)

@@ -3,7 +3,7 @@
  */
 #include "base/check.h"
 #include "ledger/scrub/scrub.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
 
 #include <fcntl.h>
@@ -11,8 +11,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-static struct driver driver;
 
 static int set_up(void **state)
 {
@@ -28,13 +26,6 @@ static int set_up(void **state)
     for (uint32_t i = 0; i < ARRAY_COUNT(commands); i++) {
         assert_int_equal(driver_do(&driver, &commands[i], NULL), CODE_OK);
     }
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

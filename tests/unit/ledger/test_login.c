@@ -1,22 +1,13 @@
 /* What other threads are told of keys and access: as it was applied, also before it is written. */
 #include "base/check.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/users_rig.h"
-
-static struct driver driver;
 
 static int set_up(void **state)
 {
     (void)state;
     driver_open(&driver);
     driver_lead(&driver);
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

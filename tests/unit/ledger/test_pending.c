@@ -1,20 +1,11 @@
 #include "ledger/engine/internal.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
-
-static struct driver driver;
 
 static int set_up(void **state)
 {
     (void)state;
     driver_open(&driver);
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

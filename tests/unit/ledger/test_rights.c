@@ -3,10 +3,9 @@
 
 #include "base/check.h"
 #include "ledger/engine/internal.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/users_rig.h"
 
-static struct driver driver;
 static struct outcome outcome;
 static uint64_t next_id = 100;
 
@@ -28,13 +27,6 @@ static int set_up(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(made); i++) {
         assert_int_equal(driver_do(&driver, &made[i], NULL), CODE_OK);
     }
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

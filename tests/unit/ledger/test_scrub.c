@@ -5,7 +5,7 @@
 #include "ledger/scrub/scrub.h"
 
 #include "base/crypto/crypto.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
 
 #include <fcntl.h>
@@ -25,20 +25,11 @@ enum {
     HANG_S = 60
 };
 
-static struct driver driver;
-
 static int set_up(void **state)
 {
     (void)state;
     driver_open(&driver);
     driver_lead(&driver);
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

@@ -3,13 +3,11 @@
 #include "ledger/scrub/scrub.h"
 
 #include "ledger/storage/store.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
 
 #include <stdio.h>
 #include <string.h>
-
-static struct driver driver;
 
 static int set_up(void **state)
 {
@@ -20,13 +18,6 @@ static int set_up(void **state)
     driver_make_bank(&driver);
     check_ok(ledger_flush(driver.ledger));
     driver_resign(&driver);
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

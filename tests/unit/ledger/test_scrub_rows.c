@@ -4,15 +4,13 @@
  */
 #include "ledger/scrub/scrub.h"
 
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
 
 #include <stdio.h>
 #include <string.h>
 
 enum { BANK = 4 }; /* its account number */
-
-static struct driver driver;
 
 static int set_up(void **state)
 {
@@ -27,13 +25,6 @@ static int set_up(void **state)
     assert_int_equal(driver_do(&driver, &paid, NULL), CODE_OK);
     check_ok(ledger_flush(driver.ledger));
     driver_resign(&driver);
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

@@ -1,11 +1,9 @@
 /* What an account, a currency and a payment are made of, on a view in memory. */
 #include "ledger/model/state.h"
 
-#include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
+#include "tests/support/view_fixture.h"
 #include "tests/support/view_rig.h"
-
-static struct view_rig rig;
 
 static int set_up(void **state)
 {
@@ -17,13 +15,6 @@ static int set_up(void **state)
     for (uint32_t i = 0; i < ARRAY_COUNT(commands); i++) {
         assert_int_equal(view_rig_do(&rig, &commands[i]), CODE_OK);
     }
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    view_rig_close(&rig);
     return 0;
 }
 

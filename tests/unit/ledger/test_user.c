@@ -3,12 +3,11 @@
 #include "ledger/model/user_row.h"
 
 #include "base/check.h"
-#include "tests/support/check.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/users_rig.h"
 
 #include <stdio.h>
 
-static struct driver driver;
 static struct outcome outcome;
 
 static int set_up(void **state)
@@ -17,13 +16,6 @@ static int set_up(void **state)
     driver_open(&driver);
     driver_lead(&driver);
     driver_make_bank(&driver);
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 

@@ -2,8 +2,8 @@
 #include "node/apply/scrubber.h"
 
 #include "ledger/storage/store.h"
-#include "tests/support/check.h"
 #include "tests/support/child.h"
+#include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
 
 #include <fcntl.h>
@@ -14,8 +14,6 @@
 
 enum { DAMAGED = 42 };
 
-static struct driver driver;
-
 static int set_up(void **state)
 {
     (void)state;
@@ -24,13 +22,6 @@ static int set_up(void **state)
     driver_lead(&driver);
     driver_make_bank(&driver);
     check_ok(ledger_flush(driver.ledger));
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    driver_close(&driver);
     return 0;
 }
 
