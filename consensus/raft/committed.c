@@ -113,7 +113,9 @@ static void heed_look(struct consensus *consensus)
                   "committed, and neither that node nor this one has it%s",
                   heed->refused, heed->peer, (unsigned long long)heed->end.index,
                   (unsigned long long)heed->end.term,
-                  forgot ? ": the disk of one of them has forgotten it (docs/recovery.md)" : "");
+                  forgot
+                      ? ": the disk of one of them has forgotten it (docs/operations/recovery.md)"
+                      : "");
     }
     heed->refused = 0;
     heed->waited_ms += GUARD_PERIOD_MS;

@@ -227,7 +227,7 @@ static void guard_cut(struct guard *guard, raft_index index)
             EXIT_DIVERGED, "raft",
             "node %llu leads and wants this log cut at index=%llu, but what was applied up to "
             "index=%llu was acknowledged: the others lack it. Nothing is cut; keep this "
-            "directory (docs/recovery.md)",
+            "directory (docs/operations/recovery.md)",
             guard->heard_leader, index, kept);
     }
     const struct consensus *consensus = consensus_of(guard->io);

@@ -29,7 +29,7 @@ DISK_RESERVE_MB = 16
 STATUS_FIELDS = ("id", "role", "term", "seq", "index", "digest", "reachable", "clock_offset_ns",
                  "votes", "version")
 TRY_AGAIN, TRY_AGAIN_S = 75, 30
-RESTARTED_STATUSES = (74, 75)  # as docs/operations.md tells a supervisor
+RESTARTED_STATUSES = (74, 75)  # as docs/operations/troubleshooting.md tells a supervisor
 SERVING = b"serves clients at"  # the log line of a node that takes part
 
 

@@ -1,4 +1,4 @@
-"""What an operator does to a cluster under load, as docs/operations.md tells him to.
+"""What an operator does to a cluster under load, as docs/operations/members.md tells him to.
 
 A task has a window like a fault, which lasts until it is done. Its plan says what strikes the
 leader in its midst. Afterwards the cluster has the members of before.

@@ -64,6 +64,6 @@ void expiry_tick(struct expiry *expiry, uint64_t now_ns, int64_t wall_ns)
     }
     tell("this node's", "payledger pki renew, then SIGHUP", expiry->ends.own_s, now_s, each_day);
     if (expiry->ends.ca_s != 0) {
-        tell("the CA's", "see docs/operations.md", expiry->ends.ca_s, now_s, each_day);
+        tell("the CA's", "see docs/operations/certificates.md", expiry->ends.ca_s, now_s, each_day);
     }
 }

@@ -147,7 +147,7 @@ static enum status part_check(const char *path, const char *what, char *error, s
         return fail(STATUS_FOREIGN, error, error_size,
                     "%s: is missing or no directory: %s is lost, or its disk is not mounted. The "
                     "others go on: move the data directory away, keep it, and let them take the "
-                    "node in anew after `payledgerd join` (docs/operations.md)",
+                    "node in anew after `payledgerd join` (docs/operations/members.md)",
                     path, what);
     }
     return STATUS_OK;

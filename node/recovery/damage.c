@@ -73,7 +73,7 @@ void node_damaged(void *data, const char *what)
     if (node->peers_count == 0) {
         fail_stop(EXIT_DATA, PART,
                   "the ledger's file is damaged: %s. There is no peer to fetch the state from: "
-                  "keep the directory, and see docs/recovery.md",
+                  "keep the directory, and see docs/operations/recovery.md",
                   said);
     }
     log_error(PART, "the ledger's file is damaged: %s: fetching the state from a peer", said);
@@ -90,7 +90,7 @@ enum exit_status damage_look(struct node *node)
     if (node->peers_count == 0) {
         log_error(PART,
                   "an earlier run ended while it read the ledger's file: it is damaged, and there "
-                  "is no peer to fetch the state from: see docs/recovery.md");
+                  "is no peer to fetch the state from: see docs/operations/recovery.md");
         return EXIT_DATA;
     }
     log_error(PART, "an earlier run ended while it read the ledger's file: it is damaged");

@@ -169,7 +169,7 @@ static void accusation_tell(const struct node *node, const struct peer_state *ac
                   "node %u says that this node's log once reached further than `format` or "
                   "`restore` left it: this cluster has run before. This node stays out until that "
                   "is clear. Do not restart it while node %u is down: payments may be lost "
-                  "(docs/recovery.md)",
+                  "(docs/operations/recovery.md)",
                   accuser->id, accuser->id);
         return;
     }

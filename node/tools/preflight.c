@@ -45,7 +45,7 @@ static bool data_fits(const struct config *config, char *text, size_t size)
     (void)snprintf(
         text, size, "%s %s", data,
         place == IDENTITY_COPIED ? "was copied or restored from files: start the node, and the "
-                                   "others take it in anew (docs/recovery.md)"
+                                   "others take it in anew (docs/operations/recovery.md)"
         : place == IDENTITY_SAME
             ? "is this node's"
             : "is this node's, on a file system that does not tell a copy from the original");

@@ -104,6 +104,6 @@ void kept_look(struct node *node, const char *dir)
     (void)close(fd);
     log_error(PART,
               "this ledger had payments up to seq %llu that the others lack: it is kept in %s "
-              "(docs/recovery.md)",
+              "(docs/operations/recovery.md)",
               (unsigned long long)seq, kept);
 }

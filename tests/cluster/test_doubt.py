@@ -1,5 +1,5 @@
 """Nodes whose disks went back in time: they come back in a new life, and nothing that others lack
-is erased (docs/recovery.md)."""
+is erased (docs/operations/disk-faults.md)."""
 import contextlib
 import glob
 import os
@@ -296,7 +296,7 @@ async def what_nobody_remembers_is_lost_until_its_disk_is_back(run):
 
 @case(40)
 async def a_flipped_vote_is_not_noticed(run):
-    """Not covered. If raft ever gets a checksum there, docs/recovery.md may say so."""
+    """Not covered. If raft ever gets a checksum there, update docs/operations/disk-faults.md."""
     cluster, _, _ = await filled(run, 1)
     victim = await cluster.follower()
     await rest(cluster, victim)

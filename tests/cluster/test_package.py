@@ -1,5 +1,5 @@
-"""The Debian package, as docs/install.md uses it: under a real systemd, on a copy of this machine
-that exists in namespaces alone (`machine`)."""
+"""The Debian package, as docs/operations/install.md uses it: under a real systemd, on a
+copy of this machine that exists in namespaces alone (`machine`)."""
 import contextlib
 import os
 import subprocess

@@ -1,4 +1,5 @@
-"""The open segment of raft's log after a crash: torn, damaged or cut short (docs/recovery.md)."""
+"""The open segment of raft's log after a crash: torn, damaged or cut short
+(docs/operations/disk-faults.md)."""
 import os
 import pathlib
 import re
