@@ -2,79 +2,43 @@
  * rpc.discover: the OpenRPC 1.2 document, made from the tables that the parsers use.
  */
 #include "base/check.h"
-#include "gateway/methods/field_json.h"
+#include "gateway/methods/discover_schemas.h"
 #include "gateway/methods/method_table.h"
 #include "ledger/model/level.h"
 
-#include <stdio.h>
-
-/* {"$ref":"#/components/schemas/Amount"} or {"type":"string","enum":["credit","debit"]}, with a
- * description beside it. */
-static void reference_write(struct json_writer *writer, const struct field_spec *spec)
+/* True if a call may change the ledger or the cluster. */
+static bool method_writes(enum method_kind kind)
 {
-    json_object_open(writer);
-    if (spec->type == TYPE_CHOICE) {
-        json_field_string(writer, "type", "string");
-        json_key(writer, "enum");
-        json_array_open(writer);
-        for (uint32_t i = 0; i < field_choices_count(spec); i++) {
-            json_string(writer, spec->choices[i]);
-        }
-        json_array_close(writer);
-    } else {
-        char path[64];
-        (void)snprintf(path, sizeof path, "#/components/schemas/%s", field_json[spec->type].name);
-        json_field_string(writer, "$ref", path);
-    }
-    json_field_string(writer, "description", spec->text);
-    json_object_close(writer);
+    return method_executes(kind) || kind == METHOD_CLUSTER_ADD || kind == METHOD_CLUSTER_REMOVE ||
+           kind == METHOD_CLUSTER_LEAD || kind == METHOD_CLUSTER_CLOCK;
 }
 
-/* {"type":"object","properties":{...},"required":[...]} */
-static void object_schema_write(struct json_writer *writer, const struct field_spec *specs,
-                                uint32_t count, bool closed)
+/* The result member that holds the rows of a paged list; NULL for any other method. */
+static const char *method_rows(const struct method *method)
 {
-    json_object_open(writer);
-    json_field_string(writer, "type", "object");
-    json_key(writer, "properties");
-    json_object_open(writer);
-    for (uint32_t i = 0; i < count; i++) {
-        json_key(writer, specs[i].name);
-        reference_write(writer, &specs[i]);
+    const char *rows = NULL;
+    bool paged = false;
+    for (uint32_t i = 0; i < method->results_count; i++) {
+        const struct field_spec *member = &method->results[i];
+        rows = member->type == TYPE_ARRAY ? member->name : rows;
+        paged = paged || member->type == TYPE_CURSOR;
     }
-    json_object_close(writer);
-    json_key(writer, "required");
-    json_array_open(writer);
-    for (uint32_t i = 0; i < count; i++) {
-        if (specs[i].required) {
-            json_string(writer, specs[i].name);
-        }
-    }
-    json_array_close(writer);
-    if (closed) {
-        json_field_boolean(writer, "additionalProperties", false);
-    }
-    json_object_close(writer);
+    return paged ? rows : NULL;
 }
 
-static void array_schema_write(struct json_writer *writer, const struct field_spec *specs,
-                               uint32_t count, uint32_t items_max)
+static void method_write(struct json_writer *writer, enum method_kind kind)
 {
-    json_object_open(writer);
-    json_field_string(writer, "type", "array");
-    json_field_unsigned(writer, "minItems", 1);
-    json_field_unsigned(writer, "maxItems", items_max);
-    json_key(writer, "items");
-    object_schema_write(writer, specs, count, true);
-    json_object_close(writer);
-}
-
-static void method_write(struct json_writer *writer, const struct method *method)
-{
+    const struct method row = method_row(kind);
+    const struct method *method = &row;
+    const char *rows = method_rows(method);
     json_object_open(writer);
     json_field_string(writer, "name", method->name);
     json_field_string(writer, "summary", method->summary);
     json_field_string(writer, "paramStructure", "by-name");
+    json_field_boolean(writer, "x-writes", method_writes(kind));
+    if (rows != NULL) {
+        json_field_string(writer, "x-rows", rows);
+    }
     json_key(writer, "params");
     json_array_open(writer);
     for (uint32_t i = 0; i < method->params_count; i++) {
@@ -84,7 +48,7 @@ static void method_write(struct json_writer *writer, const struct method *method
         json_field_string(writer, "summary", spec->text);
         json_field_boolean(writer, "required", spec->required);
         json_key(writer, "schema");
-        reference_write(writer, spec);
+        schema_field_write(writer, spec);
         json_object_close(writer);
     }
     json_array_close(writer);
@@ -92,28 +56,8 @@ static void method_write(struct json_writer *writer, const struct method *method
     json_object_open(writer);
     json_field_string(writer, "name", "result");
     json_key(writer, "schema");
-    object_schema_write(writer, method->results, method->results_count, false);
+    schema_object_write(writer, method->results, method->results_count);
     json_object_close(writer);
-    json_object_close(writer);
-}
-
-static void schemas_write(struct json_writer *writer)
-{
-    json_object_open(writer);
-    const struct command_row *payment = command_row(COMMAND_PAYMENT);
-    for (uint32_t i = 0; i < TYPE_COUNT; i++) {
-        const struct field_json *type = &field_json[i];
-        if (i == TYPE_LEGS) {
-            json_key(writer, type->name);
-            array_schema_write(writer, leg_fields, LEG_FIELDS, LEGS_MAX);
-        } else if (i == TYPE_ITEMS) {
-            json_key(writer, type->name);
-            array_schema_write(writer, payment->fields, payment->fields_count, BATCH_ITEMS_MAX);
-        } else if (type->schema != NULL) {
-            json_key(writer, type->name);
-            json_raw(writer, text_of(type->schema));
-        }
-    }
     json_object_close(writer);
 }
 
@@ -148,8 +92,7 @@ void discover_write(struct json_writer *writer)
     json_key(writer, "methods");
     json_array_open(writer);
     for (uint32_t i = METHOD_FIRST; i < METHOD_COUNT; i++) {
-        const struct method method = method_row((enum method_kind)i);
-        method_write(writer, &method);
+        method_write(writer, (enum method_kind)i);
     }
     json_array_close(writer);
     json_key(writer, "components");

@@ -110,7 +110,8 @@ static enum code account_list_parse(const struct value *params, struct call *cal
 }
 
 static const struct field_spec account_list_results[] = {
-    {"accounts", TYPE_ARRAY, true, "accounts as account.get shows them, in order of opening"},
+    {"accounts", TYPE_ARRAY, true, "accounts as account.get shows them, in order of opening",
+     .schema = "Account"},
     {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
     FIELDS_POSITION,
 };
@@ -135,7 +136,7 @@ static enum code currency_list_parse(const struct value *params, struct call *ca
 
 static const struct field_spec currency_list_results[] = {
     {"currencies", TYPE_ARRAY, true,
-     "currencies with code, scale, accounts, created_seq, created_at"},
+     "currencies with code, scale, accounts, created_seq, created_at", .schema = "Currency"},
     {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
     FIELDS_POSITION,
 };
@@ -159,7 +160,8 @@ static enum code user_list_parse(const struct value *params, struct call *call, 
 }
 
 static const struct field_spec user_list_results[] = {
-    {"users", TYPE_ARRAY, true, "users as user.create shows them, in the order of their making"},
+    {"users", TYPE_ARRAY, true, "users as user.create shows them, in the order of their making",
+     .schema = "User"},
     {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
     FIELDS_POSITION,
 };
@@ -203,7 +205,8 @@ static enum code mandate_list_parse(const struct value *params, struct call *cal
 }
 
 static const struct field_spec mandate_list_results[] = {
-    {"mandates", TYPE_ARRAY, true, "as mandate.create shows them, oldest first"},
+    {"mandates", TYPE_ARRAY, true, "as mandate.create shows them, oldest first",
+     .schema = "Mandate"},
     {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
     FIELDS_POSITION,
 };
@@ -227,7 +230,7 @@ static enum code rule_list_parse(const struct value *params, struct call *call, 
 }
 
 static const struct field_spec rule_list_results[] = {
-    {"rules", TYPE_ARRAY, true, "as rule.create shows them, oldest first"},
+    {"rules", TYPE_ARRAY, true, "as rule.create shows them, oldest first", .schema = "Rule"},
     {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
     FIELDS_POSITION,
 };
@@ -253,7 +256,8 @@ static enum code totals_parse(const struct value *params, struct call *call, boo
 static const struct field_spec totals_results[] = {
     {"totals", TYPE_ARRAY, true,
      "per currency: currency, scale, debits_posted, credits_posted, debits_held, credits_held, "
-     "accounts"},
+     "accounts",
+     .schema = "Total"},
     {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
     FIELDS_POSITION,
 };

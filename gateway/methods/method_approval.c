@@ -33,11 +33,13 @@ static enum code step_parse(const struct value *params, struct call *call, bool 
 static const struct field_spec approve_results[] = {
     {"id", TYPE_UUID, true, "id of the payment"},
     FIELDS_KIND,
-    {"status", TYPE_STRING, true, "posted; pending where it needs further approvals"},
+    {"status", TYPE_STRING, true, "posted; pending where it needs further approvals",
+     .schema = "PaymentStatus"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "this request changed nothing"},
-    {"balances", TYPE_ARRAY, true, "as of payment.create"},
-    {"legs", TYPE_ARRAY, false, "refund: per leg: debit, credit, amount, currency"},
+    {"balances", TYPE_ARRAY, true, "as of payment.create", .schema = "AccountBalance"},
+    {"legs", TYPE_ARRAY, false, "refund: per leg: debit, credit, amount, currency",
+     .schema = "LegResult"},
 };
 
 const struct method method_payment_approve = {
@@ -53,10 +55,10 @@ const struct method method_payment_approve = {
 
 static const struct field_spec reject_results[] = {
     {"id", TYPE_UUID, true, "id of the payment"},
-    {"status", TYPE_STRING, true, "refused"},
+    {"status", TYPE_STRING, true, "refused", .schema = "PaymentStatus"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "it was refused before"},
-    {"error", TYPE_OBJECT, true, "what its sender is told from now on"},
+    {"error", TYPE_OBJECT, true, "what its sender is told from now on", .schema = "RpcError"},
 };
 
 const struct method method_payment_reject = {

@@ -24,10 +24,12 @@ static const struct field_spec batch_specs[] = {
 };
 
 static const struct field_spec batch_results[] = {
-    {"results", TYPE_ARRAY, false, "per item, in order: {result} as of payment.create, or {error}"},
-    {"refused", TYPE_ARRAY, false, "results refused: {index, error} of each item refused"},
+    {"results", TYPE_ARRAY, false, "per item, in order: {result} as of payment.create, or {error}",
+     .schema = "BatchOutcome"},
+    {"refused", TYPE_ARRAY, false, "results refused: {index, error} of each item refused",
+     .schema = "BatchRefusal"},
     {"pending", TYPE_ARRAY, false,
-     "results refused: indexes of the items that wait for approval, if any"},
+     "results refused: indexes of the items that wait for approval, if any", .schema = "Integer"},
     {"posted", TYPE_INTEGER, false, "results refused: how many items were posted"},
     {"replayed", TYPE_INTEGER, false, "results refused: how many of these were posted before"},
     {"seq", TYPE_INTEGER, false, "of the state after the batch"},

@@ -12,13 +12,15 @@ static const struct field_spec payment_results[] = {
     {"id", TYPE_UUID, true, "id of the payment"},
     FIELDS_KIND,
     {"status", TYPE_STRING, true,
-     "posted, or pending; of a hold: held, captured, released or expired"},
+     "posted, or pending; of a hold: held, captured, released or expired",
+     .schema = "PaymentStatus"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "the outcome was recorded before"},
     {"balances", TYPE_ARRAY, true,
-     "per account: account, posted, held, available; a replay has no held and available"},
+     "per account: account, posted, held, available; a replay has no held and available",
+     .schema = "AccountBalance"},
     {"legs", TYPE_ARRAY, false,
-     "capture, release, refund: per leg: debit, credit, amount, currency"},
+     "capture, release, refund: per leg: debit, credit, amount, currency", .schema = "LegResult"},
 };
 
 static const struct field_spec account_results[] = {
@@ -47,7 +49,8 @@ static const struct field_spec user_results[] = {
     {"frozen", TYPE_BOOLEAN, true, "his keys let nobody in"},
     {"rate", TYPE_INTEGER, true, "requests a second at each node; 0: any number"},
     {"maker", TYPE_ACCOUNT_ID, false, "the payer who made him, and may have his keys"},
-    {"keys", TYPE_ARRAY, true, "keys that were not ended: number, until (null: without an end)"},
+    {"keys", TYPE_ARRAY, true, "keys that were not ended: number, until (null: without an end)",
+     .schema = "Key"},
     {"changed_seq", TYPE_INTEGER, true, "seq of the newest change of the user or his keys"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "it was so already"},
@@ -55,8 +58,9 @@ static const struct field_spec user_results[] = {
 
 static const struct field_spec access_results[] = {
     {"closed", TYPE_BOOLEAN, true, "nobody may do anything without a key"},
-    {"admins", TYPE_ARRAY, true, "ids of all administrators"},
-    {"mandates", TYPE_ARRAY, true, "ids of live mandates made without a key: the oldest 1000"},
+    {"admins", TYPE_ARRAY, true, "ids of all administrators", .schema = "AccountId"},
+    {"mandates", TYPE_ARRAY, true, "ids of live mandates made without a key: the oldest 1000",
+     .schema = "AccountId"},
     {"mandates_count", TYPE_INTEGER, true, "how many of them there are"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "it was so already"},

@@ -184,7 +184,8 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
 }
 
 static const struct field_spec list_results[] = {
-    {"events", TYPE_ARRAY, true, "per event: cursor, type, seq, term, time, and what it is about"},
+    {"events", TYPE_ARRAY, true, "per event: cursor, type, seq, term, time, and what it is about",
+     .schema = "Event"},
     {"cursor", TYPE_CURSOR, true,
      "where the next answer goes on; null: the newest first, and done"},
     {"end", TYPE_BOOLEAN, true, "true: that was all so far"},

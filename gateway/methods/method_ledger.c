@@ -96,14 +96,17 @@ static const struct field_spec status_results[] = {
     {"up", TYPE_INTEGER, true, "of them those that do"},
     {"spare", TYPE_INTEGER, true, "so many may fail, and payments go on"},
     {"closed", TYPE_BOOLEAN, true, "nobody may do anything without a key"},
-    {"problems", TYPE_ARRAY, true, "each: code, node, severity, since, over, text, help"},
-    {"errors_last_minute", TYPE_OBJECT, true, "requests not served: all, overloaded, unknown"},
+    {"problems", TYPE_ARRAY, true, "each: code, node, severity, since, over, text, help",
+     .schema = "Problem"},
+    {"errors_last_minute", TYPE_OBJECT, true, "requests not served: all, overloaded, unknown",
+     .schema = "RecentErrors"},
     {"nodes", TYPE_ARRAY, true,
      "per node: id, role, term, seq, index, digest, votes, reachable, clock_offset_ns, client, "
      "version, level_known, heard, behind_seconds, disk_free_bytes, memory_bytes, "
      "memory_limit_bytes, "
-     "certificate_ends, started, counters"},
-    {"counters", TYPE_OBJECT, true, "counters of the asked node"},
+     "certificate_ends, started, counters",
+     .schema = "NodeStatus"},
+    {"counters", TYPE_OBJECT, true, "counters of the asked node", .schema = "Counters"},
 };
 
 const struct method method_cluster_status = {
@@ -131,11 +134,12 @@ static enum code clock_parse(const struct value *params, struct call *call, bool
 }
 
 static const struct field_spec clock_results[] = {
-    {"state", TYPE_STRING, true, "none, sure, held or guess"},
+    {"state", TYPE_STRING, true, "none, sure, held or guess", .schema = "ClockState"},
     {"time", TYPE_TIME_NULL, true, "what the ledger's clock shows; null: there is none yet"},
     {"ahead_ms", TYPE_INTEGER, true, "by how much the ledger's last time is later than that"},
     {"refused_ms", TYPE_INTEGER, true, "a majority's clocks are that much later, and refused"},
-    {"nodes", TYPE_ARRAY, true, "per node: id, reachable, offset_ms: its clock less the ledger's"},
+    {"nodes", TYPE_ARRAY, true, "per node: id, reachable, offset_ms: its clock less the ledger's",
+     .schema = "NodeClock"},
 };
 
 const struct method method_cluster_clock = {

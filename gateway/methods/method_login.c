@@ -28,7 +28,7 @@ static enum code login_parse(const struct value *params, struct call *call, bool
 
 static const struct field_spec login_results[] = {
     {"user", TYPE_STRING, true, "whose key it is"},
-    {"role", TYPE_STRING, true, "read, pay, operate or admin"},
+    {"role", TYPE_CHOICE, true, "read, pay, operate or admin", .choices = role_names},
     {"key_number", TYPE_INTEGER, false, "for key.end; the configuration's key has none"},
 };
 

@@ -5,7 +5,7 @@
 #include "gateway/methods/method_table.h"
 
 static const struct field_spec nodes_specs[] = {
-    {"nodes", TYPE_ARRAY, true, "numbers of the nodes"},
+    {"nodes", TYPE_ARRAY, true, "numbers of the nodes", .schema = "Integer"},
 };
 
 static const struct field_spec node_specs[] = {
@@ -13,7 +13,7 @@ static const struct field_spec node_specs[] = {
 };
 
 static const struct field_spec members_results[] = {
-    {"members", TYPE_ARRAY, true, "numbers of the nodes that vote"},
+    {"members", TYPE_ARRAY, true, "numbers of the nodes that vote", .schema = "Integer"},
     {"leader", TYPE_INTEGER_NULL, true, "the leader that the asked node knows; null: none"},
     {"changed", TYPE_BOOLEAN, true, "it is under way: ask again. false: it is done"},
 };

@@ -82,7 +82,8 @@ static const struct field_spec results[] = {
     {"closing", TYPE_BALANCE, true, "balance at its end"},
     {"lines", TYPE_ARRAY, true,
      "per payment: seq, time, payment, kind, original, original_reference, reference, "
-     "debits, credits, posted, counterpart"},
+     "debits, credits, posted, counterpart",
+     .schema = "StatementLine"},
     {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
     FIELDS_POSITION,
 };

@@ -86,12 +86,14 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
 
 /* Of a payment that is not a plain one. */
 #define FIELDS_KIND                                                                                \
-    {"kind", TYPE_STRING, false, "hold, capture, release or refund; left out: a plain payment"},   \
+    {"kind", TYPE_STRING, false, "hold, capture, release or refund; left out: a plain payment",    \
+     .schema = "PaymentKind"},                                                                     \
         {"original", TYPE_UUID, false, "capture, release, refund: the payment that it follows"},   \
         {"force", TYPE_BOOLEAN, false,                                                             \
          "true: a refund that no freeze and no limit of funds stops"},                             \
         {"pending_seq", TYPE_INTEGER, false, "where it began to wait for approval"},               \
-        {"approvals", TYPE_ARRAY, false, "per rule that it waits or waited for: rule, need, by"},  \
+        {"approvals", TYPE_ARRAY, false, "per rule that it waits or waited for: rule, need, by",   \
+         .schema = "Approval"},                                                                    \
     {                                                                                              \
         "ends_at", TYPE_TIME, false, "hold, wait for approval: when it ends by itself"             \
     }

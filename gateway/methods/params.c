@@ -48,8 +48,7 @@ static void in_legs_write(struct json_writer *writer, const struct field_spec *f
     }
 }
 
-/* Where nothing is given it is a value all the same: credit, and "0". */
-static bool has_default(const struct field_spec *field)
+bool field_has_default(const struct field_spec *field)
 {
     return field->has == 0 && (field->type == TYPE_CHOICE || field->type == TYPE_OVERDRAFT);
 }
@@ -64,7 +63,7 @@ void command_fields_write(struct json_writer *writer, const struct command *comm
         if (field_in_legs(field)) {
             in_legs_write(writer, field, &command->payment);
         } else if ((short_form || !field->shorthand) && !(defaults && field->retry_free)) {
-            field_write(writer, field, &command->payment, defaults && has_default(field));
+            field_write(writer, field, &command->payment, defaults && field_has_default(field));
         }
     }
 }

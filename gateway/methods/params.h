@@ -18,4 +18,7 @@ void command_request_write(struct json_writer *writer, const struct command *com
 void command_params_write(struct json_writer *writer, const struct command *command);
 void command_fields_write(struct json_writer *writer, const struct command *command, bool defaults);
 
+/* True if an omitted field still has a value, which events show: credit, or an overdraft of "0". */
+bool field_has_default(const struct field_spec *field);
+
 #endif

@@ -75,6 +75,10 @@ struct field_spec {
 
     /* Of TYPE_CHOICE: its words, with NULL behind the last. New ones come at the end. */
     const char *const *choices;
+
+    /* Names a schema of gateway/methods/discover_schemas.c that describes the value more exactly
+     * than its type does. For TYPE_ARRAY it describes each element. */
+    const char *schema;
 };
 
 /* An account or currency: by the text that the client wrote, and by the number that the leader

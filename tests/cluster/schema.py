@@ -7,7 +7,7 @@ TYPES = {"string": str, "object": dict, "array": list, "boolean": bool, "integer
 # What our schemas are made of: another word is a slip, which JSON Schema would ignore in silence.
 WORDS = {"$ref", "type", "enum", "pattern", "format", "description", "minimum", "maximum",
          "minLength", "maxLength", "minItems", "maxItems", "items", "properties", "required",
-         "additionalProperties", "oneOf"}
+         "additionalProperties", "oneOf", "x-amount"}
 FORMATS = {None: r"(?s).*", "uuid": r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}",
            "date-time": r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z"}
 REFERENCE = "#/components/schemas/"
@@ -133,3 +133,8 @@ def call_fault(document, request, result):
     if fault and "-32602" not in json.dumps(result):  # an item of a batch can be refused for it
         return fault
     return value_fault(document, method["result"]["schema"], result, "result")
+
+
+def error_fault(document, error):
+    """Where the error of a reply differs from what the document describes."""
+    return value_fault(document, {"$ref": REFERENCE + "RpcError"}, error, "error")

@@ -6,7 +6,7 @@ import shlex
 import textwrap
 
 from harness import CASES, TREE, Skip, case
-from schema import call_fault, document_faults
+from schema import call_fault, document_faults, error_fault
 from test_cli import pay_tool
 
 PATH = os.path.join(TREE, "docs", "protocol.md")
@@ -66,10 +66,14 @@ def difference(wanted, got, path="reply"):
 
 
 def described_fault(document, request, reply):
-    """Where a pair that shows a result is not what rpc.discover says of the method."""
-    if not isinstance(reply, dict) or "result" not in reply:
-        return None
-    return call_fault(document, json.loads(request), reply["result"])
+    """Where a request and its reply differ from what rpc.discover describes."""
+    if isinstance(reply, list):
+        requests = {one.get("id"): json.dumps(one) for one in json.loads(request)}
+        faults = (described_fault(document, requests.get(one["id"]), one) for one in reply)
+        return next(filter(None, faults), None)
+    if "error" in reply:
+        return error_fault(document, reply["error"])
+    return call_fault(document, json.loads(request), reply["result"]) if "result" in reply else None
 
 
 def commands(text):
