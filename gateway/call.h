@@ -49,6 +49,16 @@ struct request_about {
     char accounts[2][ACCOUNT_ID_BYTES_MAX];
 };
 
+/* An item of a batch that got an error. */
+struct item_error {
+    enum code code;
+    uint16_t index; /* in the batch */
+    uint16_t leg;   /* at fault */
+    bool recorded;  /* the refusal has a seq */
+    bool malformed; /* the parser refused it, so it is not in the request form */
+    struct uuid payment;
+};
+
 /* What an answer has refused. */
 struct refusals {
     uint32_t items; /* payment.batch: how many, by whomever */
@@ -86,6 +96,9 @@ struct rpc_request {
     uint32_t subscription;       /* event.subscribe, event.unsubscribe: its number */
     struct digest fingerprint;   /* session.login: of the key */
     struct buffer refused; /* and their failures, in item order (private to method and render) */
+    /* payment.batch: rendering lists the refusals.items errors here, in item order. Borrowed from
+     * the worker, and valid until it renders another reply. NULL: they are not listed. */
+    struct item_error *item_errors;
     struct request_about about;
     char trace[TRACE_BYTES]; /* of its line in the log, where the client is told it; "": none */
 };

@@ -5,13 +5,14 @@
 
 #include "base/check.h"
 #include "gateway/methods/method_table.h"
+#include "ledger/model/codec.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Items refused by the parser: index and code, and the failure's texts. */
+/* Items refused by the parser: index, code and id, and the failure's texts. */
 enum {
-    REFUSED_ITEM_BYTES_MAX = 32 + FAILURE_PARAM_BYTES_MAX + FAILURE_MESSAGE_BYTES_MAX,
+    REFUSED_ITEM_BYTES_MAX = 48 + FAILURE_PARAM_BYTES_MAX + FAILURE_MESSAGE_BYTES_MAX,
     REFUSED_BYTES_MAX = BATCH_ITEMS_MAX * REFUSED_ITEM_BYTES_MAX
 };
 
@@ -175,13 +176,15 @@ void call_set_query(struct call *call, enum query_kind kind)
     call->kind = query_is_scan(&call->query) ? CALL_SCAN : CALL_READ;
 }
 
-void refused_item_write(struct buffer *out, uint32_t index, const struct failure *failure)
+void refused_item_write(struct buffer *out, uint32_t index, const struct uuid *payment,
+                        const struct failure *failure)
 {
     assert(index < BATCH_ITEMS_MAX);
     write_u32(out, index);
     write_u32(out, failure->code);
     write_text(out, text_of(failure->param));
     write_text(out, text_of(failure->message));
+    write_bytes(out, payment->bytes, sizeof payment->bytes);
 }
 
 bool refused_item_read(struct reader *reader, struct refused_item *item)
@@ -193,6 +196,8 @@ bool refused_item_read(struct reader *reader, struct refused_item *item)
     item->code = (enum code)read_u32(reader);
     item->param = read_text(reader, FAILURE_PARAM_BYTES_MAX);
     item->message = read_text(reader, FAILURE_MESSAGE_BYTES_MAX);
-    assert(!reader->failed); /* our own bytes */
+    item->payment = (struct uuid){0};
+    (void)read_uuid(reader, &item->payment); /* false for a zero id */
+    assert(!reader->failed);                 /* our own bytes */
     return true;
 }

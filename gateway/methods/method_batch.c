@@ -80,7 +80,9 @@ static enum code items_parse(const struct value *items, bool atomic, struct call
         } else if (atomic) {
             return code;
         } else {
-            refused_item_write(&request->refused, (uint32_t)index, failure);
+            struct request_about about = {.refusal = code};
+            about_malformed(&about, v, failure);
+            refused_item_write(&request->refused, (uint32_t)index, &about.payment, failure);
             request->refused_count++;
         }
         index++;

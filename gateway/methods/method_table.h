@@ -130,8 +130,10 @@ struct refused_item {
     enum code code;
     struct text param;
     struct text message;
+    struct uuid payment; /* zero if the item has no valid id */
 };
-void refused_item_write(struct buffer *out, uint32_t index, const struct failure *failure);
+void refused_item_write(struct buffer *out, uint32_t index, const struct uuid *payment,
+                        const struct failure *failure);
 /* False where the buffer ends. */
 bool refused_item_read(struct reader *reader, struct refused_item *item);
 

@@ -77,17 +77,30 @@ void refusals_note(struct refusals *refusals, uint32_t command, const struct out
     refusals->leg = outcome->leg;
 }
 
-/* False where the call has not kept its request. */
-static bool command_find(const struct call *call, uint32_t index, struct command *command)
+struct command_walk command_walk_of(const struct call *call)
 {
-    struct reader reader = reader_of(call->request.data, call->request.size);
+    struct command_walk walk = {.count = 0};
     enum request_mode mode = REQUEST_SINGLE;
-    uint32_t count = 0;
-    bool found = request_read_head(&reader, &mode, &count) == STATUS_OK && index < count;
-    for (uint32_t i = 0; found && i <= index; i++) {
-        found = command_read(&reader, command, NULL) == STATUS_OK;
+    if (call != NULL) {
+        walk.reader = reader_of(call->request.data, call->request.size);
+        if (request_read_head(&walk.reader, &mode, &walk.count) != STATUS_OK) {
+            walk.count = 0;
+        }
     }
-    return found;
+    return walk;
+}
+
+void about_command_at(struct request_about *about, struct command_walk *walk, uint32_t index,
+                      uint32_t leg)
+{
+    struct command command;
+    while (walk->next <= index && index < walk->count) {
+        if (command_read(&walk->reader, &command, NULL) != STATUS_OK) {
+            walk->count = 0;
+        } else if (walk->next++ == index) {
+            about_command(about, &command, leg);
+        }
+    }
 }
 
 struct request_about about_answered(const struct call *call)
@@ -101,9 +114,7 @@ struct request_about about_answered(const struct call *call)
     }
     struct request_about about = {.payment = request->about.payment,
                                   .refusal = batch ? refusals->code : CODE_OK};
-    struct command command;
-    if (command_find(call, refusals->command, &command)) {
-        about_command(&about, &command, refusals->leg);
-    }
+    struct command_walk walk = command_walk_of(call);
+    about_command_at(&about, &walk, refusals->command, refusals->leg);
     return about;
 }

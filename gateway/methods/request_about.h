@@ -9,6 +9,20 @@
 
 void about_command(struct request_about *about, const struct command *command, uint32_t leg);
 
+/* Reads the commands of a call's request once, in order. */
+struct command_walk {
+    struct reader reader;
+    uint32_t next, count;
+};
+
+/* The walk is empty if `call` is NULL or has not kept its request. */
+struct command_walk command_walk_of(const struct call *call);
+
+/* about_command for the command with this index. Does nothing if the walk has no such command, or
+ * has passed it. */
+void about_command_at(struct request_about *about, struct command_walk *walk, uint32_t index,
+                      uint32_t leg);
+
 /* Of a payment that the parser has refused: what is well formed in it. */
 void about_malformed(struct request_about *about, const struct value *payment,
                      const struct failure *failure);

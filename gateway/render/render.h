@@ -17,6 +17,7 @@ void render_failure(const struct rpc_request *request, const struct failure *fai
 struct told {
     enum code code; /* CODE_OK: a result */
     struct refusals refusals;
+    struct item_error item; /* the latest outcome that was an error */
 };
 
 /* A code without more to say (overloaded, shutting_down ...). */

@@ -250,6 +250,10 @@ static bool outcome_field_write(struct json_writer *writer, struct reader *reade
             return false;
         }
         refusals_note(&told->refusals, command, &outcome);
+        told->item = (struct item_error){.code = outcome.code,
+                                         .leg = (uint16_t)outcome.leg,
+                                         .recorded = outcome.seq != 0,
+                                         .payment = outcome.id};
         outcome_error_write(writer, &outcome, prefix, state, terse);
         return true;
     }
@@ -296,14 +300,16 @@ struct items {
     uint32_t errors;  /* shown so far */
     struct told told; /* of the ledger's outcomes so far */
     struct position_shown state;
-    uint32_t pending; /* of a brief answer: items that wait for approval */
+    uint32_t pending;          /* of a brief answer: items that wait for approval */
+    struct item_error *listed; /* one for each of `errors`; NULL: they are not listed */
 };
 
 static struct items items_of(const struct call *call)
 {
     struct items items = {.outcomes = reader_of(call->answer.data, call->answer.size),
                           .refused = reader_of(call->rpc.refused.data, call->rpc.refused.size),
-                          .state = state_of(call)};
+                          .state = state_of(call),
+                          .listed = call->rpc.item_errors};
     items.has_next = refused_item_read(&items.refused, &items.next);
     return items;
 }
@@ -321,12 +327,24 @@ static bool replayed_take(struct items *items)
     return true;
 }
 
+/* Counts the error of the current item. An item that is rendered again overwrites its entry. */
+static void error_add(struct items *items, struct item_error error)
+{
+    if (items->listed != NULL && items->errors < BATCH_ITEMS_MAX) {
+        error.index = (uint16_t)items->index;
+        items->listed[items->errors] = error;
+    }
+    items->errors++;
+}
+
 static void refused_next_write(struct json_writer *writer, struct items *items, bool terse)
 {
     refused_write(writer, &items->next, terse);
+    error_add(items, (struct item_error){.code = items->next.code,
+                                         .malformed = true,
+                                         .payment = items->next.payment});
     items->has_next = refused_item_read(&items->refused, &items->next);
     items->before++;
-    items->errors++;
 }
 
 static bool outcome_next_write(struct json_writer *writer, struct items *items, bool terse)
@@ -338,7 +356,9 @@ static bool outcome_next_write(struct json_writer *writer, struct items *items, 
     }
     const bool whole = outcome_field_write(writer, &items->outcomes, prefix, &items->state, terse,
                                            (uint32_t)items->index - items->before, &items->told);
-    items->errors += items->told.code != CODE_OK ? 1 : 0;
+    if (whole && items->told.code != CODE_OK) {
+        error_add(items, items->told.item);
+    }
     return whole;
 }
 

@@ -39,6 +39,7 @@ static struct exchange *exchange_open(struct session *session, uint32_t calls_co
         call_init(&exchange->calls[i]);
         login_stamp(session, &exchange->calls[i]);
         exchange->calls[i].exchange = exchange;
+        exchange->calls[i].rpc.item_errors = session->worker->item_errors;
     }
     list_push(&session->exchanges, &exchange->node);
     return exchange;
@@ -348,6 +349,7 @@ static void request_begin(struct exchange *exchange, struct call *call, const st
         break;
     case PREPARED_IMMEDIATE:
         render_immediate(call, &options->backend, exchange_reply_begin(session));
+        call->rpc.refusals.items = call->rpc.refused_count;
         if (exchange_reply_fits(exchange, REPLIES_WHOLE_BYTES_MAX)) {
             request_told(session, &call->rpc, NULL, CODE_OK);
             exchange_reply_end(exchange);

@@ -198,6 +198,48 @@ static void line_write(enum log_level level, const struct session *session,
     log_fields(level, "request", list.fields, list.count);
 }
 
+static void item_line_write(const struct session *session, const struct rpc_request *request,
+                            const struct item_error *error, const struct request_about *about)
+{
+    char index[NUMBER_BYTES];
+    char uuid[UUID_TEXT_BYTES];
+    struct fields_list list = {.count = 0};
+    add(&list, "code", text_of(code_info(error->code)->name), false);
+    add(&list, "trace", text_of(request->trace), false);
+    add_number(&list, "index", error->index, index);
+    if (session->login.given && session->login.found) {
+        add(&list, "user", text_of(session->login.who.id), false);
+    }
+    about_add(&list, request, NULL, about, uuid);
+    log_fields(LOG_INFO, "item", list.fields, list.count);
+}
+
+/*
+ * Logs the refused items of a batch that left no record in the ledger, while this second has room.
+ * The innocent items of an aborted atomic batch get no line: the item at fault explains them.
+ */
+static void item_lines_write(struct request_log *log, const struct session *session,
+                             const struct rpc_request *request, const struct call *call)
+{
+    struct command_walk walk = command_walk_of(call);
+    uint32_t malformed = 0;
+    for (uint32_t i = 0; i < request->refusals.items; i++) {
+        const struct item_error *error = &request->item_errors[i];
+        malformed += error->malformed ? 1 : 0;
+        if (error->recorded || error->code == CODE_BATCH_ABORTED) {
+            continue;
+        }
+        if (!line_take(log, session, true)) {
+            return;
+        }
+        struct request_about about = {.payment = error->payment};
+        if (!error->malformed) {
+            about_command_at(&about, &walk, error->index - malformed, error->leg);
+        }
+        item_line_write(session, request, error, &about);
+    }
+}
+
 /* ---- counting ------------------------------------------------------------------------------- */
 
 static enum request_class class_of(const struct call *call)
@@ -224,6 +266,14 @@ static void refused_count(struct metrics *metrics, enum code code)
     }
 }
 
+static void items_count(struct tally *tally, const struct rpc_request *request)
+{
+    tally_add(&tally->items[CODE_OK], request->items_count - request->refusals.items);
+    for (uint32_t i = 0; i < request->refusals.items; i++) {
+        tally_add(&tally->items[request->item_errors[i].code], 1);
+    }
+}
+
 void request_told(struct session *session, struct rpc_request *request, const struct call *call,
                   enum code code)
 {
@@ -236,6 +286,10 @@ void request_told(struct session *session, struct rpc_request *request, const st
     if (code != CODE_OK) {
         session->refused_code = code;
         refused_count(options->metrics, code);
+    }
+    const bool has_items = request->items_count > 0 && code == CODE_OK;
+    if (has_items) {
+        items_count(&worker->tally, request);
     }
     if (call != NULL && !request->waited) {
         const uint64_t begin_ns =
@@ -256,5 +310,8 @@ void request_told(struct session *session, struct rpc_request *request, const st
         trace_give(log, request);
     }
     line_write(level, session, request, call, code, time_us);
+    if (has_items && log_takes(LOG_INFO)) {
+        item_lines_write(log, session, request, call);
+    }
     request->trace[0] = '\0';
 }

@@ -56,21 +56,29 @@ static void times_render(const struct tally *const *tallies, uint32_t count,
     write_format(out, "\npayledger_request_seconds_count{class=\"%s\"} %" PRIu64 "\n", name, sum);
 }
 
+/* One counter with a line for each code. `in_first` is its array in the first tally. */
+static void codes_render(const struct tally *const *tallies, uint32_t count,
+                         const _Atomic uint64_t *in_first, const char *name, const char *help,
+                         struct buffer *out)
+{
+    uint32_t codes_count = 0;
+    const struct code_info *codes = code_table(&codes_count);
+    write_format(out, "# HELP %s %s\n# TYPE %s counter\n%s{code=\"ok\"} %" PRIu64 "\n", name, help,
+                 name, name, sum_of(tallies, count, &in_first[CODE_OK]));
+    for (uint32_t i = 0; i < codes_count; i++) {
+        write_format(out, "%s{code=\"%s\"} %" PRIu64 "\n", name, codes[i].name,
+                     sum_of(tallies, count, &in_first[codes[i].code]));
+    }
+}
+
 void tally_render(const struct tally *const *tallies, uint32_t count, struct buffer *out)
 {
     assert(count > 0);
     const struct tally *first = tallies[0];
-    uint32_t codes_count = 0;
-    const struct code_info *codes = code_table(&codes_count);
-    write_format(out,
-                 "# HELP payledger_answers_total Answers to requests, by code\n"
-                 "# TYPE payledger_answers_total counter\n"
-                 "payledger_answers_total{code=\"ok\"} %" PRIu64 "\n",
-                 sum_of(tallies, count, &first->answers[CODE_OK]));
-    for (uint32_t i = 0; i < codes_count; i++) {
-        write_format(out, "payledger_answers_total{code=\"%s\"} %" PRIu64 "\n", codes[i].name,
-                     sum_of(tallies, count, &first->answers[codes[i].code]));
-    }
+    codes_render(tallies, count, first->answers, "payledger_answers_total",
+                 "Answers to requests, by code", out);
+    codes_render(tallies, count, first->items, "payledger_batch_items_total",
+                 "Items in the results of payment.batch, by code", out);
     write_format(out, "# HELP payledger_request_seconds From a request's reading to its answer\n"
                       "# TYPE payledger_request_seconds histogram\n");
     for (uint32_t class = 0; class < CLASS_COUNT; class ++) {

@@ -22,6 +22,7 @@ enum { TALLY_BOUNDS = 15 };
 
 struct tally {
     _Atomic uint64_t answers[CODE_VALUE_MAX + 1];
+    _Atomic uint64_t items[CODE_VALUE_MAX + 1]; /* of batches that were answered with a result */
     _Atomic uint64_t times[CLASS_COUNT][TALLY_BOUNDS + 1]; /* the last: longer than all bounds */
     _Atomic uint64_t sums_us[CLASS_COUNT];
     _Atomic uint64_t unlogged; /* requests without a line in the log */

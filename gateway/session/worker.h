@@ -61,6 +61,7 @@ struct gateway_worker {
     uint32_t team_count;
     struct rates *rates; /* of the whole gateway; borrowed */
     struct tally tally;
+    struct item_error item_errors[BATCH_ITEMS_MAX]; /* of the batch whose reply is rendered */
     int listener_fd; /* bound; the loop takes it over; -1 afterwards */
     pthread_t thread;
     bool thread_started;
