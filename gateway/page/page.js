@@ -478,7 +478,7 @@ async function follow() {
   }
   if (hash === location.hash) {
     found.replaceChildren(head, make("p", { className: "warn" }, warning), ...parts, close);
-    head.focus();
+    if (document.activeElement !== byId("key")) { head.focus(); } /* not while a key is typed */
   }
 }
 
