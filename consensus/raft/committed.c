@@ -2,9 +2,10 @@
  * What this node learns to be committed from a peer that does not lead.
  *
  * raft tells its followers what is committed only through a leader. Where the leader is gone and a
- * majority can not be had without a node that first needs a copy of the state (docs/design.md), the
- * copy must come from a node that has the entries and nobody who says that they are committed. The
- * node without the state can say it: the snapshot that raft handed it ends with an entry that is.
+ * majority can not be had without a node that first needs a copy of the state
+ * (docs/internals/replication.md), the copy must come from a node that has the entries and nobody
+ * who says that they are committed. The node without the state can say it: the snapshot that raft
+ * handed it ends with an entry that is.
  *
  * It is put to raft as what it is in its own language: an empty message that a leader of the
  * present term might send, with the entry as the one before, and as the commit index. raft compares

@@ -1,6 +1,6 @@
 /*
- * Outcomes and views as bytes (docs/format.md), and as words for people. They come from this node
- * or from the leader over the peer link, and are checked like everything that arrives.
+ * Outcomes and views as bytes (docs/internals/formats.md), and as words for people. They come from
+ * this node or from the leader over the peer link, and are checked like everything that arrives.
  */
 #include "ledger/api/outcome.h"
 

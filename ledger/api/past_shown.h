@@ -1,5 +1,6 @@
 /*
- * What was: an account as it stood at a point, and the lines of a statement (docs/format.md).
+ * What was: an account as it stood at a point, and the lines of a statement
+ * (docs/internals/formats.md).
  */
 #ifndef LEDGER_PAST_SHOWN_H
 #define LEDGER_PAST_SHOWN_H

@@ -1,4 +1,4 @@
-/* The form of a mandate or rule between the ledger and the gateway (docs/format.md). */
+/* The form of a mandate or rule between the ledger and the gateway (docs/internals/formats.md). */
 #include "ledger/api/rule_shown.h"
 
 #include "ledger/model/codec.h"

@@ -1,7 +1,7 @@
 /*
- * What a client asks for. One form for all of its way (docs/format.md): the gateway writes it, a
- * follower forwards it as bytes, the leader puts numbers in the place of names, the log and LMDB
- * keep it.
+ * What a client asks for. One form for all of its way (docs/internals/formats.md): the gateway
+ * writes it, a follower forwards it as bytes, the leader puts numbers in the place of names, the
+ * log and LMDB keep it.
  *
  * A request: u8 version, u8 mode, varint count, then count commands.
  */

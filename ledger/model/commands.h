@@ -1,7 +1,7 @@
 /*
  * One row for each kind of command: its name, its fields, what is known of it before it runs, and
  * its rules. Codec, comparison of retries, JSON, documents and the command line walk these rows
- * (docs/design.md, "A new command").
+ * (docs/internals/adding-a-command.md).
  */
 #ifndef LEDGER_COMMANDS_H
 #define LEDGER_COMMANDS_H

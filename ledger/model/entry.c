@@ -1,5 +1,5 @@
 /*
- * The log entry (docs/format.md). A reader of the log checks as
+ * The log entry (docs/internals/formats.md). A reader of the log checks as
  * much as a reader of the network: an entry that is not of this form stops the node, and must not
  * be able to do worse.
  */

@@ -1,5 +1,5 @@
 /*
- * The log entry: what raft replicates and every node applies (docs/format.md).
+ * The log entry: what raft replicates and every node applies (docs/internals/formats.md).
  *
  * Header, little-endian, ENTRY_HEADER_BYTES:
  *   u8 version (2), u8 flags (0), u16 level, u32 count of commands, u64 term, u64 first seq,

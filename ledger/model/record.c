@@ -1,7 +1,7 @@
 /*
- * A record of table payments (docs/format.md): what a command was and what was decided about it.
- * The accounts of the entries are not repeated: they are those of the legs in the command's own
- * form.
+ * A record of table payments (docs/internals/formats.md): what a command was and what was decided
+ * about it. The accounts of the entries are not repeated: they are those of the legs in the
+ * command's own form.
  */
 #include "ledger/model/record.h"
 
@@ -11,7 +11,8 @@
 
 /*
  * The second byte: which parts follow, and what needs none. The other bits of the third are kept
- * for parts of later levels (docs/format.md, "What may change later"), and refused until then.
+ * for parts of later levels (docs/internals/formats.md, "Compatibility rules"), and refused until
+ * then.
  */
 enum {
     RECORD_HAS_FIELD = 1,   /* the field that a refusal is about, and its leg */

@@ -1,7 +1,8 @@
 /*
- * The values of LMDB's tables but payments (docs/format.md): accounts, currencies, the position.
- * Accounts are as short as their numbers let them be, since a commit writes each page that one of
- * them changed on. Their size changes seldom, so that LMDB mostly overwrites them in place.
+ * The values of LMDB's tables but payments (docs/internals/formats.md): accounts, currencies, the
+ * position. Accounts are as short as their numbers let them be, since a commit writes each page
+ * that one of them changed on. Their size changes seldom, so that LMDB mostly overwrites them in
+ * place.
  */
 #ifndef LEDGER_ROW_H
 #define LEDGER_ROW_H

@@ -1,6 +1,6 @@
 /*
- * Mandates, rules, their lists and counters as LMDB keeps them (docs/format.md): the codecs of
- * their tables, as struct table_kind describes them.
+ * Mandates, rules, their lists and counters as LMDB keeps them (docs/internals/formats.md): the
+ * codecs of their tables, as struct table_kind describes them.
  */
 #ifndef LEDGER_RULE_ROW_H
 #define LEDGER_RULE_ROW_H

@@ -7,7 +7,7 @@
 
 #include "ledger/model/types.h"
 
-/* In the order of their tags on disk (docs/format.md). */
+/* In the order of their tags on disk (docs/internals/formats.md). */
 enum table {
     TABLE_ACCOUNTS,
     TABLE_ACCOUNT_IDS,

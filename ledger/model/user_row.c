@@ -1,4 +1,4 @@
-/* The rows of users, of their names and of their keys (docs/format.md). */
+/* The rows of users, of their names and of their keys (docs/internals/formats.md). */
 #include "ledger/model/user_row.h"
 
 #include "base/check.h"

@@ -1,4 +1,5 @@
-/* The forms of a payment's wait for approval: in records (docs/format.md), and in answers. */
+/* The forms of a payment's wait for approval: in records (docs/internals/formats.md), and in
+ * answers. */
 #include "ledger/model/wait.h"
 
 #include "base/check.h"

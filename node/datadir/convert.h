@@ -1,7 +1,7 @@
 /*
  * A ledger in another store format, older or newer, is made anew from its records: these and the
- * position are the same in all formats (docs/format.md). All failures leave a sentence in `error`,
- * and the ledger as it was.
+ * position are the same in all formats (docs/internals/formats.md). All failures leave a sentence
+ * in `error`, and the ledger as it was.
  */
 #ifndef NODE_CONVERT_H
 #define NODE_CONVERT_H

@@ -2,9 +2,9 @@
  * A note: a small file that is whole or absent, whatever happens. It is written beside its place,
  * synced, renamed and made durable by syncing the directory; a checksum tells a damaged one.
  *
- * Form (docs/format.md), the same for all versions of all notes: 8 bytes magic, u32 version, u32
- * payload size, payload, SHA-256 of all before. So a note of a later program is told from a damaged
- * one.
+ * Form (docs/internals/formats.md), the same for all versions of all notes: 8 bytes magic, u32
+ * version, u32 payload size, payload, SHA-256 of all before. So a note of a later program is told
+ * from a damaged one.
  */
 #ifndef NODE_NOTE_H
 #define NODE_NOTE_H

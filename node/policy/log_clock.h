@@ -1,8 +1,8 @@
 /*
  * Which clock the ledger's time follows. Log time is the machine's time since its start
  * (clock_boot_ns, which nobody sets and which goes on while the machine sleeps) plus an offset; the
- * offset comes from the wall clocks of a majority of the voters, never from one. docs/design.md,
- * "Clocks", says why. Pure functions: all that they know is told to them.
+ * offset comes from the wall clocks of a majority of the voters, never from one.
+ * docs/internals/time.md says why. Pure functions: all that they know is told to them.
  *
  * An offset here is always "that clock, less this machine's clock_boot_ns", in nanoseconds.
  */

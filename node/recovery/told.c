@@ -2,7 +2,7 @@
  * Has this node's disk gone back in time? A machine that was put back to a snapshot, or a disk that
  * lied about a flush, does not know it. But its peers remember how far its log once reached: each
  * node tells that to each other one. A node whose log ended before what its former processes told
- * must not take part (docs/design.md, "A disk that forgot").
+ * must not take part (docs/internals/recovery.md).
  *
  * Until all peers were heard, or for two election timeouts, raft hears none of them, and each one
  * only after it has told: a node that has forgotten must not vote, nor acknowledge, before somebody

@@ -1,6 +1,7 @@
 /*
- * What nodes say to each other over the peer link: a message is a run of items (docs/format.md).
- * Several are packed into one message, so that a burst of forwards costs one write.
+ * What nodes say to each other over the peer link: a message is a run of items
+ * (docs/internals/formats.md). Several are packed into one message, so that a burst of forwards
+ * costs one write.
  *
  * Nodes of different releases understand each other: kinds that a program does not know are passed
  * over, and so is what stands at the end of an item behind all that it knows. What an older program

@@ -176,8 +176,8 @@ def crc32c(data):
 
 
 def misfile(cluster, number, code):
-    """As a bug would: the row of currency_codes (docs/format.md) leads to a currency that there is
-    not, and its checksum is right."""
+    """As a bug would: the row of currency_codes (docs/internals/formats.md) leads to a
+    currency that there is not, and its checksum is right."""
     def row(currency):
         body = code.encode() + struct.pack("<Q", currency)
         return body + crc32c(bytes([CURRENCY_CODES_TAG, len(code)]) + body)

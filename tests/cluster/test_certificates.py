@@ -170,7 +170,7 @@ def item(kind, data):
 
 
 def forwarded(debit, credit, id_, metadata):
-    """A payment of 1 as a node forwards it to the leader (docs/format.md)."""
+    """A payment of 1 as a node forwards it to the leader (docs/internals/formats.md)."""
     request = bytes([3, 1, 1, 3]) + id_.bytes + bytes([24, 1]) + text_form(metadata) + \
         b"\0" + text_form(debit.encode()) + b"\0" + text_form(credit.encode()) + bytes([0, 1])
     return item(1, struct.pack("<Q", 7) + request)

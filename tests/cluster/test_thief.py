@@ -21,7 +21,7 @@ CHUNK = 64 * 1024
 
 
 def copy_of(state):
-    """What a node sends that follows and has the state (docs/format.md)."""
+    """What a node sends that follows and has the state (docs/internals/formats.md)."""
     chunks = [state[at:at + CHUNK] for at in range(0, len(state), CHUNK)]
     return b"\0" + b"".join(struct.pack("<I", len(chunk)) + chunk for chunk in chunks) + \
         struct.pack("<IQ", 0, len(state)) + hashlib.sha256(state).digest()

@@ -36,8 +36,8 @@
 /* A temporary directory under $TMPDIR, removed with everything in it by test_dir_remove. */
 char *test_dir_make(void);
 void test_dir_remove(char *dir);
-/* A file of the source tree, whole, with a zero byte behind it: "docs/format.md". The caller frees
- * it. NULL: there is no such file; size may be NULL. */
+/* A file of the source tree, whole, with a zero byte behind it: "docs/internals/formats.md". The
+ * caller frees it. NULL: there is no such file; size may be NULL. */
 char *test_source_read(const char *path, size_t *size);
 
 /* The seed of this run: PAYLEDGER_SEED, or a fresh one; printed once. */

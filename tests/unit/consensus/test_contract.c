@@ -1,6 +1,6 @@
 /*
  * What consensus/ relies on, or protects against, in the raft library: pinned against the installed
- * one, so that an upgrade that changes it is noticed. docs/design.md lists the defects.
+ * one, so that an upgrade that changes it is noticed. docs/internals/libraft.md lists the defects.
  */
 #include "base/system/log.h"
 #include "consensus/raft/internal.h"

@@ -124,7 +124,7 @@ static void forms_are_compared(void **state)
     }
 }
 
-/* The bytes are a contract with nodes of other versions (docs/format.md). */
+/* The bytes are a contract with nodes of other versions (docs/internals/formats.md). */
 static void the_bytes_are_where_the_format_says(void **state)
 {
     (void)state;

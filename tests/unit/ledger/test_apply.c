@@ -185,7 +185,7 @@ static void another_digest_is_noticed(void **state)
     check_ok(entry_read(entries[2].data, entries[2].size, &header, &items));
     assert_true(header.digest_seq == 2);
     struct copy copy = entries[2];
-    const size_t digest_at = 56; /* docs/format.md */
+    const size_t digest_at = 56; /* docs/internals/formats.md */
     copy.data[digest_at] ^= 1;
     const struct applied applied = driver_apply(&follower, copy.data, copy.size);
     assert_true(applied.diverged && !applied.was_void);
@@ -234,7 +234,7 @@ static void an_entry_of_a_newer_level_changes_nothing(void **state)
     (void)state;
     (void)follow(0);
     const struct position before = ledger_position(follower.ledger);
-    const size_t level_at = 2; /* docs/format.md */
+    const size_t level_at = 2; /* docs/internals/formats.md */
     struct copy copy = entries[1];
     struct list answered;
     struct applied applied;
@@ -341,7 +341,7 @@ static void a_void_entry_of_ones_own_was_surely_not_executed(void **state)
     struct entry_header header;
     struct reader items;
     check_ok(entry_read(mine.data, mine.size, &header, &items));
-    put_u64(mine.data + 16, header.first_seq + 1); /* docs/format.md */
+    put_u64(mine.data + 16, header.first_seq + 1); /* docs/internals/formats.md */
     const struct applied applied = driver_apply(&leader, mine.data, mine.size);
     assert_true(applied.own && applied.was_void);
     assert_int_equal(call->request.code, CODE_LEADERSHIP_LOST);

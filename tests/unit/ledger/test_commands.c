@@ -118,10 +118,10 @@ static void one_number_is_one_name(void **state)
     }
 }
 
-/* The paragraph of docs/format.md that has the numbers, in one line. */
+/* The paragraph of docs/internals/formats.md that has the numbers, in one line. */
 static char *numbers_read(void)
 {
-    char *document = test_source_read("docs/format.md", NULL);
+    char *document = test_source_read("docs/internals/formats.md", NULL);
     assert_non_null(document);
     const char *begin = strstr(document, "\nCommand kinds:");
     assert_non_null(begin);
@@ -143,7 +143,8 @@ static void number_find(const char *text, uint32_t number, const char *name)
     (void)snprintf(words, sizeof words, " %u %s", number, name);
     const char *at = strstr(text, words);
     if (at == NULL || strchr(",. ", at[strlen(words)]) == NULL) {
-        fail_msg("docs/format.md does not say \"%s\" among the kinds and fields", words + 1);
+        fail_msg("docs/internals/formats.md does not say \"%s\" among the kinds and fields",
+                 words + 1);
     }
 }
 
@@ -165,7 +166,7 @@ static void every_number_is_documented(void **state)
 static void the_order_of_fields_is_documented(void **state)
 {
     (void)state;
-    char *document = test_source_read("docs/format.md", NULL);
+    char *document = test_source_read("docs/internals/formats.md", NULL);
     assert_non_null(document);
     struct buffer line;
     buffer_init(&line, 1024);
@@ -179,7 +180,7 @@ static void the_order_of_fields_is_documented(void **state)
         }
         write_bytes(&line, " |", sizeof " |");
         if (kind != COMMAND_PAYMENT && strstr(document, (const char *)line.data) == NULL) {
-            fail_msg("docs/format.md does not have the row:%s", (const char *)line.data);
+            fail_msg("docs/internals/formats.md does not have the row:%s", (const char *)line.data);
         }
     }
     buffer_deinit(&line);

@@ -150,7 +150,7 @@ static void what_a_table_reads_it_writes_again(void **state)
 static void every_tag_is_documented(void **state)
 {
     (void)state;
-    char *document = test_source_read("docs/format.md", NULL);
+    char *document = test_source_read("docs/internals/formats.md", NULL);
     assert_non_null(document);
     for (unsigned tag = 0; tag < TABLE_COUNT; tag++) {
         const char *name = table_kinds[tag].name;
@@ -160,7 +160,7 @@ static void every_tag_is_documented(void **state)
         }
         (void)snprintf(row, sizeof(row), "\n| %u | %s | ", tag, name);
         if (strstr(document, row) == NULL) {
-            fail_msg("docs/format.md has no row \"%s\" among the tables", row + 1);
+            fail_msg("docs/internals/formats.md has no row \"%s\" among the tables", row + 1);
         }
     }
     free(document);
