@@ -84,7 +84,10 @@ static struct members_step step_remove(const struct consensus_members *members,
         if (node == NULL || member->raft_id == view->own_id) {
             continue;
         }
-        const bool left = node->raft_id != 0 && node->raft_id != member->raft_id && node->alone &&
+        /* Only a node that is heard shows which incarnation it has left. One that copies the ledger
+         * is silent, and this leader may remember only the incarnation before it. */
+        const bool left = node->reachable && node->raft_id != 0 &&
+                          node->raft_id != member->raft_id && node->alone &&
                           members_lives(members, node->id) > 1;
         if ((member->role != MEMBER_VOTER && (left || node->unwanted)) ||
             (member->role == MEMBER_VOTER && node->unwanted &&

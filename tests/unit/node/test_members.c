@@ -112,6 +112,16 @@ static void an_old_life_that_still_speaks_is_not_replaced(void **state)
     expect_nothing(&world);
 }
 
+/* The leader has restarted, or was away: it remembers the old incarnation only. */
+static void a_new_member_that_copies_in_silence_stays(void **state)
+{
+    (void)state;
+    struct world world = world_of(3);
+    member(&world, LIFE(3), MEMBER_STANDBY);
+    world.view.nodes[2].reachable = false;
+    expect_nothing(&world);
+}
+
 static void one_change_waits_for_the_other(void **state)
 {
     (void)state;
@@ -250,6 +260,7 @@ int main(void)
         cmocka_unit_test(who_is_as_he_was_changes_nothing),
         cmocka_unit_test(a_new_life_takes_the_place_of_the_old_one),
         cmocka_unit_test(an_old_life_that_still_speaks_is_not_replaced),
+        cmocka_unit_test(a_new_member_that_copies_in_silence_stays),
         cmocka_unit_test(one_change_waits_for_the_other),
         cmocka_unit_test(no_vote_goes_that_the_others_need),
         cmocka_unit_test(a_life_that_never_voted_is_followed_by_the_next),
