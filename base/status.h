@@ -35,7 +35,8 @@
     STATUS(CLOSED, "closed", "closed")                                                             \
     STATUS(NOT_LEADER, "not_leader", "this node does not lead")                                    \
     STATUS(AGAIN, "again", "not now: try again later")                                             \
-    STATUS(NEWER, "newer", "made by a newer program than this one")
+    STATUS(NEWER, "newer", "made by a newer program than this one")                                \
+    STATUS(MAP_FULL, "map_full", "the ledger has reached map_mb; raise map_mb in cluster.conf")
 
 enum status {
 #define STATUS_ENUM(name, text_name, text) STATUS_##name,

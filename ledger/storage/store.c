@@ -36,6 +36,7 @@ enum status store_status(int error)
     case MDB_KEYEXIST:
         return STATUS_EXISTS;
     case MDB_MAP_FULL:
+        return STATUS_MAP_FULL;
     case ENOSPC:
     case EDQUOT:
     case EFBIG:
@@ -208,7 +209,11 @@ enum status store_open(struct store **store, const struct store_options *options
     opened->write.store = opened;
     store_cache_init(opened);
     store_news_init(opened);
-    const int result = environment_open(opened, options);
+    int result = environment_open(opened, options);
+    if (result == MDB_SUCCESS && store_readers_inherited(opened)) {
+        mdb_env_close(opened->env);
+        result = environment_open(opened, options);
+    }
     enum status status = store_status(result);
     bool created = false;
     uint32_t version = 0;
@@ -345,22 +350,7 @@ uint64_t store_write_pages(struct store *store)
 enum status store_sync(struct store *store)
 {
     assert(store != NULL && !store->read_only);
-    int dead = 0; /* as at the opening: a backup beside this process was killed */
-    (void)mdb_reader_check(store->env, &dead);
     return store_status(mdb_env_sync(store->env, 1));
-}
-
-uint64_t store_room(struct store *store)
-{
-    assert(store != NULL);
-    MDB_envinfo info;
-    MDB_stat stat;
-    if (mdb_env_info(store->env, &info) != MDB_SUCCESS ||
-        mdb_env_stat(store->env, &stat) != MDB_SUCCESS) {
-        return 0;
-    }
-    const uint64_t used = ((uint64_t)info.me_last_pgno + 1) * stat.ms_psize;
-    return info.me_mapsize > used ? info.me_mapsize - used : 0;
 }
 
 enum status store_read_begin(struct store *store, struct store_txn **txn)

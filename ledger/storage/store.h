@@ -68,8 +68,11 @@ enum status MUST_CHECK store_sync(struct store *store);
  */
 uint64_t store_write_pages(struct store *store);
 
-/* Bytes by which the file may still grow before its map is full, as of the last commit. Any thread.
- * Pages that were freed inside the file come on top. */
+/*
+ * Bytes that commits can still use before the map is full: the part behind the file's end, and the
+ * free pages that no reader holds. First clears the reader slots of dead processes, so a writer
+ * must call it regularly. Any thread.
+ */
 uint64_t store_room(struct store *store);
 
 /* Thread-safe. */

@@ -43,6 +43,7 @@ struct store {
     pthread_mutex_t news_lock;
     struct map users_news;
     struct map keys_news;
+    _Atomic uint64_t pages_reusable; /* as store_room last counted them */
     bool read_only;
     bool records_only;
     uint32_t format;
@@ -55,6 +56,15 @@ enum { ROW_CRC_BYTES = 4 };
 
 /* LMDB's and the system's numbers as a status. */
 enum status MUST_CHECK store_status(int error);
+
+/* ---- store_room.c -------------------------------------------------------------------------- */
+
+/*
+ * Call right after opening. True if an earlier process with this PID (before an exec, or in another
+ * PID namespace) left reader slots, which mdb_reader_check takes for live ones. The caller must
+ * then close the environment, which clears them, and open it again.
+ */
+bool store_readers_inherited(struct store *store);
 
 /* ---- store_row.c --------------------------------------------------------------------------- */
 

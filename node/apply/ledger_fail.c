@@ -16,11 +16,17 @@ void ledger_thread_fail(struct ledger_thread *thread, enum status status, const 
     if (status == STATUS_CORRUPT && options->damaged != NULL) {
         options->damaged(options->data, ledger_damage(options->ledger));
     }
+    if (status == STATUS_MAP_FULL) {
+        fail_stop(EXIT_DISK, PART,
+                  "%s: the ledger has reached map_mb. Raise map_mb in cluster.conf and start the "
+                  "node again; no data is lost",
+                  doing);
+    }
     if (status == STATUS_FULL) {
-        fail_stop(
-            EXIT_DISK, PART,
-            "%s: no room: the data directory's disk is full, or the ledger has reached map_mb",
-            doing);
+        fail_stop(EXIT_DISK, PART,
+                  "%s: no room: the data directory's disk is full. Free disk space and start the "
+                  "node again; no data is lost",
+                  doing);
     }
     fail_stop(status == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, PART, "%s: %s%s%s", doing,
               status_text(status), status == STATUS_CORRUPT ? ": " : "",

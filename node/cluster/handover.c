@@ -7,6 +7,7 @@
 #include "node/cluster/cluster.h"
 
 #include "base/system/log.h"
+#include "node/datadir/fault.h"
 
 #include <sys/statvfs.h>
 
@@ -23,7 +24,11 @@ enum {
 
 static bool map_is_short(struct node *node)
 {
-    const uint64_t room = ledger_room(node->ledger);
+    fault_suspect(true);
+    const uint64_t found = ledger_room(node->ledger);
+    fault_suspect(false);
+    /* LMDB maps the whole file, also one that is larger than map_mb. */
+    const uint64_t room = found < node->config->map_bytes ? found : node->config->map_bytes;
     metric_set(&node->metrics, METRIC_LEDGER_MAP_BYTES, node->config->map_bytes);
     metric_set(&node->metrics, METRIC_LEDGER_BYTES, node->config->map_bytes - room);
     return problems_map_is_short(node->config->map_bytes, room);
@@ -89,6 +94,7 @@ static void room_look(struct node *node, uint64_t now_ns)
     const enum node_room before = node->room;
     const char *why =
         map_short ? "the ledger's file nears map_mb" : "disk space is below the reserve";
+    const char *remedy = map_short ? MAP_REMEDY : DISK_REMEDY;
     const uint32_t heir = is_short && leads ? handover_heir(node, now_ns) : 0;
     if (heir != 0 && handover_is_due(node, now_ns)) {
         hand_over(node, now_ns, heir, why);
@@ -99,9 +105,9 @@ static void room_look(struct node *node, uint64_t now_ns)
     node->room = refuses ? ROOM_REFUSES : is_short ? ROOM_SHORT : ROOM_ENOUGH;
     atomic_store(&node->admission.disk_short, refuses);
     if (refuses && before != ROOM_REFUSES) {
-        log_error(PART, "%s: payments are refused (storage_full)", why);
+        log_error(PART, "%s: payments are refused (storage_full); %s", why, remedy);
     } else if (is_short && !leads && before == ROOM_ENOUGH) {
-        log_warn(PART, "%s: payments go on; this node will not lead", why);
+        log_warn(PART, "%s: payments go on; this node will not lead; %s", why, remedy);
     } else if (!is_short && before != ROOM_ENOUGH) {
         log_info(PART, "there is room again");
     }

@@ -115,8 +115,8 @@ static int64_t map_low(const struct seen *seen, const struct cluster_node *node,
     (void)seen;
     const int64_t used =
         percent(node->counters[METRIC_LEDGER_BYTES], node->counters[METRIC_LEDGER_MAP_BYTES]);
-    append(text, PROBLEM_TEXT_BYTES, "node %u's ledger fills %" PRId64 " %% of map_mb", node->id,
-           used);
+    append(text, PROBLEM_TEXT_BYTES, "node %u's ledger fills %" PRId64 " %% of map_mb: " MAP_REMEDY,
+           node->id, used);
     return used;
 }
 
@@ -252,17 +252,28 @@ static bool is_up(const struct cluster_node *node)
     return node->reachable && node->takes_part;
 }
 
+uint64_t problems_map_reserve(uint64_t map_bytes)
+{
+    return map_bytes / 8 < MAP_RESERVE_BYTES ? map_bytes / 8 : MAP_RESERVE_BYTES;
+}
+
 bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes)
 {
-    return room_bytes < map_bytes / 8 && room_bytes < MAP_RESERVE_BYTES;
+    return room_bytes < problems_map_reserve(map_bytes);
+}
+
+static bool map_is_short(const struct cluster_node *node)
+{
+    const uint64_t map = node->counters[METRIC_LEDGER_MAP_BYTES];
+    return problems_map_is_short(map, map - node->counters[METRIC_LEDGER_BYTES]);
 }
 
 /* As a leader it would refuse payments. */
 static bool lacks_room(const struct problems_now *now, const struct cluster_node *node)
 {
     const uint64_t map = node->counters[METRIC_LEDGER_MAP_BYTES]; /* 0: not told yet */
-    return map != 0 && (node->counters[METRIC_DISK_FREE] < now->disk_reserve_bytes ||
-                        problems_map_is_short(map, map - node->counters[METRIC_LEDGER_BYTES]));
+    return map != 0 &&
+           (node->counters[METRIC_DISK_FREE] < now->disk_reserve_bytes || map_is_short(node));
 }
 
 static uint32_t voters_unheard(const struct cluster_status *status)
@@ -305,8 +316,10 @@ static void stopped_write(const struct seen *seen, char *text)
         append(text, SUMMARY_BYTES, "The nodes are choosing one that leads.");
     } else {
         const bool disk = leader->counters[METRIC_DISK_FREE] < seen->now->disk_reserve_bytes;
-        append(text, SUMMARY_BYTES, "Node %u leads and %s.", leader->id,
-               disk ? "is short of disk space" : "its ledger is near map_mb");
+        const bool map = map_is_short(leader) || !disk;
+        append(text, SUMMARY_BYTES, "Node %u leads and %s%s%s.", leader->id,
+               disk ? "is short of disk space: " DISK_REMEDY : "", disk && map ? ". Also, " : "",
+               map ? "its ledger is near map_mb: " MAP_REMEDY : "");
     }
 }
 
@@ -327,7 +340,8 @@ static void missing_write(const struct seen *seen, char *text)
         } else if (!node->takes_part) {
             append(text, SUMMARY_BYTES, " Node %u is up and takes no part yet.", node->id);
         } else if (lacks_room(seen->now, node)) {
-            append(text, SUMMARY_BYTES, " Node %u has no room to lead.", node->id);
+            append(text, SUMMARY_BYTES, " Node %u has no room to lead (%s).", node->id,
+                   map_is_short(node) ? "raise map_mb" : "free disk space");
         }
     }
 }

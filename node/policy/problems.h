@@ -21,6 +21,10 @@ static_assert(PROBLEM_KINDS * NODES_MAX <= PROBLEMS_MAX, "each problem can be sh
 
 enum severity { SEVERITY_NONE, SEVERITY_NOTICE, SEVERITY_ERROR };
 
+/* What an operator does about a full map, and about a full disk. */
+#define MAP_REMEDY  "raise map_mb in cluster.conf and restart the node"
+#define DISK_REMEDY "free disk space on the node"
+
 struct problem_state {
     uint32_t node;        /* whom it is about; 0: the cluster */
     enum severity told;   /* as the log was told */
@@ -55,6 +59,8 @@ struct problems_now {
 void problems_look(struct problems *problems, const struct problems_now *now,
                    struct cluster_status *status);
 
+/* The part of the map that is kept for applying what is already in the log. */
+uint64_t problems_map_reserve(uint64_t map_bytes);
 /* The map is as full as it may be before what is in the log could no longer be applied. */
 bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes);
 

@@ -167,7 +167,7 @@ static void a_full_map_is_reported_and_undone(void **state)
     while (view.view.error == STATUS_OK && seq < 100000) {
         store_rig_record(&view, ++seq, &id);
     }
-    check_status(view.view.error, STATUS_FULL);
+    check_status(view.view.error, STATUS_MAP_FULL);
     store_view_deinit(&view);
     store_write_abort(rig->store);
     struct position position;

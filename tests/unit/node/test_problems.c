@@ -212,8 +212,9 @@ static void a_node_with_room_must_be_left(void **state)
     status.nodes[2].counters[METRIC_LEDGER_BYTES] = 10 * GB - 1;
     pass(1);
     assert_true(status.up == 3 && status.spare == 0);
-    assert_string_equal(status.summary, "One more failure and payments stop. Node 2 has no room to "
-                                        "lead. Node 3 has no room to lead.");
+    assert_string_equal(status.summary,
+                        "One more failure and payments stop. Node 2 has no room to "
+                        "lead (free disk space). Node 3 has no room to lead (raise map_mb).");
 }
 
 /* It votes for nobody and stores nothing: no majority may be made with it. */
@@ -289,9 +290,16 @@ static void it_says_why_payments_have_stopped(void **state)
     status.payments_accepted = false;
     status.nodes[0].refuses = true;
     status.nodes[0].counters[METRIC_DISK_FREE] = 0;
-    expect_stopped("Payments have stopped. Node 1 leads and is short of disk space.");
+    expect_stopped("Payments have stopped. Node 1 leads and is short of disk space: free disk "
+                   "space on the node.");
     status.nodes[0].counters[METRIC_DISK_FREE] = 2 * GB;
-    expect_stopped("Payments have stopped. Node 1 leads and its ledger is near map_mb.");
+    expect_stopped("Payments have stopped. Node 1 leads and its ledger is near map_mb: raise "
+                   "map_mb in cluster.conf and restart the node.");
+    status.nodes[0].counters[METRIC_DISK_FREE] = 0;
+    status.nodes[0].counters[METRIC_LEDGER_BYTES] = 10 * GB - 1;
+    expect_stopped("Payments have stopped. Node 1 leads and is short of disk space: free disk "
+                   "space on the node. Also, its ledger is near map_mb: raise map_mb in "
+                   "cluster.conf and restart the node.");
     status.leader = 0;
     expect_stopped("Payments have stopped. The nodes are choosing one that leads.");
     status.nodes[1].reachable = status.nodes[2].reachable = false;
