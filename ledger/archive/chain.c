@@ -10,6 +10,8 @@
 
 #include <string.h>
 
+enum { SLICE_RECORDS = 2000 }; /* of one read transaction: a few milliseconds */
+
 void chain_end(struct chain *chain)
 {
     if (chain->open) {
@@ -42,7 +44,7 @@ static enum status record_add(struct chain *chain, struct text bytes, uint64_t s
     return STATUS_OK;
 }
 
-/* From the record behind `seq` to the newest one, which must be that of the position. */
+/* The records behind `seq`, up to `seq_last`. */
 static enum status records_chain(struct chain *chain, struct store_txn *txn, uint64_t seq,
                                  uint64_t seq_last)
 {
@@ -65,8 +67,27 @@ static enum status records_chain(struct chain *chain, struct store_txn *txn, uin
             return store_referred(status);
         }
     }
-    chain_end(chain);
     return STATUS_OK;
+}
+
+/* Records never change, so each slice has a transaction of its own: a peer chooses `seq`, and one
+ * long transaction would keep a running ledger from reusing its pages. */
+static enum status slices_chain(struct chain *chain, struct store *store, uint64_t seq,
+                                uint64_t seq_last)
+{
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && seq < seq_last) {
+        const uint64_t end = seq_last - seq > SLICE_RECORDS ? seq + SLICE_RECORDS : seq_last;
+        struct store_txn *txn = NULL;
+        status = store_read_begin(store, &txn);
+        if (status == STATUS_OK) {
+            status = records_chain(chain, txn, seq, end);
+        }
+        store_read_end(txn);
+        seq = end;
+    }
+    chain_end(chain);
+    return status;
 }
 
 enum status ledger_continues(struct ledger *ledger, uint64_t seq, const struct digest *digest,
@@ -83,13 +104,13 @@ enum status ledger_continues(struct ledger *ledger, uint64_t seq, const struct d
     if (status == STATUS_OK) {
         status = store_position(txn, &position);
     }
-    if (status == STATUS_OK && seq <= position.seq) {
-        status = records_chain(&chain, txn, seq, position.seq);
+    store_read_end(txn);
+    if (status == STATUS_OK) {
+        status = slices_chain(&chain, ledger->store, seq, position.seq);
     }
     if (status == STATUS_OK) {
         *continues = seq <= position.seq && digest_equal(&chain.digest, &position.digest);
     }
-    store_read_end(txn);
     hasher_close(chain.hasher);
     return status;
 }

@@ -1,6 +1,6 @@
 /*
- * Feeds one peer with a copy of the ledger, by a thread that reads LMDB and one that sends; both
- * end where the peer takes nothing for COPY_STALL_MS.
+ * Feeds one peer with a copy of the ledger from a spool (copy_spool.h). The transfer ends if the
+ * peer takes nothing for COPY_STALL_MS.
  */
 #include "node/transfer/copy_send.h"
 
@@ -12,14 +12,11 @@
 #include "node/state/copy_form.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <unistd.h>
 
 static const char *const PART = "copy";
 
@@ -29,8 +26,7 @@ struct copy_send {
     _Atomic bool done;
     struct hasher *hasher;
     uint64_t bytes;
-    int read_fd, write_fd;
-    enum status copied; /* of the thread that copies, once it has ended */
+    struct copy_spool *spool;
     uint8_t chunk[4 + COPY_CHUNK_BYTES_MAX];
 };
 
@@ -42,48 +38,14 @@ static void priority_lower(void)
     }
 }
 
-/* ---- from LMDB into the pipe --------------------------------------------------------------- */
-
-static void *ledger_run(void *argument)
-{
-    struct copy_send *send = argument;
-    const struct copy_send_options *options = &send->options;
-    send->copied = ledger_copy(options->ledger, send->write_fd);
-    if (send->copied == STATUS_CORRUPT) {
-        options->damaged(options->data, ledger_damage(options->ledger));
-    }
-    (void)close(send->write_fd); /* the end of the file for the reader */
-    return NULL;
-}
-
-/* ---- from the pipe to the peer ------------------------------------------------------------- */
-
-/* The next bytes of the pipe, 0 at its end, into the chunk. */
-static enum status pipe_read(struct copy_send *send, size_t *size)
-{
-    struct pollfd wanted = {.fd = send->read_fd, .events = POLLIN};
-    ssize_t count = -1;
-    do {
-        const int ready = poll(&wanted, 1, COPY_STALL_MS);
-        if (ready == 0) {
-            return STATUS_TIMEOUT;
-        }
-        if (ready > 0) {
-            count = read(send->read_fd, send->chunk + 4, COPY_CHUNK_BYTES_MAX);
-        }
-    } while (count < 0 && errno == EINTR);
-    if (count < 0) {
-        return STATUS_IO;
-    }
-    *size = (size_t)count;
-    return STATUS_OK;
-}
+/* ---- from the spool to the peer ------------------------------------------------------------ */
 
 static enum status chunks_send(struct copy_send *send)
 {
     for (;;) {
         size_t size = 0;
-        enum status status = pipe_read(send, &size);
+        enum status status =
+            copy_spool_read(send->spool, send->chunk + 4, COPY_CHUNK_BYTES_MAX, &size);
         if (status != STATUS_OK || size == 0) {
             return status;
         }
@@ -108,31 +70,20 @@ static enum status trailer_send(struct copy_send *send)
 
 static enum status all_send(struct copy_send *send)
 {
-    int fds[2];
-    if (pipe2(fds, O_CLOEXEC) != 0) {
-        return STATUS_LIMIT;
-    }
-    send->read_fd = fds[0];
-    send->write_fd = fds[1];
-    /* Fewer changes between the threads; a smaller one serves too. */
-    (void)fcntl(send->read_fd, F_SETPIPE_SZ, COPY_PIPE_BYTES);
-    pthread_t thread;
-    if (pthread_create(&thread, NULL, ledger_run, send) != 0) {
-        (void)close(fds[0]);
-        (void)close(fds[1]);
-        return STATUS_NO_MEMORY;
+    const struct copy_send_options *options = &send->options;
+    enum status status = copy_spool_open(&send->spool, options->ledger, &options->spool);
+    if (status != STATUS_OK) {
+        return status;
     }
     hasher_begin(send->hasher);
     const uint8_t verdict = COPY_FOLLOWS;
-    enum status status = channel_send(send->options.channel, &verdict, 1);
+    status = channel_send(options->channel, &verdict, 1);
     if (status == STATUS_OK) {
         status = chunks_send(send);
     }
-    /* Without a reader the other thread's next write fails. */
-    (void)close(send->read_fd);
-    (void)pthread_join(thread, NULL);
-    if (status == STATUS_OK) {
-        status = send->copied;
+    copy_spool_close(send->spool);
+    if (status == STATUS_CORRUPT) {
+        options->damaged(options->data, ledger_damage(options->ledger));
     }
     return status == STATUS_OK ? trailer_send(send) : status;
 }
@@ -175,7 +126,9 @@ static void copy_send_all(struct copy_send *send)
         channel_finish(send->options.channel, COPY_CHECK_MS_MAX);
         log_info(PART, "node %u has no more need of this copy", send->options.peer);
     } else {
-        log_warn(PART, "copy for node %u broke off: %s", send->options.peer, status_text(status));
+        log_warn(PART, "copy for node %u broke off: %s", send->options.peer,
+                 status == STATUS_LIMIT ? "this node lacks the resources for it"
+                                        : status_text(status));
         channel_cut(send->options.channel);
     }
 }

@@ -1,8 +1,7 @@
 /*
- * A copy of the ledger on its way to a peer, in threads of its own: one lets LMDB write a compact
- * copy of one committed transaction into a pipe, the other one hashes, encrypts and sends what
- * comes out of it (node/state/copy_form.h). Both have a lower priority than the threads that
- * payments wait for. Memory: the pipe, a chunk, and what the kernel keeps for the connection.
+ * A copy of the ledger on its way to a peer, in threads of its own: a spool takes a compact copy of
+ * one committed transaction, and one thread hashes, encrypts and sends it (node/state/copy_form.h).
+ * All have a lower priority than the threads that payments wait for.
  */
 #ifndef NODE_COPY_SEND_H
 #define NODE_COPY_SEND_H
@@ -10,12 +9,14 @@
 #include "base/net/channel.h"
 #include "base/system/metrics.h"
 #include "ledger/ledger.h"
+#include "node/transfer/copy_spool.h"
 
 struct copy_send;
 
 struct copy_send_options {
     struct ledger *ledger; /* outlives it */
     struct channel *channel;
+    struct copy_spool_options spool;
     uint32_t peer; /* for the log */
     struct metrics *metrics;
     /* LMDB found its file damaged; on a thread of the copy, need not return. */

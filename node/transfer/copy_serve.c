@@ -71,8 +71,13 @@ static void copy_begin(struct copy_job *copy)
         return;
     }
     copy->stream = NULL;
+    const struct copy_spool_options spool = {.dir = datadir_path(node->dir),
+                                             .disk_reserve_bytes = node->config->disk_reserve_bytes,
+                                             .map_reserve_bytes =
+                                                 problems_map_reserve(node->config->map_bytes)};
     const struct copy_send_options options = {.ledger = node->ledger,
                                               .channel = channel,
+                                              .spool = spool,
                                               .peer = copy->peer,
                                               .metrics = &node->metrics,
                                               .damaged = node_damaged,

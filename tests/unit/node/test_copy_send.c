@@ -76,6 +76,7 @@ static void begin(void **state)
 {
     const struct copy_send_options options = {.ledger = driver.ledger,
                                               .channel = *state,
+                                              .spool = {.dir = driver.dir},
                                               .peer = 3,
                                               .metrics = &driver.metrics,
                                               .damaged = on_damaged,
