@@ -13,6 +13,7 @@
 #include "gateway/session/worker.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -68,13 +69,15 @@ static enum status workers_bind(struct gateway *gateway, struct addrinfo *addres
                                 size_t error_size)
 {
     const struct gateway_options *options = &gateway->options;
-    if (!port_free(address)) {
+    if (options->listener == 0 && !port_free(address)) {
         (void)snprintf(error, error_size, "cannot listen on %s:%u: %s", options->host,
                        (unsigned)options->port, strerror(errno));
         return STATUS_NETWORK;
     }
     while (gateway->workers_count < options->workers) {
-        const int fd = acceptor_bind(address->ai_addr, address->ai_addrlen, true);
+        const int fd = options->listener != 0 && gateway->workers_count == 0
+                           ? fcntl(options->listener, F_DUPFD_CLOEXEC, 0)
+                           : acceptor_bind(address->ai_addr, address->ai_addrlen, true);
         if (fd < 0) {
             (void)snprintf(error, error_size, "cannot listen on %s:%u: %s", options->host,
                            (unsigned)options->port, strerror(errno));
@@ -99,6 +102,13 @@ static enum status workers_open(struct gateway *gateway, char *error, size_t err
     const struct gateway_options *options = &gateway->options;
     const struct addrinfo hints = {
         .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
+    struct sockaddr_storage bound = {0};
+    struct addrinfo own = {.ai_addr = (struct sockaddr *)&bound, .ai_addrlen = sizeof bound};
+    if (options->listener != 0 &&
+        getsockname(options->listener, own.ai_addr, &own.ai_addrlen) == 0) {
+        own.ai_family = bound.ss_family; /* the name may have another address by now */
+        return workers_bind(gateway, &own, error, error_size);
+    }
     struct addrinfo *addresses = NULL;
     char service[8];
     (void)snprintf(service, sizeof service, "%u", (unsigned)options->port);

@@ -129,6 +129,7 @@ struct gateway_backend {
 struct gateway_options {
     char host[HOST_BYTES_MAX + 1];
     uint16_t port;
+    int listener; /* a socket that shares this address already, and stays the caller's; 0: none */
     uint32_t workers;
     bool tls; /* serve wss:// and https:// */
     const char *tls_cert_path, *tls_key_path;

@@ -1,8 +1,11 @@
 /*
- * The names are looked up and the addresses bound for a moment, once a second. The sockets that
- * serve are made later by those who need them (consensus/transport/transport.c, gateway/gateway.c).
+ * The names are looked up and the addresses tried once a second. The client port is kept as soon as
+ * it can be bound (node/state/client_port.h); consensus/transport/transport.c binds the peer port
+ * later.
  */
 #include "node/await.h"
+
+#include "node/start.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -17,7 +20,8 @@ struct await {
     struct node *node;
     const char *host;
     char port[8];
-    bool for_clients; /* the gateway's sockets of IPv6 leave those of IPv4 alone */
+    bool for_clients;
+    bool there;
     uv_getaddrinfo_t request;
     bool resolved;
     int result;        /* of the look-up, as libuv says it */
@@ -35,7 +39,7 @@ static void on_resolved(uv_getaddrinfo_t *request, int result, struct addrinfo *
 }
 
 /* 0, or the errno of what stands in the way. */
-static int address_try(const struct await *await, const struct addrinfo *address)
+static int address_try(const struct addrinfo *address)
 {
     const int one = 1;
     const int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -44,8 +48,6 @@ static int address_try(const struct await *await, const struct addrinfo *address
     }
     int error = 0;
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 ||
-        (await->for_clients && address->ai_family == AF_INET6 &&
-         setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof one) != 0) ||
         bind(fd, address->ai_addr, address->ai_addrlen) != 0) {
         error = errno;
     }
@@ -71,6 +73,8 @@ static bool resolve(struct await *await)
 
 static void say(struct await *await, uint64_t now_ms, const char *why)
 {
+    client_port_waits(&await->node->port, "waiting for the network: cannot listen for %s: %s",
+                      await->for_clients ? "clients" : "peers", why);
     if (await->begun_ms == 0) {
         await->begun_ms = now_ms;
     } else if (now_ms - await->logged_ms < AWAIT_LOG_MS) {
@@ -80,8 +84,8 @@ static void say(struct await *await, uint64_t now_ms, const char *why)
     log_warn(PART, "waiting to listen on %s:%s: %s", await->host, await->port, why);
 }
 
-/* One look. EXIT_DONE with *there set, or without it: again later. */
-static enum exit_status look(struct await *await, bool *there)
+/* One look. EXIT_DONE with `there` set, or without it: again later. */
+static enum exit_status look(struct await *await)
 {
     const uint64_t now_ms = clock_monotonic_ms(await->node->clock);
     if (await->result != 0) {
@@ -89,10 +93,22 @@ static enum exit_status look(struct await *await, bool *there)
         await->busy_ms = 0;
         return EXIT_DONE;
     }
-    const int error = address_try(await, await->request.addrinfo);
-    uv_freeaddrinfo(await->request.addrinfo);
-    *there = error == 0;
-    if (error == 0) {
+    struct node *node = await->node;
+    struct addrinfo *address = await->request.addrinfo;
+    const enum status status =
+        await->for_clients ? client_port_open(&node->port, node->config, address) : STATUS_OK;
+    const int error = !await->for_clients      ? address_try(address)
+                      : status == STATUS_AGAIN ? errno
+                                               : 0;
+    uv_freeaddrinfo(address);
+    if (status != STATUS_OK && status != STATUS_AGAIN) {
+        return start_exit(status);
+    }
+    await->there = error == 0;
+    if (await->there) {
+        if (await->begun_ms != 0) {
+            log_info(PART, "%s:%s is there now", await->host, await->port);
+        }
         return EXIT_DONE;
     }
     if (error == EACCES || error == EPERM) {
@@ -119,42 +135,40 @@ static void pause_run(struct node *node)
     }
 }
 
-static enum exit_status await_address(struct node *node, const char *host, uint16_t port,
-                                      bool for_clients)
+static void await_init(struct await *await, struct node *node, const char *host, uint16_t port)
 {
-    struct await *await = calloc(1, sizeof *await);
-    if (await == NULL) {
-        fail_stop(EXIT_DISK, PART, "out of memory");
-    }
     await->node = node;
     await->host = host;
-    await->for_clients = for_clients;
     (void)snprintf(await->port, sizeof await->port, "%u", (unsigned)port);
-    enum exit_status status = EXIT_DONE;
-    bool there = false;
-    while (!there && status == EXIT_DONE && node->stop == STOP_NO) {
-        if (!resolve(await)) {
-            return EXIT_DONE; /* a thread may still write to what await has */
-        }
-        status = look(await, &there);
-        if (!there && status == EXIT_DONE) {
-            pause_run(node);
-        }
-    }
-    if (there && await->begun_ms != 0) {
-        log_info(PART, "%s:%s is there now", host, await->port);
-    }
-    free(await);
-    return status;
 }
 
 enum exit_status await_network(struct node *node)
 {
     const struct config_node *self = config_self(node->config);
-    const enum exit_status status =
-        await_address(node, self->peer_listen_host, self->peer_listen_port, false);
-    if (status != EXIT_DONE || node->stop != STOP_NO) {
-        return status;
+    struct await *awaits = calloc(2, sizeof *awaits);
+    if (awaits == NULL) {
+        fail_stop(EXIT_DISK, PART, "out of memory");
     }
-    return await_address(node, self->client_listen_host, self->client_listen_port, true);
+    struct await *clients = &awaits[0]; /* first: probes are answered while the other is missing */
+    struct await *peers = &awaits[1];
+    await_init(clients, node, self->client_listen_host, self->client_listen_port);
+    await_init(peers, node, self->peer_listen_host, self->peer_listen_port);
+    clients->for_clients = true;
+    enum exit_status status = EXIT_DONE;
+    while (status == EXIT_DONE && node->stop == STOP_NO && !(clients->there && peers->there)) {
+        for (struct await *await = clients; await <= peers && status == EXIT_DONE; await++) {
+            if (!await->there && !resolve(await)) {
+                return EXIT_DONE; /* a thread may still write to what await has */
+            }
+            status = await->there ? EXIT_DONE : look(await);
+        }
+        if (!peers->there) {
+            clients->busy_ms = 0; /* if both ports are in use, the peer port is reported */
+        }
+        if (status == EXIT_DONE && !(clients->there && peers->there)) {
+            pause_run(node);
+        }
+    }
+    free(awaits);
+    return status;
 }

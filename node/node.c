@@ -1,12 +1,11 @@
 /*
- * Start: lock and check the data directory -> fetch the state if a note says so -> ledger and its
- * thread -> raft (loads its log; a log shorter than the ledger is refused before this node can
- * vote) -> clients. Stop, on SIGTERM: refuse new requests and finish what is in flight -> hand
- * leadership over -> close raft, ledger, clients; all within five seconds.
+ * Start: lock and check the data directory -> answer probes -> fetch the state if a note says so ->
+ * ledger and its thread -> raft (loads its log; a log shorter than the ledger is refused before
+ * this node can vote) -> clients. Stop, on SIGTERM: refuse new requests and finish what is in
+ * flight -> hand leadership over -> close raft, ledger, clients; all within five seconds.
  */
 #include "node/node.h"
 
-#include "base/system/process.h"
 #include "ledger/model/level.h"
 #include "node/cluster/cluster.h"
 #include "node/config/credentials.h"
@@ -18,7 +17,6 @@
 #include "node/transfer/transfer.h"
 #include "node/wiring.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,9 +83,11 @@ static void stop_begin(struct node *node)
 {
     if (node->gateway == NULL) {
         node->stop = STOP_CLOSE; /* still waiting for the network, or fetching the state */
+        probe_tell(node->port.probe, "the node is stopping");
         return;
     }
     atomic_store(&node->admission.closed, true);
+    client_port_release(&node->port);
     gateway_drain(node->gateway);
     stop_enter(node, STOP_DRAIN);
     gossip_refresh(node);
@@ -184,6 +184,7 @@ static enum exit_status gateway_start(struct node *node)
     const struct config *config = node->config;
     const struct config_node *self = config_self(config);
     struct gateway_options options = {.port = self->client_listen_port,
+                                      .listener = atomic_load(&node->port.fd),
                                       .workers = config->workers,
                                       .tls = config->tls_clients,
                                       .tls_cert_path = config->tls_cert,
@@ -213,6 +214,7 @@ static enum exit_status gateway_start(struct node *node)
                                                .damaged = node_damaged};
     memcpy(options.host, self->client_listen_host, sizeof(options.host));
     char error[512];
+    probe_stop(node->port.probe); /* new connections wait in the backlog for the gateway */
     const enum status status = gateway_open(&node->gateway, &options, error, sizeof(error));
     if (status != STATUS_OK) {
         log_error(PART, "%s", error);
@@ -321,6 +323,7 @@ static void node_finish(struct node *node)
     uv_walk(&node->loop, close_handle, NULL);
     while (uv_run(&node->loop, UV_RUN_DEFAULT) != 0) {
     }
+    probe_close(node->port.probe);
     copy_end(node);
     scrubber_close(node->scrubber);
     if (node->ledger != NULL) {
@@ -355,9 +358,7 @@ static enum exit_status node_start_and_run(struct node *node)
     log_info(PART, "node %u of \"%s\" serves clients at %s:%u, peers at %s:%u", node->id,
              node->config->cluster, self->client_listen_host, self->client_listen_port,
              self->peer_listen_host, self->peer_listen_port);
-    if (!process_tell_ready()) {
-        log_warn(PART, "NOTIFY_SOCKET can not be told that the node is ready: %s", strerror(errno));
-    }
+    client_port_hand_over(&node->port, node->gateway);
     while (!node->closed) {
         (void)uv_run(&node->loop, UV_RUN_DEFAULT);
     }

@@ -40,6 +40,11 @@ static bool reload_connections(struct node *node, const struct config *fresh)
         log_error(PART, "%s", error);
         return false;
     }
+    if (node->gateway == NULL && probe_renew(node->port.probe, fresh->tls_cert, fresh->tls_key,
+                                             error, sizeof(error)) != STATUS_OK) {
+        log_error(PART, "%s", error);
+        return false;
+    }
     if (node->gateway != NULL && gateway_renew(node->gateway, fresh->tls_cert, fresh->tls_key,
                                                error, sizeof(error)) != STATUS_OK) {
         log_error(PART, "%s", error);

@@ -40,6 +40,7 @@ static enum exit_status ledger_start(struct node *node)
     struct ledger_options options = {.path = datadir_ledger_path(node->dir),
                                      .map_bytes = node->config->map_bytes,
                                      .metrics = &node->metrics};
+    probe_tell(node->port.probe, "the node is starting: checking the ledger");
     fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
     fault_suspect(true);
     enum status status = ledger_open(&node->ledger, &options, error, sizeof(error));
@@ -80,6 +81,26 @@ static enum exit_status ledger_start(struct node *node)
     return EXIT_DONE;
 }
 
+static bool is_copied(const struct node *node)
+{
+    return !datadir_is_doubted(node->dir) && datadir_place(node->dir) == IDENTITY_COPIED;
+}
+
+static void waiting_show(struct node *node, bool runs_twice)
+{
+    if (runs_twice) {
+        client_port_waits(&node->port, "node %u also runs elsewhere: stop this copy of it",
+                          node->id);
+        return;
+    }
+    client_port_waits(
+        &node->port,
+        "waiting for an up-to-date leader among the other nodes to rejoin the cluster%s",
+        is_copied(node)
+            ? "; if the data directory was moved, stop this node and run `payledgerd moved`"
+            : "");
+}
+
 static void waiting_tell(const struct node *node, bool runs_twice)
 {
     if (runs_twice) {
@@ -88,8 +109,7 @@ static void waiting_tell(const struct node *node, bool runs_twice)
                   node->id);
         return;
     }
-    const bool is_copy =
-        !datadir_is_doubted(node->dir) && datadir_place(node->dir) == IDENTITY_COPIED;
+    const bool is_copy = is_copied(node);
     log_warn(PART,
              "waiting for a leader among the other nodes, who has all that this ledger has and "
              "takes this node in anew: start them. %sIf a majority is lost for good: `payledgerd "
@@ -131,8 +151,10 @@ static enum exit_status new_life_await(struct node *node)
         return EXIT_DATA;
     }
     uint64_t tell_at_ms = 0;
+    waiting_show(node, false);
     while (node->stop == STOP_NO) {
         const bool runs_twice = leader_seek(node);
+        waiting_show(node, runs_twice);
         if (clock_monotonic_ms(node->clock) >= tell_at_ms) {
             tell_at_ms = clock_monotonic_ms(node->clock) + LEADERLESS_LOG_MS;
             waiting_tell(node, runs_twice);
@@ -147,6 +169,7 @@ static enum exit_status consensus_start(struct node *node, struct consensus_opti
     if (doubt_look(node)) {
         return new_life_await(node);
     }
+    probe_tell(node->port.probe, "the node is starting: loading the Raft log");
     options->applied_index = doubt_applied_index(node);
     char error[512];
     const enum status status = consensus_open(&node->consensus, options, error, sizeof(error));
@@ -191,6 +214,8 @@ static uint64_t index_peek(struct node *node)
 static enum exit_status format_fit(struct node *node)
 {
     char error[DATADIR_ERROR_BYTES];
+    probe_tell(node->port.probe, "the node is starting: opening the ledger, and converting it "
+                                 "if it has another store format");
     fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
     fault_suspect(true);
     const enum status status = convert_ledger(datadir_ledger_path(node->dir),

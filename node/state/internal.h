@@ -21,6 +21,7 @@
 #include "node/policy/pace.h"
 #include "node/policy/problems.h"
 #include "node/state/admin.h"
+#include "node/state/client_port.h"
 #include "node/state/copy_form.h"
 #include "node/state/link_item.h"
 
@@ -180,6 +181,7 @@ struct node {
     uint64_t opened_index; /* raft index that the ledger had on disk when it was opened */
     struct ledger_thread *ledger_thread;
     struct consensus *consensus;
+    struct client_port port;
     struct gateway *gateway;
     struct scrubber *scrubber;
     struct request_log request_log; /* any thread */

@@ -6,10 +6,25 @@
 
 static const char *const PART = "node";
 
+static void on_stop(int number)
+{
+    (void)number;
+    _exit(EXIT_DONE);
+}
+
+/* The loop will not run again, so a stop signal that libuv has caught would be lost in the exec. */
+static bool stop_is_wanted(const struct node *node)
+{
+    (void)signal(SIGTERM, on_stop);
+    (void)signal(SIGINT, on_stop);
+    return atomic_load(&node->admission.closed) || node->terminate.caught_signals > 0 ||
+           node->interrupt.caught_signals > 0;
+}
+
 void node_restart(struct node *node)
 {
     atomic_store(&node->giving_up, true);
-    if (atomic_load(&node->admission.closed)) {
+    if (stop_is_wanted(node)) {
         log_info(PART, "stopped; the next start does the rest");
         (void)fflush(NULL);
         log_flush(LOG_END_MS);
@@ -20,6 +35,7 @@ void node_restart(struct node *node)
     if (readlink("/proc/self/exe", path, sizeof(path) - 1) <= 0 || access(path, X_OK) != 0) {
         (void)snprintf(path, sizeof(path), "/proc/self/exe");
     }
+    const int listener = client_port_suspend(&node->port);
     (void)fflush(NULL);
     log_flush(LOG_STOP_MS);
     /*
@@ -33,6 +49,6 @@ void node_restart(struct node *node)
     /* Those that come now are for the process to come: what is blocked stays so, and waits. */
     const sigset_t held = signals_held();
     (void)pthread_sigmask(SIG_SETMASK, &held, NULL);
-    (void)execv(path, node->argv);
+    (void)execve(path, node->argv, client_port_bequeath(listener));
     fail_stop(EXIT_DISK, PART, "the process can not be started anew");
 }

@@ -100,6 +100,7 @@ int copy_check_main(int argc, char **argv)
     const struct rlimit none = {0};
     (void)setrlimit(RLIMIT_CORE, &none);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)signal(SIGHUP, SIG_IGN); /* a reload of the node does not restart the check */
     return (int)copy_check(argv[2], map_bytes, &own);
 }
 
@@ -114,7 +115,9 @@ static void on_exit_status(uv_process_t *process, int64_t status, int number)
     struct copy_checker *checker = process->data;
     const bool known = number == 0 && (status == EXIT_DONE || status == EXIT_DIVERGED ||
                                        status == EXIT_NEWER || status == EXIT_DISK);
-    checker->found = known ? (enum exit_status)status : EXIT_DATA;
+    /* These were meant for the node, and went to its whole process group or cgroup. */
+    const bool interrupted = number == SIGHUP || number == SIGTERM || number == SIGINT;
+    checker->found = known ? (enum exit_status)status : interrupted ? EXIT_AGAIN : EXIT_DATA;
     checker->ended = true;
     uv_close((uv_handle_t *)process, on_closed);
 }

@@ -28,7 +28,8 @@ enum exit_status copy_check(const char *dir, uint64_t map_bytes, const struct po
 struct copy_checker {
     uv_process_t process;
     bool ended, closed;
-    enum exit_status found; /* once it has ended; EXIT_DATA also for a crash */
+    /* Once it has ended. EXIT_DATA also for a crash; EXIT_AGAIN if a stop signal ended it. */
+    enum exit_status found;
 };
 
 /* Starts the process; the loop runs until it is `closed`. STATUS_IO: it can not be started. */

@@ -131,15 +131,6 @@ static bool fetch_has_room(const struct fetch *fetch, uint64_t *free_bytes)
 
 /* ---- the stream ---------------------------------------------------------------------------- */
 
-static uint32_t fetch_place(const struct fetch *fetch)
-{
-    uint32_t place = 0;
-    while (fetch->options->peers[place].id != fetch->peer) {
-        place++;
-    }
-    return place;
-}
-
 static void fetch_verdict(struct fetch *fetch)
 {
     if (fetch->head[0] == COPY_LEADS) {
@@ -339,13 +330,33 @@ static void fetch_pace(struct fetch *fetch, uint64_t now_ms)
         return;
     }
     const uint64_t bytes = fetch->came_bytes - fetch->paced_bytes;
-    const uint32_t giver = 1U << fetch_place(fetch);
+    struct peer_state *peer = node_peer(fetch->node, fetch->peer);
+    const uint32_t giver = 1U << (peer - fetch->node->peers);
     fetch->paced_at_ms = now_ms;
     fetch->paced_bytes = fetch->came_bytes;
     if (bytes < COPY_STALL_BYTES && (fetch->slow & giver) == 0) {
         fetch->slow |= giver;
-        node_peer(fetch->node, fetch->peer)->rests_until_ms = now_ms + COPY_SLOW_REST_MS;
+        peer->rests_until_ms = now_ms + COPY_SLOW_REST_MS;
         fetch_fail(fetch, "it is slow: the others are asked");
+    }
+}
+
+/* For /readyz. The sender does not say how large the copy is. */
+static void fetch_show(const struct fetch *fetch)
+{
+    struct client_port *port = &fetch->node->port;
+    uint64_t free_bytes = 0;
+    if (fetch->state >= FETCH_CHUNK_SIZE) {
+        client_port_waits(port, "copying the ledger from node %u: %llu bytes received", fetch->peer,
+                          (unsigned long long)fetch->came_bytes);
+    } else if (fetch->needed_bytes != 0 && !fetch_has_room(fetch, &free_bytes)) {
+        client_port_waits(port,
+                          "waiting for disk space to copy the ledger: %llu MB needed, %llu MB free",
+                          (unsigned long long)(fetch->needed_bytes / 1000000) + 1,
+                          (unsigned long long)(free_bytes / 1000000));
+    } else {
+        client_port_waits(port, "waiting for a peer to copy the ledger from: %u attempts so far",
+                          fetch->tries);
     }
 }
 
@@ -365,6 +376,7 @@ static void fetch_round(struct fetch *fetch)
             fetch_try(fetch, now_ms);
         }
     }
+    fetch_show(fetch);
     (void)uv_run(&fetch->node->loop, UV_RUN_ONCE);
 }
 
@@ -377,6 +389,8 @@ static bool fetch_judge(struct fetch *fetch, const struct position *own, uint64_
                                    .giver = fetch->peer,
                                    .wanted_index = fetch->wanted_index,
                                    .own = own};
+    client_port_waits(&node->port, "copying the ledger from node %u: checking all %llu bytes",
+                      fetch->peer, (unsigned long long)fetch->came_bytes);
     const bool believed = copy_judge(node, &copy, index);
     if (!believed) {
         node_peer(node, fetch->peer)->rests_until_ms =

@@ -165,17 +165,19 @@ static bool voices_decide(struct node *node, const struct copy_come *copy,
 static enum exit_status check_apart(struct node *node, const struct copy_come *copy)
 {
     struct copy_checker checker;
-    const enum status status =
-        copy_checker_start(&checker, &node->loop, copy->dir, node->config->map_bytes, copy->own);
-    while (!checker.closed) {
-        if (!goes_on(node) && !checker.ended) {
-            (void)uv_process_kill(&checker.process, SIGKILL);
+    do {
+        const enum status status = copy_checker_start(&checker, &node->loop, copy->dir,
+                                                      node->config->map_bytes, copy->own);
+        while (!checker.closed) {
+            if (!goes_on(node) && !checker.ended) {
+                (void)uv_process_kill(&checker.process, SIGKILL);
+            }
+            (void)uv_run(&node->loop, UV_RUN_ONCE);
         }
-        (void)uv_run(&node->loop, UV_RUN_ONCE);
-    }
-    if (status != STATUS_OK) {
-        return EXIT_DISK;
-    }
+        if (status != STATUS_OK) {
+            return EXIT_DISK;
+        }
+    } while (goes_on(node) && checker.found == EXIT_AGAIN);
     return goes_on(node) ? checker.found : EXIT_AGAIN;
 }
 
@@ -184,6 +186,7 @@ bool copy_own_is_whole(struct node *node)
     const struct position none = {0};
     const struct copy_come own = {.dir = datadir_ledger_path(node->dir), .own = &none};
     log_warn(PART, "nobody gives a state: is the own ledger damaged at all?");
+    client_port_waits(&node->port, "no peer sends a copy of the ledger: checking the local one");
     const enum exit_status found = check_apart(node, &own);
     if (found == EXIT_AGAIN) {
         return false;
@@ -237,5 +240,9 @@ bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index
     log_info(PART, "the copy is sound: seq=%llu raft index=%llu", (unsigned long long)state.seq,
              (unsigned long long)state.index);
     *index = state.index;
+    client_port_waits(
+        &node->port,
+        "copying the ledger from node %u: waiting for the other nodes to confirm it at seq %llu",
+        copy->giver, (unsigned long long)state.seq);
     return voices_decide(node, copy, &state, found == EXIT_DONE);
 }

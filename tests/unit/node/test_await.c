@@ -35,6 +35,8 @@ static enum exit_status run(const char *host, uint16_t port, uv_timer_cb tick)
     assert_int_equal(uv_timer_init(&node.loop, &node.tick), 0);
     assert_int_equal(uv_timer_start(&node.tick, tick, TICK_MS, TICK_MS), 0);
     const enum exit_status status = await_network(&node);
+    probe_close(node.port.probe);
+    client_port_release(&node.port);
     uv_close((uv_handle_t *)&node.tick, NULL);
     while (uv_run(&node.loop, UV_RUN_DEFAULT) != 0) {
     }
