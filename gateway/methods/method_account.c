@@ -66,8 +66,10 @@ static enum code list_parse(const struct value *params, enum query_kind kind, st
 {
     struct fields fields =
         fields_read(params, list_specs, ARRAY_COUNT(list_specs), PARENT_NONE, failure);
-    int64_t limit = LIST_ITEMS_DEFAULT;
     call_set_query(call, kind);
+    /* Totals without limit and cursor are complete, in one answer: the query's limit is 0. */
+    int64_t limit =
+        kind == QUERY_TOTALS && !fields_has(&fields, LIST_CURSOR) ? 0 : LIST_ITEMS_DEFAULT;
     fields_integer(&fields, LIST_LIMIT, 1, LIST_ITEMS_MAX, &limit);
     fields_cursor(&fields, LIST_CURSOR, &call->query.cursor);
     fields_read_mode(&fields, LIST_MIN_SEQ, call);
@@ -265,7 +267,8 @@ static const struct field_spec totals_results[] = {
 const struct method method_ledger_totals = {
     .name = "ledger.totals",
     .right = RIGHT_OVERSEE,
-    .summary = "Sums over all accounts of each currency, page by page; debits equal credits",
+    .summary = "Sums over all accounts of each currency, all of them unless limit or cursor is "
+               "given; debits equal credits",
     .parse = totals_parse,
     .params = list_specs,
     .params_count = ARRAY_COUNT(list_specs),

@@ -283,7 +283,7 @@ async function refresh() {
   const silence = setTimeout(showFailure, SILENCE_MS, new Error(SILENT));
   try {
     const [status, totals, refusals] = await ask(["cluster.status", {}],
-      ["ledger.totals", { stale: true }],
+      ["ledger.totals", { limit: 100, stale: true }],
       ["event.list", { ...newestRefusals, limit: 5, stale: true }]);
     const limited = status instanceof Error && (status.data || {}).code === "not_allowed";
     if (status instanceof Error && !limited) { throw status; }

@@ -292,7 +292,8 @@ bool page_write(struct json_writer *writer, const char *key, const struct query 
     uint32_t shown = 0;
     json_key(writer, key);
     json_array_open(writer);
-    while (shown < head->count && writer->out->size - begin < LIST_BYTES_MAX) {
+    const bool whole = query->kind == QUERY_TOTALS && query->limit == 0;
+    while (shown < head->count && (whole || writer->out->size - begin < LIST_BYTES_MAX)) {
         if (!show(writer, reader, &cursor)) {
             return false;
         }
