@@ -73,7 +73,8 @@ enum status MUST_CHECK ledger_login(struct ledger *ledger, const struct digest *
  */
 struct ledger_request {
     struct list node;
-    struct text bytes; /* request form; kept by the caller until answered */
+    struct text bytes;    /* request form; kept by the caller until answered */
+    uint32_t first_level; /* the level to start at, if the ledger has no record yet (level.h) */
     /* The answer. code != CODE_OK: the whole request was refused or is unknown, `outcomes` is then
      * empty. Else `outcomes` holds one outcome per command, in order (none for a barrier). */
     enum code code;
@@ -128,7 +129,7 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
 enum status MUST_CHECK ledger_verify(struct ledger *ledger, int64_t now_ns,
                                      struct ledger_entry **entry, struct list *answered);
 
-/* True while submitted requests wait, a new ledger's level does, or a hold that ends by itself, and
+/* True while submitted requests wait, or a hold that ends by itself, and
  * ledger_verify may take them now. */
 bool ledger_waiting(const struct ledger *ledger, int64_t now_ns);
 

@@ -1,12 +1,12 @@
 /* pay FROM TO "19.99 EUR"; hold, the same with an end */
 #include "base/check.h"
 #include "base/system/clock.h"
-#include "base/text/normal_form.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
 #include "cli/console/point.h"
 #include "cli/console/table.h"
 #include "cli/rpc/identifier.h"
+#include "ledger/model/reference.h"
 
 #include <string.h>
 
@@ -82,7 +82,7 @@ enum client_exit notes_write(struct console *console, struct json_writer *writer
     }
     if (reference != NULL) {
         char form[3 * NORMAL_FORM_BYTES_MAX];
-        json_field_text(writer, "reference", normal_form_of(text_of(reference), form));
+        json_field_text(writer, "reference", reference_to_send(text_of(reference), form));
     }
     if (metadata != NULL) {
         json_key(writer, "metadata");

@@ -1,9 +1,9 @@
 /* payment get, holds, waiting: a payment with what became of it, and the money that is held. */
-#include "base/text/normal_form.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
 #include "cli/console/list.h"
 #include "cli/console/table.h"
+#include "ledger/model/reference.h"
 
 struct shown {
     struct console *console;
@@ -51,7 +51,7 @@ enum client_exit payment_look(struct console *console, struct reply *reply)
     /* There are references that look like ids. */
     if (looked == CLIENT_DONE && end == CALL_REFUSED &&
         (!is_id || text_equal(reply->code, TEXT("not_found")))) {
-        looked = look(console, "reference", normal_form_of(word, form), &end, reply);
+        looked = look(console, "reference", reference_to_send(word, form), &end, reply);
     }
     return looked == CLIENT_DONE ? console_end(console, end, reply) : looked;
 }

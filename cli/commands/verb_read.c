@@ -201,6 +201,7 @@ static void status_node(struct table *table, const struct value *node)
 static void status_level(const struct console *console, const struct value *status)
 {
     int64_t known = INT64_MAX;
+    bool used = false;
     struct text version = {0};
     const struct value *nodes = member(status, "nodes");
     for (const struct value *node = nodes == NULL ? NULL : value_first(nodes); node != NULL;
@@ -209,8 +210,10 @@ static void status_level(const struct console *console, const struct value *stat
             member_boolean(node, "reachable") ? member_integer(node, "level_known") : 0;
         version = level < known ? member_text(node, "version") : version;
         known = level < known ? level : known;
+        used = used || member_integer(node, "seq") > 0;
     }
-    if (version.data != NULL && known > member_integer(status, "level")) {
+    /* An empty ledger takes the newest level with its first command. */
+    if (version.data != NULL && used && known > member_integer(status, "level")) {
         (void)fprintf(
             console->out,
             "all nodes run %.*s or newer: payledger cluster upgrade turns on what is new; "

@@ -6,37 +6,10 @@
  */
 #include "gateway/json/plain_text.h"
 
-#include "base/check.h"
 #include "base/text/json_text.h"
-#include "base/text/normal_form.h"
+#include "base/text/plain_form.h"
 
 #include <string.h>
-
-struct span {
-    uint32_t first, last;
-};
-
-/* Joiners and selectors too, though emoji are made with them: a lone one shows as nothing. */
-static const struct span hidden[] = {
-    {0xAD, 0xAD},     {0x034F, 0x034F}, {0x115F, 0x1160},   {0x17B4, 0x17B5},   {0x180B, 0x180F},
-    {0x200B, 0x200D}, {0x2060, 0x206F}, {0x3164, 0x3164},   {0xFE00, 0xFE0F},   {0xFEFF, 0xFEFF},
-    {0xFFA0, 0xFFA0}, {0xFFF0, 0xFFFB}, {0x1BCA0, 0x1BCA3}, {0x1D173, 0x1D17A}, {0xE0000, 0xE0FFF},
-};
-
-static const struct span blanks[] = {
-    {0xA0, 0xA0},     {0x1680, 0x1680}, {0x2000, 0x200A}, {0x202F, 0x202F},
-    {0x205F, 0x205F}, {0x2800, 0x2800}, {0x3000, 0x3000},
-};
-
-static bool is_among(uint32_t character, const struct span *spans, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (character >= spans[i].first && character <= spans[i].last) {
-            return true;
-        }
-    }
-    return false;
-}
 
 void plain_text_mask(char *text)
 {
@@ -58,11 +31,11 @@ const char *plain_text_fault(struct text text)
         if (json_is_control(character)) {
             return "has a control character, or one that changes the direction of writing";
         }
-        if (is_among(character, hidden, ARRAY_COUNT(hidden))) {
+        if (plain_form_is_hidden(character)) {
             return "has an invisible character, such as a soft hyphen, a zero-width space or a "
                    "joiner of emoji";
         }
-        if (is_among(character, blanks, ARRAY_COUNT(blanks))) {
+        if (plain_form_is_blank(character)) {
             return "has another blank than the plain one, such as a no-break space";
         }
     }

@@ -77,7 +77,7 @@ static void time_fill(struct fields *fields, uint32_t index, void *value)
 
 static void reference_fill(struct fields *fields, uint32_t index, void *value)
 {
-    fields_string(fields, index, REFERENCE_BYTES_MAX, value);
+    fields_any_string(fields, index, REFERENCE_BYTES_MAX, value);
 }
 
 static void metadata_fill(struct fields *fields, uint32_t index, void *value)

@@ -234,7 +234,7 @@ void fields_boolean(struct fields *fields, uint32_t index, bool *boolean)
     }
 }
 
-void fields_string(struct fields *fields, uint32_t index, size_t size_max, struct text *text)
+void fields_any_string(struct fields *fields, uint32_t index, size_t size_max, struct text *text)
 {
     const struct value *value = value_at(fields, index);
     if (value == NULL) {
@@ -247,12 +247,19 @@ void fields_string(struct fields *fields, uint32_t index, size_t size_max, struc
         fields_fail(fields, index, CODE_FIELD_INVALID, message);
         return;
     }
+    *text = read;
+}
+
+void fields_string(struct fields *fields, uint32_t index, size_t size_max, struct text *text)
+{
+    struct text read = TEXT("");
+    fields_any_string(fields, index, size_max, &read);
     const char *fault = plain_text_fault(read);
     if (fault != NULL) {
         fields_fail(fields, index, CODE_FIELD_INVALID, fault);
-        return;
+    } else if (read.size > 0) {
+        *text = read;
     }
-    *text = read;
 }
 
 void fields_metadata(struct fields *fields, uint32_t index, struct text *source)

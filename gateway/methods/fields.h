@@ -65,6 +65,8 @@ void fields_time(struct fields *fields, uint32_t index, int64_t *time_ns);
 void fields_integer(struct fields *fields, uint32_t index, int64_t min, int64_t max,
                     int64_t *integer);
 void fields_boolean(struct fields *fields, uint32_t index, bool *boolean);
+/* 1 to size_max bytes of any characters. */
+void fields_any_string(struct fields *fields, uint32_t index, size_t size_max, struct text *text);
 /* For people: see gateway/json/plain_text.h. */
 void fields_string(struct fields *fields, uint32_t index, size_t size_max, struct text *text);
 /* As it was sent, or in the room for it. */

@@ -251,7 +251,7 @@ static enum code get_parse(const struct value *params, struct call *call, bool *
                     both ? "id and reference exclude each other" : NULL);
     }
     fields_uuid(&fields, GET_ID, &call->query.id);
-    fields_string(&fields, GET_REFERENCE, REFERENCE_BYTES_MAX, &reference);
+    fields_any_string(&fields, GET_REFERENCE, REFERENCE_BYTES_MAX, &reference);
     memcpy(call->query.reference, reference.data, reference.size);
     call->query.reference_size = (uint8_t)reference.size;
     fields_read_mode(&fields, GET_MIN_SEQ, call);

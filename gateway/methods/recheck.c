@@ -1,14 +1,15 @@
 /*
  * Ids, codes, amounts and counts are judged by the decoder of the request form itself. Here stands
- * what it takes as it is: times that have a text, references that people can compare, metadata that
+ * what it takes as it is: times that have a text, references that JSON can carry, metadata that
  * is a JSON object.
  */
 #include "gateway/methods/recheck.h"
 
 #include "base/check.h"
 #include "base/system/clock.h"
-#include "gateway/json/plain_text.h"
 #include "ledger/model/commands.h"
+
+#include <string.h>
 
 /* Metadata never comes without a request and its params around it. */
 enum { DEPTH_AROUND = 2 };
@@ -21,7 +22,7 @@ void recheck_init(struct json_scan *scan)
 
 static bool reference_valid(struct text reference)
 {
-    return json_utf8_valid(reference) && plain_text_fault(reference) == NULL;
+    return json_utf8_valid(reference) && memchr(reference.data, 0, reference.size) == NULL;
 }
 
 /* The object's own bytes, without space around them. */

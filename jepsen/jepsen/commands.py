@@ -111,7 +111,6 @@ class Commands:
         self.maybe_aborted = set()  # seqs around a refused item of a batch whose answer was lost
         for op in run.ops:
             self._gather(op)
-        self._first_level(run)
         self._later_levels(run)
         self._settle_changes(run)
         self._settle()
@@ -187,12 +186,6 @@ class Commands:
         if kind == "account":
             self.accounts[identity] = op.value
         self._keep(op, kind, identity, op.result)
-
-    def _first_level(self, run):
-        """A new ledger's first leader raises it to its program's level: nobody asked for that."""
-        said = re.search(r" level (\d+)", run.settings.get("versions", {}).get("payledgerd", ""))
-        if said and int(said.group(1)) > 1 and self.by_seq:
-            self._keep(run.ops[0], "level", int(said.group(1)), {"seq": 1})
 
     def _later_levels(self, run):
         """The operator who upgrades is no client: the events say which seq that took."""

@@ -19,6 +19,12 @@ enum status MUST_CHECK ledger_replay(struct ledger *ledger, struct text record);
 enum status MUST_CHECK ledger_replay_end(struct ledger *ledger, uint64_t index);
 
 /*
+ * The records do not say at which level a ledger started. ledger_replay_begin sets LEVEL_NEWEST,
+ * ledger_replay_all the level of its source. This sets another; the next commit stores it.
+ */
+void ledger_replay_level(struct ledger *ledger, uint32_t level);
+
+/*
  * All records that `source` has written, into a new and empty ledger. That then stands at the same
  * index and time, in the term of its last record. The caller compares the digests.
  */

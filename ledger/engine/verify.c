@@ -93,10 +93,19 @@ void ledger_epoch_end(struct ledger *ledger, struct list *answered)
     overlay_clear(&ledger->overlay, &ledger->store_view.view);
 }
 
-/* A new ledger's first command is to raise its level: requests are judged as if it had. */
-static bool first_level_waits(const struct ledger *ledger)
+/*
+ * Until its first record a ledger takes the level of its entries (apply.c). A raise at that time
+ * sets the level here, and so is answered as a replay.
+ */
+static void first_level_take(struct ledger *ledger, const struct ledger_request *request,
+                             const struct command *command)
 {
-    return ledger->next_seq == 1 && view_level(&ledger->overlay.view) < LEVEL_NEWEST;
+    struct view *view = &ledger->overlay.view;
+    const uint64_t to = command->kind == COMMAND_LEVEL_RAISE ? command->level_raise.to : 0;
+    const uint64_t level = to > request->first_level ? to : request->first_level;
+    if (level > view->level && level <= LEVEL_NEWEST) {
+        view->level = (uint32_t)level;
+    }
 }
 
 /* Whether the ledger's level has it; a raise beyond this program's levels would end this node. */
@@ -112,7 +121,7 @@ static enum code command_judge(uint32_t level, const struct command *command)
 
 /* Reads the whole request once, so that what speaks against it is found before any part of it is
  * executed. */
-static enum code request_judge(const struct ledger *ledger, struct ledger_request *request)
+static enum code request_judge(struct ledger *ledger, struct ledger_request *request)
 {
     struct reader reader = reader_of(request->bytes.data, request->bytes.size);
     if (request_read_head(&reader, &request->mode, &request->count) != STATUS_OK ||
@@ -123,8 +132,6 @@ static enum code request_judge(const struct ledger *ledger, struct ledger_reques
     request->cost = 0;
     request->rest = reader;
     enum code code = CODE_OK;
-    const uint32_t level =
-        first_level_waits(ledger) ? LEVEL_NEWEST : view_level(&ledger->overlay.view);
     const bool payments_only = mode_is_atomic(request->mode) || mode_is_brief(request->mode);
     for (uint32_t i = 0; i < request->count && code == CODE_OK; i++) {
         struct command command;
@@ -134,7 +141,10 @@ static enum code request_judge(const struct ledger *ledger, struct ledger_reques
             return CODE_INVALID_REQUEST;
         }
         request->cost += command_cost(&command);
-        code = command_judge(level, &command);
+        if (ledger->next_seq == 1) {
+            first_level_take(ledger, request, &command);
+        }
+        code = command_judge(view_level(&ledger->overlay.view), &command);
     }
     return code != CODE_OK || reader_left(&reader) == 0 ? code : CODE_INVALID_REQUEST;
 }
@@ -168,8 +178,7 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
 
 bool ledger_waiting(const struct ledger *ledger, int64_t now_ns)
 {
-    const bool wanted =
-        !list_empty(&ledger->waiting) || first_level_waits(ledger) || now_ns > ledger->end_next_ns;
+    const bool wanted = !list_empty(&ledger->waiting) || now_ns > ledger->end_next_ns;
     return ledger->in_epoch && wanted && !ledger->overlay_full &&
            ledger->in_flight_count < ENTRIES_IN_FLIGHT_MAX;
 }
@@ -201,20 +210,10 @@ static struct uuid entry_id_make(uint64_t term, uint64_t tag)
     return id;
 }
 
-static bool first_level_place(struct ledger *ledger, struct pending *pending,
-                              const struct execution *execution)
-{
-    const struct command command = {.kind = COMMAND_LEVEL_RAISE, .level_raise.to = LEVEL_NEWEST};
-    return place_own(ledger, pending, execution, &command) == PLACE_DONE;
-}
-
 static enum status fill(struct ledger *ledger, struct pending *pending,
                         const struct execution *execution, struct list *answered)
 {
     overlay_begin(&ledger->overlay, pending->tag);
-    if (first_level_waits(ledger) && !first_level_place(ledger, pending, execution)) {
-        return STATUS_NO_MEMORY;
-    }
     if (!ends_place(ledger, pending, execution)) {
         return ledger->overlay.view.error != STATUS_OK ? ledger->overlay.view.error
                                                        : STATUS_NO_MEMORY;

@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "ledger/model/codec.h"
 #include "ledger/model/commands.h"
+#include "ledger/model/level.h"
+#include "ledger/model/reference.h"
 
 enum { REQUEST_VERSION = 3 };
 
@@ -458,6 +460,10 @@ uint32_t command_level(const struct command *command)
 {
     const struct command_row *row = command_row(command->kind);
     uint32_t level = row->level;
+    if (command->kind == COMMAND_PAYMENT && command->payment.has_reference &&
+        !reference_is_plain(command->payment.reference)) {
+        level = LEVEL_REFERENCE_FORMS;
+    }
     for (uint32_t i = 0; i < row->fields_count; i++) {
         const struct field_spec *field = &row->fields[i];
         level =

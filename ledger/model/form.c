@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "ledger/model/access.h"
 #include "ledger/model/codec.h"
+#include "ledger/model/reference.h"
 
 #include <string.h>
 
@@ -255,6 +256,11 @@ static bool text_same(const void *a, const void *b)
     return text_equal(*text_a, *text_b);
 }
 
+static bool references_same(const void *a, const void *b)
+{
+    return reference_same(*(const struct text *)a, *(const struct text *)b);
+}
+
 /* What had no number when it was recorded is compared by its text. */
 static bool ref_same(const void *a, const void *b)
 {
@@ -330,7 +336,8 @@ static const struct type_row types[TYPE_COUNT] = {
     [TYPE_OVERDRAFT] = {sizeof(struct overdraft), overdraft_write, overdraft_read, overdraft_same,
                         overdraft_none},
     [TYPE_TIME] = {sizeof(int64_t), time_write, time_read},
-    [TYPE_REFERENCE] = {sizeof(struct text), text_write, reference_read, text_same, text_none},
+    [TYPE_REFERENCE] = {sizeof(struct text), text_write, reference_read, references_same,
+                        text_none},
     [TYPE_METADATA] = {sizeof(struct text), text_write, metadata_read, text_same, text_none},
     [TYPE_SCALE] = {sizeof(uint8_t), byte_write, scale_read},
     [TYPE_INTEGER] = {sizeof(uint64_t), integer_write, integer_read},

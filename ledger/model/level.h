@@ -3,9 +3,10 @@
  * on every node, and grows by a command of the log; a program runs a range of them. Whatever is new
  * belongs to a level above those that there are, and is not used before the ledger has come to it.
  *
- * A new ledger is at LEVEL_OLDEST, and its first leader raises it to LEVEL_NEWEST before anything
- * else. Later only people do (gateway/methods/upgrade.h). Rules ask view_level(), never
- * LEVEL_NEWEST.
+ * A ledger starts at LEVEL_OLDEST. Until its first record it takes the level that a log entry
+ * names, which uses no seq: the leader names the highest level that every node it has heard runs. A
+ * restored ledger is at LEVEL_NEWEST. Later only an operator raises the level
+ * (gateway/methods/upgrade.h). Rules ask view_level(), never LEVEL_NEWEST.
  *
  * Entries of the log and the ledger's position say their level. Above LEVEL_NEWEST they are newer
  * than this program (STATUS_NEWER), which then ends and leaves everything as it is.
@@ -16,8 +17,9 @@
 #include "ledger/model/next.h"
 
 enum {
-    LEVEL_OLDEST = 1, /* below it there is nothing */
-    LEVEL_NEWEST = 1 + NEXT_LEVELS
+    LEVEL_OLDEST = 1,          /* below it there is nothing */
+    LEVEL_REFERENCE_FORMS = 2, /* references that are not their own key (reference.h) */
+    LEVEL_NEWEST = 2 + NEXT_LEVELS
 };
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "ledger/model/record.h"
+#include "ledger/model/reference.h"
 #include "ledger/model/row.h"
 
 static struct text key_of_uuid(const struct uuid *id)
@@ -191,7 +192,8 @@ void state_followed_put(struct view *view, uint64_t seq, const struct followed *
 
 bool state_reference(struct view *view, struct text reference, uint64_t *seq)
 {
-    return view_get(view, TABLE_REFERENCES, reference, seq);
+    char room[REFERENCE_BYTES_MAX];
+    return view_get(view, TABLE_REFERENCES, reference_key(reference, room), seq);
 }
 
 bool state_command(struct view *view, uint64_t seq, struct command *command)
@@ -255,7 +257,8 @@ void state_currency_put(struct view *view, const struct currency *currency)
 
 void state_reference_put(struct view *view, struct text reference, uint64_t seq)
 {
-    view_put(view, TABLE_REFERENCES, reference, &seq);
+    char room[REFERENCE_BYTES_MAX];
+    view_put(view, TABLE_REFERENCES, reference_key(reference, room), &seq);
 }
 
 void state_digest_put(struct view *view, uint64_t seq, const struct digest *digest)

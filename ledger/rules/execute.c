@@ -156,7 +156,10 @@ void level_raise_effect(struct view *view, const struct command *command, struct
 {
     (void)decision;
     (void)plan;
-    view->level = (uint32_t)command->level_raise.to;
+    /* A ledger that is rebuilt from its records has its final level from the start. */
+    if (command->level_raise.to > view->level) {
+        view->level = (uint32_t)command->level_raise.to;
+    }
 }
 
 static void plan_begin(struct plan *plan)

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "ledger/model/commands.h"
+#include "ledger/model/reference.h"
 #include "ledger/model/row.h"
 #include "ledger/model/user_row.h"
 
@@ -202,6 +203,22 @@ static enum status sides_reached(struct scrub *scrub, const struct store_row *ro
     return STATUS_OK;
 }
 
+/*
+ * Whether the payment at `later` has another spelling of the reference being checked. Store format
+ * 3 compared references byte by byte, so a ledger imported from it may have both posted.
+ */
+static bool respelled_by(struct scrub *scrub, uint64_t later)
+{
+    const struct text ours = scrub->command.payment.reference;
+    struct text bytes = {0};
+    struct record record;
+    struct command command;
+    return store_record_bytes(scrub->txn, later, &bytes) == STATUS_OK &&
+           record_read_full(bytes, later, &record, &command) == STATUS_OK &&
+           command.kind == COMMAND_PAYMENT && !text_equal(command.payment.reference, ours) &&
+           reference_same(command.payment.reference, ours);
+}
+
 /* A payment that came to nothing may have lost its reference to a later payment. */
 static enum status reference_led_to(struct scrub *scrub, const struct store_row *row, uint64_t seq)
 {
@@ -217,7 +234,7 @@ static enum status reference_led_to(struct scrub *scrub, const struct store_row 
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
-    return payment_came_to_nothing(followed.status) && found > seq
+    return found > seq && (payment_came_to_nothing(followed.status) || respelled_by(scrub, found))
                ? STATUS_OK
                : scrub_wrong(scrub, row, "its reference leads to another payment");
 }
@@ -379,8 +396,9 @@ enum status scrub_reference(struct scrub *scrub, const struct store_row *row, co
         return status;
     }
     const struct payment *payment = &scrub->command.payment;
+    char room[REFERENCE_BYTES_MAX];
     return scrub->record.decision.code == CODE_OK && payment->has_reference &&
-                   text_equal(payment->reference, row->key)
+                   text_equal(reference_key(payment->reference, room), row->key)
                ? STATUS_OK
                : scrub_wrong(scrub, row, "the payment has another reference, or none");
 }

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "ledger/model/record.h"
+#include "ledger/model/reference.h"
 #include "ledger/model/row.h"
 #include "ledger/model/user_row.h"
 
@@ -58,7 +59,9 @@ enum status store_payment_seq(struct store_txn *txn, const struct uuid *id, uint
 enum status store_reference_seq(struct store_txn *txn, struct text reference, uint64_t *seq)
 {
     assert(reference.size >= 1 && reference.size <= REFERENCE_BYTES_MAX && seq != NULL);
-    return store_get_number(txn, TABLE_REFERENCES, store_text_value(reference), seq);
+    char room[REFERENCE_BYTES_MAX];
+    const struct text key = reference_key(reference, room);
+    return store_get_number(txn, TABLE_REFERENCES, store_text_value(key), seq);
 }
 
 enum status store_followed(struct store_txn *txn, uint64_t seq, struct followed *followed)

@@ -22,6 +22,7 @@ struct admission {
     _Atomic bool slow;       /* a peer copies the state: few requests at a time */
     _Atomic bool disk_short; /* the disk's reserve is touched: payments are refused */
     _Atomic bool alone;      /* no leader for so long that keys may have been ended unheard */
+    _Atomic uint32_t levels_behind; /* by how many levels the oldest peer's program is older */
     /* The window: how many of this node's clients' requests may be with the leader, in parts of
      * WINDOW_GROWTH, and how many are. */
     _Atomic uint32_t window_parts;

@@ -9,6 +9,7 @@
 #include "node/apply/ledger_internal.h"
 
 #include "base/system/log.h"
+#include "ledger/model/level.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -65,6 +66,7 @@ static void work_submit(struct ledger_thread *thread, struct job *job, struct li
     job->taken_ns = thread->now_ns;
     job->request.bytes.data = (const char *)job->bytes.data;
     job->request.bytes.size = job->bytes.size;
+    job->request.first_level = LEVEL_NEWEST - atomic_load(&job->admission->levels_behind);
     ledger_submit(thread->options.ledger, &job->request, answered);
 }
 

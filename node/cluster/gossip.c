@@ -149,6 +149,17 @@ static void peer_address_hear(struct node *node, struct peer_state *peer, struct
     memcpy(peer->peer_address, address, sizeof(address));
 }
 
+/* A new ledger must not start at a level that would stop one of its nodes. */
+static void levels_compare(struct node *node)
+{
+    uint32_t lowest = LEVEL_NEWEST;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const uint32_t known = node->peers[i].status.level_known;
+        lowest = known != 0 && known < lowest ? known : lowest;
+    }
+    atomic_store(&node->admission.levels_behind, LEVEL_NEWEST - lowest);
+}
+
 void gossip_on_status(struct node *node, uint32_t id, const struct link_status *status)
 {
     struct peer_state *peer = node_peer(node, id);
@@ -157,6 +168,7 @@ void gossip_on_status(struct node *node, uint32_t id, const struct link_status *
     peer->answers = peer->link_up;
     clocks_hear(node, peer, status);
     peer->status = *status;
+    levels_compare(node);
     peer_address_hear(node, peer, status->peer_address);
     char address[ADDRESS_TEXT_BYTES];
     if (address_read(status->client_address, address)) {

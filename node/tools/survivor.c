@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "consensus/raft/offline.h"
 #include "ledger/archive/replay.h"
+#include "ledger/model/level.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
@@ -193,6 +194,7 @@ static enum status ledger_make(struct survivor *survivor, const char *path, char
         status = STATUS_NOT_FOUND;
     } else if (status == STATUS_OK) {
         /* As from a backup: nodes with the same records must begin with the same log. */
+        ledger_replay_level(remade.ledger, LEVEL_NEWEST);
         status = ledger_replay_place(remade.ledger, LOG_RESTORED_INDEX, tail.record_term);
         (void)snprintf(error, error_size, "%s: %s", path, status_text(status));
     }

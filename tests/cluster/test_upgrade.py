@@ -11,6 +11,7 @@ from test_cli import UNREACHABLE, pay_tool
 from test_damage import DAMAGED, flip_text, ledger_file, rest
 
 NEWER = 69
+LEVEL = 2  # the highest that this build runs
 
 
 def next_build(run):
@@ -70,7 +71,7 @@ async def there_and_back_and_there_under_load(run):
 async def there_and_back(run, cluster, book, stream, new):
     old = run.build
     await replace(cluster, stream, new)
-    assert await levels(cluster) == (1, dict.fromkeys(cluster.nodes, 2))
+    assert await levels(cluster) == (LEVEL, dict.fromkeys(cluster.nodes, LEVEL + 1))
     async for client, method, params in open_next(run, cluster, book, "early"):
         await client.refused(method, params, "not_supported_yet", retryable=True, recorded=False)
     await replace(cluster, stream, old)
@@ -86,7 +87,7 @@ async def there_and_back(run, cluster, book, stream, new):
                          "not_supported_yet")
     error = await client.refused("cluster.upgrade", {}, "not_now", retryable=True)
     others = [number for number in cluster.nodes if number != odd]
-    assert re.findall(r"node (\d+) runs \S+, which knows level 1", str(error)) == \
+    assert re.findall(rf"node (\d+) runs \S+, which knows level {LEVEL}", str(error)) == \
         [str(number) for number in others], error
     await replace(cluster, stream, new)
 
@@ -101,7 +102,7 @@ async def there_and_back(run, cluster, book, stream, new):
     await cluster.wait_leader()
     assert "done" in pay_tool(cluster, "cluster", "upgrade").stdout
     said = pay_tool(cluster, "cluster", "upgrade").stdout
-    assert "it was so already" in said and "at level 2" in said, said
+    assert "it was so already" in said and f"at level {LEVEL + 1}" in said, said
     async for client, method, params in open_next(run, cluster, book, "late"):
         await client.call(method, params)
 
@@ -109,7 +110,7 @@ async def there_and_back(run, cluster, book, stream, new):
     cluster.kill(gone)
     cluster.start(gone, build=old)
     assert await cluster.wait_exit(gone, 10) == NEWER
-    assert "needs level 2, this program knows 1" in cluster.log_text(gone)
+    assert f"needs level {LEVEL + 1}, this program knows {LEVEL}" in cluster.log_text(gone)
     cluster.start(gone, build=new)
     await cluster.wait_leader()
     await stream.flowing(50)
@@ -127,7 +128,7 @@ async def a_new_cluster_begins_at_the_newest_level(run):
     book = await Book.make(await run.client(cluster, 1))
     async for client, method, params in open_next(run, cluster, book, "new"):
         await client.call(method, params)
-    assert (await levels(cluster))[0] == 2
+    assert (await levels(cluster))[0] == LEVEL + 1
 
 
 @case(90, slow=True)

@@ -252,7 +252,7 @@ async def references(run):
     assert (await client.call("payment.get", {"id": one["id"]}))["reference"] == name
     await client.refused("payment.create", payment(book.bank, account, 1, reference=name),
                          "reference_conflict", number=-32010, recorded=True, param="reference")
-    for value in ("", "x" * 129, 5, name.replace("\u00e9", "e\u0301")):
+    for value in ("", "x" * 129, 5):
         error = await client.refused("payment.create",
                                      payment(book.bank, account, 1, reference=value), number=-32602)
         assert error.param == "reference", error

@@ -102,7 +102,7 @@ static void references_are_text(void **state)
     payment.reference = TEXT("inv \xc3");
     assert_false(passes(&payment));
     payment.reference = TEXT("a\nb");
-    assert_false(passes(&payment));
+    assert_true(passes(&payment));
     payment.reference = TEXT("a\0b");
     assert_false(passes(&payment));
 }

@@ -245,7 +245,7 @@ static void an_entry_of_a_newer_level_changes_nothing(void **state)
         ledger_apply(follower.ledger, before.index + 1, copy.data, copy.size, &applied, &answered),
         STATUS_NEWER);
     assert_int_equal(entry_level(copy.data, copy.size), LEVEL_NEWEST + 1);
-    copy.data[level_at] = LEVEL_NEWEST;
+    copy.data[level_at] = LEVEL_OLDEST;
     check_status(
         ledger_apply(follower.ledger, before.index + 1, copy.data, copy.size, &applied, &answered),
         STATUS_INVALID);

@@ -1,6 +1,6 @@
 /*
- * The ledger's level as state. There is one level yet, so "before the first" plays the older one: a
- * ledger that says 0 has no command but the raise.
+ * The ledger's level as state. Where a level is needed that lacks payments, "before the first"
+ * plays it: a ledger that says 0 has no command but the raise.
  */
 #include "ledger/model/level.h"
 
@@ -38,30 +38,49 @@ static struct command make_raise(uint64_t to)
     return (struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise = {.to = to}};
 }
 
-static void a_new_ledger_goes_to_the_newest_level_first(void **state)
+/* A command from a node whose peers all run `level`. */
+static struct call *call_at(uint32_t level, const struct command *command)
+{
+    struct call *call = call_make(REQUEST_SINGLE, command, 1);
+    call->request.first_level = level;
+    return call;
+}
+
+static void a_new_ledger_takes_its_level_without_a_seq(void **state)
 {
     (void)state;
-    lead_at_level_0();
     const struct command currency = make_currency("EUR", 2);
-    struct outcome outcome;
-    assert_true(ledger_waiting(driver.ledger, 0)); /* nobody need ask for anything */
-    assert_int_equal(driver_do(&driver, &currency, &outcome), CODE_OK);
-    assert_true(outcome.seq == 2);
-    assert_int_equal(ledger_position(driver.ledger).level, LEVEL_NEWEST);
+    struct call *call = call_at(LEVEL_NEWEST, &currency);
+    driver_lead(&driver);
+    driver_call(&driver, call);
+    assert_int_equal(call_code(call, 0), CODE_OK);
+    call_free(call);
+    assert_true(driver_seq(&driver) == 1);
     check_ok(ledger_commit(driver.ledger));
     driver_restart(&driver);
     assert_int_equal(ledger_position(driver.ledger).level, LEVEL_NEWEST);
 }
 
-static void a_first_raise_that_is_lost_comes_again(void **state)
+static void a_ledger_in_use_keeps_its_level(void **state)
 {
     (void)state;
-    lead_at_level_0();
-    assert_non_null(driver_verify(&driver));
-    assert_null(driver_verify(&driver));
+    const struct command currency = make_currency("USD", 2);
+    struct call *call = call_at(LEVEL_NEWEST, &currency);
     driver_lead(&driver);
-    driver_settle(&driver);
-    assert_true(driver_seq(&driver) == 1);
+    driver_make_bank(&driver);
+    driver_call(&driver, call);
+    assert_int_equal(call_code(call, 0), CODE_OK);
+    call_free(call);
+    assert_int_equal(ledger_position(driver.ledger).level, LEVEL_OLDEST);
+}
+
+static void an_empty_ledger_is_raised_without_a_record(void **state)
+{
+    (void)state;
+    const struct command raise = make_raise(LEVEL_NEWEST);
+    driver_lead(&driver);
+    assert_int_equal(driver_do(&driver, &raise, NULL), CODE_OK);
+    assert_true(driver_seq(&driver) == 0);
     assert_int_equal(ledger_position(driver.ledger).level, LEVEL_NEWEST);
 }
 
@@ -120,8 +139,9 @@ static void an_entry_with_another_level_than_it_leads_to_is_damaged(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_new_ledger_goes_to_the_newest_level_first),
-        TEST(a_first_raise_that_is_lost_comes_again),
+        TEST(a_new_ledger_takes_its_level_without_a_seq),
+        TEST(a_ledger_in_use_keeps_its_level),
+        TEST(an_empty_ledger_is_raised_without_a_record),
         TEST(what_the_level_has_not_is_refused_until_it_is_raised),
         TEST(an_entry_with_another_level_than_it_leads_to_is_damaged),
     };

@@ -137,7 +137,7 @@ static void run(const struct model_command *command)
 static bool all_done(void)
 {
     for (int kind = 1; kind < COMMAND_KINDS; kind++) {
-        /* The first leader raises the level, where there are two. */
+        /* A level is raised once at most. */
         if (kind != COMMAND_LEVEL_RAISE && done[kind] < KIND_MIN) {
             return false;
         }
