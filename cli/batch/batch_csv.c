@@ -6,9 +6,8 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
-#include "base/text/normal_form.h"
 #include "cli/console/amount.h"
-#include "gateway/json/plain_text.h"
+#include "ledger/model/reference.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -135,12 +134,14 @@ static enum status amount_read(struct batch_parser *parser, struct text amount,
                           amount.data);
     }
     amount_format((i128)*minor, scale, whole);
-    if (!text_equal(amount, text_of(whole))) {
+    const enum status status =
+        text_equal(amount, text_of(whole)) ? STATUS_OK : batch_excuse(parser);
+    if (status == STATUS_NOT_FOUND) {
         return batch_fail(parser, "amount '%.*s': %.*s has %u decimals, write %s",
                           batch_shown(amount), amount.data, (int)currency.size, currency.data,
                           (unsigned)scale, whole);
     }
-    return STATUS_OK;
+    return status;
 }
 
 static enum status values_check(struct batch_parser *parser, const struct text values[COLUMN_COUNT])
@@ -165,7 +166,9 @@ static enum status values_check(struct batch_parser *parser, const struct text v
     const struct text reference = values[COLUMN_REFERENCE];
     const char *fault = !json_utf8_valid(reference)            ? "must be UTF-8"
                         : reference.size > REFERENCE_BYTES_MAX ? "must have at most 128 bytes"
-                                                               : plain_text_fault(reference);
+                        : memchr(reference.data, 0, reference.size) != NULL
+                            ? "must not contain U+0000"
+                            : NULL;
     if (fault != NULL) {
         return batch_fail(parser, "reference: %s", fault);
     }
@@ -207,8 +210,8 @@ enum status batch_csv_line(struct batch_parser *parser)
         values[parser->columns[i]] = fields[i];
     }
     /* The same cell comes in another form from another machine. */
-    char reference[3 * NORMAL_FORM_BYTES_MAX];
-    values[COLUMN_REFERENCE] = normal_form_of(values[COLUMN_REFERENCE], reference);
+    char room[PLAIN_FORM_ROOM];
+    values[COLUMN_REFERENCE] = reference_to_send(values[COLUMN_REFERENCE], room);
     u128 minor = 0;
     struct batch_item item = {.offset = parser->file->json.size};
     status = values_check(parser, values);

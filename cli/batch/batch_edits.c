@@ -41,6 +41,12 @@ static int digest_compare(const void *a, const void *b)
 
 /* ---- what was paid -------------------------------------------------------------------------- */
 
+static struct wanted *wanted_find(const struct edits *edits, const struct digest *content)
+{
+    return bsearch(content, edits->wanted, edits->wanted_count, sizeof(*edits->wanted),
+                   digest_compare);
+}
+
 static enum status wanted_make(struct edits *edits)
 {
     const uint32_t count = edits->file->items_count;
@@ -50,12 +56,20 @@ static enum status wanted_make(struct edits *edits)
     }
     for (uint32_t i = 0; i < count; i++) {
         const struct batch_item item = batch_file_item(edits->file, i);
-        if (item.group == i) {
+        if (item.derived && item.group == i) {
             edits->wanted[edits->wanted_count++] =
                 (struct wanted){.content = item.content, .left = item.equals};
         }
     }
     qsort(edits->wanted, edits->wanted_count, sizeof(*edits->wanted), digest_compare);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct batch_item item = batch_file_item(edits->file, i);
+        if (item.old_paid) {
+            struct wanted *wanted = wanted_find(edits, &item.content);
+            assert(wanted != NULL && wanted->left > 0);
+            wanted->left -= 1;
+        }
+    }
     return STATUS_OK;
 }
 
@@ -98,12 +112,6 @@ static bool refunded(const struct value *payment)
         leg = value_next(leg);
     }
     return leg == NULL;
-}
-
-static struct wanted *wanted_find(const struct edits *edits, const struct digest *content)
-{
-    return bsearch(content, edits->wanted, edits->wanted_count, sizeof(*edits->wanted),
-                   digest_compare);
 }
 
 /* Whatever was refused may be tried again: what is posted, or may still be, pays a line. */
@@ -150,7 +158,10 @@ static enum client_exit page_ask(struct console *console)
 static enum client_exit payments_read(struct edits *edits)
 {
     struct console *console = edits->console;
-    const struct batch_item item = batch_file_item(edits->file, 0);
+    struct batch_item item = {.derived = false};
+    for (uint32_t i = 0; i < edits->file->items_count && !item.derived; i++) {
+        item = batch_file_item(edits->file, i);
+    }
     const struct uuid any = batch_item_id(&item, (struct batch_try){0});
     struct text cursor = TEXT("");
     char id[UUID_TEXT_BYTES];
@@ -267,8 +278,8 @@ static enum client_exit new_show(struct edits *edits)
     for (uint32_t i = 0; i < edits->file->items_count && end == CLIENT_DONE; i++) {
         const struct batch_item item = batch_file_item(edits->file, i);
         const struct wanted *wanted = wanted_find(edits, &item.content);
-        assert(wanted != NULL);
-        if (item.number + wanted->left < item.equals) {
+        assert(wanted != NULL || !item.derived);
+        if (!item.derived || item.old_paid || item.number + wanted->left < item.equals) {
             continue;
         }
         if (count < SHOWN_MAX) {

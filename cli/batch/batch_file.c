@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/text/json_same.h"
 #include "cli/rpc/identifier.h"
+#include "ledger/model/reference.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -35,6 +36,12 @@ int batch_shown(struct text text)
     return text.size < 60 ? (int)text.size : 60;
 }
 
+enum status batch_excuse(const struct batch_parser *parser)
+{
+    const struct batch_options *options = parser->options;
+    return options->is_old != NULL ? options->is_old(options->data) : STATUS_NOT_FOUND;
+}
+
 /* ---- one item ----------------------------------------------------------------------------- */
 
 enum status batch_own_id(struct batch_parser *parser, struct text id, struct batch_item *item)
@@ -42,13 +49,14 @@ enum status batch_own_id(struct batch_parser *parser, struct text id, struct bat
     if (!uuid_parse(id, &item->id)) {
         return batch_fail(parser, "id '%.*s': must be a UUID", batch_shown(id), id.data);
     }
-    if (parser->options->name != NULL) {
+    const enum status status = parser->options->name != NULL ? batch_excuse(parser) : STATUS_OK;
+    if (status == STATUS_NOT_FOUND) {
         parser->hopeless = true;
         return batch_fail(parser, "the payment has an id, and --name would give it another. Send "
                                   "it as it was sent before, by its id or by --name: the other "
                                   "way pays it again");
     }
-    return STATUS_OK;
+    return status;
 }
 
 enum status batch_content_begin(struct batch_parser *parser, uint32_t legs_count)
@@ -115,7 +123,8 @@ enum status batch_content_end(struct batch_parser *parser, struct text reference
                               struct batch_item *item)
 {
     legs_sort(parser);
-    write_text(&parser->content, reference);
+    char room[REFERENCE_BYTES_MAX];
+    write_text(&parser->content, reference_key(reference, room));
     if (parser->content.failed) {
         return STATUS_NO_MEMORY;
     }
@@ -182,7 +191,12 @@ static enum status items_compare(struct batch_parser *parser)
             return batch_fail(parser, "its id stands in line %llu too: each payment has its own",
                               (unsigned long long)first.line);
         }
-        if (item.derived && !notes_same(parser->file, &item, &first)) {
+        const bool differs = item.derived && !notes_same(parser->file, &item, &first);
+        const enum status status = differs ? batch_excuse(parser) : STATUS_OK;
+        if (status == STATUS_AGAIN) {
+            return status;
+        }
+        if (status == STATUS_NOT_FOUND) {
             return batch_fail(parser,
                               "pays the same as line %llu, only metadata or effective_at differ: "
                               "nobody could tell later which of them is paid. Give the one that "
@@ -270,22 +284,28 @@ static enum status line_read(struct batch_parser *parser)
     return parser->csv ? batch_csv_line(parser) : batch_json_line(parser);
 }
 
+struct text batch_line_take(struct text *rest)
+{
+    const char *newline = memchr(rest->data, '\n', rest->size);
+    struct text line = {rest->data, newline != NULL ? (size_t)(newline - rest->data) : rest->size};
+    const size_t taken = line.size + (newline != NULL ? 1 : 0);
+    *rest = (struct text){rest->data + taken, rest->size - taken};
+    line.size -= line.size > 0 && line.data[line.size - 1] == '\r' ? 1 : 0;
+    return line;
+}
+
 static enum status lines_read(struct batch_parser *parser, struct text bytes)
 {
     /* Some programs begin a file of UTF-8 with a byte order mark. */
     const struct text mark = TEXT("\xef\xbb\xbf");
-    size_t at =
-        bytes.size >= mark.size && memcmp(bytes.data, mark.data, mark.size) == 0 ? mark.size : 0;
+    if (bytes.size >= mark.size && memcmp(bytes.data, mark.data, mark.size) == 0) {
+        bytes = (struct text){bytes.data + mark.size, bytes.size - mark.size};
+    }
     enum status status = STATUS_OK;
     while ((status == STATUS_OK || status == STATUS_INVALID) && !parser->hopeless &&
-           at < bytes.size) {
-        const char *begin = bytes.data + at;
-        const char *newline = memchr(begin, '\n', bytes.size - at);
-        size_t size = newline != NULL ? (size_t)(newline - begin) : bytes.size - at;
-        at += size + 1;
-        size -= size > 0 && begin[size - 1] == '\r' ? 1 : 0;
+           bytes.size > 0) {
         parser->line += 1;
-        parser->text = (struct text){begin, size};
+        parser->text = batch_line_take(&bytes);
         if (parser->faults_count == BATCH_FAULTS_MAX) {
             return batch_fail(parser, "from here on the file was not looked at");
         }
@@ -341,6 +361,9 @@ struct batch_item batch_file_item(const struct batch_file *file, uint32_t index)
 
 struct uuid batch_item_id(const struct batch_item *item, struct batch_try try)
 {
+    if (item->old && try.attempt == BATCH_ATTEMPT_OLD) {
+        return item->old_id;
+    }
     return item->derived
                ? identifier_derived(item->id.bytes, &item->content, try.number, try.attempt)
                : item->id;

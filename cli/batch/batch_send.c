@@ -418,7 +418,8 @@ enum client_exit batch_send(struct batch_run *run)
         return console_fail(run->console, "out of memory");
     }
     for (uint32_t i = 0; i < items_count; i++) {
-        run->outcomes[i].try.number = batch_file_item(run->file, i).number;
+        const struct batch_item item = batch_file_item(run->file, i);
+        run->outcomes[i].try = (struct batch_try){item.number, item.old ? BATCH_ATTEMPT_OLD : 0};
     }
     enum client_exit end = run_begin(run);
     while (end == CLIENT_DONE && run->done < items_count) {

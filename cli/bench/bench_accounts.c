@@ -2,8 +2,8 @@
 #include "cli/bench/bench_accounts.h"
 
 #include "base/check.h"
-#include "cli/bench/bench_ask.h"
 #include "cli/bench/bench_message.h"
+#include "cli/rpc/ask.h"
 
 struct opening {
     uint64_t opened;
@@ -38,14 +38,14 @@ static bool open_answer(void *data, uint64_t number, const struct reply *reply)
 static enum client_exit accounts_open(struct console *console, uint32_t count)
 {
     struct opening opening = {.opened = 0};
-    const struct bench_ask ask = {.caller = console_caller(console),
-                                  .method = "account.open",
-                                  .count = count,
-                                  .write = open_write,
-                                  .answer = open_answer,
-                                  .data = &opening};
+    const struct ask ask = {.caller = console_caller(console),
+                            .method = "account.open",
+                            .count = count,
+                            .write = open_write,
+                            .answer = open_answer,
+                            .data = &opening};
     assert(ask.caller != NULL); /* the currency was asked for before */
-    const enum call_end end = bench_ask_run(&ask);
+    const enum call_end end = ask_run(&ask);
     if (opening.opened == count) {
         return CLIENT_DONE;
     }

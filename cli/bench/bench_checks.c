@@ -2,9 +2,9 @@
 #include "cli/bench/bench_checks.h"
 
 #include "base/check.h"
-#include "cli/bench/bench_ask.h"
 #include "cli/bench/bench_message.h"
 #include "cli/console/amount.h"
+#include "cli/rpc/ask.h"
 
 #include <string.h>
 
@@ -107,13 +107,13 @@ void bench_checks_ids(struct caller *caller, const struct bench_load *load,
                       struct bench_checks *checks)
 {
     struct asked asked = {.load = load, .checks = checks, .min_seq = bench_load_seq(load)};
-    const struct bench_ask ask = {.caller = caller,
-                                  .method = "payment.get",
-                                  .count = bench_load_ids(load),
-                                  .write = id_write,
-                                  .answer = id_answer,
-                                  .data = &asked};
-    enum call_end end = bench_ask_run(&ask);
+    const struct ask ask = {.caller = caller,
+                            .method = "payment.get",
+                            .count = bench_load_ids(load),
+                            .write = id_write,
+                            .answer = id_answer,
+                            .data = &asked};
+    enum call_end end = ask_run(&ask);
     (void)end; /* what it means stands in the counts */
     checks->ids_unread = ask.count - checks->ids_checked;
 }

@@ -1,13 +1,15 @@
 /* batch FILE: reads a file of payments, sends it, and says what became of each line. */
 #include "base/check.h"
 #include "base/crypto/crc32c.h"
-#include "base/text/normal_form.h"
+#include "base/text/plain_form.h"
 #include "cli/batch/batch_edits.h"
 #include "cli/batch/batch_send.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
 #include "cli/console/table.h"
 #include "gateway/json/plain_text.h"
+
+#include "cli/batch/batch_old.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -54,6 +56,7 @@ struct asker {
     struct console *console;
     enum client_exit end;
     struct account_currency *accounts; /* ACCOUNTS_KNOWN_MAX, by a hash of their ids */
+    struct batch_old old;
 };
 
 static bool scale_ask(void *data, struct text currency, uint8_t *scale)
@@ -109,30 +112,44 @@ static enum status currency_ask(void *data, struct text debit, struct text credi
     return status;
 }
 
-static enum client_exit batch_parse(struct console *console, struct batch_file *file,
-                                    const char *name, struct text text)
+static enum status old_ask(void *data)
 {
+    struct asker *asker = data;
+    const enum status status = batch_old_find(&asker->old);
+    asker->end = asker->old.end;
+    return status;
+}
+
+static enum client_exit batch_parse(struct asker *asker, struct batch_file *file, const char *name)
+{
+    struct console *console = asker->console;
     const char *path = console->args.words[0];
     char error[BATCH_ERROR_BYTES];
-    struct asker asker = {.console = console, .end = CLIENT_DONE};
     const struct batch_options options = {.name = name[0] != '\0' ? name : NULL,
                                           .scale = scale_ask,
                                           .currency = currency_ask,
-                                          .data = &asker};
-    asker.accounts = calloc(ACCOUNTS_KNOWN_MAX, sizeof(*asker.accounts));
-    if (asker.accounts == NULL) {
+                                          .is_old = name[0] != '\0' ? old_ask : NULL,
+                                          .data = asker};
+    asker->accounts = calloc(ACCOUNTS_KNOWN_MAX, sizeof(*asker->accounts));
+    if (asker->accounts == NULL) {
         return console_fail(console, "out of memory");
     }
-    enum status status = batch_file_parse(file, text, &options, error);
-    free(asker.accounts);
+    enum status status = batch_file_parse(file, asker->old.bytes, &options, error);
+    free(asker->accounts);
     if (status == STATUS_AGAIN) {
-        return asker.end;
+        return asker->end;
     }
     if (status != STATUS_OK) {
         return console_fail(console, "%s: %s", strcmp(path, "-") == 0 ? "standard input" : path,
                             error);
     }
-    return CLIENT_DONE;
+    if (options.name != NULL && old_ask(asker) == STATUS_OK) {
+        batch_old_mark(&asker->old, file);
+    }
+    if (asker->end != CLIENT_DONE) {
+        batch_file_deinit(file);
+    }
+    return asker->end;
 }
 
 /* The last line of a CSV has no end. What was cut off there may be most of its reference: the whole
@@ -145,22 +162,55 @@ static bool last_line_cut(struct text text)
     return text.size > begin && text.data[begin] != '{' && text.data[text.size - 1] != '\n';
 }
 
+enum { NAME_ROOM = PLAIN_FORM_ROOM + 1 };
+
+/*
+ * What looks like the same name must be the same: another one pays everything again. So a name that
+ * is not plain is refused, unless release ce315c18 has sent the file under it.
+ */
+static enum client_exit name_read(struct asker *asker, char name[NAME_ROOM])
+{
+    const struct text text = asker->old.name;
+    const char *fault = text.size == 0                      ? "must not be empty"
+                        : text.size > NORMAL_FORM_BYTES_MAX ? "must have at most 512 bytes"
+                        : !json_utf8_valid(text)            ? "must be UTF-8"
+                                                            : NULL;
+    if (fault == NULL) {
+        fault = plain_text_fault(normal_form_of(text, name));
+        const struct text form = plain_form(text, name);
+        memmove(name, form.data, form.size);
+        name[form.size] = '\0';
+        fault = fault != NULL && form.size > 0 && old_ask(asker) != STATUS_NOT_FOUND ? NULL : fault;
+    }
+    return fault == NULL ? asker->end
+                         : console_usage(asker->console, "--name '%.80s': %s", text.data, fault);
+}
+
+/* name: empty without --name. */
 static enum client_exit batch_read(struct console *console, struct batch_file *file,
-                                   const char *name)
+                                   char name[NAME_ROOM])
 {
     const char *path = console->args.words[0];
+    const char *given = args_value(&console->args, "--name", 0);
     struct buffer bytes;
     buffer_init(&bytes, CLIENT_FILE_BYTES_MAX);
     enum client_exit end = file_read(console, path, &bytes);
+    struct asker asker = {.console = console,
+                          .end = CLIENT_DONE,
+                          .old = {.console = console,
+                                  .name = text_of(given != NULL ? given : ""),
+                                  .bytes = {(const char *)bytes.data, bytes.size}}};
+    name[0] = '\0';
+    end = end == CLIENT_DONE && given != NULL ? name_read(&asker, name) : end;
     if (end == CLIENT_DONE) {
-        const struct text text = {(const char *)bytes.data, bytes.size};
-        end = !last_line_cut(text)
-                  ? batch_parse(console, file, name, text)
+        end = !last_line_cut(asker.old.bytes)
+                  ? batch_parse(&asker, file, name)
                   : console_fail(console,
                                  "%s: the last line has no end: was the file cut off? "
                                  "Where it is whole, end it with an empty line",
                                  path);
     }
+    batch_old_deinit(&asker.old);
     buffer_deinit(&bytes);
     return end;
 }
@@ -399,29 +449,6 @@ static enum client_exit batch_end(const struct batch_run *run)
                                                       : CLIENT_DONE;
 }
 
-enum { NAME_ROOM = 3 * NORMAL_FORM_BYTES_MAX + 1 };
-
-/* What looks like the same name must be the same: another one pays everything again. */
-static enum client_exit name_read(struct console *console, char name[NAME_ROOM])
-{
-    const char *given = args_value(&console->args, "--name", 0);
-    if (given == NULL) {
-        name[0] = '\0';
-        return CLIENT_DONE;
-    }
-    const struct text text = text_of(given);
-    const struct text form = normal_form_of(text, name);
-    const char *fault = text.size == 0                      ? "must not be empty"
-                        : text.size > NORMAL_FORM_BYTES_MAX ? "must have at most 512 bytes"
-                        : !json_utf8_valid(text)            ? "must be UTF-8"
-                                                            : plain_text_fault(form);
-    if (fault != NULL) {
-        return console_usage(console, "--name '%.80s': %s", given, fault);
-    }
-    name[form.size] = '\0';
-    return CLIENT_DONE;
-}
-
 enum client_exit batch_run(struct console *console)
 {
     char error[ARGS_ERROR_BYTES];
@@ -439,12 +466,8 @@ enum client_exit batch_run(struct console *console)
         return console_usage(console, "--atomic and --chunk exclude each other");
     }
     char name[NAME_ROOM];
-    enum client_exit end = name_read(console, name);
-    if (end != CLIENT_DONE) {
-        return end;
-    }
     run.items_max = run.atomic ? BATCH_ITEMS_MAX : (uint32_t)chunk;
-    end = batch_read(console, &file, name);
+    enum client_exit end = batch_read(console, &file, name);
     if (end != CLIENT_DONE) {
         return end;
     }

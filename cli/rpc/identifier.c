@@ -42,3 +42,18 @@ struct uuid identifier_derived(const uint8_t prefix[IDENTIFIER_PREFIX_BYTES],
     identifier_mark(&uuid, 8);
     return uuid;
 }
+
+struct uuid identifier_by_line(struct text name, uint64_t line, struct text text)
+{
+    uint8_t all[2 * DIGEST_BYTES + 8];
+    const struct digest of_name = digest_of(name.data, name.size);
+    const struct digest of_text = digest_of(text.data, text.size);
+    memcpy(all, of_name.bytes, DIGEST_BYTES);
+    memcpy(all + DIGEST_BYTES, of_text.bytes, DIGEST_BYTES);
+    put_u64(all + 2 * DIGEST_BYTES, line);
+    const struct digest digest = digest_of(all, sizeof(all));
+    struct uuid uuid;
+    memcpy(uuid.bytes, digest.bytes, sizeof(uuid.bytes));
+    identifier_mark(&uuid, 8);
+    return uuid;
+}

@@ -20,4 +20,7 @@ enum { IDENTIFIER_PREFIX_BYTES = 6 };
 struct uuid identifier_derived(const uint8_t prefix[IDENTIFIER_PREFIX_BYTES],
                                const struct digest *content, uint32_t number, uint32_t attempt);
 
+/* The UUIDv8 that release ce315c18 gave to a line of a batch file; lines count from 1. */
+struct uuid identifier_by_line(struct text name, uint64_t line, struct text text);
+
 #endif

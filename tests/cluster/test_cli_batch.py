@@ -86,8 +86,7 @@ async def another_machine_writes_the_same_letters(run):
     assert batch.send() == (0, 1, 0, 0)
     line = {"debit": batch.bank, "credit": batch.alice, "amount": "100", "reference": apart}
     batch.write(json.dumps(line), head=None)
-    done = batch.run("batch", batch.path, "--name", batch.name, status=USAGE)
-    assert "reference: is not in Unicode's form NFC" in done.stderr, done.stderr
+    assert batch.send() == (0, 1, 0, 0)
     done = batch.run("pay", batch.bank, batch.alice, f"1.00 {batch.currency}", "--reference", apart,
                      status=REFUSED)
     assert "has this reference" in done.stderr, done.stderr

@@ -329,7 +329,6 @@ static void test_errors_name_the_line(void **state)
         (void)snprintf(text, sizeof(text), "%s%s", head, rows[i].row);
         check_refused(text, rows[i].what);
     }
-    check_refused(CSV_HEAD "a,b,1.00,EUR,salary ", "line 2: reference: ");
     check_refused(CSV_HEAD "a,b,1.00,EUR,\xff", "line 2: reference: must be UTF-8");
     check_refused("debit,credit,amount\na,b,1", "line 1: column 'currency' is missing");
     check_refused("debit,credit,amount,currency,colour\n", "line 1: column 'colour' is unknown");

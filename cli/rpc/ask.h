@@ -2,12 +2,12 @@
  * Many small requests of one method, all of which may be repeated: to open accounts, to ask for
  * ids. They go out in arrays, one after the other.
  */
-#ifndef CLIENT_BENCH_ASK_H
-#define CLIENT_BENCH_ASK_H
+#ifndef CLIENT_ASK_H
+#define CLIENT_ASK_H
 
 #include "cli/rpc/call.h"
 
-struct bench_ask {
+struct ask {
     struct caller *caller;
     const char *method;
     uint64_t count;
@@ -19,6 +19,6 @@ struct bench_ask {
 };
 
 /* CALL_DONE: each was answered, or `answer` wanted no more. Else as caller_call(). */
-enum call_end MUST_CHECK bench_ask_run(const struct bench_ask *ask);
+enum call_end MUST_CHECK ask_run(const struct ask *ask);
 
 #endif

@@ -1,4 +1,4 @@
-#include "cli/bench/bench_ask.h"
+#include "cli/rpc/ask.h"
 
 #include "tests/support/check.h"
 #include "tests/support/gateway_rig.h"
@@ -36,13 +36,13 @@ static enum call_end run(uint16_t port, struct asked *asked)
     (void)snprintf(client.nodes[0].host, sizeof(client.nodes[0].host), "127.0.0.1");
     client.nodes[0].port = port;
     check_ok(caller_open(&caller, &client, error, sizeof(error)));
-    const struct bench_ask ask = {.caller = caller,
-                                  .method = "account.get",
-                                  .count = COUNT,
-                                  .write = write_one,
-                                  .answer = answer_one,
-                                  .data = asked};
-    const enum call_end end = bench_ask_run(&ask);
+    const struct ask ask = {.caller = caller,
+                            .method = "account.get",
+                            .count = COUNT,
+                            .write = write_one,
+                            .answer = answer_one,
+                            .data = asked};
+    const enum call_end end = ask_run(&ask);
     caller_close(caller);
     return end;
 }
