@@ -113,7 +113,7 @@ static void waiting_tell(const struct node *node, bool runs_twice)
     log_warn(PART,
              "waiting for a leader among the other nodes, who has all that this ledger has and "
              "takes this node in anew: start them. %sIf a majority is lost for good: `payledgerd "
-             "restore --accept-loss` (docs/operations.md)",
+             "restore --accept-loss` (docs/operations/recovery.md)",
              is_copy ? "If this folder was copied while the node was stopped, and the original "
                        "never ran again: stop this process, and `payledgerd moved`. "
                      : "");
@@ -147,7 +147,7 @@ static enum exit_status new_life_await(struct node *node)
 {
     if (node->peers_count == 0) {
         log_error(PART, "there is no peer to take this node in anew. Its ledger goes on after "
-                        "`payledgerd backup` and `restore` (docs/operations.md)");
+                        "`payledgerd backup` and `restore` (docs/operations/recovery.md)");
         return EXIT_DATA;
     }
     uint64_t tell_at_ms = 0;

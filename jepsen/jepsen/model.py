@@ -1,4 +1,4 @@
-"""The ledger as docs/protocol.md describes it, executable and single-threaded.
+"""The ledger as docs/reference/protocol.md describes it, executable and single-threaded.
 
 Written from the document alone, so that it disagrees where the program does. It knows neither nodes
 nor time: whoever replays gives the commands in the order of their seq, with their log time.

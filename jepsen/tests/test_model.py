@@ -1,4 +1,4 @@
-"""The model against sentences of docs/protocol.md."""
+"""The model against sentences of docs/reference/protocol.md."""
 
 import os
 import sys

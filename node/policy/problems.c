@@ -203,7 +203,10 @@ static int64_t not_closed(const struct seen *seen, const struct cluster_node *no
 
 /* ---- the table ----------------------------------------------------------------------------- */
 
-#define HELP "docs/operations.md#"
+#define HELP_OUTAGE   "docs/operations/troubleshooting.md#payments-have-stopped-or-a-node-is-down"
+#define HELP_PROBLEMS "docs/operations/troubleshooting.md#health-problems"
+#define HELP_CLOCKS   "docs/operations/deploy.md#clocks"
+#define HELP_RENEW    "docs/operations/certificates.md#renew-certificates"
 
 enum about { ABOUT_CLUSTER, ABOUT_HEARD, ABOUT_ANY }; /* nodes that are heard, or any */
 
@@ -215,24 +218,21 @@ static const struct problem_row {
     int64_t notice, error;
     int64_t (*measure)(const struct seen *seen, const struct cluster_node *node, char *text);
 } rows[PROBLEM_KINDS] = {
-    {"payments_stopped", HELP "when-something-is-lost", ABOUT_CLUSTER, PROBLEM_BEGIN_MS, NEVER, 1,
-     payments_stopped},
-    {"no_spare", HELP "when-something-is-lost", ABOUT_CLUSTER, PROBLEM_BEGIN_MS, NEVER, 1,
-     no_spare},
-    {"node_silent", HELP "problems", ABOUT_ANY, PROBLEM_BEGIN_MS, 10, NEVER, node_silent},
-    {"node_behind", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 5, 60, node_behind},
-    {"disk_low", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 1000 / 4, 1000 * 10 / 12,
-     disk_low},
-    {"map_low", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, map_low},
-    {"memory_high", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, memory_high},
-    {"descriptors_low", HELP "problems", ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, descriptors_low},
-    {"clock_off", HELP "clocks", ABOUT_HEARD, PROBLEM_BEGIN_MS, CLOCK_OFF_MS, CLOCK_OFF_ERROR_MS,
+    {"payments_stopped", HELP_OUTAGE, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, NEVER, 1, payments_stopped},
+    {"no_spare", HELP_OUTAGE, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, NEVER, 1, no_spare},
+    {"node_silent", HELP_PROBLEMS, ABOUT_ANY, PROBLEM_BEGIN_MS, 10, NEVER, node_silent},
+    {"node_behind", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 5, 60, node_behind},
+    {"disk_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1000 / 4, 1000 * 10 / 12, disk_low},
+    {"map_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, map_low},
+    {"memory_high", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, memory_high},
+    {"descriptors_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, descriptors_low},
+    {"clock_off", HELP_CLOCKS, ABOUT_HEARD, PROBLEM_BEGIN_MS, CLOCK_OFF_MS, CLOCK_OFF_ERROR_MS,
      clock_off},
-    {"certificate_ends", HELP "certificates", ABOUT_HEARD, PROBLEM_BEGIN_MS,
-     -CERTIFICATE_WARN_DAYS *DAY_S, -CERTIFICATE_ERROR_DAYS *DAY_S, certificate_ends},
-    {"digest_differs", HELP "problems", ABOUT_HEARD, 0, NEVER, 1, digest_differs},
-    {"runs_twice", HELP "problems", ABOUT_HEARD, 0, NEVER, 1, runs_twice},
-    {"not_closed", HELP "problems", ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
+    {"certificate_ends", HELP_RENEW, ABOUT_HEARD, PROBLEM_BEGIN_MS, -CERTIFICATE_WARN_DAYS *DAY_S,
+     -CERTIFICATE_ERROR_DAYS *DAY_S, certificate_ends},
+    {"digest_differs", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, digest_differs},
+    {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},
+    {"not_closed", HELP_PROBLEMS, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
 };
 
 /* ---- the sentence -------------------------------------------------------------------------- */

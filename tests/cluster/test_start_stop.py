@@ -417,8 +417,8 @@ async def the_script_finds_what_it_started(run):
     try:
         await script("up", ports=script.ports)
         paid = script.payments()
-        assert paid > 1000, paid
-        assert "nothing is paid" in (await script("up")).stdout
+        assert paid == 3, paid
+        assert "demo is skipped" in (await script("up")).stdout
         assert script.payments() == paid
         copy = Script(run, script.dir + "-copy")  # its files name the processes of this one
         shutil.copytree(script.dir, copy.dir, ignore=shutil.ignore_patterns("ledger", "raft"))

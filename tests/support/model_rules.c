@@ -1,4 +1,4 @@
-/* What mandates allow and what limits refuse, from docs/protocol.md alone. */
+/* What mandates allow and what limits refuse, from docs/reference/protocol.md alone. */
 #include "tests/support/model_internal.h"
 
 #include "tests/support/check.h"

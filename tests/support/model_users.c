@@ -1,6 +1,6 @@
 /*
- * Users in the model: the rules of who may do what, from docs/protocol.md alone, and what commands
- * do to users, keys and the ledger's access.
+ * Users in the model: the rules of who may do what, from docs/reference/protocol.md alone, and what
+ * commands do to users, keys and the ledger's access.
  */
 #include "tests/support/model_internal.h"
 

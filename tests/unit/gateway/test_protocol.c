@@ -1,5 +1,5 @@
 /*
- * docs/protocol.md against the program: its tables are complete, its requests are what the parsers
+ * docs/reference/ against the program: its tables are complete, its requests are what the parsers
  * take, and the refusals that need no ledger are the ones it shows.
  */
 #include "gateway/render/render.h"
@@ -8,6 +8,7 @@
 #include "ledger/model/commands.h"
 #include "tests/support/check.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,13 +23,21 @@ static int open_all(void **state)
 {
     (void)state;
     buffer_init(&document, DOCUMENT_BYTES_MAX);
-    FILE *file = fopen(PAYLEDGER_SOURCE_DIR "/docs/protocol.md", "rb");
-    if (file == NULL || !buffer_reserve(&document, DOCUMENT_BYTES_MAX)) {
+    glob_t pages;
+    if (glob(PAYLEDGER_SOURCE_DIR "/docs/reference/{errors,protocol,methods/*}.md", GLOB_BRACE,
+             NULL, &pages) != 0 ||
+        !buffer_reserve(&document, DOCUMENT_BYTES_MAX)) {
         return -1;
     }
-    document.size = fread(document.data, 1, DOCUMENT_BYTES_MAX - 1, file);
+    for (size_t i = 0; i < pages.gl_pathc; i++) {
+        FILE *file = fopen(pages.gl_pathv[i], "rb");
+        assert_non_null(file);
+        document.size +=
+            fread(document.data + document.size, 1, DOCUMENT_BYTES_MAX - 1 - document.size, file);
+        (void)fclose(file);
+    }
+    globfree(&pages);
     document.data[document.size++] = '\0';
-    (void)fclose(file);
     return message_reader_open(&request_reader, MESSAGE_BYTES_MAX) == STATUS_OK &&
                    message_reader_open(&reply_reader, MESSAGE_BYTES_MAX) == STATUS_OK
                ? 0
@@ -56,11 +65,11 @@ static void every_code_has_its_row(void **state)
     const struct code_info *infos = code_table(&count);
     for (uint32_t i = 0; i < count; i++) {
         char row[512];
-        (void)snprintf(row, sizeof row, "\n| `%s` | %d | %s | %s | %s |\n", infos[i].name,
+        (void)snprintf(row, sizeof row, "\n| `%s` | %d | %s | %s | ", infos[i].name,
                        (int)infos[i].rpc_number, certainty_text(infos[i].retryable),
-                       certainty_text(infos[i].recorded), infos[i].text);
+                       certainty_text(infos[i].recorded));
         if (strstr((const char *)document.data, row) == NULL) {
-            fail_msg("docs/protocol.md has no row %s", row);
+            fail_msg("docs/reference/errors.md has no row %s", row);
         }
     }
 }
@@ -70,9 +79,9 @@ static void every_method_has_its_section(void **state)
     (void)state;
     for (int i = METHOD_FIRST; i < METHOD_COUNT; i++) {
         char heading[128];
-        (void)snprintf(heading, sizeof heading, "\n### `%s`\n", method_name((enum method_kind)i));
+        (void)snprintf(heading, sizeof heading, "\n## `%s`\n", method_name((enum method_kind)i));
         if (strstr((const char *)document.data, heading) == NULL) {
-            fail_msg("docs/protocol.md has no section %s", heading);
+            fail_msg("docs/reference/methods/ has no section %s", heading);
         }
     }
 }
@@ -99,13 +108,13 @@ static const char *who_may(enum method_kind method, bool *partly)
     case RIGHT_OPERATE:
         return "operate";
     case RIGHT_OVERSEE:
-        return "who sees all";
+        return "full visibility";
     case RIGHT_USER:
-        return "every user";
+        return "any user";
     case RIGHT_ANYBODY:
         break;
     }
-    return "anybody";
+    return "no key needed";
 }
 
 /* So nobody opens a method, or closes it, without saying so. */
@@ -116,12 +125,15 @@ static void every_method_says_who_may_call_it(void **state)
         const enum method_kind method = (enum method_kind)i;
         bool partly = false;
         char row[128];
-        (void)snprintf(row, sizeof row, "\n| `%s` | %s | ", method_name(method),
-                       who_may(method, &partly));
+        char role[64];
+        (void)snprintf(row, sizeof row, "\n| [`%s`](", method_name(method));
+        const size_t size =
+            (size_t)snprintf(role, sizeof role, ") | %s | ", who_may(method, &partly));
         const char *at = strstr((const char *)document.data, row);
-        if (at == NULL || (at[strlen(row)] != '|') != partly) {
-            fail_msg("docs/protocol.md, Users and keys: no row \"%s%s\"", row + 1,
-                     partly ? "what of it |" : "|");
+        at = at == NULL ? NULL : strchr(at, ')');
+        if (at == NULL || strncmp(at, role, size) != 0 || (at[size] != '|') != partly) {
+            fail_msg("docs/reference/methods/README.md has no row \"%s...%s%s\"", row + 1, role,
+                     partly ? "restriction |" : "|");
         }
     }
 }
@@ -133,17 +145,17 @@ static void every_field_of_a_command_is_explained(void **state)
     for (uint32_t kind = 1; kind < COMMAND_KINDS; kind++) {
         const struct command_row *row = command_row(kind);
         char words[128];
-        (void)snprintf(words, sizeof words, "\n### `%s`\n", row->method);
+        (void)snprintf(words, sizeof words, "\n## `%s`\n", row->method);
         const char *begin = strstr((const char *)document.data, words);
         if (begin == NULL) {
-            fail_msg("docs/protocol.md has no section %s", words);
+            fail_msg("docs/reference/methods/ has no section %s", words);
         }
-        const char *end = strstr(begin + 1, "\n### ");
+        const char *end = strstr(begin + 1, "\n## ");
         for (uint32_t i = 0; i < row->fields_count; i++) {
             (void)snprintf(words, sizeof words, "`%s`", row->fields[i].name);
             const char *at = strstr(begin, words);
             if (at == NULL || (end != NULL && at > end)) {
-                fail_msg("docs/protocol.md: %s does not explain %s", row->method, words);
+                fail_msg("docs/reference/methods/: %s does not explain %s", row->method, words);
             }
         }
     }

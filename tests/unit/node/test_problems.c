@@ -362,27 +362,12 @@ static void beginning_and_end_are_in_the_log(void **state)
     assert_non_null(strstr(begin, "info  problem: runs_twice: over, of node 3"));
 }
 
-/* "certificates" for "## Certificates" */
-static bool is_heading(const char *line, const char *anchor)
-{
-    if (strncmp(line, "## ", 3) != 0) {
-        return false;
-    }
-    const char *at = line + 3;
-    for (; *at != '\n' && *anchor != '\0'; at++, anchor++) {
-        if ((*at == ' ' ? '-' : *at | 0x20) != *anchor) {
-            return false;
-        }
-    }
-    return *at == '\n' && *anchor == '\0';
-}
-
+/* tests/tidy/links checks that the pages and headings in `help` exist. */
 static void the_documents_have_each_of_them(void **state)
 {
     (void)state;
     static char text[1 << 20];
-    static const char folder[] = "docs/operations.md#";
-    FILE *file = fopen(PAYLEDGER_SOURCE_DIR "/docs/operations.md", "re");
+    FILE *file = fopen(PAYLEDGER_SOURCE_DIR "/docs/operations/troubleshooting.md", "re");
     assert_non_null(file);
     text[fread(text, 1, sizeof text - 1, file)] = '\0';
     assert_int_equal(fclose(file), 0);
@@ -396,7 +381,7 @@ static void the_documents_have_each_of_them(void **state)
         char row[64];
         (void)snprintf(row, sizeof row, "| `%.*s` |", (int)strcspn(at + 6, "\""), at + 6);
         if (strstr(text, row) == NULL) {
-            fail_msg("docs/operations.md has no row %s", row);
+            fail_msg("docs/operations/troubleshooting.md has no row %s", row);
         }
         codes++;
         at += 6;
@@ -410,15 +395,7 @@ static void the_documents_have_each_of_them(void **state)
     pass(10);
     assert_int_equal(status.problems_count, 4);
     for (uint32_t i = 0; i < status.problems_count; i++) {
-        const char *help = status.problems[i].help;
-        assert_int_equal(strncmp(help, folder, sizeof folder - 1), 0);
-        bool found = false;
-        for (const char *line = text; line != NULL && !found; line = strchr(line + 1, '\n')) {
-            found = is_heading(line + 1, help + sizeof folder - 1);
-        }
-        if (!found) {
-            fail_msg("there is no %s", help);
-        }
+        assert_non_null(strstr(status.problems[i].help, ".md#"));
     }
 }
 

@@ -1,0 +1,107 @@
+"""The tables of the manual agree with the tables in the code and with the real programs.
+
+tests/unit/gateway/test_protocol.c does the same for error codes, roles and command fields.
+"""
+import re
+from pathlib import Path
+
+from harness import CASES, TREE, case
+from manual import page_text
+
+UNITS = {"": 1, "bytes": 1, "ms": 1, "KiB": 1 << 10, "MiB": 1 << 20, "days": 86400}
+READ_OPTIONS = {"--limit", "--stale", "--min-seq"}
+
+
+def rows(page):
+    """The cells of each table row of a page."""
+    return [[cell.strip() for cell in line.strip("|").split("|")]
+            for line in page_text(page).splitlines() if line.startswith("| ")]
+
+
+def assert_same(page, documented, real):
+    documented, real = set(documented), set(real)
+    assert real, "nothing was found to compare with"
+    assert documented == real, \
+        f"{page} lacks {sorted(real - documented)}, and wrongly has {sorted(documented - real)}"
+
+
+def constant(expression):
+    """The value of a C expression over the constants of base/limits.h."""
+    limits = re.sub(r"/\*.*?\*/", "", page_text("base/limits.h"), flags=re.DOTALL)
+    defined = {"MEBIBYTE": "1 << 20", **dict(re.findall(r"(\w+) =\s+([^,}]+)", limits))}
+    numbers = re.sub(r"\b[A-Z]\w+", lambda name: str(constant(defined[name[0]])), expression)
+    return eval(f"({numbers.replace('/', '//')})", {"__builtins__": {}})
+
+
+@case()
+async def limits(_run):
+    table = [row for row in rows("docs/reference/limits.md") if row[2].startswith("`")]
+    assert len(table) > 30, table
+    for what, value, name in table:
+        number, _, unit = value.replace(",", "").partition(" ")
+        assert int(number) * UNITS[unit] == constant(name.strip("`")), (what, value, name)
+
+
+@case()
+async def configuration_keys(_run):
+    page = "docs/reference/configuration.md"
+    table = {row[0].strip("`"): row for row in rows(page) if row[0].startswith("`")}
+    keys = re.findall(r"^    (STRING|NUMBER|SWITCH|LIST)\((\w+)(?:, (.*))?\)",
+                      page_text("node/config/config_scan.h"), re.MULTILINE)
+    assert_same(page, table, (name for _, name, _ in keys))
+    for kind, name, values in keys:
+        if kind == "NUMBER":
+            default, least, most = map(constant, values.split(", "))
+            assert table[name][1:3] == [str(default), f"{least} to {most}"], (table[name], values)
+        else:
+            assert (table[name][1] == "required") == (values == "NULL"), table[name]
+
+
+@case()
+async def metrics(run):
+    page = "docs/reference/metrics.md"
+    cluster = await run.common(nodes=1)
+    connection = cluster.connection(1)
+    connection.request("GET", "/metrics")
+    text = connection.getresponse().read().decode()
+    connection.close()
+    assert_same(page, ((row[0].strip("`"), row[1]) for row in rows(page) if row[0][0] == "`"),
+                re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE))
+
+
+@case()
+async def alerts(_run):
+    page = "docs/operations/monitoring.md"
+    assert_same(page, re.findall(r"`(Payledger\w+)`", page_text(page)),
+                re.findall(r"- alert: (\w+)", page_text("monitoring/alerts.yml")))
+
+
+@case()
+async def commands_and_their_options(run):
+    page = "docs/reference/cli.md"
+    cluster = run.cluster()
+    table = {found[1]: row[1] for row in rows(page)
+             if (found := re.match(r"`(?!payledgerd)([a-z]+(?: [a-z]+)?)", row[0]))}
+    listed = re.findall(r"^  payledger (.{16})", cluster.tool("help").stdout, re.MULTILINE)
+    assert_same(page, table, (re.match(r"[a-z]+( [a-z]+)?", one)[0] for one in listed))
+    common = set(re.findall(r"^  (--[\w-]+)", cluster.tool("help").stdout, re.MULTILINE))
+    assert_same(page, re.findall(r"^\| `(--[\w-]+)", page_text(page), re.MULTILINE), common)
+    for command, options in table.items():
+        if command not in ("bench", "help"):  # bench has its own page
+            text = cluster.tool("help", *command.split()).stdout
+            real = set(re.findall(r"^  (--[\w-]+)", text, re.MULTILINE)) - READ_OPTIONS
+            assert_same(f"{page}, {command},", common | set(re.findall(r"--[\w-]+", options)),
+                        common | real)
+    assert_same(page, re.findall(r"^\| `payledgerd ([a-z]+)", page_text(page), re.MULTILINE),
+                re.findall(r"^(?:usage:)? +payledgerd ([a-z]+)", cluster.daemon("--help").stdout,
+                           re.MULTILINE))
+
+
+@case()
+async def cited_tests_exist(_run):
+    text = "".join(path.read_text(encoding="utf-8") for path in Path(TREE, "docs").rglob("*.md"))
+    cases = {one.name for one in CASES}
+    names = set(re.findall(r"`([a-z_]+/[a-z0-9]+(?:_[a-z0-9]+){2,}|unit/\w+/\w+)`", text))
+    assert len(names) > 10, names
+    missing = [name for name in names - cases if not Path(TREE, "tests", name + ".c").exists()]
+    assert not missing, f"the manual cites tests that do not exist: {missing}"
