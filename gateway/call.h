@@ -85,6 +85,8 @@ struct rpc_request {
     bool has_method; /* else it was refused before its method was known */
     enum method_kind method;
     bool clock_set;              /* cluster.clock: the ledger's clock may jump */
+    bool clock_advances;         /* cluster.clock: move the ledger's clock forward */
+    int64_t advance_to_ns;       /* to this time */
     struct members_wish members; /* cluster.add, cluster.remove, cluster.lead */
     uint32_t items_count;        /* payment.batch: all items, refused ones included */
     uint32_t refused_count;      /* payment.batch, independent: items refused by the parser */

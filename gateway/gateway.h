@@ -111,6 +111,8 @@ struct gateway_backend {
     void (*metrics)(void *data, struct buffer *out);
     /* A person says that the ledger's clock may jump to a majority's. Any thread. May be NULL. */
     void (*clock_allow)(void *data);
+    /* True if submit() takes cluster.clock with advance_to. */
+    bool clock_is_movable;
     /* The leader is to change the members so, or to hand over. Any thread. */
     void (*members_want)(void *data, const struct members_wish *wish);
     /* The ledger's file is damaged, a scan found; does not return. Any worker thread. May be NULL.

@@ -6,6 +6,7 @@
 #include "ledger/model/level.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/fault.h"
+#include "node/dev.h"
 #include "node/node.h"
 #include "node/tools/backup.h"
 #include "node/tools/check.h"
@@ -38,6 +39,8 @@ static const char *const USAGE =
     "                                                  the same from a survivor's data directory\n"
     "       payledgerd moved  --config FILE --node N   vouch for a data directory that was copied\n"
     "       payledgerd missing --from DIR --node HOST:PORT   what the cluster lacks, as requests\n"
+    "       payledgerd dev [--listen HOST:PORT] [--origin URL]... [--exit-with-stdin]\n"
+    "                      [--insecure-open]           run a temporary one-node ledger for tests\n"
     "       payledgerd --version\n"
     "\n"
     "format and join never overwrite; start logs to standard error until SIGTERM; check changes "
@@ -292,6 +295,13 @@ static enum exit_status moved(const struct config *config)
     return EXIT_DONE;
 }
 
+static enum exit_status start(struct config *config, char **argv)
+{
+    const enum exit_status status = node_run(config, argv);
+    log_flush(LOG_END_MS);
+    return status;
+}
+
 int main(int argc, char **argv)
 {
     standard_files_open();
@@ -309,6 +319,9 @@ int main(int argc, char **argv)
     if (argc >= 2 && strcmp(argv[1], "missing") == 0) {
         fault_watch();
         return (int)missing_run(argc - 2, argv + 2);
+    }
+    if (argc >= 2 && strcmp(argv[1], "dev") == 0) {
+        return (int)dev_run(argc, argv);
     }
     struct arguments arguments = {0};
     if (!parse_arguments(argc, argv, &arguments)) {
@@ -359,7 +372,5 @@ int main(int argc, char **argv)
         fault_watch();
         return (int)backup_run(&config, arguments.to);
     }
-    const enum exit_status status = node_run(&config, argv);
-    log_flush(LOG_END_MS);
-    return (int)status;
+    return (int)start(&config, argv);
 }

@@ -11,6 +11,7 @@
 #include "node/config/credentials.h"
 #include "node/config/descriptors.h"
 #include "node/datadir/fault.h"
+#include "node/dev.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
 #include "node/start.h"
@@ -120,8 +121,8 @@ static void stop_tick(struct node *node, uint64_t now_ns)
         stop_enter(node, STOP_TRANSFER);
         return;
     }
-    if (node->stop == STOP_TRANSFER &&
-        (node->role != ROLE_LEADER || waited_ms >= SHUTDOWN_TRANSFER_MS)) {
+    if (node->stop == STOP_TRANSFER && (node->role != ROLE_LEADER || node->config->dev != NULL ||
+                                        waited_ms >= SHUTDOWN_TRANSFER_MS)) {
         stop_enter(node, STOP_CLOSE);
     }
 }
@@ -132,6 +133,9 @@ static void on_tick(uv_timer_t *handle)
     uint64_t now_ns = clock_monotonic_ns(node->clock);
     if (node->consensus == NULL || node->stop == STOP_CLOSE) {
         return;
+    }
+    if (node->config->dev != NULL) {
+        dev_tick(node);
     }
     stop_tick(node, now_ns);
     if (node->stop == STOP_CLOSE) {
@@ -212,6 +216,9 @@ static enum exit_status gateway_start(struct node *node)
                                                .access = node_access,
                                                .login = node_login,
                                                .damaged = node_damaged};
+    if (config->dev != NULL) {
+        dev_backend(&options.backend);
+    }
     memcpy(options.host, self->client_listen_host, sizeof(options.host));
     char error[512];
     probe_stop(node->port.probe); /* new connections wait in the backlog for the gateway */
@@ -260,7 +267,8 @@ static void node_init(struct node *node, struct config *config, char **argv)
     origins_set(&node->origins, config->origins, config->origins_count);
     admin_init(&node->admin);
     admin_set(&node->admin, config->has_admin ? &config->admin : NULL);
-    if (node_prepare(node, config, clock_system(), wake_node) != STATUS_OK) {
+    const struct clock *clock = config->dev != NULL ? dev_clock(config->dev) : clock_system();
+    if (node_prepare(node, config, clock, wake_node) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "out of memory");
     }
 }
@@ -409,6 +417,9 @@ enum exit_status node_run(struct config *config, char **argv)
             log_info(PART, "stopped before it served");
         }
         datadir_close(node.dir);
+        if (config->dev != NULL) {
+            dev_remove(config->dev);
+        }
         (void)fflush(NULL);
         log_flush(LOG_END_MS);
         _exit((int)exit_status);

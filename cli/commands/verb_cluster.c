@@ -12,6 +12,10 @@ enum { SET_TRIES_MIN = 4, SET_TRIES = 20, SET_PAUSE_MS = 100 };
 static enum client_exit clock_call(struct console *console, bool set, struct reply *reply)
 {
     struct json_writer writer = console_params(console);
+    const char *advance_to = args_value(&console->args, "--advance-to", 0);
+    if (advance_to != NULL) {
+        json_field_string(&writer, "advance_to", advance_to);
+    }
     if (set) {
         json_field_boolean(&writer, "set", true);
     }
@@ -64,6 +68,16 @@ static void clock_print(const struct console *console, const struct value *resul
 enum client_exit cluster_clock_run(struct console *console)
 {
     const bool set = args_has(&console->args, "--set");
+    const char *advance_to = args_value(&console->args, "--advance-to", 0);
+    int64_t ignored_ns = 0;
+    if (advance_to != NULL && set) {
+        return console_usage(console, "--set and --advance-to exclude each other");
+    }
+    if (advance_to != NULL && !time_parse(text_of(advance_to), &ignored_ns)) {
+        return console_usage(console,
+                             "--advance-to %.80s: must be a UTC time such as 2030-01-31T00:00:00Z",
+                             advance_to);
+    }
     struct reply reply;
     enum client_exit end = clock_call(console, set, &reply);
     /* The asked node tells the leader, and hears of it in turn. */

@@ -153,7 +153,9 @@ static const struct option bench_options[] = {
     OPTIONS_END};
 
 static const struct option clock_options[] = {
-    {"--set", NULL, false, "let the ledger's clock jump to that of a majority"}, OPTIONS_END};
+    {"--set", NULL, false, "let the ledger's clock jump to that of a majority"},
+    {"--advance-to", "TIME", false, "move the clock of a development node forward to TIME"},
+    OPTIONS_END};
 
 #define KEY_OPTIONS                                                                                \
     {"--for", "SPAN", false, "the key ends by itself, after 30m, 8h, 7d"},                         \
@@ -282,7 +284,7 @@ static const struct verb verbs[] = {
      "What a node knows of the others is some 100 ms old. Nodes with the same seq must have the\n"
      "same digest.\n",
      no_options, 0, 0, status_run},
-    {"cluster clock", "[--set]", "the ledger's clock and the nodes' own",
+    {"cluster clock", "[--set | --advance-to TIME]", "the ledger's clock and the nodes' own",
      "sure: a majority of the nodes shows it; held: none does, it is carried on; guess: none did\n"
      "since the start. A majority that is more than a week ahead is refused until you say --set:\n"
      "the ledger's time never goes back.\n",

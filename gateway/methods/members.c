@@ -162,6 +162,11 @@ enum code cluster_prepare(const struct gateway_backend *backend, struct call *ca
     if (call->rpc.method == METHOD_CLUSTER_UPGRADE) {
         return upgrade_prepare(backend, call, failure);
     }
+    if (call->rpc.clock_advances && !backend->clock_is_movable) {
+        failure_set(failure, CODE_NOT_ALLOWED, "advance_to",
+                    "this node's clock cannot be moved: advance_to needs `payledgerd dev`");
+        return CODE_NOT_ALLOWED;
+    }
     return call->rpc.members.want == MEMBERS_AS_THEY_ARE ? CODE_OK
                                                          : members_prepare(backend, call, failure);
 }

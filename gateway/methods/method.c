@@ -69,7 +69,8 @@ bool method_find(struct text name, enum method_kind *method)
 enum right method_right(const struct rpc_request *request)
 {
     assert(request->has_method);
-    return request->clock_set ? RIGHT_ADMIN : method_row(request->method).right;
+    return request->clock_set || request->clock_advances ? RIGHT_ADMIN
+                                                         : method_row(request->method).right;
 }
 
 bool method_executes(enum method_kind method)
@@ -107,6 +108,7 @@ enum prepared method_prepare(const struct value *value, struct call *call, struc
     struct rpc_request *request = &call->rpc;
     request->has_method = false;
     request->clock_set = false;
+    request->clock_advances = false;
     request->items_count = 0;
     request->refused_count = 0;
     request->brief = false;

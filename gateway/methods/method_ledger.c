@@ -118,18 +118,40 @@ const struct method method_cluster_status = {
     .results_count = ARRAY_COUNT(status_results),
 };
 
+enum { CLOCK_SET, CLOCK_ADVANCE_TO };
+
+/* 2200-01-01T00:00:00Z. It leaves room below TIME_NS_MAX for every expiry computed from it. */
+#define ADVANCE_TO_NS_MAX INT64_C(7258118400000000000)
+
 static const struct field_spec clock_specs[] = {
     {"set", TYPE_BOOLEAN, false, "true: the ledger's clock may jump to that of a majority"},
+    {"advance_to", TYPE_TIME, false,
+     "payledgerd dev only: move the ledger's clock forward to this time"},
 };
 
 static enum code clock_parse(const struct value *params, struct call *call, bool *immediate,
                              struct failure *failure)
 {
-    (void)call;
     struct fields fields =
         fields_read(params, clock_specs, ARRAY_COUNT(clock_specs), PARENT_NONE, failure);
-    fields_boolean(&fields, 0, &call->rpc.clock_set);
-    *immediate = true;
+    fields_boolean(&fields, CLOCK_SET, &call->rpc.clock_set);
+    *immediate = !fields_has(&fields, CLOCK_ADVANCE_TO);
+    if (*immediate) {
+        return fields.code;
+    }
+    if (call->rpc.clock_set) {
+        fields_fail(&fields, CLOCK_ADVANCE_TO, CODE_FIELDS_EXCLUSIVE,
+                    "set and advance_to exclude each other");
+    }
+    fields_time(&fields, CLOCK_ADVANCE_TO, &call->rpc.advance_to_ns);
+    if (fields.code == CODE_OK && call->rpc.advance_to_ns > ADVANCE_TO_NS_MAX) {
+        fields_fail(&fields, CLOCK_ADVANCE_TO, CODE_FIELD_INVALID,
+                    "must not be later than 2200-01-01T00:00:00Z");
+    }
+    /* A scan returns after a commit, and each commit counts what is still overdue. */
+    call->rpc.clock_advances = true;
+    call_set_query(call, QUERY_INFO);
+    call->kind = CALL_SCAN;
     return fields.code;
 }
 

@@ -88,6 +88,13 @@ static void call_render(struct call *call)
     struct exchange *exchange = call->exchange;
     struct session *session = exchange->session;
     if (call->kind == CALL_SCAN && call->code == CODE_OK) {
+        if (call->rpc.clock_advances) {
+            render_immediate(call, &session->worker->options->backend,
+                             exchange_reply_begin(session));
+            request_told(session, &call->rpc, call, CODE_OK);
+            exchange_reply_end(exchange);
+            return;
+        }
         worker_scan_call(call);
     }
     const bool executed = call->kind == CALL_EXECUTE;
@@ -199,6 +206,25 @@ static bool call_must_wait(const struct call *call)
            call->worker->scanned_ns >= WORKER_SCAN_TURN_US * UINT64_C(1000);
 }
 
+static bool request_submit(struct exchange *exchange, struct call *call);
+
+/* advance_to is submitted again until everything that is due has expired. False: answer it now. */
+static bool advance_repeats(struct call *call)
+{
+    struct exchange *exchange = call->exchange;
+    if (!call->rpc.clock_advances || call->code != CODE_OK || session_ending(exchange->session) ||
+        metric_get(call->worker->options->metrics, METRIC_HOLDS_OVERDUE) == 0) {
+        return false;
+    }
+    exchange->open--;
+    exchange->place = (uint32_t)(call - exchange->calls);
+    if (!request_submit(exchange, call)) {
+        call_deinit(call);
+        exchange_settle(exchange);
+    }
+    return true;
+}
+
 void exchange_pump(struct session *session)
 {
     while (!session_write_full(session) && session->state != SESSION_CLOSED &&
@@ -213,7 +239,7 @@ void exchange_pump(struct session *session)
         list_remove(&call->node);
         window_give_back(session, call);
         session->waiting_bytes -= call->answer.size;
-        if (!feed_begin(session, call)) {
+        if (!advance_repeats(call) && !feed_begin(session, call)) {
             call_answer(call);
         }
     }

@@ -319,8 +319,7 @@ static enum status log_read(struct judge *judge, cfg_t *values)
     return status;
 }
 
-/* An Origin as browsers send it: scheme://host or scheme://host:port, nothing behind. */
-static bool origin_valid(const char *origin)
+bool config_origin_valid(const char *origin)
 {
     size_t scheme = 0;
     if (strncmp(origin, "http://", 7) == 0) {
@@ -344,7 +343,7 @@ static enum status origins_read(struct judge *judge, cfg_t *values)
     }
     for (uint32_t i = 0; i < count; i++) {
         const char *origin = cfg_getnstr(values, "origins", i);
-        if (!origin_valid(origin)) {
+        if (!config_origin_valid(origin)) {
             return judge_fail(judge, line,
                               "origins: \"%.80s\" must be like \"https://shop.example\"", origin);
         }

@@ -63,6 +63,8 @@ struct config {
     uint64_t snapshot_bytes;
     uint32_t snapshot_trailing;
     uint64_t copy_hold_bytes; /* log that is kept while a peer fetches the state */
+
+    struct dev *dev; /* set by payledgerd dev (node/dev.h); no file can set it */
 };
 
 enum { CONFIG_ERROR_BYTES = 512 };
@@ -80,5 +82,8 @@ enum status MUST_CHECK config_parse(struct config *config, struct text text, con
                                     uint32_t node_id, char *error, size_t error_size);
 
 const struct config_node *config_self(const struct config *config);
+
+/* True for an Origin as browsers send it: scheme://host or scheme://host:port, and no path. */
+bool config_origin_valid(const char *origin);
 
 #endif

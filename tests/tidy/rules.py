@@ -71,6 +71,7 @@ WITHOUT_TEST = {
     "node/transfer/copy_serve.c": "tests/cluster/test_lagging.py",
     "node/apply/ledger_answer.c": "tests/unit/node/test_ledger_thread.c",
     "node/tools/join.c": "tests/cluster/test_members.py",
+    "node/dev.c": "tests/cluster/test_dev.py",
     "node/main.c": "tests/cluster/test_start_stop.py",
     "node/node.c": "tests/cluster/test_start_stop.py",
     "node/wiring.c": "tests/cluster/test_forwarding.py",
