@@ -245,6 +245,9 @@ static void digest_write(struct json_writer *writer, const void *value)
 
 /* ---- the types ------------------------------------------------------------------------------ */
 
+/* x-amount tells code generators that a string holds minor units. */
+#define MONEY "\"type\":\"string\",\"x-amount\":true,"
+
 /*
  * {name, schema, fill, write, option}. Code generators know a type that may be null as `oneOf`, and
  * stumble over a list of types.
@@ -261,19 +264,18 @@ const struct field_json field_json[TYPE_COUNT] = {
                             currency_code_fill, text_write, "CODE"},
     [TYPE_CURRENCY] = {"CurrencyCode", NULL, currency_fill, name_write, "CURRENCY"},
     [TYPE_AMOUNT] = {"Amount",
-                     "{\"type\":\"string\",\"pattern\":\"^[1-9][0-9]{0,37}$\","
+                     "{" MONEY "\"pattern\":\"^[1-9][0-9]{0,37}$\","
                      "\"description\":\"minor units, below 2^112\"}",
                      amount_fill, amount_write, "AMOUNT"},
-    [TYPE_BALANCE] = {"Balance", "{\"type\":\"string\",\"pattern\":\"^(0|-?[1-9][0-9]{0,37})$\","
+    [TYPE_BALANCE] = {"Balance", "{" MONEY "\"pattern\":\"^(0|-?[1-9][0-9]{0,37})$\","
                                  "\"description\":\"minor units\"}"},
     [TYPE_BALANCE_NULL] =
         {"Available",
          "{\"oneOf\":[{\"$ref\":\"#/components/schemas/Balance\"},{\"type\":\"null\"}],"
          "\"description\":\"minor units; null where there is no limit\"}"},
-    [TYPE_TURNOVER] = {"Turnover", "{\"type\":\"string\",\"pattern\":\"^(0|[1-9][0-9]{0,57})$\","
+    [TYPE_TURNOVER] = {"Turnover", "{" MONEY "\"pattern\":\"^(0|[1-9][0-9]{0,57})$\","
                                    "\"description\":\"minor units, below 2^192\"}"},
-    [TYPE_OVERDRAFT] = {"Overdraft",
-                        "{\"type\":\"string\",\"pattern\":\"^(0|[1-9][0-9]{0,37}|unlimited)$\"}",
+    [TYPE_OVERDRAFT] = {"Overdraft", "{" MONEY "\"pattern\":\"^(0|[1-9][0-9]{0,37}|unlimited)$\"}",
                         overdraft_fill, overdraft_write, "AMOUNT|unlimited"},
     /* Its schema, words and option are those of the field. */
     [TYPE_CHOICE] = {"Choice", NULL, choice_fill, NULL, NULL},
@@ -293,7 +295,7 @@ const struct field_json field_json[TYPE_COUNT] = {
                     "\"items\":{\"$ref\":\"#/components/schemas/AccountId\"}}",
                     users_fill, patterns_write, "USER,..."},
     [TYPE_MAX] = {"Max",
-                  "{\"type\":\"string\",\"pattern\":\"^(0|[1-9][0-9]{0,37})$\","
+                  "{" MONEY "\"pattern\":\"^(0|[1-9][0-9]{0,37})$\","
                   "\"description\":\"minor units, below 2^112\"}",
                   max_fill, amount_write, "AMOUNT"},
     [TYPE_TIME] = {"Time",
@@ -311,15 +313,14 @@ const struct field_json field_json[TYPE_COUNT] = {
                           "\"items\":{\"type\":\"string\",\"maxLength\":64},"
                           "\"description\":\"ids of accounts, or as customer:* how they begin\"}"},
     [TYPE_EVENT_TYPES] = {"EventTypes", "{\"type\":\"array\",\"minItems\":1,\"maxItems\":32,"
-                                        "\"items\":{\"type\":\"string\"}}"},
+                                        "\"items\":{\"$ref\":\"#/components/schemas/EventType\"}}"},
     [TYPE_REFERENCE] = {"Reference", "{\"type\":\"string\",\"minLength\":1,\"maxLength\":128}",
                         reference_fill, text_write, "TEXT"},
     [TYPE_METADATA] = {"Metadata", "{\"type\":\"object\",\"description\":\"at most 4096 bytes\"}",
                        metadata_fill, metadata_write, "JSON"},
     [TYPE_LEGS] = {"Legs", NULL},
-    [TYPE_AMOUNTS] = {"Amounts",
-                      "{\"type\":\"array\",\"minItems\":1,\"maxItems\":64,"
-                      "\"items\":{\"type\":\"string\",\"pattern\":\"^(0|[1-9][0-9]{0,37})$\"}}"},
+    [TYPE_AMOUNTS] = {"Amounts", "{\"type\":\"array\",\"minItems\":1,\"maxItems\":64,"
+                                 "\"items\":{\"$ref\":\"#/components/schemas/Max\"}}"},
     [TYPE_ITEMS] = {"Items", NULL},
     [TYPE_SCALE] = {"Scale", "{\"type\":\"integer\",\"minimum\":0,\"maximum\":18}", scale_fill,
                     scale_write, "N"},

@@ -222,14 +222,17 @@ static const struct field_spec get_results[] = {
     {"original_reference", TYPE_REFERENCE, false,
      "that of the original; of a capture's, the hold's"},
     {"status", TYPE_STRING, true,
-     "posted, refused or pending; of a hold: held, captured, released, expired"},
+     "posted, refused or pending; of a hold: held, captured, released, expired",
+     .schema = "PaymentStatus"},
     FIELDS_POSITION,
     {"legs", TYPE_ARRAY, true,
      "per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, "
-     "debit_entry, credit_entry; where there is any: refunded, or captured of a hold"},
+     "debit_entry, credit_entry; where there is any: refunded, or captured of a hold",
+     .schema = "LegResult"},
     {"by", TYPE_USER, false, "who sent it; told to him and to who sees all"},
-    {"balances", TYPE_ARRAY, false, "posted: per account: account, posted"},
-    {"error", TYPE_OBJECT, false, "refused: the recorded error"},
+    {"balances", TYPE_ARRAY, false, "posted: per account: account, posted",
+     .schema = "AccountBalance"},
+    {"error", TYPE_OBJECT, false, "refused: the recorded error", .schema = "RpcError"},
     {"valid_until", TYPE_TIME, false, "as given"},
     {"effective_at", TYPE_TIME, false, "as given"},
     {"reference", TYPE_REFERENCE, false, "as given"},
@@ -386,7 +389,7 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
 }
 
 static const struct field_spec list_results[] = {
-    {"payments", TYPE_ARRAY, true, "payments as payment.get shows them"},
+    {"payments", TYPE_ARRAY, true, "payments as payment.get shows them", .schema = "Payment"},
     {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
     FIELDS_POSITION,
 };
