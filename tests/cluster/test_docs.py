@@ -100,9 +100,13 @@ async def the_next_steps_of_the_demo_work(run):
 async def every_method_and_no_other_is_described(run):
     text = "".join(map(page_text, method_pages()))
     client = await run.client(await run.common(nodes=1), 1)
-    known = {method["name"] for method in (await client.call("rpc.discover"))["methods"]}
-    described = set(re.findall(r"^## `(\w+\.\w+)`", text, re.MULTILINE))
-    assert described == known, f"only in one of both: {sorted(described ^ known)}"
+    methods = (await client.call("rpc.discover"))["methods"]
+    known = {method["name"] for method in methods}
+    sections = dict(re.findall(r"^## `(\w+\.\w+)`\n((?:(?!##? ).*\n)*)", text, re.MULTILINE))
+    assert sections.keys() == known, f"only in one of both: {sorted(sections.keys() ^ known)}"
+    missing = [(method["name"], one["name"]) for method in methods for one in method["params"]
+               if f"`{one['name']}`" not in sections[method["name"]] + "`min_seq` `stale`"]
+    assert not missing, f"parameters that the reference does not describe: {missing}"
     shown = {json.loads(body)["method"] for kind, body in BLOCK.findall(text)
              if kind == "json request" and body.startswith("{")}
     assert known <= shown, f"without an example: {sorted(known - shown)}"
