@@ -17,6 +17,11 @@ __extension__ typedef __int128 i128;
 
 #define AMOUNT_LIMIT  ((u128)1 << 112)
 #define BALANCE_LIMIT ((u128)1 << 126)
+/*
+ * Payments and overdraft limits imported from store format 3 may be larger than a new amount. The
+ * encodings take them, and the rules reject them in every new command.
+ */
+#define STORED_AMOUNT_LIMIT BALANCE_LIMIT
 
 /* The longest decimal form of an i128 with sign and terminator: 1 + 39 + 1. */
 enum { U128_TEXT_BYTES = 41 };

@@ -187,6 +187,12 @@ uint64_t ledger_told_bytes(const struct ledger *ledger);
 enum status MUST_CHECK ledger_scan(struct ledger *ledger, const struct query *query,
                                    struct buffer *answer);
 
+/*
+ * Does the id of this payment.create or account.open belong to a stored command with an amount of
+ * AMOUNT_LIMIT or more? Only the kind and the id of `command` are read. Any thread.
+ */
+bool ledger_has_oversized(struct ledger *ledger, const struct command *command);
+
 /* This node's digest after the entry that ends at seq, applied but perhaps not committed. Ledger
  * thread. STATUS_NOT_FOUND where it is not kept (any more, or yet). */
 enum status MUST_CHECK ledger_digest_at(struct ledger *ledger, uint64_t seq, struct digest *digest);

@@ -98,7 +98,7 @@ void error_write(struct json_writer *writer, const struct error_shown *error)
     if (info->recorded == UNSURE) {
         json_null(writer);
     } else {
-        json_boolean(writer, info->recorded == YES && !error->unrecorded);
+        json_boolean(writer, (info->recorded == YES && !error->unrecorded) || error->keeps_id);
     }
     if (error->account.size > 0) {
         json_field_text(writer, "account", error->account);
@@ -225,6 +225,7 @@ void outcome_error_write(struct json_writer *writer, const struct outcome *outco
         .message = {.data = (const char *)message.data, .size = message.size},
         .param = {.data = (const char *)param.data, .size = param.size},
         .unrecorded = outcome->seq == 0,
+        .keeps_id = outcome->keeps_id,
     };
     if (!terse) {
         about_fill(outcome, &error);

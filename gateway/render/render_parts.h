@@ -26,6 +26,7 @@ struct error_shown {
     struct text account;  /* that it is about; empty: left out */
     struct text currency; /* insufficient_funds: how much of what; empty: left out */
     i128 available;
+    bool keeps_id;         /* it is recorded, whatever its code says */
     bool available_unseen; /* it is left out: the balance is another's */
     u128 needed;
     uint64_t changed_seq;             /* changed_meanwhile; 0: left out */

@@ -18,7 +18,8 @@ enum {
     OUTCOME_HAS_AMOUNTS = 8,
     OUTCOME_HAS_PAYMENT = 16,
     OUTCOME_HAS_STATUS = 32,
-    OUTCOME_FLAGS_ALL = 63
+    OUTCOME_KEEPS_ID = 64,
+    OUTCOME_FLAGS_ALL = 127
 };
 
 enum { ROW_HAS_REST = 1, ROW_UNLIMITED = 2, ROW_FLAGS_ALL = 3 };
@@ -91,6 +92,7 @@ static void currency_write(struct buffer *out, struct text code)
 static uint8_t flags_of(const struct outcome *outcome)
 {
     return (uint8_t)((outcome->replayed ? OUTCOME_REPLAYED : 0) |
+                     (outcome->keeps_id ? OUTCOME_KEEPS_ID : 0) |
                      (outcome->short_form ? OUTCOME_SHORT_FORM : 0) |
                      (has_detail(outcome) ? OUTCOME_HAS_DETAIL : 0) |
                      (outcome->needed != 0 ? OUTCOME_HAS_AMOUNTS : 0) |
@@ -249,6 +251,7 @@ enum status outcome_read(struct reader *reader, struct outcome *outcome)
     outcome->code = (enum code)code;
     outcome->kind = (enum command_kind)kind;
     outcome->replayed = (flags & OUTCOME_REPLAYED) != 0;
+    outcome->keeps_id = (flags & OUTCOME_KEEPS_ID) != 0;
     outcome->short_form = (flags & OUTCOME_SHORT_FORM) != 0;
     if (!read_number(reader, SEQ_MAX, &outcome->seq)) {
         return STATUS_INVALID;

@@ -36,6 +36,7 @@ struct outcome {
     enum code code; /* CODE_OK: posted, created, opened */
     enum command_kind kind;
     bool replayed;
+    bool keeps_id;   /* as in struct decision */
     bool short_form; /* of the request that is answered: how its paths are written */
     uint64_t seq;    /* 0 where the answer belongs to no seq (mismatch, refused operator command) */
     uint64_t term;

@@ -88,6 +88,12 @@ enum status ledger_replay_begin(struct ledger *ledger)
     return ledger_begin(ledger);
 }
 
+struct view *ledger_replay_view(struct ledger *ledger)
+{
+    assert(ledger->txn != NULL);
+    return &ledger->store_view.view;
+}
+
 enum status ledger_replay_end(struct ledger *ledger, uint64_t index)
 {
     enum status status = entry_end_replay(ledger);

@@ -24,6 +24,9 @@ enum status MUST_CHECK ledger_replay_end(struct ledger *ledger, uint64_t index);
  */
 void ledger_replay_level(struct ledger *ledger, uint32_t level);
 
+/* The state after the records so far, to be read only. Valid until ledger_replay_end. */
+struct view *ledger_replay_view(struct ledger *ledger);
+
 /*
  * All records that `source` has written, into a new and empty ledger. That then stands at the same
  * index and time, in the term of its last record. The caller compares the digests.

@@ -16,6 +16,7 @@ static void outcome_begin(struct outcome *outcome, const struct item *item)
     outcome->code = CODE_OK;
     outcome->kind = item->kind;
     outcome->replayed = false;
+    outcome->keeps_id = false;
     outcome->short_form = item->short_form;
     outcome->seq = 0;
     outcome->term = 0;
@@ -276,7 +277,7 @@ static enum status outcome_find(struct ledger *ledger, const struct item *item, 
         sight_veil_payment(viewer, sight, &shown);
         *outcome = shown.outcome;
         outcome->short_form = item->short_form;
-        outcome->replayed = code_recorded(outcome->code);
+        outcome->replayed = code_recorded(outcome->code) || outcome->keeps_id;
     }
     return status;
 }

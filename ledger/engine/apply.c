@@ -48,8 +48,7 @@ void records_begin(struct ledger *ledger)
 /* A payment counts where its id is burnt: so payment_ids has as many rows. */
 static bool counts_as_payment(const struct decision *decision)
 {
-    return decision->kind == COMMAND_PAYMENT && code_recorded(decision->code) &&
-           !decision->shares_id;
+    return decision->kind == COMMAND_PAYMENT && decision_recorded(decision) && !decision->shares_id;
 }
 
 void records_add(struct ledger *ledger, const struct decision *decision)

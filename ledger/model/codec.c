@@ -65,7 +65,7 @@ int64_t read_time(struct reader *reader)
 bool read_limit(struct reader *reader, u128 *value)
 {
     *value = read_varint128(reader);
-    return !reader->failed && *value < AMOUNT_LIMIT;
+    return !reader->failed && *value < STORED_AMOUNT_LIMIT;
 }
 
 bool read_amount(struct reader *reader, u128 *value)

@@ -23,7 +23,7 @@ bool read_uuid(struct reader *reader, struct uuid *uuid);
 void write_time(struct buffer *out, int64_t time_ns);
 int64_t read_time(struct reader *reader);
 
-/* 0 <= value < 2^112 and 0 < value < 2^112. */
+/* 0 <= value < STORED_AMOUNT_LIMIT, and the same without 0. */
 bool read_limit(struct reader *reader, u128 *value);
 bool read_amount(struct reader *reader, u128 *value);
 

@@ -139,7 +139,7 @@ void terms_write(struct buffer *out, bool debit_normal, enum overdraft_kind kind
     write_u8(out, (uint8_t)((debit_normal ? ACCOUNT_DEBIT_NORMAL : 0) |
                             (unlimited ? ACCOUNT_UNLIMITED : 0)));
     if (!unlimited) {
-        assert(limit < AMOUNT_LIMIT);
+        assert(limit < STORED_AMOUNT_LIMIT);
         write_varint128(out, limit);
     }
 }
@@ -220,7 +220,7 @@ void payment_write(struct buffer *out, const struct payment *payment)
         write_varint(out, payment->hold_seconds);
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
-        assert(payment->legs[i].amount > 0 && payment->legs[i].amount < AMOUNT_LIMIT);
+        assert(payment->legs[i].amount > 0 && payment->legs[i].amount < STORED_AMOUNT_LIMIT);
         leg_write(out, &payment->legs[i]);
     }
 }

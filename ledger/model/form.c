@@ -88,7 +88,7 @@ static bool currency_read(struct reader *reader, void *value)
 static void amount_write(struct buffer *out, const void *value)
 {
     const u128 *amount = value;
-    assert(*amount > 0 && *amount < AMOUNT_LIMIT);
+    assert(*amount > 0 && *amount < STORED_AMOUNT_LIMIT);
     write_varint128(out, *amount);
 }
 
@@ -101,7 +101,7 @@ static bool amount_read(struct reader *reader, void *value)
 static void overdraft_write(struct buffer *out, const void *value)
 {
     const struct overdraft *overdraft = value;
-    assert(overdraft->limit < AMOUNT_LIMIT);
+    assert(overdraft->limit < STORED_AMOUNT_LIMIT);
     write_varint128(out, overdraft->kind == OVERDRAFT_UNLIMITED ? 0 : overdraft->limit + 1);
 }
 
@@ -111,7 +111,7 @@ static bool overdraft_read(struct reader *reader, void *value)
     struct overdraft *overdraft = value;
     *overdraft = (struct overdraft){.kind = coded == 0 ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT,
                                     .limit = coded == 0 ? 0 : coded - 1};
-    return overdraft->limit < AMOUNT_LIMIT;
+    return overdraft->limit < STORED_AMOUNT_LIMIT;
 }
 
 static void time_write(struct buffer *out, const void *value)
@@ -218,7 +218,8 @@ static void max_write(struct buffer *out, const void *value)
 
 static bool max_read(struct reader *reader, void *value)
 {
-    return read_limit(reader, value);
+    u128 *max = value;
+    return read_limit(reader, max) && *max < AMOUNT_LIMIT;
 }
 
 static void digest_write(struct buffer *out, const void *value)

@@ -26,7 +26,8 @@ enum {
     RECORD_OF_POSTED = 48,
     RECORD_HAS_MORE = 128 /* a third byte follows, with further flags */
 };
-enum { MORE_HAS_WAIT = 1 };
+/* The third byte has exactly one of them. MORE_KEEPS_ID has no part. */
+enum { MORE_HAS_WAIT = 1, MORE_KEEPS_ID = 2 };
 
 /* The longest entry form: head, reference, metadata, 64 legs with texts. */
 enum {
@@ -111,9 +112,10 @@ static bool counted_fits(const struct covers *counted, const struct command *com
 
 static uint8_t flags_of(const struct decision *decision)
 {
+    const bool has_more = payment_waited(decision->wait.status) || decision->keeps_id;
     const unsigned of_all = (decision->together ? RECORD_TOGETHER : 0) |
                             (sides_hold(decision) ? RECORD_HAS_HELD : 0) |
-                            (payment_waited(decision->wait.status) ? RECORD_HAS_MORE : 0);
+                            (has_more ? RECORD_HAS_MORE : 0);
     if (decision->code == CODE_OK) {
         assert(decision->field == FIELD_NONE && decision->needed == 0);
         return (uint8_t)(of_all | (decision->follower_before != 0 ? RECORD_HAS_FOLLOWER : 0) |
@@ -135,7 +137,7 @@ void record_write(struct buffer *out, struct text form, const struct decision *d
     write_u8(out, (uint8_t)decision->code);
     write_u8(out, flags);
     if ((flags & RECORD_HAS_MORE) != 0) {
-        write_u8(out, MORE_HAS_WAIT);
+        write_u8(out, decision->keeps_id ? MORE_KEEPS_ID : MORE_HAS_WAIT);
     }
     write_varint(out, decision->term);
     write_time(out, decision->time_ns);
@@ -159,7 +161,7 @@ void record_write(struct buffer *out, struct text form, const struct decision *d
     if ((flags & RECORD_HAS_FOLLOWER) != 0) {
         distance_write(out, decision->seq, decision->follower_before);
     }
-    if ((flags & RECORD_HAS_MORE) != 0) {
+    if (payment_waited(decision->wait.status)) {
         wait_part_write(out, &decision->wait);
     }
     write_text(out, form);
@@ -221,9 +223,12 @@ bool record_head_read(struct reader *reader, uint64_t seq, struct decision *deci
 {
     const uint8_t code = read_u8(reader);
     const uint8_t flags = read_u8(reader);
-    const bool waited = (flags & RECORD_HAS_MORE) != 0;
+    const bool has_more = (flags & RECORD_HAS_MORE) != 0;
+    const uint8_t more = has_more ? read_u8(reader) : 0;
+    const bool waited = more == MORE_HAS_WAIT;
+    decision->keeps_id = more == MORE_KEEPS_ID && code == CODE_BATCH_ABORTED;
     if (reader->failed || !code_stored((enum code)code) ||
-        (waited && read_u8(reader) != MORE_HAS_WAIT) ||
+        has_more != (waited || decision->keeps_id) ||
         (flags & (code == CODE_OK ? RECORD_OF_REFUSAL : RECORD_OF_POSTED)) != 0) {
         return false;
     }
@@ -243,7 +248,7 @@ bool record_head_read(struct reader *reader, uint64_t seq, struct decision *deci
         reader->failed || form->size == 0 ? 0 : command_kind_of((uint8_t)form->data[0]);
     decision->kind = (enum command_kind)kind;
     return command_row(kind) != NULL &&
-           (kind == COMMAND_PAYMENT || (!decision->together && !waited));
+           (kind == COMMAND_PAYMENT || (!decision->together && !has_more));
 }
 
 static bool side_read(struct reader *reader, uint64_t seq, uint64_t account, bool holds,

@@ -208,7 +208,7 @@ size_t account_row_write(uint8_t row[ACCOUNT_ROW_BYTES_MAX], const struct accoun
 {
     assert(account->id_size >= 1 && account->id_size <= ACCOUNT_ID_BYTES_MAX);
     assert(account->currency >= 1 && account->currency <= CURRENCIES_MAX);
-    assert(account->overdraft_limit < AMOUNT_LIMIT);
+    assert(account->overdraft_limit < STORED_AMOUNT_LIMIT);
     assert(account->state <= ACCOUNT_STATE_MAX);
     const unsigned flags = flags_of(account);
     put_u16(row + ACCOUNT_FLAGS, (uint16_t)flags);
@@ -293,7 +293,7 @@ enum status account_row_read(struct text row, uint64_t number, struct account *a
     struct account read;
     account_row_decode(row, number, &read);
     if (!balance_valid(account_posted(&read)) || read.debits_held >= BALANCE_LIMIT ||
-        read.credits_held >= BALANCE_LIMIT || read.overdraft_limit >= AMOUNT_LIMIT ||
+        read.credits_held >= BALANCE_LIMIT || read.overdraft_limit >= STORED_AMOUNT_LIMIT ||
         read.currency < 1 || read.currency > CURRENCIES_MAX || flags_of(&read) != flags) {
         return STATUS_CORRUPT;
     }
@@ -410,7 +410,8 @@ enum status followed_row_read(struct text row, struct followed *followed)
     for (size_t i = 0; i < count; i++) {
         followed->taken[i] = get_u128(at + 8 + 16 * i);
         followed->pending[i] = pending ? get_u128(at + 8 + 16 * (count + i)) : 0;
-        if (followed->taken[i] >= AMOUNT_LIMIT || followed->pending[i] > followed->taken[i]) {
+        if (followed->taken[i] >= STORED_AMOUNT_LIMIT ||
+            followed->pending[i] > followed->taken[i]) {
             return STATUS_CORRUPT;
         }
     }

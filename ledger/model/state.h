@@ -79,6 +79,7 @@ struct decision {
     /* Of a payment that follows one: who did so before; 0: nobody. */
     uint64_t follower_before;
     bool shares_id; /* payment_shares_id */
+    bool keeps_id;  /* batch_aborted, yet its id is consumed: only in imports of store format 3 */
     struct wait wait;
     uint32_t sides_count;                  /* 2 * legs or 0: payment_makes_entries */
     struct entry_side sides[2 * LEGS_MAX]; /* leg 0 debit, leg 0 credit, leg 1 debit ... */
@@ -89,6 +90,12 @@ struct decision {
 static inline bool decision_has_effect(const struct decision *decision)
 {
     return decision->code == CODE_OK || payment_waited(decision->wait.status);
+}
+
+/* Is the id of this payment consumed, so that a retry gets the same outcome? */
+static inline bool decision_recorded(const struct decision *decision)
+{
+    return code_recorded(decision->code) || decision->keeps_id;
 }
 
 /* Each gives false where there is none, or after an operating error of the view. */

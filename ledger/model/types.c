@@ -178,8 +178,8 @@ u128 account_held(const struct account *account)
 
 i128 account_available(const struct account *account)
 {
-    assert(account->overdraft_limit < AMOUNT_LIMIT);
-    /* Above -2^127 and below 2^127: two numbers of less than 2^126, and one of less than 2^112. */
+    assert(account->overdraft_limit < STORED_AMOUNT_LIMIT);
+    /* Above -2^127 and below 2^127: each number is below 2^126, and at most two add up. */
     const i128 available =
         account_posted(account) - (i128)account_held(account) + (i128)account->overdraft_limit;
     if (MUTANT("incoming-holds-help")) {

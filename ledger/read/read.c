@@ -161,6 +161,7 @@ static void outcome_fill(const struct record *record, const struct payment_shown
     outcome->code = decision->code;
     outcome->kind = decision->kind;
     outcome->replayed = false;
+    outcome->keeps_id = decision->keeps_id;
     outcome->short_form = short_form;
     outcome->seq = decision->seq;
     outcome->term = decision->term;
@@ -398,6 +399,6 @@ enum status read_outcome(struct store_txn *txn, uint64_t seq, bool short_form,
     }
     *outcome = view.outcome;
     outcome->short_form = short_form;
-    outcome->replayed = code_recorded(outcome->code);
+    outcome->replayed = code_recorded(outcome->code) || outcome->keeps_id;
     return STATUS_OK;
 }

@@ -40,6 +40,10 @@ enum code account_update_decide(struct view *view, const struct command *command
         decision->field = FIELD_ID;
         return CODE_NOT_FOUND;
     }
+    if (update->has_overdraft && update->overdraft.limit >= AMOUNT_LIMIT) {
+        decision->field = FIELD_OVERDRAFT;
+        return CODE_AMOUNT_OUT_OF_RANGE;
+    }
     if (update->has_if_seq && account_changed_seq(&account) > update->if_seq) {
         decision->field = FIELD_IF_SEQ;
         return CODE_CHANGED_MEANWHILE;

@@ -30,6 +30,7 @@ static void decision_begin(struct decision *decision, const struct execution *ex
     decision->rule = 0;
     decision->counted.count = 0;
     decision->shares_id = command->kind == COMMAND_PAYMENT && payment_shares_id(&command->payment);
+    decision->keeps_id = false;
     decision->wait.status = PAYMENT_PLAIN;
     decision->sides_count = 0;
 }
@@ -103,6 +104,10 @@ enum code account_open_decide(struct view *view, const struct command *command,
         decision->field = FIELD_ID;
         return CODE_ALREADY_EXISTS;
     }
+    if (open->overdraft.limit >= AMOUNT_LIMIT) {
+        decision->field = FIELD_OVERDRAFT;
+        return CODE_AMOUNT_OUT_OF_RANGE;
+    }
     if (open->currency.number > CURRENCIES_MAX ||
         !state_currency(view, (uint32_t)open->currency.number, &currency)) {
         decision->field = FIELD_CURRENCY;
@@ -132,7 +137,7 @@ void account_open_effect(struct view *view, const struct command *command,
                               .term = decision->term,
                               .time_ns = decision->time_ns};
     assert(open->id.size > 0 && open->id.size < sizeof(account.id));
-    assert(open->overdraft.limit < AMOUNT_LIMIT);
+    assert(open->overdraft.limit < STORED_AMOUNT_LIMIT);
     memcpy(account.id, open->id.data, open->id.size);
     state_account_put(view, &account);
     currency.accounts_count++;
@@ -179,7 +184,7 @@ void ledger_record(struct view *view, const struct command *command, struct text
     }
     state_record_put(view, form, decision);
     if (command->kind == COMMAND_PAYMENT && !decision->shares_id &&
-        (code_recorded(decision->code) || MUTANT("innocents-recorded"))) {
+        (decision_recorded(decision) || MUTANT("innocents-recorded"))) {
         state_payment_id_put(view, &command->payment.id, decision->seq);
     }
 }

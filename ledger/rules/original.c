@@ -210,7 +210,7 @@ void original_follow(struct view *view, const struct payment *payment, struct de
         /* Before an atomic batch is judged its refunds may add up to more than there is. */
         const u128 amount = payment_releases(payment) ? 0 : payment->legs[i].amount;
         const u128 taken = followed->taken[i] + amount;
-        followed->taken[i] = taken < AMOUNT_LIMIT ? taken : AMOUNT_LIMIT - 1;
+        followed->taken[i] = taken < STORED_AMOUNT_LIMIT ? taken : STORED_AMOUNT_LIMIT - 1;
         followed->pending[i] += decision->wait.status == PAYMENT_PENDING ? amount : 0;
     }
     if (payment->kind != KIND_REFUND) {

@@ -99,6 +99,18 @@ static bool is_plainly_his(struct view *view, const struct payment *payment, str
     return true;
 }
 
+/* The gateway checks what a client writes, but not the amounts that a refund takes over. */
+static bool amounts_in_range(const struct payment *payment, struct decision *decision)
+{
+    for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
+        if (payment->legs[leg].amount >= AMOUNT_LIMIT) {
+            refuse(decision, CODE_AMOUNT_OUT_OF_RANGE, FIELD_AMOUNT, leg);
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool currencies_match(const struct payment *payment, struct plan *plan,
                              struct decision *decision)
 {
@@ -212,7 +224,7 @@ static void add_up(const struct payment *payment, struct plan *plan, struct deci
         struct account *debit = debit_of(plan, leg);
         struct account *credit = credit_of(plan, leg);
         struct currency *totals = &plan->currencies[plan->leg_currency[leg]];
-        assert(amount < AMOUNT_LIMIT); /* a refund may have a leg of 0 */
+        assert(amount < STORED_AMOUNT_LIMIT); /* a refund may have a leg of 0 */
         debit->debits_posted = u192_plus(debit->debits_posted, amount);
         credit->credits_posted = u192_plus(credit->credits_posted, amount);
         totals->debits_posted = u192_plus(totals->debits_posted, amount);
@@ -382,6 +394,9 @@ enum code payment_create_decide(struct view *view, const struct command *command
 {
     const struct payment *payment = &command->payment;
     assert(decision->seq > 0 && decision->sides_count == 0 && !plan->posted);
+    if (!amounts_in_range(payment, decision)) {
+        return decision->code;
+    }
     if (payment->step != STEP_NONE) {
         return decide_step(view, command, plan, decision);
     }

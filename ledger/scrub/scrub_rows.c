@@ -244,7 +244,7 @@ enum status payment_create_scrub(struct scrub *scrub, const struct store_row *ro
     const struct payment *payment = &scrub->command.payment;
     const bool posted = scrub->record.decision.code == CODE_OK;
     uint64_t found = 0;
-    if (!code_recorded(scrub->record.decision.code)) {
+    if (!decision_recorded(&scrub->record.decision)) {
         return STATUS_OK; /* aborted with its batch: its id may be another payment's */
     }
     enum status status =
@@ -360,7 +360,7 @@ enum status scrub_payment_at(struct scrub *scrub, const struct store_row *row, u
     }
     if (record_read_full(bytes, seq, &scrub->record, &scrub->command) != STATUS_OK ||
         scrub->record.decision.kind != COMMAND_PAYMENT ||
-        !code_recorded(scrub->record.decision.code)) {
+        !decision_recorded(&scrub->record.decision)) {
         return scrub_wrong(scrub, row, "it leads to no payment");
     }
     return STATUS_OK;

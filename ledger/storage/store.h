@@ -32,6 +32,7 @@ struct store_options {
     uint64_t map_bytes; /* size of the map: address space, not disk */
     bool read_only;     /* no write transaction (checks of a copy) */
     bool records_only;  /* with read_only: position and records, which all formats have alike */
+    bool unlocked;      /* with read_only: leaves lock.mdb alone; the caller keeps writers out */
 };
 
 /* STATUS_IO, STATUS_CORRUPT (damaged, or not ours at all), STATUS_FOREIGN (an older format),

@@ -100,8 +100,8 @@ static void limits_may_be_zero_and_amounts_not(void **state)
     } cases[] = {
         {0, true, false},
         {1, true, true},
-        {AMOUNT_LIMIT - 1, true, true},
-        {AMOUNT_LIMIT, false, false},
+        {STORED_AMOUNT_LIMIT - 1, true, true},
+        {STORED_AMOUNT_LIMIT, false, false},
         {~(u128)0, false, false},
     };
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {

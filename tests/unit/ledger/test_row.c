@@ -136,18 +136,18 @@ static void damaged_accounts_are_refused(void **state)
         size_t at;
         uint8_t value;
     } cases[] = {
-        {0, 0xcc},  /* more levels than there are */
-        {0, 0xac},  /* a newest change that is not there */
-        {0, 0x9c},  /* wide numbers: too short for them */
-        {0, 0x88},  /* no limit: it would belong to the id */
-        {1, 0x0c},  /* posted counters of 32 bytes */
-        {1, 0x14},  /* held ones of 16 */
-        {1, 0x24},  /* flags that there are not */
-        {2, 0},     /* no currency */
-        {63, 0x40}, /* a balance below -2^126 */
-        {79, 0x80}, /* and one above 2^126 */
-        {110, 1},   /* an overdraft of 2^112 */
-        {112, ' '}, /* an id that is none */
+        {0, 0xcc},   /* more levels than there are */
+        {0, 0xac},   /* a newest change that is not there */
+        {0, 0x9c},   /* wide numbers: too short for them */
+        {0, 0x88},   /* no limit: it would belong to the id */
+        {1, 0x0c},   /* posted counters of 32 bytes */
+        {1, 0x14},   /* held ones of 16 */
+        {1, 0x24},   /* flags that there are not */
+        {2, 0},      /* no currency */
+        {63, 0x40},  /* a balance below -2^126 */
+        {79, 0x80},  /* and one above 2^126 */
+        {111, 0x40}, /* an overdraft of 2^126 */
+        {112, ' '},  /* an id that is none */
     };
     const struct account alice = store_rig_account(1, "alice");
     uint8_t row[ACCOUNT_ROW_BYTES_MAX + 1] = {0};
