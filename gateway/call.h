@@ -122,10 +122,11 @@ struct call {
     struct list node;              /* for whoever holds it */
     struct gateway_worker *worker; /* who gets the answer */
     enum call_kind kind;
-    uint64_t deadline_ns; /* monotonic */
-    struct sender sender; /* of its commands: who has logged in */
-    int64_t until_ns;     /* the end of his key; INT64_MAX: none */
-    uint64_t principal;   /* in whose share it counts: his maker where he is lent, else he */
+    uint64_t deadline_ns;  /* monotonic */
+    struct sender sender;  /* of its commands: who has logged in */
+    int64_t until_ns;      /* the end of his key; INT64_MAX: none */
+    uint64_t principal;    /* in whose share it counts: his maker where he is lent, else he */
+    struct ledger *ledger; /* for the parser: see ledger_has_oversized; may be NULL */
     /* the question */
     struct buffer request;       /* CALL_EXECUTE: request form; it comes back with outcomes */
     struct query query;          /* CALL_READ, CALL_SCAN */

@@ -53,7 +53,7 @@ static void overdraft_fill(struct fields *fields, uint32_t index, void *value)
         overdraft->kind = OVERDRAFT_UNLIMITED;
         return;
     }
-    const enum code code = amount_read(given, &overdraft->limit);
+    const enum code code = fields_amount_read(fields, index, &overdraft->limit);
     if (code != CODE_OK && code != CODE_AMOUNT_ZERO) {
         fields_amount_fail(fields, index, code,
                            code == CODE_AMOUNT_INVALID

@@ -154,6 +154,17 @@ enum code amount_text_read(struct text text, u128 *amount)
     return CODE_OK;
 }
 
+enum code fields_amount_read(const struct fields *fields, uint32_t index, u128 *amount)
+{
+    const enum code code = amount_read(fields->values[index], amount);
+    if (code != CODE_AMOUNT_OUT_OF_RANGE || !fields->oversized) {
+        return code;
+    }
+    const struct text text = value_text(fields->values[index]);
+    return u128_parse(text.data, text.size, amount) && *amount < STORED_AMOUNT_LIMIT ? CODE_OK
+                                                                                     : code;
+}
+
 /* Digits, and at most one point among them: 1999, "19.99". */
 static bool is_decimal(struct text text, bool *has_point)
 {
@@ -193,7 +204,7 @@ void fields_amount(struct fields *fields, uint32_t index, u128 *amount)
     if (value == NULL) {
         return;
     }
-    enum code code = amount_read(value, amount);
+    enum code code = fields_amount_read(fields, index, amount);
     if (code != CODE_OK) {
         fields_amount_fail(fields, index, code, NULL);
     }

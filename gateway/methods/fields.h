@@ -29,6 +29,7 @@ struct fields {
     uint32_t count;
     struct parent parent;
     struct failure *failure;
+    bool oversized; /* amounts may reach STORED_AMOUNT_LIMIT: this repeats a stored command */
     /* For metadata that only blanks and escapes make too long; NULL where no field has any. */
     char *metadata_room;                    /* METADATA_BYTES_MAX */
     const struct value *values[FIELDS_MAX]; /* by index in specs; NULL: absent */
@@ -83,6 +84,8 @@ void fields_amount_fail(struct fields *fields, uint32_t index, enum code code,
 
 /* An amount as a JSON value; CODE_OK or the amount's own code. Also for overdraft limits. */
 enum code amount_read(const struct value *value, u128 *amount);
+/* The same for a field that is present; it follows fields->oversized. */
+enum code fields_amount_read(const struct fields *fields, uint32_t index, u128 *amount);
 /* The same for a string's text. */
 enum code amount_text_read(struct text text, u128 *amount);
 

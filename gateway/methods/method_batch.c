@@ -70,7 +70,7 @@ static enum code items_parse(const struct value *items, bool atomic, struct call
     command.sender = call->sender;
     int32_t index = 0;
     for (const struct value *v = value_first(items); v != NULL; v = value_next(v)) {
-        enum code code = payment_parse(v, index, metadata, &command.payment, failure);
+        enum code code = command_fields_parse(call, v, index, metadata, &command, failure);
         if (code != CODE_OK && request->refused_count == 0) {
             about_malformed(&request->about, v, failure);
             request->about.refusal = atomic ? CODE_OK : code; /* else it is the call's own */

@@ -116,18 +116,33 @@ static const struct {
 
 /* ---- params --------------------------------------------------------------------------------- */
 
-static enum code fields_parse(const struct value *params, struct command *command,
-                              struct failure *failure, char metadata[METADATA_BYTES_MAX])
+static enum code fields_parse(const struct value *params, int32_t item, bool oversized,
+                              struct command *command, struct failure *failure,
+                              char metadata[METADATA_BYTES_MAX])
 {
     const struct command_row *row = command_row(command->kind);
     if (command->kind == COMMAND_PAYMENT) {
-        return payment_parse(params, -1, metadata, &command->payment, failure);
+        return payment_parse(params, item, oversized, metadata, &command->payment, failure);
     }
     struct fields fields =
         fields_read(params, row->fields, row->fields_count, PARENT_NONE, failure);
     fields.metadata_room = metadata;
+    fields.oversized = oversized;
     fields_fill(&fields, command_body(command));
     return fields.code;
+}
+
+enum code command_fields_parse(const struct call *call, const struct value *object, int32_t item,
+                               char metadata[METADATA_BYTES_MAX], struct command *command,
+                               struct failure *failure)
+{
+    const enum code code = fields_parse(object, item, false, command, failure, metadata);
+    /* The id is the first field: it was read before any amount. */
+    if (code != CODE_AMOUNT_OUT_OF_RANGE || call->ledger == NULL ||
+        !ledger_has_oversized(call->ledger, command)) {
+        return code;
+    }
+    return fields_parse(object, item, true, command, failure, metadata);
 }
 
 static enum code command_parse(const struct value *params, struct call *call, bool *immediate,
@@ -139,7 +154,7 @@ static enum code command_parse(const struct value *params, struct call *call, bo
     char metadata[METADATA_BYTES_MAX];
     command.kind = (enum command_kind)call->rpc.method;
     command.sender = call->sender;
-    const enum code code = fields_parse(params, &command, failure, metadata);
+    const enum code code = command_fields_parse(call, params, -1, metadata, &command, failure);
     if (code != CODE_OK) {
         if (command.kind == COMMAND_PAYMENT) {
             about_malformed(&call->rpc.about, params, failure);

@@ -109,10 +109,11 @@ static void form_check(struct fields *fields)
     }
 }
 
-static enum code leg_parse(const struct value *object, struct parent parent, struct leg *leg,
-                           struct failure *failure)
+static enum code leg_parse(const struct fields *outer, const struct value *object,
+                           struct parent parent, struct leg *leg)
 {
-    struct fields fields = fields_read(object, leg_fields, LEG_FIELDS, parent, failure);
+    struct fields fields = fields_read(object, leg_fields, LEG_FIELDS, parent, outer->failure);
+    fields.oversized = outer->oversized;
     fields_fill(&fields, leg);
     return fields.code;
 }
@@ -136,7 +137,7 @@ static void legs_parse(struct fields *fields, struct payment *payment)
     payment->legs_count = count;
     parent.leg = 0;
     for (const struct value *v = value_first(legs); v != NULL; v = value_next(v)) {
-        fields->code = leg_parse(v, parent, &payment->legs[parent.leg], fields->failure);
+        fields->code = leg_parse(fields, v, parent, &payment->legs[parent.leg]);
         if (fields->code != CODE_OK) {
             return;
         }
@@ -178,14 +179,16 @@ static void amounts_parse(struct fields *fields, struct payment *payment)
     }
 }
 
-enum code payment_parse(const struct value *object, int32_t item, char metadata[METADATA_BYTES_MAX],
-                        struct payment *payment, struct failure *failure)
+enum code payment_parse(const struct value *object, int32_t item, bool oversized,
+                        char metadata[METADATA_BYTES_MAX], struct payment *payment,
+                        struct failure *failure)
 {
     const struct command_row *row = command_row(COMMAND_PAYMENT);
     struct fields fields = fields_read(object, row->fields, row->fields_count,
                                        (struct parent){.item = item, .leg = -1}, failure);
     assert(row->fields[PAYMENT_LEGS].type == TYPE_LEGS);
     fields.metadata_room = metadata;
+    fields.oversized = oversized;
     form_check(&fields);
     hold_check(&fields);
     payment->kind = KIND_PLAIN;

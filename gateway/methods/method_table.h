@@ -60,8 +60,9 @@ extern const struct method method_session_login;
 extern const struct method method_rpc_discover;
 
 /* Reads one payment; texts are borrowed from the message, its metadata maybe from `metadata`. */
-enum code payment_parse(const struct value *object, int32_t item, char metadata[METADATA_BYTES_MAX],
-                        struct payment *payment, struct failure *failure);
+enum code payment_parse(const struct value *object, int32_t item, bool oversized,
+                        char metadata[METADATA_BYTES_MAX], struct payment *payment,
+                        struct failure *failure);
 
 /* The mode of a batch's request form. */
 enum request_mode batch_mode(bool atomic, bool brief);
@@ -144,5 +145,13 @@ void discover_write(struct json_writer *writer);
 
 /* The cursor of an account's span, which also says where it ends. After fields_read_mode. */
 void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call);
+
+/*
+ * Reads the fields of a command whose kind is set; item is -1 outside a batch. A retry of a stored
+ * command may repeat that command's amounts, even if a new command may not have them.
+ */
+enum code command_fields_parse(const struct call *call, const struct value *object, int32_t item,
+                               char metadata[METADATA_BYTES_MAX], struct command *command,
+                               struct failure *failure);
 
 #endif

@@ -336,6 +336,7 @@ static void request_begin(struct exchange *exchange, struct call *call, const st
         return;
     }
     struct failure failure = {0};
+    call->ledger = options->ledger;
     enum prepared prepared = method_prepare(value, call, &failure);
     if (prepared <= PREPARED_FAILURE) {
         login_malformed(session, &failure);
