@@ -279,7 +279,14 @@ static void problems_refresh(struct node *node, uint64_t now_ns, struct cluster_
     metric_set(&node->metrics, METRIC_SPARE_NODES, status->spare);
 }
 
-static const char FULL[] = "no node that could lead has room: payments are refused (storage_full)";
+/* By the counters of the leader that refuses payments. */
+static const char *full_reason(uint64_t map_bytes, uint64_t used_bytes)
+{
+    return problems_map_is_short(map_bytes, map_bytes - used_bytes)
+               ? "payments are refused (storage_full): the leader's ledger is nearly full; raise "
+                 "map_mb"
+               : "payments are refused (storage_full): the leader is low on disk space; free some";
+}
 
 static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t size)
 {
@@ -301,12 +308,13 @@ static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t 
         } else if (!peer_reachable(leader, now_ns)) {
             why = "nothing is heard from the leader";
         } else if (leader->status.room == ROOM_REFUSES) {
-            why = FULL;
+            why = full_reason(leader->status.counters[METRIC_LEDGER_MAP_BYTES],
+                              leader->status.counters[METRIC_LEDGER_BYTES]);
         } else if (!node->votes) {
             why = "the node is being taken in: its ledger may be far behind";
         }
     } else if (node->room == ROOM_REFUSES) {
-        why = FULL;
+        why = full_reason(node->config->map_bytes, metric_get(&node->metrics, METRIC_LEDGER_BYTES));
     }
     (void)snprintf(reason, size, "%s", why == NULL ? "" : why);
     return why == NULL;
@@ -454,7 +462,8 @@ static void leader_watch(struct node *node, uint64_t now_ns)
 
 /*
  * While any node copies its state to a peer, the log after it must stay. Past the bound admission
- * slows, so that the copy can catch up; past twice the bound the log is cut after all.
+ * slows, so that the copy can catch up; past twice the bound, or on a disk that is below its
+ * reserve, the log is cut after all.
  */
 static void snapshots_hold(struct node *node, uint64_t now_ns)
 {
@@ -465,7 +474,7 @@ static void snapshots_hold(struct node *node, uint64_t now_ns)
     }
     uint64_t bytes = consensus_log_bytes(node->consensus);
     uint64_t bound = node->config->copy_hold_bytes;
-    bool hold = active && bytes < 2 * bound;
+    bool hold = active && bytes < 2 * bound && !node->disk_short;
     atomic_store(&node->admission.slow, hold && bytes >= bound);
     if (hold != node->snapshots_held) {
         node->snapshots_held = hold;

@@ -132,7 +132,8 @@ static void a_node_is_ready_when_it_can_serve(void **state)
     hear(rig);
     expect_ready(rig, "");
     node_peer(node, 2)->status.room = ROOM_REFUSES;
-    expect_ready(rig, "no node that could lead has room: payments are refused (storage_full)");
+    expect_ready(rig,
+                 "payments are refused (storage_full): the leader is low on disk space; free some");
     node_peer(node, 2)->answers = false;
     expect_ready(rig, "the leader is not connected");
     node->leader = 0;
