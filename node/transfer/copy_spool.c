@@ -36,6 +36,9 @@ struct copy_spool {
     const char *dir;
     uint64_t disk_grows_bytes; /* the file grows while the disk has more free space than this */
     uint64_t disk_floor_bytes, map_floor_bytes; /* with less, the copy is aborted */
+    /* Likewise of the map. The ledger's file never shrinks, so the pages that one attempt holds are
+     * bounded by the disk too: otherwise each retry would take more of it for good. */
+    uint64_t held_floor_bytes;
     int file_fd, read_fd, write_fd;
     pthread_t copier, filler;
     enum status copied; /* of the copier, once it has ended */
@@ -98,14 +101,16 @@ static enum status space_check(struct copy_spool *spool)
     spool->looked_bytes = spool->filled_bytes;
     const uint64_t free_bytes = disk_free(spool->dir);
     spool->disk_is_low = free_bytes < spool->disk_grows_bytes + SPOOL_LOOK_BYTES;
-    if (free_bytes < spool->disk_floor_bytes) {
+    const bool holds_pages = is_due && spool->read_fd >= 0;
+    const uint64_t room_bytes = holds_pages ? ledger_room(spool->ledger) : UINT64_MAX;
+    if (free_bytes < spool->disk_floor_bytes || room_bytes < spool->held_floor_bytes) {
         log_error(PART,
-                  "state transfer aborted: only %llu MB of disk space are left in %s. Free disk "
+                  "state transfer aborted: %s has only %llu MB of disk space left. Free disk "
                   "space for a second copy of the ledger; the peer keeps retrying",
-                  (unsigned long long)(free_bytes >> 20), spool->dir);
+                  spool->dir, (unsigned long long)(free_bytes >> 20));
         return STATUS_LIMIT;
     }
-    if (is_due && spool->read_fd >= 0 && ledger_room(spool->ledger) < spool->map_floor_bytes) {
+    if (room_bytes < spool->map_floor_bytes) {
         log_error(PART,
                   "state transfer aborted: the ledger cannot reuse pages while it is copied, and "
                   "nears map_mb. Raise map_mb%s; the peer keeps retrying",
@@ -313,8 +318,11 @@ enum status copy_spool_open(struct copy_spool **spool, struct ledger *ledger,
     opened->ring_bytes = UINT64_MAX;
     opened->disk_grows_bytes = level_of(free_bytes, reserve_bytes, SPOOL_GROWS_EIGHTHS);
     opened->disk_floor_bytes = level_of(free_bytes, reserve_bytes, SPOOL_ABORTS_EIGHTHS);
+    const uint64_t room_bytes = ledger_room(ledger);
+    const uint64_t held_bytes_max = opened->disk_grows_bytes - opened->disk_floor_bytes;
     opened->map_floor_bytes =
-        level_of(ledger_room(ledger), options->map_reserve_bytes, SPOOL_ABORTS_EIGHTHS);
+        level_of(room_bytes, options->map_reserve_bytes, SPOOL_ABORTS_EIGHTHS);
+    opened->held_floor_bytes = room_bytes - least(room_bytes, held_bytes_max);
     pthread_mutex_init(&opened->lock, NULL);
     pthread_condattr_t attributes;
     pthread_condattr_init(&attributes);

@@ -49,16 +49,16 @@ enum status __wrap_ledger_copy(struct ledger *ledger, int fd)
     return status;
 }
 
-static void begin(uint64_t disk_then_mb, uint64_t room_then_mb)
+static void begin(uint64_t disk_then_mb, uint64_t map_reserve_mb)
 {
     disk_mb = disk_then_mb;
-    room_mb = room_then_mb;
+    room_mb = DISK_MB;
     disk_looks = 0;
     room_looks = 0;
     copied = false;
     const struct copy_spool_options options = {.dir = driver.dir,
                                                .disk_reserve_bytes = (uint64_t)RESERVE_MB * MB,
-                                               .map_reserve_bytes = (uint64_t)RESERVE_MB * MB};
+                                               .map_reserve_bytes = map_reserve_mb * MB};
     check_ok(copy_spool_open(&spool, driver.ledger, &options));
 }
 
@@ -103,7 +103,7 @@ static enum status all_read(void)
 static void the_transaction_ends_before_the_peer_reads(void **state)
 {
     (void)state;
-    begin(DISK_MB, DISK_MB);
+    begin(DISK_MB, RESERVE_MB);
     copied_wait();
     check_ok(all_read());
 }
@@ -111,7 +111,7 @@ static void the_transaction_ends_before_the_peer_reads(void **state)
 static void a_low_disk_buffers_a_part_and_loses_nothing(void **state)
 {
     (void)state;
-    begin(250, DISK_MB);
+    begin(250, RESERVE_MB);
     looks_wait(8);
     assert_false(copied);
     check_ok(all_read());
@@ -120,9 +120,21 @@ static void a_low_disk_buffers_a_part_and_loses_nothing(void **state)
 static void a_filling_map_ends_the_transaction(void **state)
 {
     (void)state;
-    begin(250, DISK_MB);
-    looks_wait(2);
-    room_mb = 199;
+    begin(250, 820); /* 80 MB above the reserve: the abort is at 830 MB */
+    room_mb = 829;
+    copied_wait();
+    check_status(all_read(), STATUS_LIMIT);
+}
+
+/* Also free pages of an earlier attempt, which take no more disk now. */
+static void held_pages_are_bounded_by_an_eighth_of_the_spare_disk(void **state)
+{
+    (void)state;
+    begin(250, RESERVE_MB);
+    room_mb = 801;
+    looks_wait(4);
+    assert_false(copied);
+    room_mb = 799;
     copied_wait();
     check_status(all_read(), STATUS_LIMIT);
 }
@@ -130,7 +142,7 @@ static void a_filling_map_ends_the_transaction(void **state)
 static void a_filling_disk_ends_even_a_complete_spool(void **state)
 {
     (void)state;
-    begin(DISK_MB, DISK_MB);
+    begin(DISK_MB, RESERVE_MB);
     copied_wait();
     disk_mb = 199;
     enum status status = STATUS_OK;
@@ -167,6 +179,7 @@ int main(void)
         TEST(the_transaction_ends_before_the_peer_reads),
         TEST(a_low_disk_buffers_a_part_and_loses_nothing),
         TEST(a_filling_map_ends_the_transaction),
+        TEST(held_pages_are_bounded_by_an_eighth_of_the_spare_disk),
         TEST(a_filling_disk_ends_even_a_complete_spool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
