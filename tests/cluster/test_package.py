@@ -132,3 +132,14 @@ async def it_is_installed_updated_and_removed_without_loss(run):
             machine.sh("dpkg --purge payledger; ! curl http://127.0.0.1:2347/livez")
             machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")
             assert "4 payments" in machine.sh(f"{AS_USER} payledgerd check {NODE} 2")
+
+            # A node that waits for its peers can be reloaded and stopped.
+            machine.sh(f"""systemctl stop 'run-*.service'
+                echo NODE=2 >/etc/payledger/node
+                {AS_USER} touch /var/lib/payledger/node2/damaged
+                timeout 20 systemctl start payledger
+                timeout 20 systemctl reload payledger
+                curl http://127.0.0.1:2347/readyz | grep 'waiting for a peer'""")
+            await machine.until(f"journalctl _PID={machine.unit('MainPID')} | grep 'read again'")
+            machine.sh("systemctl stop payledger")
+            assert machine.unit("Result") == "success"

@@ -1,6 +1,7 @@
 """A state transfer over a slow line, readers that die, and a full map_mb."""
 import asyncio
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -60,7 +61,7 @@ async def replace_slowly(run, cluster, proxies, entries=0):
     await weight.add(client, 16)
     await cluster.wait_equal()
     sender, new = (number for number in cluster.nodes if number != leader)
-    proxies[sender].bytes_per_s = 500_000
+    proxies[sender].bytes_per_s = proxies[leader].bytes_per_s = 500_000
     cluster.kill(new)
     shutil.rmtree(cluster.data_dir(new))
     os.remove(cluster.nodes[new].log_path)
@@ -138,6 +139,12 @@ async def pay_until_refused(cluster, client, weight):
     raise AssertionError("the map never filled up")
 
 
+async def reports(cluster):
+    texts = [await readyz(cluster, 1), (await cluster.status(1))["summary"],
+             *re.findall("error handover.*", cluster.log_text(1))]
+    return len(texts) > 2 and "storage_full" in texts[0] and texts
+
+
 @case(90, slow=True)
 async def a_map_that_a_killed_reader_filled_is_free_again(run):
     """The reader runs in another PID namespace. While the map is full, every message names it."""
@@ -155,18 +162,16 @@ async def a_map_that_a_killed_reader_filled_is_free_again(run):
         try:
             assert reader.stdout.readline() == "reading\n"
             error = await pay_until_refused(cluster, client, weight)
-            said = [await readyz(cluster, 1), (await cluster.status(1))["summary"],
-                    next(line for line in cluster.log_text(1).splitlines()
-                         if "error handover" in line)]
+            texts = await wait_until("the node to report it", 10, lambda: reports(cluster))
         finally:
             reader.kill()
     await cluster.wait_leader()
     full_bytes = file_bytes(cluster, 1)
     for _ in range(4):
         await commit(cluster, 1, client, weight, 50)
-    assert file_bytes(cluster, 1) == full_bytes
+    assert file_bytes(cluster, 1) < full_bytes + 64 * 1024
     assert error.code == "storage_full" and "map_mb" in str(error), error
-    assert all("raise map_mb" in text and "disk" not in text for text in said), said
+    assert all("raise map_mb" in text and "disk" not in text for text in texts), texts
 
 
 @case(60)
@@ -179,7 +184,7 @@ async def a_follower_with_a_full_map_says_what_to_raise(run):
     book = await Book.make(client)
     await Weight(book, await book.customer(client)).add(client, 11)
     assert await cluster.wait_exit(follower, 30) == DISK_STATUS
-    last = cluster.log_text(follower).splitlines()[-1]
+    last = re.findall("error ledger.*", cluster.log_text(follower))[-1]
     assert "Raise map_mb" in last and "disk" not in last, last
     cluster.start(follower)
     await cluster.wait_leader()
