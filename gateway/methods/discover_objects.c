@@ -16,8 +16,8 @@ static const struct field_spec account_balance[] = {
 };
 
 static const struct field_spec leg_result[] = {
-    {"debit", TYPE_ACCOUNT, true, "the debited account"},
-    {"credit", TYPE_ACCOUNT, true, "the credited account"},
+    {"debit", TYPE_ACCOUNT, true, "the debited account", .schema = "LegAccount"},
+    {"credit", TYPE_ACCOUNT, true, "the credited account", .schema = "LegAccount"},
     {"amount", TYPE_MAX, true, "minor units"},
     {"currency", TYPE_CURRENCY, false, "currency of both accounts"},
     {"debit_balance", TYPE_BALANCE, false, "balance of the debited account after this leg"},

@@ -121,6 +121,8 @@ static const struct {
     {"PaymentKind", "{\"type\":\"string\",\"enum\":[\"hold\",\"capture\",\"release\",\"refund\"]}"},
     {"PaymentStatus", "{\"type\":\"string\",\"enum\":[\"posted\",\"pending\",\"refused\",\"held\","
                       "\"captured\",\"released\",\"expired\"]}"},
+    {"LegAccount", "{\"type\":\"string\",\"pattern\":\"^[A-Za-z0-9:._-]{0,64}$\",\"description\":"
+                   "\"empty in a refused refund or capture whose legs match no original\"}"},
     {"ClockState", "{\"type\":\"string\",\"enum\":[\"none\",\"sure\",\"held\",\"guess\"]}"},
     {"Offset", "{\"type\":\"integer\"}"},
     {"ErrorClass", "{\"type\":\"integer\",\"minimum\":-32768,\"maximum\":-32000}"},

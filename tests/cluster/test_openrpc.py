@@ -5,8 +5,9 @@ test_docs.py validates the real replies to the manual's examples against the sam
 import json
 import os
 
+from client import new_id
 from harness import TREE, case
-from schema import REFERENCE, document_faults, resolved
+from schema import REFERENCE, call_fault, document_faults, resolved
 
 # Metadata is the user's own, counters have no fixed names, and OpenRPC defines the document.
 FREE_FORM = {"Metadata", "Counters", "Array", "Object"}
@@ -72,3 +73,15 @@ async def the_extensions_mark_money_writes_and_rows(_run):
         if "x-rows" in method:
             rows = method["result"]["schema"]["properties"][method["x-rows"]]
             assert resolved(document, rows)["type"] == "array", name
+
+
+@case()
+async def a_refund_without_an_original_is_described(run):
+    """Its legs have amounts but no accounts. No example in the manual shows that."""
+    client = await run.client(await run.started(nodes=1), 1)
+    refund = {"id": new_id(), "refund": new_id(), "amounts": ["0", "3"]}
+    await client.refused("payment.create", refund, recorded=True)
+    for method, params in (("payment.get", {"id": refund["id"]}), ("event.list", {})):
+        result = await client.call(method, params)
+        assert '"debit": ""' in json.dumps(result), result
+        assert not call_fault(committed(), {"method": method, "params": params}, result)
