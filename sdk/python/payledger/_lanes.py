@@ -1,0 +1,182 @@
+"""The asyncio client's queues: a plain one, and one that coalesces payments into batches."""
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from typing import Any, Callable, Coroutine
+
+from ._call import Call
+from ._flight import Flight, Route
+from ._json import Fields
+from ._transport import ACCESS_CLASS, Attempt, Failure, is_reply, to_failure
+
+PAYMENT_REQUESTS_MAX = 4
+BATCH_ITEMS_MAX = 1000
+BATCH_BYTES_MAX = 512 << 10
+BATCH_LEGS_MAX = 4096  # keeps replies below 4 MiB, above which the node omits balances
+UNAVAILABLE_CLASS = -32014
+
+Send = Callable[[Attempt], Coroutine[Any, Any, Fields]]
+
+
+class AsyncFlight(Flight):
+    wake: asyncio.Future[None] | None = None
+
+    def interrupt(self) -> None:
+        if self.wake is not None and not self.wake.done():
+            self.wake.set_result(None)
+
+    async def run(self, send: Send) -> None:
+        while attempt := self.plan():
+            task = asyncio.create_task(self._exchange(send, attempt))
+            try:
+                await self._sleep(attempt.seconds)
+            finally:
+                finished = not task.cancel() and not task.cancelled()
+            if attempt.abandoned:
+                return
+            wait = self.land(attempt, task.result() if finished else self.timed_out(attempt))
+            if wait:
+                await self._sleep(wait)
+
+    async def _exchange(self, send: Send, attempt: Attempt) -> Fields | Failure:
+        try:
+            return await send(attempt)
+        except Exception as error:
+            return to_failure(error)
+        finally:
+            if self.attempt is attempt:
+                self.interrupt()
+
+    async def _sleep(self, seconds: float) -> None:
+        loop = asyncio.get_running_loop()
+        self.wake = loop.create_future()
+        timer = loop.call_later(seconds, self.interrupt)
+        try:
+            await self.wake
+        finally:
+            timer.cancel()
+
+
+class Lane:
+    def __init__(self, route: Route, send: Send, slots: float) -> None:
+        self.route = route
+        self.send = send
+        self.slots = slots
+        self.queue: deque[Call] = deque()
+        self.tasks: set[asyncio.Task[None]] = set()
+        self.scheduled = False
+
+    def add(self, call: Call) -> None:
+        self.queue.append(call)
+        self._schedule()
+
+    def take(self) -> AsyncFlight | None:
+        while self.queue:
+            call = self.queue.popleft()
+            if not call.done():
+                return AsyncFlight(self.route, [call])
+        return None
+
+    def _schedule(self) -> None:
+        if not self.scheduled:
+            self.scheduled = True
+            asyncio.get_running_loop().call_soon(self._dispatch)
+
+    def _dispatch(self) -> None:
+        self.scheduled = False
+        # A flight keeps its slot through its retries.
+        while len(self.tasks) < self.slots and (flight := self.take()):
+            task = asyncio.create_task(flight.run(self.send))
+            self.tasks.add(task)
+            task.add_done_callback(self._release)
+
+    def _release(self, task: asyncio.Task[None]) -> None:
+        self.tasks.discard(task)
+        self._schedule()
+
+
+class PaymentLane(Lane):
+    def __init__(self, route: Route, send: Send) -> None:
+        super().__init__(route, send, PAYMENT_REQUESTS_MAX)
+        self.item_limit = BATCH_ITEMS_MAX
+        self.halves: list[list[Call]] = []  # of rejected batches; each is sent by itself
+
+    def take(self) -> AsyncFlight | None:
+        calls = self.halves.pop() if self.halves else self._fill()
+        return Batch(self, calls) if calls else None
+
+    def _fill(self) -> list[Call]:
+        calls: list[Call] = []
+        size = legs = 0
+        while self.queue and len(calls) < self.item_limit:
+            call = self.queue[0]
+            if not call.done():
+                size += len(call.params) + 1
+                legs += call.legs
+                if calls and (size > BATCH_BYTES_MAX or legs > BATCH_LEGS_MAX):
+                    break
+                calls.append(call)
+            self.queue.popleft()
+        return calls
+
+
+def _applies_to_every_item(error: Fields) -> bool:
+    data = error["data"]
+    return data.get("recorded") is not False or error.get("code") == ACCESS_CLASS or (
+        error.get("code") == UNAVAILABLE_CLASS and data["code"] != "not_supported_yet")
+
+
+def _remove_prefix(error: Fields, index: int) -> None:
+    """Rewrites the error of an item to what a lone payment would have got."""
+    prefix = f"items[{index}]."
+    error["message"] = error["message"].removeprefix(prefix)
+    if error["data"].get("param"):
+        error["data"]["param"] = error["data"]["param"].removeprefix(prefix)
+
+
+class Batch(AsyncFlight):
+    def __init__(self, lane: PaymentLane, calls: list[Call]) -> None:
+        super().__init__(lane.route, calls)
+        self.lane = lane
+
+    def request(self) -> tuple[str, bytes]:
+        if len(self.calls) == 1:
+            return super().request()
+        items = b",".join(call.params for call in self.calls)
+        return "payment.batch", b'{"mode":"independent","results":"all","items":[%s]}' % items
+
+    def judge(self, reply: Fields) -> Failure | None:
+        calls, lane, error = self.calls, self.lane, reply.get("error")
+        if not error:
+            lane.item_limit = min(lane.item_limit + lane.item_limit // 8 + 1, BATCH_ITEMS_MAX)
+        if len(calls) == 1:
+            return super().judge(reply)
+        if not error:
+            items = reply["result"].get("results")
+            if not isinstance(items, list) or len(items) != len(calls) or \
+                    not all(map(is_reply, items)):
+                return Failure("the reply to a batch does not match its items")
+            for index, item in enumerate(items):
+                if "error" in item:
+                    _remove_prefix(item["error"], index)
+                self.deliver(calls[index], item)
+        elif error["data"].get("param") == "items" and \
+                error["data"]["code"] in ("overloaded", "too_many_items"):
+            lane.item_limit = len(calls) // 2  # the user's rate limit
+            lane.queue.extendleft(reversed(self._hand_back()))
+        elif _applies_to_every_item(error):
+            for call in calls:
+                self.deliver(call, {"error": {**error, "data": dict(error["data"])}})
+        else:
+            # Some item made the whole request invalid. Halving finds it, so only its caller fails.
+            rest = self._hand_back()
+            lane.halves += filter(None, (rest[len(rest) // 2:], rest[:len(rest) // 2]))
+        return None
+
+    def _hand_back(self) -> list[Call]:
+        """Removes the open calls from this flight, which then ends."""
+        calls, self.calls = [call for call in self.calls if not call.done()], []
+        for call in calls:
+            call.flight = None
+        return calls

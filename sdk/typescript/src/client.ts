@@ -1,0 +1,201 @@
+import { Call } from './call.js'
+import { Pending, Refused, Unavailable } from './errors.js'
+import { Route } from './flight.js'
+import { Api } from './generated/api.js'
+import { WRAPPERS } from './generated/tables.js'
+import type * as types from './generated/types.js'
+import { encode } from './json.js'
+import type { Fields } from './json.js'
+import { Lane, PaymentLane } from './lanes.js'
+import { Listing } from './listing.js'
+import { checkCallOptions, readSettings } from './options.js'
+import type { CallOptions, ClientOptions } from './options.js'
+import type { Platform, Transport } from './transport.js'
+
+const REQUESTS_MAX = 64 // in flight, not counting coalesced payments and polls
+const PAGE_ROWS = 1_000
+const TIMER_MS_MAX = 2 ** 31 - 1
+const BOUND_TO_A_CONNECTION = ['session.login', 'event.subscribe', 'event.unsubscribe']
+
+/** One listener for each signal, because Node.js warns about more than ten. */
+const watchers = new WeakMap<AbortSignal, Set<Call>>()
+
+function watch(signal: AbortSignal, call: Call): Set<Call> {
+  const calls = watchers.get(signal) ?? new Set()
+  if (!watchers.has(signal)) {
+    watchers.set(signal, calls)
+    signal.addEventListener('abort', () => calls.forEach((one) => one.abort(signal.reason)))
+  }
+  return calls.add(call)
+}
+
+/** The client, apart from the transports, which depend on the runtime. */
+export class BaseClient extends Api {
+  readonly #route: Route
+  readonly #transports: (Transport | undefined)[]
+  readonly #lanes: { plain: Lane, payments: Lane, polls: Lane }
+  /** The open calls, each with whether it belongs to a `follow` loop. */
+  readonly #running = new Map<Call, boolean>()
+  readonly #scales = new Map<string, number>()
+  #closing: Promise<void> | undefined
+  #drained: (() => void) | undefined
+
+  protected constructor(options: ClientOptions, platform: Platform) {
+    super()
+    const settings = readSettings(options)
+    const isSocket = (url: string): boolean => url.startsWith('ws')
+    const http = settings.nodes.every(isSocket) ? undefined : platform.http(settings)
+    const socket = settings.nodes.some(isSocket) ? platform.socket(settings) : undefined
+    this.#transports = [http, socket]
+    this.#route = new Route(settings, (url) => (isSocket(url) ? socket : http) as Transport)
+    const plain = new Lane(this.#route, REQUESTS_MAX)
+    const payments = settings.coalesce === false ? plain : new PaymentLane(this.#route)
+    this.#lanes = { plain, payments, polls: new Lane(this.#route, Infinity) }
+  }
+
+  /** Calls any method, including one that is newer than this library. */
+  async call(method: string, params: object = {}, options?: CallOptions): Promise<unknown> {
+    if (typeof method !== 'string') throw new TypeError('the method must be a string')
+    if (BOUND_TO_A_CONNECTION.includes(method)) {
+      throw new RangeError(`${method} cannot be called directly; use the option key or follow()`)
+    }
+    return this.#start(method, encode(params), options)
+  }
+
+  /** The number of decimals of a currency. The result is cached. */
+  async scale(code: string, options?: CallOptions): Promise<number> {
+    const known = this.#scales.get(code)
+    if (known !== undefined) return known
+    for await (const page of this.currency.list({}, options).pages()) {
+      for (const currency of page.currencies) this.#scales.set(currency.code, currency.scale)
+      const found = this.#scales.get(code)
+      if (found !== undefined) return found
+    }
+    throw new Refused(`the ledger has no currency ${code}`, { code: 'currency_not_found' })
+  }
+
+  /**
+   * Yields each event once and in order, until the client is closed. Outages are retried for ever,
+   * or for `timeoutMs` if that is given. Store the cursor in the same transaction as its effects.
+   */
+  follow(params: types.FollowParams, options: CallOptions = {}):
+  Listing<types.Event, types.EventListResult> {
+    const fields = this.#fieldsOf('follow', params)
+    checkCallOptions(options)
+    if ((fields.from ?? fields.cursor ?? null) === null) {
+      throw new TypeError('follow needs from or cursor; from: 0 starts at the first event')
+    }
+    fields.limit ??= PAGE_ROWS
+    const stopped = (): boolean => {
+      options.signal?.throwIfAborted()
+      return this.#closing !== undefined
+    }
+    return new Listing(() => this.#poll(fields, options), 'events', stopped)
+  }
+
+  /** Ends `follow` loops, rejects new calls, waits for running calls and closes the sockets. */
+  close(): Promise<void> {
+    this.#closing ??= new Promise<void>((resolve) => {
+      this.#drained = resolve
+      for (const [call, following] of this.#running) if (following) call.abort(closed(call))
+      if (this.#running.size === 0) resolve()
+    }).then(() => this.#transports.forEach((transport) => transport?.close()))
+    return this.#closing
+  }
+
+  protected async wrap(name: string, params: object, options?: CallOptions):
+  Promise<types.PaymentCreateResult> {
+    const fields = this.#fieldsOf(name, params)
+    const result = await this.#start('payment.create', fields, options) as types.PaymentCreateResult
+    if (WRAPPERS[name].posts && result.status !== 'posted') throw new Pending(result)
+    return result
+  }
+
+  protected list<Row, Page>(method: string, member: string, params: object = {},
+    options: CallOptions = {}): Listing<Row, Page> {
+    const fields = encode(params)
+    checkCallOptions(options)
+    fields.limit ??= PAGE_ROWS
+    return new Listing(() => this.#pages<Page>(method, fields, options), member)
+  }
+
+  #fieldsOf(name: string, params: object): Fields {
+    const fields = encode(params)
+    const { required, allowed } = WRAPPERS[name]
+    for (const field of Object.keys(fields)) {
+      if (!allowed.includes(field) && fields[field] !== undefined) {
+        throw new TypeError(`${name} has no field ${field}; it takes ${allowed.join(', ')}`)
+      }
+    }
+    // Without hold_seconds, for example, a hold would be posted as a payment.
+    const missing = required.find((field) => (fields[field] ?? null) === null)
+    if (missing) throw new TypeError(`${name} needs the field ${missing}`)
+    return fields
+  }
+
+  async *#pages<Page>(method: string, fields: Fields, options: CallOptions):
+  AsyncGenerator<Page, void, undefined> {
+    for (let { cursor } = fields, last = false; !last;) {
+      const page = await this.#start(method, { ...fields, cursor }, options) as Fields
+      cursor = page.cursor ?? null
+      last = cursor === null || (method === 'event.list' && page.end === true)
+      yield page as Page
+    }
+  }
+
+  async *#poll(fields: Fields, { timeoutMs, signal }: CallOptions):
+  AsyncGenerator<types.EventListResult, void, undefined> {
+    let { cursor } = fields
+    const ask = (wait: boolean, limitMs: number, once: boolean): Promise<unknown> =>
+      this.#start('event.list', { ...fields, cursor, wait }, { timeoutMs: limitMs, signal },
+        { once })
+    if (this.#closing) await ask(false, Infinity, true) // throws
+    while (!this.#closing) {
+      let page: types.EventListResult
+      try {
+        // A quiet ledger is no outage: the timeout starts when a poll fails, and then applies to
+        // a request that does not wait.
+        page = await ask(true, Infinity, timeoutMs !== undefined).catch((error: unknown) => {
+          if (timeoutMs === undefined || !(error instanceof Unavailable)) throw error
+          return ask(false, timeoutMs, false)
+        }) as types.EventListResult
+      } catch (error) {
+        if (error instanceof Unavailable && error.code === 'closed') return
+        throw error
+      }
+      cursor = page.cursor
+      yield page
+    }
+  }
+
+  #start(method: string, fields: Fields, options?: CallOptions, follow?: { once: boolean }):
+  Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      if (options !== undefined) checkCallOptions(options)
+      const call = new Call(method, fields, options?.timeoutMs ?? this.#route.settings.timeoutMs)
+      const signal = options?.signal
+      if (signal?.aborted) throw signal.reason
+      if (this.#closing) throw closed(call)
+      const { plain, payments, polls } = this.#lanes
+      const lane = method === 'payment.create' ? payments : call.poll ? polls : plain
+      const watching = signal && watch(signal, call)
+      const timer = call.timeoutMs > TIMER_MS_MAX ? undefined
+        : setTimeout(() => this.#route.expire(call), call.timeoutMs)
+      call.once = follow?.once ?? false
+      call.settle = (failed, value) => {
+        clearTimeout(timer)
+        watching?.delete(call)
+        lane.queue.delete(call)
+        this.#running.delete(call)
+        ;(failed ? reject : resolve)(value)
+        if (this.#running.size === 0) this.#drained?.()
+      }
+      this.#running.set(call, follow !== undefined)
+      lane.add(call)
+    })
+  }
+}
+
+function closed({ method, id }: Call): Unavailable {
+  return new Unavailable(`${method} failed: the client is closed`, { code: 'closed', id })
+}

@@ -1,0 +1,197 @@
+// The retry loop. A flight carries one call, or several coalesced payments, until all have ended.
+import type { Call } from './call.js'
+import { decode, isObject } from './json.js'
+import type { Settings } from './options.js'
+import { ACCESS_CLASS, Failure, isReply, toFailure } from './transport.js'
+import type { Attempt, Reply, RpcError, Transport } from './transport.js'
+
+const ATTEMPT_MS = 2_000
+const ATTEMPT_MS_MAX = 64_000
+const POLL_MS = 10_000
+const BACKOFF_MS = 50
+const BACKOFF_MS_MAX = 1_000
+
+/** The nodes of a client, and the one that is in use. */
+export class Route {
+  /** Only grows, so that attempts which fail together move the client once. */
+  turn: number
+  requests = 0
+  /** The latest failure of each node that has not served a request since. */
+  readonly failures = new Map<string, Failure>()
+
+  constructor(readonly settings: Settings, readonly transport: (url: string) => Transport) {
+    this.turn = Math.floor(Math.random() * settings.nodes.length)
+  }
+
+  get url(): string {
+    return this.settings.nodes[this.turn % this.settings.nodes.length]
+  }
+
+  moveOn(turn: number): void {
+    if (this.turn === turn) this.turn++
+  }
+
+  giveUp(call: Call, reason: string): void {
+    const failures = [...this.failures]
+    const list = failures.map(([url, failure]) => `\n  ${url}: ${failure.message}`).join('')
+    call.giveUp(reason + list, failures.at(-1)?.[1])
+  }
+
+  expire(call: Call): void {
+    const queued = call.flight ? '' : ' (it was queued behind other calls)'
+    call.flight?.leave(call, true)
+    this.giveUp(call, `no final answer within ${call.timeoutMs} ms${queued}`)
+  }
+}
+
+/** The errors of the items in the result of an explicit batch. */
+function itemErrors(result: unknown): RpcError[] {
+  const items = isObject(result) ? result.results ?? result.refused : undefined
+  return Array.isArray(items) ? items.filter(isReply).flatMap((item) => item.error ?? []) : []
+}
+
+export class Flight {
+  private attempt: Attempt | undefined
+  private interrupt: (timedOut: boolean) => void = () => undefined
+  private attemptMs = ATTEMPT_MS
+
+  constructor(private readonly route: Route, protected calls: Call[]) {
+    for (const call of calls) call.flight = this
+  }
+
+  /** A call stops waiting. The request goes on as long as another call waits for it. */
+  leave(call: Call, timedOut: boolean): void {
+    let shared = false
+    for (let index = this.calls.length; index-- > 0 && !shared;) {
+      shared = this.calls[index] !== call && !this.calls[index].done
+    }
+    if (!shared) this.interrupt(timedOut)
+    if (this.attempt && (shared || this.attempt.sent)) call.suspect()
+  }
+
+  async run(): Promise<void> {
+    const { route } = this
+    const nodes = route.settings.nodes.length
+    const hopeless = new Set<string>()
+    for (let number = 1, lost = 0, waits = 0; this.prune(); number++) {
+      const { turn, url } = route
+      const [method, params] = this.request()
+      const id = ++route.requests
+      const body = `{"jsonrpc":"2.0","id":${id},"method":${JSON.stringify(method)},` +
+        `"params":${params}}`
+      const attempt: Attempt = { url, id, body, poll: this.calls[0].poll, sent: false }
+      const outcome = await this.exchange(attempt, turn)
+      this.attempt = undefined
+      if (outcome === undefined) return
+      let failure = outcome instanceof Failure ? outcome : this.judge(outcome)
+      let waitMs = 0
+      if (failure) {
+        this.blame(url, turn, failure)
+        for (const call of this.calls) {
+          if (attempt.sent) call.suspect()
+          call.last = undefined
+        }
+        if (failure.permanent) hopeless.add(url)
+        else hopeless.delete(url)
+        if (++lost % nodes === 0) waitMs = BACKOFF_MS
+      } else {
+        route.failures.delete(url)
+        hopeless.delete(url)
+        lost = 0
+        for (const { last } of this.calls) {
+          if (!last) continue
+          failure = new Failure(`${last.message} (${last.data.code})`)
+          route.failures.set(url, failure)
+          if (last.data.code !== 'overloaded') route.moveOn(turn)
+        }
+        for (const { last, done } of this.calls) {
+          if (!done) waitMs = Math.max(waitMs, last?.data.retry_after_ms ?? 0, BACKOFF_MS)
+        }
+      }
+      if (!failure || !this.prune()) return
+      if (hopeless.size === nodes || this.calls[0].once) {
+        for (const call of this.calls) route.giveUp(call, 'no node accepts the request')
+        return
+      }
+      if (waitMs > 0) {
+        const backoffMs = Math.min(BACKOFF_MS * 2 ** waits++, BACKOFF_MS_MAX)
+        waitMs = Math.max(waitMs, backoffMs) * (1 + Math.random() / 2)
+      }
+      await this.pause(waitMs, () => route.settings.onRetry?.(
+        { method, node: url, attempt: number, reason: failure.message, waitMs }))
+    }
+  }
+
+  protected request(): [method: string, params: string] {
+    return [this.calls[0].method, this.calls[0].params]
+  }
+
+  /** Gives a reply to the calls. Returns a failure if the reply cannot be used. */
+  protected judge(reply: Reply): Failure | undefined {
+    const [call] = this.calls
+    const errors = call.method === 'payment.batch' ? itemErrors(reply.result) : []
+    // An item that lacks permission now may have been posted by the attempt that was lost.
+    const open = errors.find((error) => error.data.retryable) ??
+      errors.find((error) => call.doubt && error.code === ACCESS_CLASS)
+    if (open) call.suspect() // the other items may have been executed
+    this.deliver(call, open ? { error: open } : reply)
+    return undefined
+  }
+
+  protected deliver(call: Call, { result, error }: Reply): void {
+    call.last = undefined
+    if (error) call.refuse(decode(error) as RpcError)
+    else call.end(false, call.method === 'rpc.discover' ? result : decode(result))
+  }
+
+  /** Drops the calls that have ended. Returns whether any remain. */
+  private prune(): boolean {
+    const now = performance.now()
+    for (const call of this.calls) if (!call.done && call.deadline <= now) this.route.expire(call)
+    this.calls = this.calls.filter((call) => !call.done)
+    return this.calls.length > 0
+  }
+
+  private blame(url: string, turn: number, failure: Failure): void {
+    this.route.failures.set(url, failure)
+    this.route.moveOn(turn)
+  }
+
+  /** Makes one attempt. Resolves to undefined if every caller left first. */
+  private exchange(attempt: Attempt, turn: number): Promise<Reply | Failure | undefined> {
+    this.attempt = attempt
+    return new Promise((resolve) => {
+      const finish = (outcome?: Reply | Failure): void => {
+        clearTimeout(timer)
+        resolve(outcome)
+      }
+      const limitMs = Math.max(this.attemptMs, attempt.poll ? POLL_MS : 0)
+      const silence = (): string => attempt.sent ? 'no reply' : 'no connection'
+      const timer = setTimeout(() => {
+        this.attemptMs = Math.min(2 * this.attemptMs, ATTEMPT_MS_MAX)
+        attempt.abandon?.(true)
+        finish(new Failure(`${silence()} within ${limitMs} ms`))
+      }, limitMs)
+      this.interrupt = (timedOut) => {
+        if (this.attempt !== attempt) return
+        // Without this, a client whose deadlines are short would never leave a stalled node.
+        if (timedOut) this.blame(attempt.url, turn, new Failure(`${silence()} before the deadline`))
+        attempt.abandon?.(timedOut)
+        finish()
+      }
+      this.route.transport(attempt.url).send(attempt)
+        .then(finish, (error: unknown) => finish(toFailure(error)))
+    })
+  }
+
+  private pause(waitMs: number, notify: () => unknown): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, waitMs)
+      this.interrupt = () => {
+        clearTimeout(timer)
+        resolve()
+      }
+      new Promise((done) => done(notify())).catch(() => undefined) // a hook cannot fail a payment
+    })
+  }
+}

@@ -1,0 +1,54 @@
+// HTTP through node:http, which supports a private CA and costs far less CPU time than fetch.
+import * as http from 'node:http'
+import * as https from 'node:https'
+import { VERSION } from './generated/tables.js'
+import type { Settings } from './options.js'
+import { Failure, IDLE_MS, REPLY_BYTES_MAX, readResponse, requestHeaders } from './transport.js'
+import type { Transport } from './transport.js'
+
+export function httpTransport({ key, ca }: Settings): Transport {
+  const headers = { ...requestHeaders(key), 'user-agent': `payledger-typescript/${VERSION}` }
+  // An agent destroys a socket at its timeout only while the socket is idle.
+  const options = { keepAlive: true, timeout: IDLE_MS, autoSelectFamily: true }
+  const plain = new http.Agent(options)
+  const secure = new https.Agent({ ...options, ca })
+  return {
+    async send(attempt) {
+      const tls = attempt.url.startsWith('https')
+      const [status, body] = await new Promise<[number, string]>((resolve, reject) => {
+        const request = (tls ? https : http).request(attempt.url,
+          { method: 'POST', headers, agent: tls ? secure : plain, ca })
+        attempt.abandon = () => request.destroy()
+        request.on('error', reject)
+        if ('Deno' in globalThis || 'Bun' in globalThis) {
+          attempt.sent = true // their node:http does not report reliably when it has connected
+        } else {
+          request.on('socket', (socket) => {
+            const connected = (): void => { attempt.sent = true }
+            if (request.reusedSocket || !socket.connecting) connected()
+            else socket.once(tls ? 'secureConnect' : 'connect', connected)
+          })
+        }
+        request.on('response', (response) => {
+          const chunks: Buffer[] = []
+          let size = 0
+          response.on('data', (chunk: Buffer) => {
+            chunks.push(chunk)
+            size += chunk.length
+            if (size > REPLY_BYTES_MAX) request.destroy(new Failure('the reply is too large'))
+          })
+          response.on('error', () => reject(new Failure('the connection broke during the reply')))
+          response.on('end', () => {
+            resolve([response.statusCode ?? 0, Buffer.concat(chunks).toString()])
+          })
+        })
+        request.end(attempt.body)
+      })
+      return readResponse(attempt, status, body)
+    },
+    close() {
+      plain.destroy()
+      secure.destroy()
+    },
+  }
+}

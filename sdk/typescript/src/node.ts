@@ -1,0 +1,47 @@
+// The entry point for Node.js, Deno and Bun.
+import { X509Certificate, randomUUID } from 'node:crypto'
+import { BaseClient } from './client.js'
+import { httpTransport } from './http.js'
+import { timeOrdered } from './ids.js'
+import type { ClientOptions, Settings } from './options.js'
+import { SUBPROTOCOL, socketTransport, standardSocketTransport } from './socket.js'
+import type { Socket } from './socket.js'
+import { REPLY_BYTES_MAX, fetchTransport } from './transport.js'
+import type { Transport } from './transport.js'
+
+export * from './shared.js'
+
+function http(settings: Settings): Transport {
+  return settings.fetch ? fetchTransport(settings) : httpTransport(settings)
+}
+
+/** Prefers the package `ws`: the global WebSocket takes no CA and cannot be unreferenced. */
+function socket({ key, ca }: Settings): Transport {
+  let Ws: new (url: string, protocol: string, options: object) => Socket
+  try {
+    // eslint-disable-next-line @typescript-eslint/no-require-imports -- an optional dependency
+    Ws = require('ws') as typeof Ws
+  } catch {
+    return standardSocketTransport(key, ca)
+  }
+  const options = { ca, tls: { ca }, // Bun reads the CA from `tls`
+    perMessageDeflate: false, maxPayload: REPLY_BYTES_MAX, autoSelectFamily: true }
+  return socketTransport(key, (url) => new Ws(url, SUBPROTOCOL, options))
+}
+
+/** A client of one cluster. It connects on first use. Create one and share it. */
+export class Client extends BaseClient {
+  constructor(options: ClientOptions = {}) {
+    super(options, { http, socket })
+    try {
+      if (options.ca !== undefined) new X509Certificate(options.ca)
+    } catch (cause) {
+      throw new RangeError('ca is not a valid PEM certificate', { cause })
+    }
+  }
+}
+
+/** Creates a payment id (UUIDv7). Store it before paying, and reuse it for every retry. */
+export function newId(): string {
+  return timeOrdered(randomUUID())
+}

@@ -1,0 +1,11 @@
+// The exports that are the same on every runtime.
+export { LedgerError, OutcomeUnknown, Pending, Refused, Unavailable } from './errors.js'
+export type { Code } from './errors.js'
+export { VERSION } from './generated/tables.js'
+export * from './generated/types.js'
+export { idFrom } from './ids.js'
+export { stringify } from './json.js'
+export { isFinalRefusal } from './listing.js'
+export type { Listing } from './listing.js'
+export { formatAmount, parseAmount } from './money.js'
+export type { CallOptions, ClientOptions, RetryInfo } from './options.js'
