@@ -1,0 +1,131 @@
+"""The packages as users get them: installed outside the checkout, and loaded in a browser."""
+import functools
+import http.server
+import json
+import os
+import shutil
+import tempfile
+import threading
+from pathlib import Path
+
+from cases_programs import blocks, readme
+from test_interop import Browser
+from world import SDK, Ledger, case, run
+
+TOOLS = SDK / "node_modules" / ".bin"
+PAY_JS = """
+const { Client, newId } = require('payledger')
+require('payledger/testing')
+new Client().pay({ id: newId(), debit: process.env.BANK, credit: process.env.SHOP, amount: 1n })
+  .then((paid) => console.log(paid.status, require.resolve('payledger')))
+"""
+PAY_PYTHON = """
+import os, payledger, payledger.testing
+paid = payledger.Client().pay(id=payledger.new_id(), debit=os.environ["BANK"],
+                              credit=os.environ["SHOP"], amount=1)
+print(paid["status"], payledger.__file__)
+"""
+WRONG_TS = """
+// @ts-expect-error an amount is a bigint
+await client.pay({ id, debit: 'a', credit: 'b', amount: 1 })
+// @ts-expect-error a hold needs hold_seconds
+await client.hold({ id, debit: 'a', credit: 'b', amount: 1n })
+"""
+WRONG_PYTHON = """
+client.pay(id=new_id(), amount=1.5)  # type: ignore[arg-type]
+text: str = carol["posted"]  # type: ignore[assignment]
+"""
+
+
+def scratch(t):
+    directory = Path(tempfile.mkdtemp(prefix="payledger-sdk-"))
+
+    async def remove():
+        shutil.rmtree(directory)
+    t.cleanups.append(remove)
+    return directory
+
+
+async def install_each_way(t, prepare, pay):
+    """Runs each installation recipe of the README in a new project, and pays from it."""
+    top = scratch(t)
+    repository = top / "repository"
+    shutil.copytree(SDK, repository / "sdk", ignore=shutil.ignore_patterns("node_modules"))
+    for name in ("package.json", ".gitignore"):
+        shutil.copy(SDK.parent / name, repository)
+    await run("sh", "-ec", "git init -q; git add .; git -c user.name=test -c user.email=test@test "
+              "-c commit.gpgsign=false commit -qm test", cwd=repository)
+    recipes = blocks(readme(t.target), "sh")
+    assert len(recipes) >= 2
+    environment = {
+        **t.world.environment(), "PYTHONPATH": "", "REPO": str(repository), "BANK": t.bank,
+        "SHOP": t.shop, "PAYLEDGER_NODES": t.ledger.urls("http")[0],
+        "npm_config_prefer_offline": "true", "npm_config_audit": "false",
+        "npm_config_update_notifier": "false",
+        # Debian's hatchling and aiohttp, not PyPI's. For pip, "0" turns isolation off.
+        "PIP_NO_INDEX": "1", "PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_CACHE_DIR": "1"}
+    for number, recipe in enumerate(recipes):
+        project = top / f"project{number}"
+        project.mkdir()
+        output = await run("sh", "-ec", f'{prepare}\n{recipe}{pay} "$0"',
+                           PAY_PYTHON if t.target.python else PAY_JS, seconds=240, cwd=project,
+                           env=environment)
+        assert output.splitlines()[-1].startswith(f"posted {project}/"), output
+    return repository, project
+
+
+@case(lambda target: target.name == "node-http", ci=True)
+async def the_npm_package_installs_and_pays(t):
+    repository, project = await install_each_way(t, "echo '{}' >package.json", "node -e")
+    (tarball,) = (repository / "sdk/typescript").glob("*.tgz")
+    await run(TOOLS / "publint", "run", "--strict", tarball)
+    await run(TOOLS / "attw", "--no-definitely-typed", tarball)
+    (project / "readme.mts").write_text("\n".join(blocks(readme(t.target), "js")) + WRONG_TS)
+    await run(TOOLS / "tsc", "--strict", "--noEmit", "--skipDefaultLibCheck", "--module", "node16",
+              "--target", "es2022", "readme.mts", cwd=project)
+    packages = json.loads((SDK / "package-lock.json").read_text())["packages"]
+    assert not [name for name, one in packages.items() if "//" in one.get("resolved", "")], \
+        "the lock file names a registry host"
+
+
+@case(lambda target: target.name == "python-sync", ci=True)
+async def the_python_package_installs_and_pays(t):
+    _, project = await install_each_way(
+        t, "/usr/bin/python3 -m venv --without-pip --system-site-packages env; . env/bin/activate",
+        "python -c")
+    (project / "readme.py").write_text("\n".join(blocks(readme(t.target), "python")) + WRONG_PYTHON)
+    await run("/usr/bin/mypy", "--strict", "--python-executable", "env/bin/python", "readme.py",
+              seconds=240, cwd=project, env={**os.environ, "MYPYPATH": ""})
+
+
+class Files(http.server.SimpleHTTPRequestHandler):
+    def log_message(self, *_):
+        pass
+
+
+@case(lambda target: target.name == "node-fetch", ci=True)
+async def chromium_pays_over_fetch_and_websocket(t):
+    server = http.server.ThreadingHTTPServer(
+        ("127.0.0.1", 0), functools.partial(Files, directory=SDK))
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    origin = f"http://127.0.0.1:{server.server_port}"
+    assert shutil.which("chromium"), "chromium is missing: run scripts/install-deps --test"
+    browser = Browser(shutil.which("chromium"))
+    try:
+        ledger = await Ledger.start(t.world.build, nodes=1, top=f'origins = {{"{origin}"}}')
+        await t.open_accounts(ledger)
+        _, key = await t.user(ledger)
+        await browser.open()
+        page = await browser.page(f"{origin}/conformance/")
+        for scheme in ("http", "ws"):
+            given = json.dumps({"nodes": [f"{scheme}://127.0.0.1:{t.world.dead_port}",
+                                          *ledger.urls(scheme)],
+                                "key": key, "bank": t.bank, "shop": t.shop})
+            ids = await browser.evaluate(
+                page, f"import('./smoke.mjs').then((m) => m.smoke({given}))")
+            assert await ledger.posted([{"params": {"id": one}} for one in ids]) == [1] * 50
+        ledger.cluster.close()
+    finally:
+        await browser.close()
+        server.shutdown()
+        server.server_close()

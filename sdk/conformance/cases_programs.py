@@ -1,0 +1,150 @@
+"""Whole programs: exit, fork, threads, module loading, the test helpers, and the READMEs."""
+import re
+
+from world import SDK, case, once_a_language, run
+
+
+def readme(target):
+    return (SDK / ("python" if target.python else "typescript") / "README.md").read_text()
+
+
+def blocks(text, language):
+    return re.findall(rf"^```{language}\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+
+
+@case(lambda target: target.name == "python-sync")
+async def the_generated_files_are_current(_t):
+    await run(SDK / "generate", "--check")
+
+
+@case()
+async def a_process_exits_without_close(t):
+    """It must exit well before the 30 s after which idle sockets are dropped."""
+    if t.target.python:
+        pay = 'client.pay(id=new_id(), debit=env["BANK"], credit=env["SHOP"], amount=1)'
+        program = f"""
+import asyncio
+from os import environ as env
+from payledger import AsyncClient, Client, new_id
+client = {'Client' if t.target.sync else 'AsyncClient'}()
+print({pay if t.target.sync else f'asyncio.run({pay})'}["status"])
+"""
+    else:
+        program = f"""
+import {{ env }} from 'node:process'
+import {{ Client, newId }} from 'payledger'
+const client = new Client({{ {'fetch, ' * bool(t.target.options)}timeoutMs: 600000 }})
+for (const amount of [1n, 2n]) {{
+  const paid = await client.pay({{ id: newId(), debit: env.BANK, credit: env.SHOP, amount }})
+  console.log(paid.status)
+}}
+"""
+    assert set((await t.script(program, seconds=25)).split()) == {"posted"}
+
+
+@case(lambda target: target.sync)
+async def threads_and_children_get_their_own_answers(t):
+    await t.script("""
+import os, signal, socket
+from concurrent.futures import ThreadPoolExecutor
+from payledger import Client, new_id
+client = Client([url.replace("127.0.0.1", "localhost") for url in
+                 os.environ["PAYLEDGER_NODES"].split(",")], timeout=60)
+
+def pay(_):
+    id_ = new_id()
+    paid = client.pay(id=id_, debit=os.environ["BANK"], credit=os.environ["SHOP"], amount=1)
+    assert paid["id"] == id_
+
+def ports():
+    return {one.sock.getsockname()[1] for one in client._process.pool.idle}
+
+with ThreadPoolExecutor(16) as threads:
+    list(threads.map(pay, range(160)))
+inherited = ports()
+child = os.fork()
+for _ in range(20):
+    pay(0)
+if child == 0:
+    os._exit(1 if ports() & inherited else 0)
+assert os.waitpid(child, 0)[1] == 0, "the child used a socket of its parent"
+
+# A connection with an unread answer is never used again.
+receive = socket.socket.recv_into
+def interrupt(*_):
+    socket.socket.recv_into = receive
+    raise KeyboardInterrupt
+socket.socket.recv_into, before = interrupt, len(ports())
+try:
+    pay(0)
+except KeyboardInterrupt:
+    assert len(ports()) < before, "the interrupted connection is back in the pool"
+pay(0)
+
+signal.signal(signal.SIGALRM, lambda *_: client.close())
+signal.setitimer(signal.ITIMER_REAL, 0.5)
+try:
+    assert not list(client.follow(from_=0, accounts=["nobody"]))
+except Exception as error:
+    assert error.code == "closed"  # the signal came before the loop began
+""")
+
+
+@case(lambda target: target.python and not target.sync and target.scheme == "http")
+async def an_async_client_stays_in_its_loop(t):
+    assert "another event loop" in await t.script("""
+import asyncio
+from payledger import AsyncClient
+client = AsyncClient()
+asyncio.run(client.ledger.info())
+try:
+    asyncio.run(client.ledger.info())
+except RuntimeError as error:
+    print(error)
+""")
+
+
+@case(lambda target: once_a_language(target) and not target.python)
+async def require_and_import_share_the_error_classes(t):
+    assert (await t.script("""
+import { createRequire } from 'node:module'
+import { Refused } from 'payledger'
+const { Client } = createRequire(import.meta.url)('payledger')
+console.log(await new Client().account.get({ id: 'nobody' }).catch((e) => e instanceof Refused))
+""", NO_COLOR="1")).strip() == "true"
+
+
+@case(once_a_language)
+async def the_test_helper_names_a_missing_program(t):
+    program = """
+from payledger.testing import start_ledger
+for program in ("/nonexistent/payledgerd", "/bin/false"):
+    try:
+        start_ledger(program=program)
+    except RuntimeError as error:
+        print(error)
+""" if t.target.python else """
+import { startLedger } from 'payledger/testing'
+for (const program of ['/nonexistent/payledgerd', '/bin/false']) {
+  await startLedger({ program }).catch((error) => console.log(error.message))
+}
+"""
+    output = await t.script(program)
+    assert "set PAYLEDGERD" in output and "exited at start" in output, output
+
+
+@case(once_a_language)
+async def the_readme_runs_as_printed(t):
+    program = "\n".join(blocks(readme(t.target), "python" if t.target.python else "js"))
+    # The helper provides the empty ledger that the README asks for, and is never stopped.
+    start = """
+import os, payledger.testing
+first = payledger.testing.start_ledger()
+os.environ["PAYLEDGER_NODES"] = first.url
+""" if t.target.python else """
+import process from 'node:process'
+process.env.PAYLEDGER_NODES = (await (await import('payledger/testing')).startLedger()).url
+"""
+    lines = (await t.script(start + program, seconds=60, NO_COLOR="1")).splitlines()
+    expected = re.findall(r"(?:#|//) prints (.*)", program)
+    assert expected and [line for line in lines if line in expected] == expected, lines

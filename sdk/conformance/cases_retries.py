@@ -1,0 +1,249 @@
+"""Lost answers, sticky doubt, failover, deadlines, cancellation and close()."""
+import asyncio
+
+from cluster import slow
+from proxy import DROP, TRUNCATE, Gate, after, error, ids_of, instead, passing
+from world import call, case, coalescing, failed, new_key, until, value
+
+
+def batch(t, count=2, **options):
+    return call("payment.batch", {"mode": "independent",
+                                  "items": [t.fields() for _ in range(count)]}, **options)
+
+
+@case()
+async def a_lost_answer_is_replayed(t):
+    for fault in (DROP, TRUNCATE, 502, 200, error("unknown")):
+        proxy, client = await t.behind(after(fault), passing)
+        payment = {**t.pay(metadata={"order": 7}), "mutate": True}
+        assert value(await client.one(payment))["replayed"] is True, fault
+        sent = {**payment["params"], "amount": "1"}
+        assert all(one["params"] == sent for one in proxy.requests), proxy.requests
+        assert await t.ledger.posted([payment]) == [1] and await client.retries() >= 1
+
+
+@case()
+async def doubt_outlasts_a_revoked_key(t):
+    for calls in ([t.pay()], [batch(t)], *[t.payments(3)] * coalescing(t.target)):
+        user, key = await t.user()
+
+        async def revoke(_request, forward):
+            await forward()
+            number = next(row["keys"][0]["number"] for row in (await t.ledger.ask(
+                "user.list", limit=1000))["users"] if row["id"] == user)
+            await t.ledger.ask("key.end", user=user, number=number)
+            return DROP
+        _, client = await t.behind(revoke, passing, key=key)
+        for one, outcome in zip(calls, await client.all(calls)):
+            failed(failed(outcome, "OutcomeUnknown")["cause"], "Refused", "key_unknown")
+            assert outcome["data"]["recorded"] is None
+            assert outcome.get("id") == one["params"].get("id")
+        failed(await client.one(t.pay()), "Refused", "key_unknown")
+
+
+@case()
+async def only_a_proof_avoids_doubt(t):
+    faults = [(one, "OutcomeUnknown") for one in (DROP, TRUNCATE, 502, 503, error("unknown"))]
+    faults += [(error("no_leader"), "Refused")]
+    faults += [(status, "Refused") for status in (408, 429) if t.target.scheme == "http"]
+    for fault, kind in faults:
+        # The harmless failure in between must not clear the doubt.
+        _, client = await t.behind(instead(fault), instead(error("overloaded")),
+                                   instead(error("not_allowed")))
+        failed(await client.one(t.pay()), kind, "not_allowed")
+    _, client = await t.behind(instead(DROP), instead(error("not_allowed")))
+    failed(await client.one(call("ledger.info")), "Refused")
+    _, client = await t.behind(instead(DROP), instead(error("not_allowed")))
+    failed(await client.one(call("payment.newer", raw=True)), "OutcomeUnknown")
+
+
+@case()
+async def a_recorded_answer_settles_doubt(t):
+    first = t.pay()
+    value(await (await t.client()).one(first))
+    for payment, code in ((t.pay(debit=t.shop, credit=t.bank, amount=9), "insufficient_funds"),
+                          (t.pay(id=first["params"]["id"], amount=2), "idempotency_mismatch")):
+        _, client = await t.behind(after(DROP), passing)
+        assert failed(await client.one(payment), "Refused", code)["id"] == payment["params"]["id"]
+
+
+@case()
+async def a_failed_connect_is_no_doubt(t):
+    dead = t.url(t.world.dead_port)
+    outcome = await (await t.client(dead)).one(t.pay(timeout=slow(1)))
+    failed(outcome, "Unavailable" if t.target.sees_connects else "OutcomeUnknown", "unreachable",
+           says=dead)
+    client = await t.client(dead, dead + "/other", t.ledger.urls(t.target.scheme)[0])
+    value(await client.one(t.pay()))
+
+
+@case()
+async def the_deadline_ends_a_stalled_call(t):
+    gate, stalled = Gate(), [True]
+
+    async def stall_one_node(request, forward):
+        return await (gate(request, forward) if stalled else forward())
+    proxies = [await t.proxy(stall_one_node) for _ in range(2)]
+    client = await t.client(*proxies)
+    for _ in range(20):  # on a busy machine the deadline may pass before the request is sent
+        outcome = await client.one(t.pay(timeout=1))
+        if outcome.get("error") != "Unavailable":
+            break
+    failed(outcome, "OutcomeUnknown", "unreachable", says="no final answer within")
+    await until("the request", lambda: gate.held)
+    stalled.clear()
+    value(await client.one(t.pay()))
+    assert all(proxy.requests for proxy in proxies), "the client stayed on the stalled node"
+
+
+@case()
+async def a_late_answer_is_not_given_to_another_call(t):
+    gate = Gate()
+    _, client = await t.behind(gate, passing)
+    first, second = t.payments(2)
+    assert value(await client.one(first))["replayed"] is True
+    gate.open()
+    assert value(await client.one(second))["id"] == second["params"]["id"]
+
+
+@case()
+async def retry_after_is_honoured(t):
+    proxy, client = await t.behind(instead(error("overloaded", retry_after_ms=400)), passing)
+    value(await client.one(t.pay()))
+    assert proxy.requests[1]["at"] - proxy.requests[0]["at"] >= 0.39
+    proxy, client = await t.behind(instead(error("storage_full", retry_after_ms=10 ** 7)))
+    failed(await client.one(t.pay()), "Unavailable", "storage_full", says="exceeds the deadline")
+    proxy, client = await t.behind(*[instead(DROP)] * 3, passing)
+    value(await client.one(t.pay()))
+    assert proxy.requests[3]["at"] - proxy.requests[0]["at"] >= 0.34  # 50, 100 and 200 ms
+
+
+@case()
+async def failover_moves_once_and_not_for_overload(t):
+    for fault, count, used in ((error("overloaded"), 1, 1), (error("no_leader"), 3, 2),
+                               (DROP, 3, 2)):
+        for _ in range(5):  # an attempt that times out on a busy machine also moves the client
+            seen = []
+
+            async def fail_together(request, forward):
+                seen.append(request)
+                if len(seen) > count:
+                    return await forward()
+                await until("all calls", lambda: len(seen) >= count)
+                return fault
+            proxies = [await t.proxy(fail_together) for _ in range(3)]
+            client = await t.client(*proxies)
+            for outcome in await client.all([call("ledger.info")] * count):
+                value(outcome)
+            if await client.retries() == count:
+                break
+        assert sum(bool(proxy.requests) for proxy in proxies) == used, fault
+
+
+@case()
+async def an_explicit_batch_is_resent_whole(t):
+    def spoil(fault):
+        async def rule(_request, forward):
+            reply = await forward()
+            reply["result"]["results"][1] = fault
+            return reply
+        return rule
+    proxy, client = await t.behind(spoil(error("overloaded")), passing)
+    results = value(await client.one(batch(t)))["results"]
+    assert [one["result"]["replayed"] for one in results] == [True, True]
+    assert proxy.requests[0]["params"] == proxy.requests[1]["params"]
+    _, client = await t.behind(spoil(error("overloaded", retry_after_ms=10 ** 7)))
+    failed(await client.one(batch(t)), "OutcomeUnknown", "overloaded")
+    _, client = await t.behind(after(DROP), spoil(error("key_unknown")))
+    failed(await client.one(batch(t)), "OutcomeUnknown", "key_unknown")
+
+
+@case(coalescing)
+async def cancelling_stops_only_the_wait(t):
+    gate = Gate()
+    proxy, client = await t.behind(gate)
+    shared = [t.pay(tag="shared"), t.pay()]
+    running = [client.all(shared)]
+    for count, one in enumerate([t.pay(tag="alone"), t.pay(), t.pay()], 1):
+        await until("a payment request",
+                    lambda: len({ids_of(r)[0] for r in proxy.requests}) == count)
+        running.append(client.all([one]))
+    await until("four requests", lambda: len({ids_of(r)[0] for r in proxy.requests}) == 4)
+    queued, expired = t.pay(tag="queued"), t.pay(timeout=0.2)
+    waiting = client.all([queued])
+    failed(await client.one(expired), "Unavailable", says="queued")
+    await t.cancel("queued", "shared", "alone")
+    failed((await waiting)[0], "Cancelled")
+    gate.open()
+    (cancelled, neighbour), (alone,), *others = await asyncio.gather(*running)
+    for outcome in (cancelled, alone):
+        failed(outcome, *["Cancelled"] if t.target.python else ["OutcomeUnknown", "aborted"])
+    assert value(neighbour)["id"] == shared[1]["params"]["id"]
+    value(await client.one(t.pay()))
+    assert await t.ledger.posted([*shared, queued, expired]) == [1, 1, 0, 0]
+
+
+@case(coalescing)
+async def a_caller_that_leaves_a_shared_request_is_in_doubt(t):
+    """Its deadline passes while the client connects; the request is sent for the other caller."""
+    connected, opened = asyncio.Event(), asyncio.Event()
+
+    async def delay(data):
+        connected.set()
+        await opened.wait()
+        return data
+    client = await t.client(await t.relay(delay))
+    calls = [t.pay(timeout=slow(0.3)), t.pay()]
+    running = client.all(calls)
+    await connected.wait()
+    await client.one(call("ledger.info", timeout=slow(0.35)))
+    opened.set()
+    early, late = await running
+    value(late)
+    if await t.ledger.posted(calls) == [1, 1]:
+        failed(early, "OutcomeUnknown")
+
+
+@case()
+async def close_waits_for_calls_and_ends_follow(t):
+    gate = Gate()
+
+    async def rule(request, forward):
+        if request["method"] == "event.list":
+            await asyncio.Future()
+        return await gate(request, forward)
+    proxy, client = await t.behind(rule)
+    following = client.iterate(call("follow", {"from": 0}))
+    running = client.all([t.pay()])
+    await proxy.saw(2)
+    closing = client.send("close")
+    assert value(await following) == []
+    failed(await client.one(t.pay()), "Unavailable", "closed")
+    failed(await client.iterate(call("follow", {"from": 0})), "Unavailable", "closed")
+    assert not closing.done()
+    gate.open()
+    value((await running)[0])
+    value(await closing)
+
+
+@case()
+async def at_most_64_requests_are_in_flight(t):
+    gate = Gate()
+    proxy, client = await t.behind(gate)
+    running = client.all([call("ledger.info", {"min_seq": 0})] * 64)
+    await proxy.saw(64)
+    failed(await client.one(call("ledger.digest", timeout=0.2)), "Unavailable", says="queued")
+    gate.open()
+    assert all("value" in outcome for outcome in await running)
+    assert {request["method"] for request in proxy.requests} == {"ledger.info"}
+
+
+@case()
+async def a_rejecting_proxy_fails_at_once(t):
+    elsewhere = await t.proxy()
+    for status in (307, 404):
+        proxy, client = await t.behind(key=new_key())
+        proxy.refusal, proxy.location = status, f"http://127.0.0.1:{elsewhere.port}/v1"
+        outcome = failed(await client.one(t.pay()), "Unavailable", says="no node accepts")
+        assert f"HTTP {status // 10}" in outcome["message"], outcome
+    assert not elsewhere.transports, "a redirect was followed"

@@ -1,0 +1,211 @@
+"""Money, ids, times, the payment wrappers, lists, and bad input."""
+import json
+import time
+import uuid
+from decimal import Decimal
+from pathlib import Path
+
+from cluster import slow
+from proxy import DROP, error, instead, passing
+from world import HERE, Ledger, call, case, failed, new_id, new_key, once_a_language, value
+
+VECTORS = json.loads((HERE / "vectors.json").read_text())
+
+
+async def apply(t, name, inputs):
+    return value(await t.driver.send("apply", name=name, inputs=inputs))
+
+
+@case(once_a_language)
+async def amounts_and_ids_match_the_vectors(t):
+    for text, scale, units, printed in VECTORS["amounts"]:
+        assert await apply(t, "parse_amount", [[text, scale]]) == [{"value": int(units)}]
+        assert await apply(t, "format_amount", [[{"$int": units}, scale]]) == [{"value": printed}]
+    for outcome in await apply(t, "parse_amount", VECTORS["bad_amounts"]):
+        failed(outcome, "ValueError")
+    for name in ("parse_amount", "format_amount"):
+        for outcome in await apply(t, name, [[19.99, 2], [True, 2], ["1", "2"]]):
+            failed(outcome, "TypeError")
+    names = VECTORS["ids"] + [[space, name, str(uuid.uuid5(uuid.UUID(space), name))]
+                              for space, name in ((new_id(), "x" * n) for n in range(130))]
+    assert [value(one) for one in await apply(t, "id_from", [one[:2] for one in names])] == \
+        [one[2] for one in names]
+    failed((await apply(t, "id_from", [["orders", "7"]]))[0], "ValueError", says="namespace")
+    begin = time.time() * 1000 - 1000
+    ids = [uuid.UUID(value(one)) for one in await apply(t, "new_id", [[]] * 500)]
+    assert len(set(ids)) == 500 and all(one.version == 7 and one.int >> 80 > begin for one in ids)
+
+
+@case()
+async def amounts_are_exact(t):
+    client, most = await t.client(), 2 ** 112 - 1
+    metadata = {"amount": "12", "posted": 1.5, "inner": {"max": ["7"]}, "__proto__": {"a": "é"}}
+    payment = t.pay(amount=most, metadata=metadata,
+                    effective_at={"$time": "2026-03-01T12:00:00.250+02:00"})
+    assert value(await client.one(payment))["balances"][0]["posted"] == -most
+    stored = value(await client.one(call("payment.get", {"id": payment["params"]["id"]})))
+    assert stored["legs"][0]["amount"] == most and stored["metadata"] == metadata, stored
+    assert stored["effective_at"] == "2026-03-01T10:00:00.250000000Z"
+    value(await client.one(t.pay(amount=2, debit=t.shop, credit=t.bank)))
+    too_much = t.pay(amount=most, debit=t.shop, credit=t.bank)
+    data = failed(await client.one(too_much), "Refused")["data"]
+    assert (data["available"], data["needed"], data["recorded"]) == (most - 2, most, True)
+    account = value(await client.one(
+        call("account.update", {"id": t.shop, "overdraft": "unlimited"})))
+    assert (account["overdraft"], account["available"]) == ("unlimited", None)
+    assert value(await client.send("scale", code="EUR")) == 2
+    failed(await client.send("scale", code="XXX"), "Refused", "currency_not_found")
+    if t.target.python:
+        fields = json.dumps({**t.fields(amount="1"), "metadata": {"huge": 0.5}})
+        t.ledger.cluster.http(1, "POST", "/v1", '{"jsonrpc":"2.0","id":1,"method":"payment.create",'
+                              f'"params":{fields.replace("0.5", "1e999999")}}}',
+                              {"Content-Type": "application/json"}, 20)
+        stored = value(await client.one(call("payment.get", {"id": json.loads(fields)["id"]})))
+        assert stored["metadata"] == {"huge": Decimal("1e999999")}
+
+
+@case()
+async def bad_input_sends_nothing(t):
+    proxy, client = await t.behind()
+    leg = {"debit": t.bank, "credit": t.shop, "amount": 0.5}
+    bad = [(t.pay(amount=one), "TypeError", "amount must be") for one in (19.99, "1999", True)]
+    bad += [
+        (call("pay", {"id": new_id(), "legs": [leg]}), "TypeError", "legs[0].amount"),
+        (call("refund", {"id": new_id(), "refund": new_id(), "amounts": [1, 2.5]}), "TypeError",
+         "amounts[1]"),
+        (t.pay(id=None), "TypeError", "id"), (t.pay(id="order-7"), "ValueError", "UUID"),
+        (t.pay(hold_seconds=60), "TypeError", "hold_seconds"),
+        (call("hold", t.fields(hold_seconds=None)), "TypeError", "hold_seconds"),
+        (call("hold", t.fields(hold_seconds={"$float": "NaN"})), "ValueError", "finite"),
+        (call("release", {"id": new_id(), "release": new_id(), "amount": 1}), "TypeError",
+         "amount"),
+        (t.pay(metadata={"text": "x" * (4 << 20)}), "ValueError", "4 MiB"),
+        (t.pay(timeout=-1), "ValueError", "timeout"),
+        (t.pay(valid_until={"$time": "2030-01-01T00:00:00" if t.target.python else "never"}),
+         "ValueError", "valid_until is a"),
+        (call("session.login", {}, raw=True), "ValueError", "option key")]
+    for one, kind, says in bad:
+        failed(await client.one(one), kind, says=says)
+    failed(await client.iterate(call("follow")), "TypeError", says="cursor")
+    assert not proxy.transports
+    options = [({"nodes": []}, "PAYLEDGER_NODES"), ({"key": new_key()[:-1]}, "key is malformed"),
+               ({"ca": "ca.pem"}, "PEM text"), ({"timeout": 0}, "timeout"),
+               ({"nodes": [f"http://app:{new_key()}@localhost:1"]}, "credentials"),
+               ({"ca": "-----BEGIN CERTIFICATE-----", "nodes": ["http://localhost:1"]},
+                "not use TLS")]
+    if not t.target.options.get("fetch"):
+        options.append(({"ca": "-----BEGIN CERTIFICATE-----", "nodes": ["localhost:1"]}, "valid"))
+    options += [({"nodes": [one]}, "HOST:PORT") for one in (
+        "localhost", "localhost:99999", "ftp://localhost:1", "http://", "local host:1", ":1")]
+    if t.target.sync:
+        options.append(({"nodes": ["ws://localhost:1"]}, "HTTP only"))
+    for given, says in options:
+        failed((await t.open(**given))[1], "ValueError", says=says)
+    failed((await t.open(timeot=1))[1], "TypeError", says="timeot")
+
+
+@case()
+async def wrappers_return_only_what_is_posted(t):
+    client = await t.client()
+    first, second = (call("hold", t.fields(amount=50, hold_seconds=600)) for _ in range(2))
+    assert [value(one)["status"] for one in await client.all([first, second])] == ["held"] * 2
+    capture = call("capture", {"id": new_id(), "capture": first["params"]["id"], "amount": 40})
+    steps = [capture, call("release", {"id": new_id(), "release": second["params"]["id"]}),
+             call("refund", {"id": new_id(), "refund": capture["params"]["id"], "amount": 5}),
+             first]
+    assert [value(one)["status"] for one in await client.all(steps, 1)] == \
+        ["posted", "released", "posted", "captured"]
+    approver, _ = await t.user()
+    await t.ledger.ask("rule.create", id=t.prefix, debit=f"{t.prefix}:*", currency="EUR", max="0",
+                       approvers=[approver])
+    for one in (t.pay(), call("refund", {"id": new_id(), "refund": capture["params"]["id"]})):
+        outcome = failed(await client.one(one), "Pending")
+        assert (outcome["result"]["status"], outcome["id"]) == ("pending", one["params"]["id"])
+    assert value(await client.one(call("payment.create", t.fields())))["status"] == "pending"
+    await t.ledger.ask("rule.end", id=t.prefix)
+
+
+@case()
+async def lists_go_on_after_empty_pages(t):
+    async def empty(request, _forward):
+        return {"result": {"lines": [], "cursor": request["params"]["cursor"]}}
+    await (await t.client()).all([t.pay(amount=at + 1) for at in range(5)], 1)
+    statement = call("account.statement", {"id": t.shop, "limit": 2})
+    _, client = await t.behind(passing, empty, passing)
+    assert [line["credits"] for line in value(await client.iterate(statement))] == [1, 2, 3, 4, 5]
+    proxy, client = await t.behind()
+    assert value(await client.iterate(statement, pages=True, take=1))[0]["closing"] == 15
+    assert not any(one["params"].get("cursor") for one in proxy.requests), "the list is not lazy"
+    events = value(await client.iterate(call("event.list", {"accounts": [t.shop]})))
+    assert len(events) == 6 and proxy.requests[-1]["params"]["limit"] == 1000
+
+
+@case()
+async def follow_passes_on_what_it_does_not_know(t):
+    new = {"type": "moon.landed", "cursor": "c2", "crew": {"size": 3}}
+    proxy, client = await t.behind(
+        instead({"result": {"events": [], "cursor": "c1", "end": True}}), instead(DROP),
+        instead({"result": {"events": [new], "cursor": "c2", "end": True}}),
+        instead(error("key_unknown")))
+    pages = value(await client.iterate(call("follow", {"from": 0}), pages=True, take=2))
+    assert [page["events"] for page in pages] == [[], [new]]
+    assert [one["params"].get("cursor") for one in proxy.requests] == [None, "c1", "c1"]
+    failed(await client.iterate(call("follow", {"cursor": "c2"})), "Refused", "key_unknown")
+    client = await t.client(t.url(t.world.dead_port))
+    failed(await client.iterate(call("follow", {"from": 0}, timeout=0.2)), "Unavailable")
+
+
+@case()
+async def many_loops_follow_a_quiet_ledger(t):
+    """More loops than one connection may have, with a timeout that is shorter than the silence."""
+    proxy, client = await t.behind()
+    feed = call("follow", {"from": 0, "accounts": [t.shop], "types": ["payment.refused"]})
+    loops = [client.iterate({**feed, "timeout": slow(0.5)} if at == 0 else feed, take=2)
+             for at in range(18)]
+    await proxy.saw(18)
+    await (await t.client(t.url(t.world.dead_port))).one(call("ledger.info", timeout=slow(0.6)))
+    value(await client.one(call("payment.batch", {"mode": "atomic", "items": [
+        t.fields(), t.fields(debit=t.shop, credit=t.bank, amount=9)]})))
+    for loop in loops:
+        events = value(await loop)
+        finals = await apply(t, "is_final_refusal", [[event] for event in events])
+        assert finals == [{"value": False}, {"value": True}], events
+
+
+async def private_ledger(t):
+    ledger = await Ledger.start(t.world.build, nodes=1, tls=True)
+    _, ledger.cluster.key = await t.user(ledger, role="admin")
+    await ledger.ask("access.set", closed=True)
+    return ledger
+
+
+@case()
+async def tls_keys_and_hosts_fail_with_a_reason(t):
+    private = await t.world.once("private", lambda: private_ledger(t))
+    await t.open_accounts(private)
+    (url,), key = private.urls(t.target.scheme), private.cluster.key
+    own, other = (Path(one.cluster.pki, "ca.pem").read_text() for one in (private, t.ledger))
+
+    async def fails(kind, says, *nodes, calls=1, **options):
+        client = await t.client(*nodes, **options)
+        for outcome in await client.all(t.payments(calls)):
+            failed(outcome, kind, says=says)
+    if t.target.options.get("fetch"):
+        failed((await t.open(url, ca=own))[1], "TypeError", says="fetch")
+    else:
+        client = await t.client(url, ca=own, key=key)
+        value(await client.one(t.pay()))
+        cursor = (await t.ledger.history())[-1]["cursor"].split("-")[1]
+        failed(await client.iterate(call("follow", {"cursor": f"1-{cursor}"})), "Refused",
+               "cursor_foreign")
+        value(await (await t.client(url.split("/")[2], ca=own, key=key)).one(t.pay()))
+        await fails("Refused", "key is unknown", url, ca=own, key=new_key())
+        await fails("Refused", "key", url, ca=own, calls=1 if t.target.sync else 60)
+    if t.target.sees_connects:
+        await fails("Unavailable", "certificate rejected", url, ca=other, key=key)
+        plain = t.ledger.urls(t.target.scheme + "s")[0]
+        await fails("Unavailable", "does not use TLS", plain, ca=own)
+
+    async def rename_host(data):
+        return data.replace(b" 127.0.0.1:", b" elsewhere.example:")
+    await fails("Unavailable", "Host", await t.relay(rename_host))

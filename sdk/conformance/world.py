@@ -1,0 +1,376 @@
+"""What a conformance case works with: clusters, drivers, and the ledger's own account of events."""
+import asyncio
+import base64
+import collections
+import hashlib
+import itertools
+import json
+import os
+import socket
+import uuid
+from decimal import Decimal
+from pathlib import Path
+
+from cluster import Cluster, slow, wait_until
+from proxy import Proxy, Relay
+
+HERE = Path(__file__).resolve().parent
+SDK = HERE.parent
+CASES = []
+AMOUNTS = ("amount", "amounts", "max", "overdraft")
+
+
+class Target(collections.namedtuple("Target", "name command scheme options")):
+    """One client over one transport."""
+
+    python = property(lambda self: "python" in self.name)
+    sync = property(lambda self: "-sync" in self.name)
+    # Whether it can tell a failed connect from a lost answer.
+    sees_connects = property(lambda self: not self.options.get("fetch") and (
+        self.scheme == "ws" or not self.name.startswith(("deno", "bun"))))
+
+
+def node_targets(name="node", command=("node",)):
+    return [Target(f"{name}-http", command, "http", {}), Target(f"{name}-ws", command, "ws", {}),
+            Target(f"{name}-fetch", command, "http", {"fetch": True})]
+
+
+def python_targets(name="python", command=("/usr/bin/python3",)):
+    return [Target(f"{name}-sync", command, "http", {}),
+            Target(f"{name}-http", command, "http", {}), Target(f"{name}-ws", command, "ws", {})]
+
+
+def case(where=lambda target: True, ci=False):
+    """Marks a case. It runs for all targets that `where` accepts, at the same time."""
+    def mark(function):
+        function.where, function.ci = where, ci
+        CASES.append(function)
+        return function
+    return mark
+
+
+def coalescing(target):
+    return not target.sync
+
+
+def once_a_language(target):
+    return target.sync or (not target.python and target.name.endswith("-http"))
+
+
+def new_id():
+    return str(uuid.uuid4())
+
+
+def new_key():
+    return "plk1_" + base64.urlsafe_b64encode(os.urandom(32)).decode().rstrip("=")
+
+
+def call(method, params=None, **options):
+    return {"method": method, "params": params or {}, **options}
+
+
+def tagged(value, name=""):
+    """Marks the integers that a driver must pass as amounts."""
+    if isinstance(value, dict):
+        return {key: one if key == "metadata" else tagged(one, key) for key, one in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [tagged(one, name) for one in value]
+    return {"$int": str(value)} if type(value) is int and name in AMOUNTS else value
+
+
+def value(outcome):
+    assert "value" in outcome, outcome
+    return outcome["value"]
+
+
+def failed(outcome, kind, code=None, says=""):
+    assert outcome.get("error") == kind and says in outcome.get("message", ""), \
+        (kind, says, outcome)
+    assert code is None or outcome["code"] == code, (code, outcome)
+    assert not outcome.get("leaks"), f"the error shows the key: {outcome}"
+    return outcome
+
+
+async def until(what, probe):
+    async def ask():
+        return probe()
+    return await wait_until(what, 20, ask, 0.01)
+
+
+class Ledger:
+    """A cluster, as the runner asks it without any library."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.events = []
+        self.lock = asyncio.Lock()
+
+    @classmethod
+    async def start(cls, build, **options):
+        cluster = Cluster(build, **options)
+        await asyncio.to_thread(cluster.format)
+        cluster.start()
+        await cluster.wait_leader()
+        ledger = cls(cluster)
+        await ledger.ask("currency.create", code="EUR", scale=2)
+        return ledger
+
+    def urls(self, scheme):
+        return [f"{scheme}{'s' * self.cluster.tls}://127.0.0.1:{node.client_port}/v1"
+                for node in self.cluster.nodes.values()]
+
+    async def ask(self, method, **params):
+        async def answered():
+            reply = await asyncio.to_thread(self.cluster.post, self.cluster.running()[0], method,
+                                            params)
+            return reply if "result" in reply or not reply["error"]["data"]["retryable"] else None
+        reply = await wait_until(f"an answer to {method}", 30, answered)
+        assert "result" in reply, reply
+        return reply["result"]
+
+    async def history(self):
+        async with self.lock:
+            while True:
+                page = await self.ask("event.list", limit=1000, **{"from": len(self.events)})
+                self.events += page["events"]
+                if page["end"]:
+                    return self.events
+
+    async def posted(self, calls):
+        """How often the ledger posted the payment of each call."""
+        counts = collections.Counter(event["id"] for event in await self.history()
+                                     if event["type"] == "payment.posted")
+        return [counts[one["params"]["id"]] for one in calls]
+
+
+class World:
+    """What all cases share. `place` has the driver for Node.js, and `python_path` the package."""
+
+    def __init__(self, build, ci):
+        self.build, self.ci = build, ci
+        self.place, self.python_path = HERE, SDK / "python"
+        self.made = {}
+        # Bound, but not listening: every connection to it is refused.
+        self.dead = socket.socket()
+        self.dead.bind(("127.0.0.1", 0))
+        self.dead_port = self.dead.getsockname()[1]
+
+    async def once(self, name, make):
+        if name not in self.made:
+            self.made[name] = asyncio.ensure_future(make())
+        return await asyncio.shield(self.made[name])
+
+    async def ledger(self):
+        return await self.once("ledger", lambda: Ledger.start(self.build))
+
+    def environment(self):
+        inherited = {name: text for name, text in os.environ.items()
+                     if not name.upper().startswith(("PAYLEDGER_", "NO_PROXY"))}
+        return {**inherited, "PYTHONPATH": str(self.python_path), "PYTHONDONTWRITEBYTECODE": "1",
+                "PAYLEDGERD": os.path.join(self.build, "payledgerd")}
+
+
+async def run(*command, seconds=60, **options):
+    """Runs a program to its end and returns its output."""
+    process = await asyncio.create_subprocess_exec(
+        *map(str, command), stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE, **options)
+    try:
+        output, errors = await asyncio.wait_for(process.communicate(), slow(seconds))
+    finally:
+        if process.returncode is None:
+            process.kill()
+            await process.wait()
+    assert process.returncode == 0, \
+        f"{command[0]} exited with {process.returncode}:\n{output.decode()}{errors.decode()}"
+    return output.decode()
+
+
+class Driver:
+    """The process that runs one target's library."""
+
+    async def start(self, world, target):
+        script = [HERE / "driver.py", "sync" if target.sync else "async"] if target.python else [
+            world.place / "driver.mjs"]
+        environment = world.environment()
+        if target.name.startswith(("node", "python")):  # the libraries must not read these
+            environment["http_proxy"] = environment["https_proxy"] = environment["HTTP_PROXY"] = \
+                f"http://127.0.0.1:{world.dead_port}"
+        self.process = await asyncio.create_subprocess_exec(
+            *target.command, *script, stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
+            limit=1 << 28, env=environment)
+        self.numbers, self.waiting = itertools.count(1), {}
+        self.reader = asyncio.create_task(self._read())
+        return self
+
+    async def _read(self):
+        while line := await self.process.stdout.readline():
+            answer = json.loads(line, parse_float=Decimal)
+            future = self.waiting.pop(answer.pop("number"))
+            if not future.done():
+                future.set_result(answer)
+        for future in self.waiting.values():
+            if not future.done():
+                future.set_exception(AssertionError("the driver exited"))
+
+    def send(self, op, **arguments):
+        """Sends a command at once, and returns the future of its outcome."""
+        assert not self.reader.done(), "the driver exited"
+        number = next(self.numbers)
+        self.waiting[number] = asyncio.Future()
+        line = json.dumps({"number": number, "op": op, **tagged(arguments)})
+        self.process.stdin.write(line.encode() + b"\n")
+        return self.waiting[number]
+
+    async def stop(self):
+        if self.process.returncode is None:
+            self.process.kill()
+        await self.process.wait()
+        await self.reader
+
+
+class Client:
+    """A client object inside a driver."""
+
+    def __init__(self, driver):
+        self.driver, self.name = driver, new_id()
+
+    def send(self, op, **arguments):
+        return self.driver.send(op, client=self.name, **arguments)
+
+    def all(self, calls, width=None):
+        """Starts calls, all at once unless `width` limits them. The task gives their outcomes."""
+        async def outcomes(future):
+            return value(await future)
+        return asyncio.create_task(outcomes(self.send("calls", calls=calls,
+                                                      width=width or len(calls))))
+
+    async def one(self, one_call):
+        return (await self.all([one_call]))[0]
+
+    def iterate(self, one_call, pages=False, take=None):
+        return self.send("iterate", call=one_call, pages=pages, take=take)
+
+    async def retries(self):
+        return value(await self.send("retries"))
+
+
+class Meeting:
+    """Lets the targets of a case wait for each other."""
+
+    def __init__(self, members):
+        self.members, self.arrived, self.step = members, 0, None
+
+    async def together(self, action):
+        if not self.arrived:
+            self.step = asyncio.Event()
+            self.task = asyncio.create_task(self._perform(self.step, action))
+        self.arrived += 1
+        task = self.task
+        self.leave(0)
+        return await asyncio.shield(task)
+
+    def leave(self, count=1):
+        self.members -= count
+        if self.arrived and self.arrived >= self.members:
+            self.arrived = 0
+            self.step.set()
+
+    @staticmethod
+    async def _perform(step, action):
+        await step.wait()
+        return await action()
+
+
+class Trial:
+    """One case for one target. It has two accounts of its own, `bank` and `shop`."""
+
+    def __init__(self, world, target, driver, meeting):
+        self.world, self.target, self.driver = world, target, driver
+        self.together = meeting.together
+        self.prefix = "t" + new_id()[:8]
+        self.bank, self.shop = f"{self.prefix}:bank", f"{self.prefix}:shop"
+        self.cleanups = []
+
+    async def begin(self):
+        self.ledger = await self.world.ledger()
+        await self.open_accounts(self.ledger)
+
+    async def open_accounts(self, ledger):
+        await asyncio.gather(
+            ledger.ask("account.open", id=self.bank, currency="EUR", overdraft="unlimited"),
+            ledger.ask("account.open", id=self.shop, currency="EUR"))
+
+    async def end(self):
+        for cleanup in reversed(self.cleanups):
+            await cleanup()
+
+    def fields(self, **more):
+        return {"id": new_id(), "debit": self.bank, "credit": self.shop, "amount": 1, **more}
+
+    def pay(self, timeout=None, tag=None, **more):
+        options = {"timeout": timeout, "tag": tag and self.prefix + str(tag)}
+        return call("pay", self.fields(**more), **{k: v for k, v in options.items() if v})
+
+    def payments(self, count, **options):
+        return [self.pay(**options) for _ in range(count)]
+
+    async def cancel(self, *tags):
+        value(await self.driver.send("cancel", tags=[self.prefix + str(tag) for tag in tags]))
+
+    def url(self, port):
+        return f"{self.target.scheme}://127.0.0.1:{port}"
+
+    async def open(self, *nodes, **options):
+        """Tries to create a client. A node is a URL or a proxy."""
+        urls = [one if isinstance(one, str) else self.url(one.port) for one in nodes]
+        client = Client(self.driver)
+        options = {"nodes": urls or self.ledger.urls(self.target.scheme), "timeout": slow(60),
+                   **self.target.options, **options}
+        return client, await client.send("open", options=options)
+
+    async def client(self, *nodes, **options):
+        client, opened = await self.open(*nodes, **options)
+        assert "plk1_" not in value(opened), "the printed client shows the key"
+
+        async def close():
+            client.send("close")
+        self.cleanups.append(close)
+        return client
+
+    async def proxy(self, *rules):
+        proxy = await Proxy(self.ledger.urls("http")[0], rules).start()
+        self.cleanups.append(proxy.close)
+        return proxy
+
+    async def relay(self, change):
+        relay = await Relay(self.ledger.cluster.nodes[1].client_port, change).start()
+        self.cleanups.append(relay.close)
+        return relay
+
+    async def behind(self, *rules, **options):
+        """A proxy with these rules, and a client that knows only the proxy."""
+        proxy = await self.proxy(*rules)
+        return proxy, await self.client(proxy, **options)
+
+    async def user(self, ledger=None, **fields):
+        """Creates a user who may pay from this trial's accounts. Returns its id and key."""
+        name, key = f"{self.prefix}:{new_id()[:8]}", new_key()
+        await (ledger or self.ledger).ask(
+            "user.create", id=name, fingerprint=hashlib.sha256(key.encode()).hexdigest(),
+            **{"accounts": [f"{self.prefix}:*"], **fields})
+        return name, key
+
+    async def script(self, text, seconds=20, **environment):
+        """Runs a program of the target's language, which must exit by itself."""
+        suffix = ".py" if self.target.python else ".mjs"
+        directory = Path(self.ledger.cluster.dir, self.prefix)
+        if not directory.exists():
+            directory.mkdir()
+            (directory / "node_modules").symlink_to(
+                (SDK if self.world.place == HERE else self.world.place) / "node_modules")
+        path = directory / f"program{suffix}"
+        path.write_text(text)
+        return await run(*self.target.command, path, seconds=seconds, cwd=directory, env={
+            **self.world.environment(), "BANK": self.bank, "SHOP": self.shop,
+            "PAYLEDGER_NODES": ",".join(self.ledger.urls(self.target.scheme)), **environment})
