@@ -2,7 +2,6 @@
 #include "cli/bench/bench_lane.h"
 
 #include "base/check.h"
-#include "base/crypto/crypto.h"
 #include "base/system/clock.h"
 
 #include <math.h>
@@ -10,6 +9,8 @@
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
+
+enum { READ_IDS_MIN = 4096 }; /* requests whose payments --reads payment chooses from */
 
 uint64_t lane_now_ns(void)
 {
@@ -41,14 +42,34 @@ static bool lane_open_loop(const struct lane *lane)
 /* When the next request is meant to start; UINT64_MAX: none will. */
 static uint64_t arrival_ns(const struct lane *lane)
 {
-    const uint64_t next_ns = lane->start_ns + (uint64_t)lane->arrival_at;
+    const uint64_t next_ns = lane->start_ns + (uint64_t)lane->next.at_ns;
     return lane_open_loop(lane) && next_ns < lane->window_end_ns ? next_ns : UINT64_MAX;
 }
 
 /* Exponential gaps make arrivals independent of each other: a Poisson process. */
-static void arrival_draw(struct lane *lane)
+static void arrival_draw(const struct lane *lane, struct arrival *arrival)
 {
-    lane->arrival_at -= log(bench_dice_unit(&lane->dice)) * lane->gap_ns;
+    const bool uniform = lane->plan->options->uniform_arrivals;
+    arrival->at_ns += (uniform ? 1 : -log(bench_dice_unit(&arrival->dice))) * lane->gap_ns;
+    arrival->number += 1;
+}
+
+/* Whether the oldest waiting arrival is given up. */
+static bool arrival_overdue(struct lane *lane, uint64_t now_ns)
+{
+    const struct bench_options *options = lane->plan->options;
+    if (arrival_ns(lane) >= now_ns) {
+        return false;
+    }
+    if (options->backlog == 0) {
+        return now_ns - arrival_ns(lane) > BENCH_WAIT_MS * UINT64_C(1000000);
+    }
+    const uint64_t until_ns = now_ns < lane->window_end_ns ? now_ns : lane->window_end_ns;
+    while (lane->start_ns + (uint64_t)lane->ahead.at_ns < until_ns) {
+        arrival_draw(lane, &lane->ahead);
+    }
+    const uint64_t share = (options->backlog + options->threads - 1) / options->threads;
+    return lane->late && lane->ahead.number > lane->next.number + share;
 }
 
 /* It waited too long, or the load ends. */
@@ -57,7 +78,7 @@ static void arrival_drop(struct lane *lane)
     const uint64_t intended_ns = arrival_ns(lane);
     lane_second(lane, intended_ns)->counts.not_sent_requests += 1;
     lane->meant_requests += intended_ns >= lane->window_begin_ns ? 1 : 0;
-    arrival_draw(lane);
+    arrival_draw(lane, &lane->next);
 }
 
 /* Wakes for the next arrival, but not more often than BENCH_WAKE_GAP_US. */
@@ -116,8 +137,7 @@ static bool lane_next(struct lane *lane, uint64_t now_ns, uint64_t *intended_ns)
         *intended_ns = now_ns;
         return now_ns < lane->window_end_ns;
     }
-    while (arrival_ns(lane) < now_ns &&
-           now_ns - arrival_ns(lane) > BENCH_WAIT_MS * UINT64_C(1000000)) {
+    while (arrival_overdue(lane, now_ns)) {
         arrival_drop(lane);
     }
     *intended_ns = arrival_ns(lane);
@@ -127,7 +147,7 @@ static bool lane_next(struct lane *lane, uint64_t now_ns, uint64_t *intended_ns)
     if (!lane->late && *intended_ns >= lane->window_begin_ns) {
         histogram_add(&lane->late_us, (now_ns - *intended_ns) / 1000);
     }
-    arrival_draw(lane);
+    arrival_draw(lane, &lane->next);
     return true;
 }
 
@@ -197,7 +217,8 @@ static void on_go(uv_async_t *async)
         lane->start_ns = start_ns;
         lane->window_begin_ns = start_ns + options->warmup_s * UINT64_C(1000000000);
         lane->window_end_ns = lane->window_begin_ns + options->seconds * UINT64_C(1000000000);
-        arrival_draw(lane);
+        arrival_draw(lane, &lane->next);
+        lane->ahead = lane->next;
         stage_until(lane, lane->window_begin_ns);
         lane_pump(lane);
     }
@@ -242,7 +263,8 @@ enum status lane_open(struct lane *lane, struct bench_load *load, uint32_t index
     *lane = (struct lane){.load = load, .plan = load->plan, .index = index, .arrival_file = -1};
     list_init(&lane->ready);
     buffer_init(&lane->request, SESSION_WRITE_BYTES_MAX);
-    random_bytes(&lane->dice, sizeof(lane->dice));
+    lane->dice = bench_dice_of(options->seed, 2 * index);
+    lane->next.dice = bench_dice_of(options->seed, 2 * index + 1);
     loop_open(lane);
     lane->gap_ns = lane_open_loop(lane) ? lane_gap_ns(options) : 0;
     const struct tls_options tls = {.ca_path = load->client->ca_path,
@@ -259,6 +281,9 @@ enum status lane_open(struct lane *lane, struct bench_load *load, uint32_t index
         (uint32_t)((uint64_t)options->connections * (index + 1) / options->threads);
     const uint64_t ids_of_request = (uint64_t)options->payments * options->threads;
     lane->kept_max = (options->verify + ids_of_request - 1) / ids_of_request;
+    if (options->read_payments && lane->kept_max < READ_IDS_MIN) {
+        lane->kept_max = READ_IDS_MIN;
+    }
     status = message_reader_open(&lane->reader, CLIENT_ANSWER_BYTES_MAX);
     lane->lines = calloc(end - begin, sizeof(*lane->lines));
     lane->seconds = calloc(bench_seconds(options), sizeof(*lane->seconds));

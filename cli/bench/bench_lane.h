@@ -15,9 +15,12 @@
 
 struct slot {
     uint64_t intended_ns;
-    uint64_t number; /* of the request in its lane */
-    uint32_t ms;     /* the time in its ids */
+    uint64_t number;        /* of the request in its lane */
+    uint32_t ms;            /* the time in its ids */
+    struct bench_dice dice; /* as it was before the request: a retry draws the same again */
     bool busy;
+    bool resting;  /* it is sent again when its line has rested */
+    bool doubtful; /* an earlier attempt may have been executed */
     bool reads;
 };
 
@@ -41,6 +44,13 @@ struct lane_second {
     struct histogram latency_us;
 };
 
+/* A position in the open loop's sequence of arrivals. */
+struct arrival {
+    struct bench_dice dice;
+    double at_ns; /* after the start */
+    uint64_t number;
+};
+
 struct lane {
     struct bench_load *load;
     const struct bench_plan *plan;
@@ -53,10 +63,11 @@ struct lane {
     uv_timer_t stage;       /* the ends of warm-up, measured time, and patience */
     uv_poll_t arrival_poll; /* open loop: arrival_file fires when the next one is due */
     int arrival_file;
-    uint64_t woken_ns; /* by the last arrival */
-    uint64_t armed_ns; /* the arrival for which it fires; 0: none */
-    double gap_ns;     /* open loop: between two arrivals, on average */
-    double arrival_at; /* nanoseconds after the start, of the arrival to come */
+    uint64_t woken_ns;    /* by the last arrival */
+    uint64_t armed_ns;    /* the arrival for which it fires; 0: none */
+    double gap_ns;        /* open loop: between two arrivals, on average */
+    struct arrival next;  /* to be sent */
+    struct arrival ahead; /* the first that has not happened: those between the two wait */
     struct bench_dice dice;
     struct tls_context *tls;
     struct message_reader *reader;
@@ -72,6 +83,7 @@ struct lane {
     uint64_t meant_requests; /* with payments, meant to start in the measured time */
     uint64_t cpu_begin_ns, cpu_end_ns;
     uint64_t seq;
+    _Atomic uint64_t posted; /* so far, for the progress line */
     struct {
         uint64_t number;
         uint32_t ms;

@@ -29,14 +29,15 @@ static void line_break(struct line *line, const char *reason)
     line_update(line);
 }
 
+static void line_resume(struct line *line);
+
 static void on_rested(uv_timer_t *timer)
 {
     struct line *line = timer->data;
     if (line->connection == NULL) {
         line_connect(line);
     }
-    line_update(line);
-    lane_pump(line->lane);
+    line_resume(line);
 }
 
 static void line_rest(struct line *line, uint32_t rest_ms)
@@ -48,6 +49,46 @@ static void line_rest(struct line *line, uint32_t rest_ms)
 }
 
 /* ---- requests ----------------------------------------------------------------------------- */
+
+/* Of a payment that this lane has had acknowledged, once there is one; else of an account. */
+static void read_write(struct lane *lane, uint32_t index, struct bench_dice *dice)
+{
+    const struct bench_options *options = lane->plan->options;
+    const uint32_t account = bench_plan_account(lane->plan, dice);
+    const uint64_t choice = options->read_payments ? bench_dice_next(dice) : 0;
+    if (!options->read_payments || lane->kept_count == 0) {
+        bench_request_account(account, index, options->stale, &lane->request);
+        return;
+    }
+    const uint64_t at =
+        choice % (lane->kept_count < lane->kept_max ? lane->kept_count : lane->kept_max);
+    const struct slot paid = {.number = lane->kept[at].number, .ms = lane->kept[at].ms};
+    const struct bench_batch batch = batch_of(lane, &paid);
+    const struct uuid id = bench_item_id(&batch, (uint32_t)(choice >> 32) % options->payments);
+    bench_request_payment(&id, index, options->stale, &lane->request);
+}
+
+/* Returns the slot's dice as the request leaves them. */
+static struct bench_dice slot_send(struct line *line, uint32_t index)
+{
+    struct lane *lane = line->lane;
+    const struct slot *slot = &line->slots[index];
+    struct bench_dice dice = slot->dice;
+    buffer_clear(&lane->request);
+    if (slot->reads) {
+        read_write(lane, index, &dice);
+    } else {
+        const struct bench_batch batch = batch_of(lane, slot);
+        bench_request_pay(&batch, &dice, index, &lane->request);
+    }
+    const struct text request = {(const char *)lane->request.data, lane->request.size};
+    const enum status status =
+        lane->request.failed ? STATUS_NO_MEMORY : connection_send(line->connection, request);
+    if (status != STATUS_OK) {
+        line_break(line, status_text(status));
+    }
+    return dice;
+}
 
 void line_send(struct line *line, uint64_t intended_ns, uint64_t now_ns)
 {
@@ -66,28 +107,32 @@ void line_send(struct line *line, uint64_t intended_ns, uint64_t now_ns)
     slot->reads = options->mix_reads > 0 &&
                   bench_dice_below(&lane->dice, options->mix_payments + options->mix_reads) >=
                       options->mix_payments;
-    buffer_clear(&lane->request);
-    if (slot->reads) {
-        bench_request_account(bench_plan_account(lane->plan, &lane->dice), index, options->stale,
-                              &lane->request);
-    } else {
-        const struct bench_batch batch = batch_of(lane, slot);
-        lane->meant_requests += intended_ns >= lane->window_begin_ns ? 1 : 0;
-        bench_request_pay(&batch, &lane->dice, index, &lane->request);
-    }
-    const struct text request = {(const char *)lane->request.data, lane->request.size};
-    const enum status status =
-        lane->request.failed ? STATUS_NO_MEMORY : connection_send(line->connection, request);
-    if (status != STATUS_OK) {
-        line_break(line, status_text(status));
+    lane->meant_requests += !slot->reads && intended_ns >= lane->window_begin_ns ? 1 : 0;
+    slot->dice = lane->dice;
+    lane->dice = slot_send(line, index);
+    line_update(line);
+}
+
+/* Sends the retries first, then new requests. */
+static void line_resume(struct line *line)
+{
+    struct lane *lane = line->lane;
+    for (uint32_t i = 0; i < lane->plan->options->in_flight && line->open; i++) {
+        if (line->slots[i].resting) {
+            line->slots[i].resting = false;
+            lane_second(lane, lane_now_ns())->counts.retries += 1;
+            (void)slot_send(line, i);
+        }
     }
     line_update(line);
+    lane_pump(lane);
 }
 
 static void slot_free(struct line *line, uint32_t index)
 {
     assert(line->slots[index].busy);
     line->slots[index].busy = false;
+    line->slots[index].resting = false;
     line->free[line->free_count] = (uint16_t)index;
     line->free_count += 1;
     line->lane->busy -= 1;
@@ -125,9 +170,10 @@ static void pay_count(struct lane *lane, const struct slot *slot,
     struct bench_counts *counts = &lane_second(lane, now_ns)->counts;
     counts->requests += 1;
     counts->posted += verdict->posted;
-    counts->refused += verdict->refused;
+    counts->refused += slot->doubtful ? 0 : verdict->refused;
     counts->overloaded += verdict->overloaded;
-    counts->unknown += verdict->unknown;
+    counts->unknown += verdict->unknown + (slot->doubtful ? verdict->refused : 0);
+    atomic_fetch_add_explicit(&lane->posted, verdict->posted, memory_order_relaxed);
     lane->seq = verdict->seq > lane->seq ? verdict->seq : lane->seq;
     if (verdict->posted > 0) {
         latency_note(lane, slot, now_ns);
@@ -149,11 +195,11 @@ static void on_message(struct connection *connection, void *data, struct text me
     const uint64_t now_ns = lane_now_ns();
     assert(line->connection == connection);
     if (!bench_answer_slot(message, &index) || index >= lane->plan->options->in_flight ||
-        !line->slots[index].busy) {
+        !line->slots[index].busy || line->slots[index].resting) {
         line_break(line, "an answer belongs to no request");
         return;
     }
-    const struct slot *slot = &line->slots[index];
+    struct slot *slot = &line->slots[index];
     if (slot->reads) {
         const bool found = bench_answer_has_result(message);
         struct bench_counts *counts = &lane_second(lane, now_ns)->counts;
@@ -171,6 +217,13 @@ static void on_message(struct connection *connection, void *data, struct text me
             (void)snprintf(reason, sizeof(reason), "an answer was not understood: %.*s",
                            message.size < 150 ? (int)message.size : 150, message.data);
             line_break(line, reason);
+            return;
+        }
+        if (verdict.retryable && lane->plan->options->retry) {
+            slot->resting = true;
+            slot->doubtful = slot->doubtful || verdict.posted + verdict.unknown > 0;
+            line_rest(line, verdict.retry_after_ms > 0 ? verdict.retry_after_ms : CLIENT_RETRY_MS);
+            line_update(line);
             return;
         }
         pay_count(lane, slot, &verdict, now_ns);
@@ -196,8 +249,7 @@ static void on_open(struct connection *connection, void *data)
         line->counted = true;
         atomic_fetch_add(&line->lane->load->connected, 1);
     }
-    line_update(line);
-    lane_pump(line->lane);
+    line_resume(line);
 }
 
 /* What was under way on a connection that is gone may have been executed. */
@@ -206,11 +258,21 @@ static void slots_lost(struct line *line)
     const struct bench_options *options = line->lane->plan->options;
     struct bench_counts *counts = &lane_second(line->lane, lane_now_ns())->counts;
     for (uint32_t i = 0; i < options->in_flight; i++) {
-        if (line->slots[i].busy) {
-            counts->reads_failed += line->slots[i].reads ? 1 : 0;
-            counts->unknown += line->slots[i].reads ? 0 : options->payments;
-            slot_free(line, i);
+        struct slot *slot = &line->slots[i];
+        if (!slot->busy) {
+            continue;
         }
+        slot->doubtful = slot->doubtful || !slot->resting;
+        slot->resting = options->retry && !slot->reads && !line->lane->closing;
+        if (slot->resting) {
+            continue;
+        }
+        if (slot->reads) {
+            counts->reads_failed += 1;
+        } else {
+            *(slot->doubtful ? &counts->unknown : &counts->refused) += options->payments;
+        }
+        slot_free(line, i);
     }
 }
 
@@ -284,6 +346,8 @@ void line_close(struct line *line)
     uv_close((uv_handle_t *)&line->rest, NULL);
     if (line->connection != NULL) {
         connection_close(line->connection); /* on_close settles the slots */
+    } else if (line->lane->started) {
+        slots_lost(line); /* retries that wait for a connection */
     }
     line->open = false;
     list_remove(&line->ready);

@@ -187,6 +187,15 @@ struct uuid bench_load_id(const struct bench_load *load, uint64_t number)
     return bench_item_id(&batch, (uint32_t)(number % payments));
 }
 
+uint64_t bench_load_posted(const struct bench_load *load)
+{
+    uint64_t posted = 0;
+    for (uint32_t i = 0; i < load->lanes_count; i++) {
+        posted += atomic_load_explicit(&load->lanes[i].posted, memory_order_relaxed);
+    }
+    return posted;
+}
+
 uint64_t bench_load_seq(const struct bench_load *load)
 {
     uint64_t seq = 0;

@@ -45,6 +45,8 @@ enum status MUST_CHECK bench_load_result(const struct bench_load *load,
 uint64_t bench_load_ids(const struct bench_load *load);
 /* The id of one of them; number < bench_load_ids(). */
 struct uuid bench_load_id(const struct bench_load *load, uint64_t number);
+/* Payments posted so far; threads may be running. */
+uint64_t bench_load_posted(const struct bench_load *load);
 /* The highest seq of an acknowledged payment. */
 uint64_t bench_load_seq(const struct bench_load *load);
 void bench_load_close(struct bench_load *load);

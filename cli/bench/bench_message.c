@@ -112,6 +112,14 @@ void bench_request_account(uint32_t account, uint32_t slot, bool stale, struct b
     literal(out, stale ? TEXT("\",\"stale\":true}}") : TEXT("\"}}"));
 }
 
+void bench_request_payment(const struct uuid *id, uint32_t slot, bool stale, struct buffer *out)
+{
+    char text[UUID_TEXT_BYTES];
+    uuid_format(id, text);
+    envelope_open(slot, TEXT("payment.get"), out);
+    write_format(out, "{\"id\":\"%s\"%s}}", text, stale ? ",\"stale\":true" : "");
+}
+
 /* ---- answers ------------------------------------------------------------------------------ */
 
 /* What is left of the message; NULL after the first difference. */
@@ -240,6 +248,7 @@ static void verdict_refuse(struct bench_verdict *verdict, struct text code, uint
         at += 1;
     }
     errors->counts[at < rows ? at : BENCH_CODES - 1] += items;
+    verdict->retryable = verdict->retryable || (at < rows && table[at].retryable == YES);
     if (text_equal(code, TEXT("unknown"))) {
         verdict->unknown += items;
         return;

@@ -33,6 +33,7 @@ void bench_account_name(uint32_t account, char name[BENCH_ACCOUNT_BYTES]);
 void bench_request_pay(const struct bench_batch *batch, struct bench_dice *dice, uint32_t slot,
                        struct buffer *out);
 void bench_request_account(uint32_t account, uint32_t slot, bool stale, struct buffer *out);
+void bench_request_payment(const struct uuid *id, uint32_t slot, bool stale, struct buffer *out);
 
 /* The slot that an answer names; false where it begins differently from what a node writes. */
 bool bench_answer_slot(struct text message, uint32_t *slot);
@@ -43,6 +44,7 @@ struct bench_verdict {
     uint32_t refused;
     uint32_t overloaded; /* of the refused ones */
     uint32_t unknown;
+    bool retryable;          /* one of the codes is */
     uint64_t seq;            /* the highest that was acknowledged; 0: none */
     uint32_t retry_after_ms; /* the request as a whole was refused for now */
 };

@@ -8,6 +8,18 @@
 
 enum bench_distribution { BENCH_UNIFORM, BENCH_ZIPF, BENCH_HOT };
 
+enum bench_target { BENCH_TO_ALL, BENCH_TO_LEADER, BENCH_TO_FOLLOWERS, BENCH_TO_ONE };
+
+enum {
+    BENCH_MEASURED_S_MAX = 86400,
+    BENCH_BACKLOG_MAX = 1 << 24,
+    BENCH_VERIFY_MAX = 1 << 30, /* accepted; at most BENCH_IDS_MAX ids are kept */
+    BENCH_EXPONENT_MAX = 5
+};
+
+/* The default. PostgreSQL's pgbench, with which figures are compared, takes none up to 1. */
+#define BENCH_ZIPF_EXPONENT 1.1
+
 struct bench_options {
     uint64_t rate_per_s; /* payments and reads a second; 0: closed loop */
     uint32_t connections;
@@ -18,8 +30,18 @@ struct bench_options {
     uint32_t mix_payments; /* requests that pay, and requests that read: */
     uint32_t mix_reads;    /* their ratio */
     bool stale;
-    bool ids_v7;    /* UUIDv7, else random ones (v4) */
-    bool to_leader; /* else to all nodes in turn */
+    bool ids_v7;           /* UUIDv7, else random ones (v4) */
+    bool uniform_arrivals; /* else a Poisson process */
+    bool read_payments;    /* else accounts */
+    bool retry;            /* payments that were refused for now, or whose outcome is unknown */
+    bool progress;
+    enum bench_target target;
+    uint32_t target_node; /* BENCH_TO_ONE: its index among the nodes */
+    uint32_t backlog;     /* arrivals that may wait; 0: any number, each for BENCH_WAIT_MS */
+    double exponent;      /* of Zipf's law */
+    uint64_t seed;
+    const char *series;    /* a file; NULL: none */
+    const char *flush_dir; /* NULL: none */
     uint32_t threads;
     uint32_t warmup_s;
     uint32_t seconds;

@@ -29,20 +29,21 @@ static uint64_t common_divisor(uint64_t a, uint64_t b)
 
 /* ---- Zipf's law --------------------------------------------------------------------------- */
 
-static double zipf_height(double x)
+/* Of the height x^-exponent, from 1 to x. */
+static double zipf_integral(double exponent, double x)
 {
-    return pow(x, -BENCH_ZIPF_EXPONENT);
+    return exponent == 1 ? log(x) : (1 - pow(x, 1 - exponent)) / (exponent - 1);
 }
 
-/* Of the height, from 1 to x. */
-static double zipf_integral(double x)
+static double zipf_inverse(double exponent, double integral)
 {
-    return (1 - pow(x, 1 - BENCH_ZIPF_EXPONENT)) / (BENCH_ZIPF_EXPONENT - 1);
+    return exponent == 1 ? exp(integral) : pow(1 - integral * (exponent - 1), 1 / (1 - exponent));
 }
 
-static double zipf_inverse(double integral)
+/* The least integral that is accepted for a rank. */
+static double zipf_edge(double exponent, double rank)
 {
-    return pow(1 - integral * (BENCH_ZIPF_EXPONENT - 1), 1 / (1 - BENCH_ZIPF_EXPONENT));
+    return zipf_integral(exponent, rank + 0.5) - pow(rank, -exponent);
 }
 
 /* A rank from 1 to count. */
@@ -50,11 +51,11 @@ static uint32_t zipf_draw(const struct bench_zipf *zipf, uint32_t count, struct 
 {
     for (;;) {
         const double under = zipf->last + bench_dice_unit(dice) * (zipf->first - zipf->last);
-        const double x = zipf_inverse(under);
+        const double x = zipf_inverse(zipf->exponent, under);
         double rank = floor(x + 0.5);
         rank = rank < 1 ? 1 : rank;
         rank = rank > count ? count : rank;
-        if (rank - x <= zipf->sure || under >= zipf_integral(rank + 0.5) - zipf_height(rank)) {
+        if (rank - x <= zipf->sure || under >= zipf_edge(zipf->exponent, rank)) {
             return (uint32_t)rank;
         }
     }
@@ -67,14 +68,21 @@ void bench_plan_init(struct bench_plan *plan, const struct bench_options *option
     assert(options->accounts >= 2 && begin_ns > 0);
     *plan = (struct bench_plan){.options = options, .begin_ms = begin_ns / 1000000};
     random_bytes(&plan->ids_key, sizeof(plan->ids_key));
-    plan->zipf = (struct bench_zipf){.first = zipf_integral(1.5) - 1,
-                                     .last = zipf_integral(options->accounts + 0.5),
-                                     .sure = 2 - zipf_inverse(zipf_integral(2.5) - zipf_height(2))};
+    const double exponent = options->exponent;
+    plan->zipf = (struct bench_zipf){.exponent = exponent,
+                                     .first = zipf_edge(exponent, 1),
+                                     .last = zipf_integral(exponent, options->accounts + 0.5),
+                                     .sure = 2 - zipf_inverse(exponent, zipf_edge(exponent, 2))};
     /* Near the golden section, so that neighbours in rank lie far apart; coprime: one to one. */
     plan->stride = (uint64_t)options->accounts * 618 / 1000 + 1;
     while (common_divisor(plan->stride, options->accounts) != 1) {
         plan->stride += 1;
     }
+}
+
+struct bench_dice bench_dice_of(uint64_t seed, uint32_t stream)
+{
+    return (struct bench_dice){.state = scramble(scramble(seed) + stream)};
 }
 
 uint64_t bench_dice_next(struct bench_dice *dice)

@@ -8,15 +8,13 @@
 #include "cli/bench/bench_options.h"
 #include "ledger/model/types.h"
 
-/* As PostgreSQL's pgbench can have it too, which takes none up to 1. */
-#define BENCH_ZIPF_EXPONENT 1.1
-
 /*
  * Zipf's law: rank k of 1..n is drawn with a probability in proportion to 1 / k^exponent. Exact,
  * without a table, by rejection-inversion (W. Hoermann, G. Derflinger, "Rejection-inversion to
  * generate variates from monotone discrete distributions", ACM TOMACS 6(3), 1996).
  */
 struct bench_zipf {
+    double exponent;
     double first; /* the hat's integral up to 1.5, less the height at 1 */
     double last;  /* up to n + 0.5 */
     double sure;  /* so close to its rank a draw needs no comparison */
@@ -37,6 +35,8 @@ void bench_plan_init(struct bench_plan *plan, const struct bench_options *option
 struct bench_dice {
     uint64_t state;
 };
+/* The same seed and stream give the same numbers. */
+struct bench_dice bench_dice_of(uint64_t seed, uint32_t stream);
 uint64_t bench_dice_next(struct bench_dice *dice);
 /* Below `bound`, which is at least 1. */
 uint32_t bench_dice_below(struct bench_dice *dice, uint32_t bound);

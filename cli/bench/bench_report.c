@@ -40,7 +40,7 @@ static double ratio(double a, double b)
 }
 
 /* What a node spent, as both forms show it. */
-enum { SPENT = 8 };
+enum { SPENT = 8, SPENT_MEMORY = 2 };
 static const char *const spent_names[SPENT] = {
     "cpu_s",         "cpu_cores",         "memory_bytes",          "entries_per_s",
     "commits_per_s", "log_appends_per_s", "log_bytes_per_payment", "payments_per_entry"};
@@ -50,7 +50,7 @@ static void node_spent(const struct bench_node *node, double spent[SPENT])
     const double *figures = node->figures;
     spent[0] = figures[BENCH_CPU_S];
     spent[1] = ratio(figures[BENCH_CPU_S], node->elapsed_s);
-    spent[2] = figures[BENCH_MEMORY_BYTES];
+    spent[SPENT_MEMORY] = figures[BENCH_MEMORY_BYTES];
     spent[3] = ratio(figures[BENCH_ENTRIES], node->elapsed_s);
     spent[4] = ratio(figures[BENCH_COMMITS], node->elapsed_s);
     spent[5] = ratio(figures[BENCH_LOG_APPENDS], node->elapsed_s);
@@ -96,6 +96,7 @@ static void field_counts(struct json_writer *writer, const char *key,
 static void write_settings(struct json_writer *writer, const struct console *console,
                            const struct bench_options *options)
 {
+    const char *to = args_value(&console->args, "--to", 0);
     json_key(writer, "settings");
     json_object_open(writer);
     json_field_unsigned(writer, "rate_per_s", options->rate_per_s);
@@ -108,11 +109,38 @@ static void write_settings(struct json_writer *writer, const struct console *con
     json_field_unsigned(writer, "mix_reads", options->mix_reads);
     json_field_boolean(writer, "stale", options->stale);
     json_field_string(writer, "ids", options->ids_v7 ? "v7" : "random");
-    json_field_string(writer, "to", options->to_leader ? "leader" : "all");
+    json_field_string(writer, "to", to != NULL ? to : "all");
     json_field_unsigned(writer, "threads", options->threads);
     json_field_boolean(writer, "tls", console->options.tls);
     json_field_unsigned(writer, "warmup_s", options->warmup_s);
     json_field_unsigned(writer, "duration_s", options->seconds);
+    json_field_string(writer, "loop", options->rate_per_s > 0 ? "open" : "closed");
+    json_field_string(writer, "arrivals", options->uniform_arrivals ? "uniform" : "poisson");
+    json_field_unsigned(writer, "backlog_requests", options->backlog);
+    field_number(writer, "exponent", options->exponent);
+    json_field_string(writer, "reads", options->read_payments ? "payment" : "account");
+    json_field_unsigned(writer, "seed", options->seed);
+    json_field_boolean(writer, "retry", options->retry);
+    json_object_close(writer);
+}
+
+static void write_machine(struct json_writer *writer, const struct bench_options *options,
+                          const struct bench_machine *machine)
+{
+    json_key(writer, "machine");
+    json_object_open(writer);
+    json_field_string(writer, "cpu", machine->cpu);
+    json_field_unsigned(writer, "cores", machine->cores);
+    json_field_unsigned(writer, "memory_bytes", machine->memory_bytes);
+    json_field_string(writer, "kernel", machine->kernel);
+    field_number(writer, "load_before", machine->load);
+    if (options->flush_dir != NULL) {
+        json_field_string(writer, "flush_dir", options->flush_dir);
+        field_latency(writer, "flush_us", &machine->flush_us);
+    } else {
+        json_key(writer, "flush_us");
+        json_null(writer);
+    }
     json_object_close(writer);
 }
 
@@ -124,6 +152,8 @@ static void write_generator(struct json_writer *writer, const struct bench_optio
     json_object_open(writer);
     field_number(writer, "cpu_s", cpu_s);
     field_number(writer, "cpu_cores", cpu_s / options->seconds);
+    field_number(writer, "busiest_thread_cores",
+                 (double)result->busiest_cpu_ns / 1e9 / options->seconds);
     field_number(writer, "cpu_us_per_payment", ratio(cpu_s * 1e6, (double)result->window.posted));
     json_field_boolean(writer, "busy", bench_generator_busy(options, result));
     field_latency(writer, "late_us", &result->late_us);
@@ -148,15 +178,20 @@ static void write_nodes(struct json_writer *writer, const struct client_options 
             json_field_boolean(writer, "leader", node->figures[BENCH_LEADER] > 0);
         }
         for (uint32_t j = 0; node->known && j < SPENT; j++) {
-            field_number(writer, spent_names[j], spent[j]);
+            if (j == SPENT_MEMORY) {
+                json_field_unsigned(writer, spent_names[j], (uint64_t)spent[j]);
+            } else {
+                field_number(writer, spent_names[j], spent[j]);
+            }
         }
         json_object_close(writer);
     }
     json_array_close(writer);
 }
 
-static void write_checks(struct json_writer *writer, const struct bench_checks *checks)
+static void write_checks(struct json_writer *writer, const struct bench_result *result)
 {
+    const struct bench_checks *checks = &result->checks;
     json_key(writer, "checks");
     json_object_open(writer);
     json_field_boolean(writer, "passed", bench_checks_passed(checks));
@@ -166,30 +201,36 @@ static void write_checks(struct json_writer *writer, const struct bench_checks *
     json_field_i128(writer, "acknowledged_minor", checks->acknowledged_minor);
     json_field_i128(writer, "unknown_minor", checks->unknown_minor);
     json_field_boolean(writer, "moved_right", checks->moved_right);
+    json_field_unsigned(writer, "ids_acknowledged", result->run.posted);
     json_field_unsigned(writer, "ids_checked", checks->ids_checked);
     json_field_unsigned(writer, "ids_missing", checks->ids_missing);
     json_field_unsigned(writer, "ids_unread", checks->ids_unread);
     json_object_close(writer);
 }
 
-static void write_series(struct json_writer *writer, const struct bench_options *options,
-                         const struct bench_second *seconds)
+static void write_second(struct json_writer *writer, const struct bench_options *options,
+                         const struct bench_second *seconds, uint32_t i)
 {
-    json_key(writer, "series");
-    json_array_open(writer);
-    for (uint32_t i = 0; i < bench_seconds(options); i++) {
-        const struct bench_counts *counts = &seconds[i].counts;
-        json_object_open(writer);
-        json_field_signed(writer, "second", (int64_t)i - (int64_t)options->warmup_s);
-        BENCH_COUNTS(BENCH_COUNT_WRITE)
-        json_field_unsigned(writer, "p50_us", seconds[i].p50_us);
-        json_field_unsigned(writer, "p99_us", seconds[i].p99_us);
-        json_field_unsigned(writer, "max_us", seconds[i].max_us);
-        json_object_close(writer);
-    }
-    json_array_close(writer);
+    const struct bench_counts *counts = &seconds[i].counts;
+    json_object_open(writer);
+    json_field_signed(writer, "second", (int64_t)i - (int64_t)options->warmup_s);
+    BENCH_COUNTS(BENCH_COUNT_WRITE)
+    json_field_unsigned(writer, "p50_us", seconds[i].p50_us);
+    json_field_unsigned(writer, "p99_us", seconds[i].p99_us);
+    json_field_unsigned(writer, "max_us", seconds[i].max_us);
+    json_object_close(writer);
 }
 #undef BENCH_COUNT_WRITE
+
+void bench_report_series(const struct bench_options *options, const struct bench_result *result,
+                         struct buffer *out)
+{
+    for (uint32_t i = 0; i < bench_seconds(options); i++) {
+        struct json_writer writer = json_writer_of(out);
+        write_second(&writer, options, result->seconds, i);
+        write_u8(out, '\n');
+    }
+}
 
 static const char *error_name(uint32_t row)
 {
@@ -206,6 +247,8 @@ void bench_report_json(const struct console *console, const struct bench_options
     json_field_string(&writer, "version", PAYLEDGER_VERSION);
     json_field_time(&writer, "started_at", result->started_ns);
     write_settings(&writer, console, options);
+    write_machine(&writer, options, &result->machine);
+    field_number(&writer, "measured_s", options->seconds);
     field_number(&writer, "payments_per_s", (double)result->window.posted / options->seconds);
     field_number(&writer, "requests_per_s", (double)result->window.requests / options->seconds);
     field_number(&writer, "reads_per_s", (double)result->window.reads / options->seconds);
@@ -224,8 +267,13 @@ void bench_report_json(const struct console *console, const struct bench_options
     field_latency(&writer, "read_latency_us", &result->read_latency_us);
     write_generator(&writer, options, result);
     write_nodes(&writer, &console->options, result);
-    write_checks(&writer, &result->checks);
-    write_series(&writer, options, result->seconds);
+    write_checks(&writer, result);
+    json_key(&writer, "series");
+    json_array_open(&writer);
+    for (uint32_t i = 0; options->series == NULL && i < bench_seconds(options); i++) {
+        write_second(&writer, options, result->seconds, i);
+    }
+    json_array_close(&writer);
     json_object_close(&writer);
 }
 
@@ -255,7 +303,7 @@ static void print_nodes(const struct console *console, const struct bench_result
         double spent[SPENT];
         address_format(at->host, at->port, cell);
         node_spent(node, spent);
-        spent[2] /= 1e6;
+        spent[SPENT_MEMORY] /= 1e6;
         table_string(&table, cell);
         table_string(&table, !node->known                      ? "unknown"
                              : node->figures[BENCH_LEADER] > 0 ? "leader"
@@ -313,6 +361,7 @@ void bench_report_text(const struct console *console, const struct bench_options
     }
     print_latency(out, "reads", &result->read_latency_us);
     print_latency(out, "sent late", &result->late_us);
+    print_latency(out, "flush", &result->machine.flush_us);
     (void)fprintf(out, "generator  %.2f cores\n", (double)result->cpu_ns / 1e9 / options->seconds);
     print_nodes(console, result);
     print_checks(out, &result->checks);

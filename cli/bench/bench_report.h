@@ -5,6 +5,7 @@
 #ifndef CLIENT_BENCH_REPORT_H
 #define CLIENT_BENCH_REPORT_H
 
+#include "cli/bench/bench_machine.h"
 #include "cli/bench/bench_message.h"
 #include "cli/bench/histogram.h"
 
@@ -17,7 +18,8 @@
     COUNT(not_sent_requests)                                                                       \
     COUNT(requests)                                                                                \
     COUNT(reads)                                                                                   \
-    COUNT(reads_failed)
+    COUNT(reads_failed)                                                                            \
+    COUNT(retries)
 
 #define BENCH_COUNT_FIELD(name) uint64_t name;
 struct bench_counts {
@@ -70,6 +72,7 @@ struct bench_checks {
 
 struct bench_result {
     int64_t started_ns;
+    struct bench_machine machine;
     struct bench_counts run;     /* with warm-up and the end */
     struct bench_counts window;  /* of the measured time */
     struct histogram latency_us; /* of requests with payments, from the intended start */
@@ -93,6 +96,9 @@ bool bench_generator_busy(const struct bench_options *options, const struct benc
 /* Appends one JSON object, without a line's end. */
 void bench_report_json(const struct console *console, const struct bench_options *options,
                        const struct bench_result *result, struct buffer *out);
+/* Appends one JSON object a line, for each second. */
+void bench_report_series(const struct bench_options *options, const struct bench_result *result,
+                         struct buffer *out);
 /* Prints the table. */
 void bench_report_text(const struct console *console, const struct bench_options *options,
                        const struct bench_result *result);

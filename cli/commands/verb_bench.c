@@ -9,7 +9,9 @@
 #include "cli/bench/bench_nodes.h"
 #include "cli/commands/verbs.h"
 
+#include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 struct bench {
@@ -22,32 +24,44 @@ struct bench {
     struct bench_reading begin[CLIENT_NODES_MAX];
     struct bench_reading end[CLIENT_NODES_MAX];
     struct bench_result result;
+    FILE *series; /* of --series */
 };
 
-/* To all nodes, or to the one that is known to lead. */
+/* To the nodes of --to; to all where no node is known to be one of them. */
 static void bench_aim(struct bench *bench)
 {
-    const struct client_options *client = &bench->console->options;
+    const struct bench_options *options = &bench->options;
+    const uint32_t count = bench->console->options.nodes_count;
     struct bench_load *load = &bench->load;
-    for (uint32_t i = 0; i < client->nodes_count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
+        const bool leads = bench->begin[i].known && bench->begin[i].figures[BENCH_LEADER] > 0;
         load->targets[i] = i;
-    }
-    load->targets_count = client->nodes_count;
-    for (uint32_t i = 0; bench->options.to_leader && i < client->nodes_count; i++) {
-        if (bench->begin[i].known && bench->begin[i].figures[BENCH_LEADER] > 0) {
-            load->targets[0] = i;
-            load->targets_count = 1;
+        if (options->target == BENCH_TO_ONE
+                ? i == options->target_node
+                : options->target == (leads ? BENCH_TO_LEADER : BENCH_TO_FOLLOWERS)) {
+            load->targets[load->targets_count++] = i;
         }
     }
+    load->targets_count = load->targets_count > 0 ? load->targets_count : count;
 }
 
-/* Sleeps until so many seconds after the start. */
-static void wait_until(const struct bench_load *load, uint32_t second)
+/* Sleeps from one second after the start to a later one, and shows the progress meanwhile. */
+static void bench_wait(const struct bench *bench, const char *stage, uint32_t from, uint32_t to)
 {
-    const uint64_t end_ns = atomic_load(&load->start_ns) + second * UINT64_C(1000000000);
-    const struct timespec end = {.tv_sec = (time_t)(end_ns / 1000000000),
-                                 .tv_nsec = (long)(end_ns % 1000000000)};
-    while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &end, NULL) != 0) {
+    const struct bench_load *load = &bench->load;
+    for (uint32_t second = from + 1; second <= to; second++) {
+        const uint64_t before = bench_load_posted(load);
+        const uint64_t end_ns = atomic_load(&load->start_ns) + second * UINT64_C(1000000000);
+        const struct timespec end = {.tv_sec = (time_t)(end_ns / 1000000000),
+                                     .tv_nsec = (long)(end_ns % 1000000000)};
+        while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &end, NULL) != 0) {
+        }
+        if (bench->options.progress) {
+            (void)fprintf(bench->console->errors, "\r\033[K%s %u/%u s  %llu payments/s%s", stage,
+                          second - from, to - from,
+                          (unsigned long long)(bench_load_posted(load) - before),
+                          second == to ? "\n" : "");
+        }
     }
 }
 
@@ -63,9 +77,9 @@ static enum client_exit bench_measure(struct bench *bench)
     }
     bench->result.started_ns = clock_wall_ns(clock_system());
     bench_load_start(load);
-    wait_until(load, options->warmup_s);
+    bench_wait(bench, "warm-up", 0, options->warmup_s);
     bench_nodes_read(&console->options, bench->begin);
-    wait_until(load, options->warmup_s + options->seconds);
+    bench_wait(bench, "measuring", options->warmup_s, options->warmup_s + options->seconds);
     bench_nodes_read(&console->options, bench->end);
     bench_load_join(load);
     if (load->reason[0] != '\0') {
@@ -93,18 +107,32 @@ static void bench_check(struct bench *bench)
     bench_checks_ids(console_caller(console), &bench->load, &bench->result.checks);
 }
 
+/* Empties the buffer. */
+static bool bench_write(struct buffer *out, FILE *file)
+{
+    const bool written =
+        !out->failed && fwrite(out->data, 1, out->size, file) == out->size && fflush(file) == 0;
+    buffer_clear(out);
+    return written;
+}
+
 static enum client_exit bench_report(const struct bench *bench)
 {
     const struct console *console = bench->console;
-    if (!console->json) {
-        bench_report_text(console, &bench->options, &bench->result);
-        return CLIENT_DONE;
-    }
     struct buffer out;
+    bool written = true;
     buffer_init(&out, CLIENT_ANSWER_BYTES_MAX);
-    bench_report_json(console, &bench->options, &bench->result, &out);
-    write_u8(&out, '\n');
-    const bool written = !out.failed && fwrite(out.data, 1, out.size, console->out) == out.size;
+    if (console->json) {
+        bench_report_json(console, &bench->options, &bench->result, &out);
+        write_u8(&out, '\n');
+        written = bench_write(&out, console->out);
+    } else {
+        bench_report_text(console, &bench->options, &bench->result);
+    }
+    if (bench->series != NULL) {
+        bench_report_series(&bench->options, &bench->result, &out);
+        written = bench_write(&out, bench->series) && written;
+    }
     buffer_deinit(&out);
     return written ? CLIENT_DONE : console_fail(bench->console, "the result could not be written");
 }
@@ -167,10 +195,36 @@ static enum client_exit bench_whole(struct bench *bench)
     return end;
 }
 
+/* What can fail on this machine fails before any load. */
+static enum client_exit bench_prepare(struct bench *bench)
+{
+    const struct bench_options *options = &bench->options;
+    struct bench_machine *machine = &bench->result.machine;
+    bench_machine_read(machine);
+    const int error = options->flush_dir != NULL
+                          ? bench_machine_flush(options->flush_dir, &machine->flush_us)
+                          : 0;
+    if (error != 0) {
+        return console_fail(bench->console, "--flush-dir %.200s: %s", options->flush_dir,
+                            strerror(error));
+    }
+    bench->series = options->series != NULL ? fopen(options->series, "we") : NULL;
+    if (options->series != NULL && bench->series == NULL) {
+        return console_fail(bench->console, "--series %.200s: %s", options->series,
+                            strerror(errno));
+    }
+    return CLIENT_DONE;
+}
+
 enum client_exit bench_run(struct console *console)
 {
     static struct bench bench; /* histograms: too large for a stack */
     bench = (struct bench){.console = console};
     enum client_exit end = bench_options_read(console, &bench.options);
-    return end == CLIENT_DONE ? bench_whole(&bench) : end;
+    end = end == CLIENT_DONE ? bench_prepare(&bench) : end;
+    end = end == CLIENT_DONE ? bench_whole(&bench) : end;
+    if (bench.series != NULL) {
+        (void)fclose(bench.series);
+    }
+    return end;
 }

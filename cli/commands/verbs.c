@@ -145,11 +145,20 @@ static const struct option bench_options[] = {
     {"--mix", "P:R", false, "requests that pay and that read an account (1:0)"},
     {"--stale", NULL, false, "read from each node's state at once"},
     {"--ids", "v7|random", false, "ids of payments: UUIDv7 or v4 (v7)"},
-    {"--to", "all|leader", false, "nodes that are sent to (all)"},
+    {"--to", "TARGET", false, "all, leader, followers, or the HOST:PORT of one node (all)"},
     {"--threads", "N", false, "of the generator (1)"},
     {"--warmup", "S", false, "seconds before the measured time (0)"},
     {"--seconds", "S", false, "measured time (10)"},
-    {"--verify", "N", false, "acknowledged ids that are asked for, the newest (200000)"},
+    {"--verify", "N|all|none", false, "acknowledged ids that are asked for, the newest (200000)"},
+    {"--arrivals", "poisson|uniform", false, "with --rate: gaps between requests (poisson)"},
+    {"--backlog", "N", false, "with --rate: requests that may wait (any number, for 5 s)"},
+    {"--exponent", "X", false, "exponent of the zipf distribution (1.1)"},
+    {"--reads", "account|payment", false, "what the reads of --mix get (account)"},
+    {"--seed", "N", false, "repeat the accounts, mix and arrivals of a run (random)"},
+    {"--retry", "on|off", false, "resend payments after a retryable error (off)"},
+    {"--series", "FILE", false, "write one JSON object for each second to FILE"},
+    {"--flush-dir", "DIR", false, "first measure the flush time of the disk of DIR"},
+    {"--progress", "on|off", false, "show the current rate on stderr (on for a terminal)"},
     OPTIONS_END};
 
 static const struct option clock_options[] = {

@@ -67,7 +67,7 @@ static void check_refused(const char *line, const char *sentence)
 static void test_without_options(void **state)
 {
     (void)state;
-    const struct bench_options options = options_of("");
+    const struct bench_options options = options_of("--seed|0");
     const struct bench_options wanted = {.connections = 8,
                                          .in_flight = 16,
                                          .payments = 1,
@@ -76,6 +76,7 @@ static void test_without_options(void **state)
                                          .ids_v7 = true,
                                          .threads = 1,
                                          .seconds = 10,
+                                         .exponent = BENCH_ZIPF_EXPONENT,
                                          .verify = BENCH_VERIFY_IDS};
     assert_memory_equal(&options, &wanted, sizeof(wanted));
 }
@@ -86,7 +87,7 @@ static void test_all_of_them(void **state)
     const struct bench_options options =
         options_of("--rate|5000|--connections|3|--in-flight|24|--payments|8192|--accounts|10000000|"
                    "--distribution|zipf|--mix|9:1|--stale|--ids|random|--to|leader|--threads|3|"
-                   "--warmup|5|--seconds|3600|--verify|0");
+                   "--warmup|5|--seconds|3600|--verify|0|--seed|7|--exponent|0.5");
     const struct bench_options wanted = {.rate_per_s = 5000,
                                          .connections = 3,
                                          .in_flight = 24,
@@ -96,7 +97,9 @@ static void test_all_of_them(void **state)
                                          .mix_payments = 9,
                                          .mix_reads = 1,
                                          .stale = true,
-                                         .to_leader = true,
+                                         .target = BENCH_TO_LEADER,
+                                         .seed = 7,
+                                         .exponent = 0.5,
                                          .threads = 3,
                                          .warmup_s = 5,
                                          .seconds = 3600};
@@ -117,6 +120,13 @@ static void test_what_is_wrong_is_named(void **state)
         {"--connections|2|--threads|3", "--threads 3: each needs a connection"},
         {"--distribution|zip", "--distribution zip: must be one of: uniform, zipf, hot"},
         {"--ids|v4", "must be one of: v7, random"},
+        {"--exponent|1", "needs --distribution zipf"},
+        {"--distribution|zipf|--exponent|nan", "--exponent nan"},
+        {"--distribution|zipf|--exponent|5.1", "--exponent 5.1"},
+        {"--backlog|5", "need --rate"},
+        {"--reads|payment|--mix|0:1", "needs a --mix"},
+        {"--verify|some", "--verify some"},
+        {"--to|c:9", "--to c:9"},
         {"--to|", "must be one of: all, leader"}};
     static const char *const mixes[] = {"",       "1",     ":",    "1:",   ":1",  "0:0",
                                         "1001:1", "1:1:1", "1:-1", "01:1", "a:b", "12345678:1"};

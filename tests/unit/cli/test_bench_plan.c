@@ -11,8 +11,11 @@ static const uint64_t begin_ms = UINT64_C(1795438800123);
 
 static struct bench_options options_of(uint32_t accounts, enum bench_distribution distribution)
 {
-    return (struct bench_options){
-        .accounts = accounts, .distribution = distribution, .mix_payments = 1, .ids_v7 = true};
+    return (struct bench_options){.accounts = accounts,
+                                  .distribution = distribution,
+                                  .mix_payments = 1,
+                                  .ids_v7 = true,
+                                  .exponent = BENCH_ZIPF_EXPONENT};
 }
 
 /* ---- ids ---------------------------------------------------------------------------------- */
