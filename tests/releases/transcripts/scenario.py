@@ -1,0 +1,227 @@
+"""The steps that are recorded of a release. A transcript keeps its own copy of them."""
+import json
+import os
+import re
+import shlex
+import subprocess
+
+JSON = {"Content-Type": "application/json"}
+INFO = '{"jsonrpc":"2.0","id":1,"method":"ledger.info"}'
+PAY = {"debit": "bank", "credit": "alice", "amount": "1"}
+LEG = {"debit": "alice", "credit": "shop", "amount": "999999"}
+
+# Changes to a valid payment.
+PAYMENTS = {
+    "plain": {}, "unknown field": {"colour": 1}, "bad id": {"id": "7"},
+    "nil id": {"id": "00000000-0000-0000-0000-000000000000"}, "number": {"amount": 1},
+    "zero": {"amount": "0"}, "leading zero": {"amount": "01"}, "negative": {"amount": "-1"},
+    "amount 2^112 - 1": {"credit": "shop", "amount": str(2 ** 112 - 1)},
+    "amount 2^126": {"amount": str(2 ** 126)}, "no account": {"credit": "nobody"},
+    "bad account": {"credit": "a b"}, "same account": {"credit": "bank"},
+    "other currency": {"currency": "USD"}, "no funds": LEG, "both forms": {"legs": [LEG]},
+    "expired": {"valid_until": "2001-01-01T00:00:00Z"}, "bad time": {"valid_until": "today"},
+    "late time": {"effective_at": "2261-12-31T23:59:59.5Z"},
+    "time with offset": {"effective_at": "2026-01-01T00:00:00+01:00"},
+    "metadata": {"metadata": {"a": [1.5, None, "\u00e9\t"]}}, "empty metadata": {"metadata": {}},
+    "long metadata": {"metadata": {"a": "x" * 4096}}, "reference": {"reference": "order 7"},
+    "reference again": {"reference": "order 7"}, "long reference": {"reference": "x" * 129},
+}
+REFERENCES = {"tab": "a\tb", "selector": "\u2764\ufe0f", "decomposed": "cafe\u0301",
+              "trailing space": "c ", "line break": "d\ne"}
+TEXTS = {"malformed": "{", "no version": '{"id":1,"method":"ledger.info"}', "empty array": "[]",
+         "duplicate key": '{"jsonrpc":"2.0","id":1,"method":"ledger.info","params":{"a":1,"a":1}}',
+         "too deep": '{"jsonrpc":"2.0","id":1,"method":"x","params":' + "[" * 20 + "]" * 20 + "}",
+         "string id": '{"jsonrpc":"2.0","id":"a","method":"ledger.info"}'}
+CALLS = [("no.such", {}), ("currency.create", {"code": "EUR", "scale": 3}),
+         ("currency.create", {"code": "eur", "scale": 2}),
+         ("account.open", {"id": "x", "currency": "XXX"}), ("account.open", {"id": "x"}),
+         ("account.get", {"id": "nobody"}), ("account.get", {"id": "bank", "min_seq": 1}),
+         ("account.get", {"id": "bank", "stale": True, "min_seq": 1}),
+         ("account.list", {"limit": 1001}), ("account.list", {"cursor": "x"}),
+         ("payment.list", {"account": "nobody"}),
+         ("payment.batch", {"mode": "atomic", "items": []}),
+         ("ledger.totals", {}), ("ledger.info", {})]
+
+FILES = {
+    "a.csv": "debit,credit,amount,currency,reference\nbank,alice,1.00,EUR,one\n"
+             "shop,alice,900.00,EUR,two\n",
+    "short.csv": "debit,credit,amount,currency\nbank,alice,5,EUR\n",
+    "b.jsonl": json.dumps({"id": "00000000-0000-4000-8000-0000000000b1", **PAY}) + "\n",
+}
+CONFIG = """cluster = "other"
+data = "{name}"
+workers = {0}  session_requests = {1}  request_timeout_ms = {2}  map_mb = {3}  disk_reserve_mb = {4}
+origins = {{ "https://shop.example" }}  insecure_open = true  log = "warn"  {more}
+node 1 {{ peer = "127.0.0.1:7101"  client = "127.0.0.1:2346"
+         peer_listen = "127.0.0.1:7102"  client_listen = "127.0.0.1:2347" }}
+tls {{ ca = "pki/ca.pem"  cert = "pki/node{{id}}.pem"  key = "pki/node{{id}}.key"  clients = true }}
+raft {{ heartbeat_ms = {5}  election_timeout_ms = {6}  snapshot_mb = {7}  snapshot_trailing = {8}
+       copy_hold_mb = {9} }}
+"""
+BOUNDS = {"least": (1, 1, 100, 16, 0, 5, 50, 1, 1, 64),
+          "most": (64, 1024, 60000, 65536, 1048576, 10000, 600000, 1024, 1048576, 65536),
+          "wrong": (0, 1, 100, 16, 0, 5, 50, 1, 1, 64)}
+
+ID = "--id 00000000-0000-4000-8000-0000000000"
+BENCH = "payledger bench --json --seconds 1 --accounts 4 --connections 1 --rate 50 --mix 1:1"
+COMMANDS = f"""
+payledger currency create EUR 2 --json
+payledger currency create USD 2 --json
+payledger account open bank EUR --normal debit --overdraft unlimited --json
+payledger account open alice EUR --json
+payledger account open shop EUR --overdraft 5 --json
+payledger pay bank alice 100 EUR {ID}a1 --reference first --metadata '{{"n":1}}' --json
+payledger pay bank alice '100.00 EUR' {ID}a1 --reference first --metadata '{{"n":1}}' --json
+payledger pay alice shop 19.99 EUR {ID}a2 --json
+payledger pay alice shop 500.00 EUR {ID}a3 --json
+payledger pay alice shop 0.001 EUR
+payledger batch a.csv --name may --json
+payledger batch a.csv --name may --chunk 1 --json
+payledger batch a.csv
+payledger batch b.jsonl --atomic --json
+payledger currency list --json
+payledger account get alice --stale --json
+payledger account get nobody --json
+payledger account list --limit 2 --json
+payledger history shop --json
+payledger totals --json
+payledger call ledger.info --json
+payledger status --json
+payledger totals --node $CLOSED --timeout 200 --json
+payledger no-such-command
+payledger --version
+payledger pki init --dir more --nodes 3 --host 2=ledger2.example
+payledger pki init --dir more --nodes 3
+payledgerd --version
+payledgerd no-such-command
+payledgerd start --config missing.conf --node 1
+payledgerd start --config least.conf --node 1
+payledgerd format --config least.conf --node 1
+payledgerd format --config least.conf --node 1
+payledgerd format --config most.conf --node 1
+payledgerd format --config wrong.conf --node 1
+"""
+ONLY_CE315C18 = f"""
+{BENCH} --arrivals uniform --backlog 9 --distribution zipf --exponent 0.99 --seed 1 --retry on
+{BENCH} --reads payment --verify all --to followers --series s --flush-dir . --progress off
+payledger batch short.csv --name june
+"""
+SINCE_BEB403E3 = f"""
+payledger hold alice shop 5.00 EUR --for 1h {ID}c1 --json
+payledger holds --json
+payledger capture 00000000-0000-4000-8000-0000000000c1 {ID}c2 --json
+payledger refund first {ID}c3 --json
+payledger refund 00000000-0000-4000-8000-0000000000a2 1.00 EUR {ID}c4 --json
+payledger payment get first --json
+payledger account freeze shop --json
+payledger account unfreeze shop --json
+payledger statement shop --json
+payledger statement shop --csv
+payledger events --from 0 --limit 8
+payledger user create app --accounts alice --json
+payledger key create app --json
+payledger user list --json
+payledger mandate list --json
+payledger rule list --json
+payledger waiting --json
+payledgerd test --config least.conf --node 1
+payledgerd backup --config cluster.conf --node 1 --to backup
+payledgerd check --from backup
+{BENCH} --to leader --verify 10
+"""
+
+
+def uuid(number):
+    return f"00000000-0000-4000-8000-{number:012}"
+
+
+def call(name, method, params):
+    return {"rpc": {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}, "name": name}
+
+
+def commands(text):
+    seen = []
+    for line in filter(None, text.splitlines()):
+        words = shlex.split(line)
+        name = line.replace(BENCH, "payledger bench")
+        step = {"run": words, "name": name + " (again)" * seen.count(line)}
+        seen.append(line)
+        forms = {"--json": "json", "--csv": "csv", "events": "json"}
+        step.update({"stdout": form for word, form in forms.items() if word in words})
+        yield {**step, "measures": True} if words[1] in ("bench", "status") else step
+
+
+def documented(checkout):
+    """The requests of the release's protocol page, which build on one another."""
+    with open(os.path.join(checkout, "docs", "protocol.md"), encoding="utf-8") as file:
+        texts = re.findall(r"```json request\n(.*?)\n```", file.read(), re.S)
+    for number, text in enumerate(texts, 1):
+        method = re.search(r'"method":"([^"]*)"', text)
+        name = method.group(1) if method else ""
+        # Subscriptions and logins need a WebSocket, changes of members need more nodes.
+        if not re.search(r"subscribe|session\.|discover|cluster\.(add|remove|lead)", name):
+            yield {"rpc": text, "name": f"example {number} {name}",
+                   "measures": name in ("cluster.status", "cluster.clock")}
+
+
+def requests(first_release):
+    yield from ({"rpc": text, "name": name} for name, text in TEXTS.items())
+    yield from (call(f"{method} {json.dumps(params)}", method, params) for method, params in CALLS)
+    changes = {**PAYMENTS, **{f"reference with {name}": {"reference": text}
+                              for name, text in REFERENCES.items() if first_release}}
+    for number, (name, change) in enumerate(changes.items(), 1000):
+        step = call(f"pay: {name}", "payment.create", {"id": uuid(number), **PAY, **change})
+        yield step
+        if name in ("plain", "no funds", "late time") or "metadata" in name or "reference" in name:
+            yield call(f"get: {name}", "payment.get", {"id": uuid(number)})
+    for number, mode in enumerate(("independent", "atomic"), 1):
+        items = [{"id": uuid(2000 + number), **PAY}, {"id": uuid(3000 + number), **LEG}]
+        yield call(f"batch: {mode}", "payment.batch", {"mode": mode, "items": items})
+    # Last, because the releases differ in whether it takes a seq.
+    yield call("pay: amount 2^112", "payment.create",
+               {"id": uuid(4000), **PAY, "amount": str(2 ** 112)})
+
+
+def routes(first_release):
+    paths = ["/", "/metrics", "/livez", "/readyz", "/v1", "/nowhere"]
+    yield from ({"http": f"GET {path}", "name": f"GET {path}"} for path in paths)
+    yield {"http": "PUT /v1", "name": "PUT"}
+    posts = {"request": (INFO, JSON), "notification": (INFO.replace('"id":1,', ""), JSON),
+             "content type": (INFO, {"Content-Type": "text/plain"}),
+             "origin": (INFO, {**JSON, "Origin": "https://elsewhere.example"})}
+    for name, (body, headers) in posts.items():
+        yield {"http": "POST /v1", "name": f"POST: {name}", "body": body, "headers": headers}
+    yield {"websocket": json.loads(INFO), "name": "WebSocket", "messages": 1}
+    if not first_release:
+        request = call("", "event.subscribe", {"from": 0})["rpc"]
+        yield {"websocket": request, "name": "subscription", "messages": 1}
+
+
+def flags(build):
+    text = subprocess.run([os.path.join(build, "payledger"), "--help"], capture_output=True,
+                          text=True, check=True).stdout
+    # The names of the commands fill 16 columns.
+    names = [line[12:28].split() for line in text.splitlines() if line.startswith("  payledger ")]
+    for words in [["payledgerd"]] + [["payledger", *name] for name in names if name[0] != "help"]:
+        yield {"flags": words, "name": "flags of " + " ".join(words)}
+
+
+def steps(checkout, build):
+    first = not os.path.exists(os.path.join(checkout, "docs", "batch.md"))
+    yield {"cluster": "new", "name": "cluster for the examples"}
+    yield from documented(checkout)
+    yield {"cluster": "new", "name": "cluster for the commands"}
+    more = "" if first else 'log_format = "json"  log_requests = 0  admin = "' + "1" * 64 + '"'
+    configs = {f"{name}.conf": CONFIG.format(*numbers, name=name, more=more)
+               for name, numbers in BOUNDS.items()}
+    for name, text in {**FILES, **configs}.items():
+        yield {"write": name, "name": name, "text": text}
+    yield from commands(COMMANDS)
+    yield from routes(first)
+    yield from requests(first)
+    yield from commands(ONLY_CE315C18 if first else SINCE_BEB403E3)
+    yield {"metrics": "all", "name": "metrics"}
+    yield {"methods": "all", "name": "methods"}
+    yield from flags(build)
+    yield {"stop": "SIGTERM", "name": "stop"}
+    yield from commands("payledgerd check --config cluster.conf --node 1")
