@@ -151,6 +151,22 @@ static void a_damaged_page_ends_nobody_else(void **state)
     assert_true(refused > 0);
 }
 
+/* A supervisor signals all processes of the service. A FIFO keeps the check from finishing. */
+static void a_stop_signal_is_not_taken_for_a_crash(void **state)
+{
+    (void)state;
+    uv_loop_t loop;
+    struct copy_checker checker;
+    assert_int_equal(unlink(file), 0);
+    assert_int_equal(mkfifo(file, 0600), 0);
+    assert_int_equal(uv_loop_init(&loop), 0);
+    check_ok(copy_checker_start(&checker, &loop, copy, MAP_BYTES, &nothing));
+    assert_int_equal(uv_process_kill(&checker.process, SIGTERM), 0);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    assert_int_equal(checker.found, EXIT_AGAIN);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(int argc, char **argv)
@@ -165,6 +181,7 @@ int main(int argc, char **argv)
         TEST(a_ledger_with_a_made_up_digest_is_refused),
         TEST(a_process_of_its_own_finds_the_same),
         TEST(a_damaged_page_ends_nobody_else),
+        TEST(a_stop_signal_is_not_taken_for_a_crash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
