@@ -12,8 +12,6 @@ Nobody asks for the end of a hold that ran out: lists of its accounts' payments 
 an account whose answer was lost is known from the seq that the account shows since.
 """
 
-import re
-
 from .fields import payment_fields, stored_fields
 
 
