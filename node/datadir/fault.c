@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <string.h>
 #include <unistd.h>
 
 /* A signal handler has no other way to know. */
@@ -50,13 +51,73 @@ static void say(const char *text, size_t size)
     (void)written;
 }
 
-static void on_bus_error(int number)
+enum mapped { MAPPED_OTHER, MAPPED_LEDGER, MAPPED_LOCK };
+
+/* A line of /proc/self/maps, read one character at a time: "FROM-TO ... PATH". */
+struct map_line {
+    uintptr_t bounds[2];
+    size_t field;
+    char end[sizeof("/data.mdb") - 1]; /* its last characters */
+    enum mapped file;
+};
+
+static void map_line_add(struct map_line *line, char next)
 {
-    static const char text[] = "error disk: a page of the ledger's file can not be read: the disk "
-                               "failed, or the file was cut\n";
+    if (line->field < 2 && (next == '-' || next == ' ')) {
+        line->field++;
+    } else if (line->field < 2) {
+        const int digit = next <= '9' ? next - '0' : next - 'a' + 10;
+        line->bounds[line->field] = line->bounds[line->field] * 16 + (uintptr_t)digit;
+    }
+    memmove(line->end, line->end + 1, sizeof(line->end) - 1);
+    line->end[sizeof(line->end) - 1] = next;
+    line->file = memcmp(line->end, "/data.mdb", sizeof(line->end)) == 0   ? MAPPED_LEDGER
+                 : memcmp(line->end, "/lock.mdb", sizeof(line->end)) == 0 ? MAPPED_LOCK
+                                                                          : line->file;
+}
+
+/* Which file is mapped at this address? LMDB does not tell where it maps its files. */
+static enum mapped mapped_at(uintptr_t address)
+{
+    const int fd = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
+    struct map_line line = {0};
+    char text[1024];
+    for (ssize_t size = 0; fd >= 0 && (size = read(fd, text, sizeof(text))) > 0;) {
+        for (ssize_t i = 0; i < size; i++) {
+            if (text[i] != '\n') {
+                map_line_add(&line, text[i]);
+            } else if (line.bounds[0] <= address && address < line.bounds[1]) {
+                return line.file; /* the process is about to end: the file may stay open */
+            } else {
+                line = (struct map_line){0};
+            }
+        }
+    }
+    return MAPPED_OTHER;
+}
+
+/*
+ * Only a fault in the map of the ledger's own file says anything about the ledger. LMDB writes its
+ * lock file through a map, and a copy-on-write file system needs a free block for each such write.
+ */
+static void on_bus_error(int number, siginfo_t *info, void *context)
+{
+    static const char *const texts[] = {
+        [MAPPED_OTHER] =
+            "error disk: SIGBUS outside the ledger's files: check the machine's memory "
+            "and the program's files. The ledger is kept\n",
+        [MAPPED_LEDGER] = "error disk: a page of the ledger's file can not be read: the disk "
+                          "failed, or the file was cut\n",
+        [MAPPED_LOCK] = "error disk: cannot write the ledger's lock file (lock.mdb): the disk is "
+                        "full or failing. Free some space and start again. The ledger is kept\n"};
     (void)number;
-    mark();
-    say(text, sizeof(text) - 1);
+    (void)context;
+    /* A signal that a process sent has no address. */
+    const enum mapped file = info->si_code > 0 ? mapped_at((uintptr_t)info->si_addr) : MAPPED_OTHER;
+    if (file == MAPPED_LEDGER) {
+        mark();
+    }
+    say(texts[file], strlen(texts[file]));
     _exit(EXIT_DISK);
 }
 
@@ -84,7 +145,10 @@ static void on_crash(int number)
 
 void fault_watch(void)
 {
-    handle(SIGBUS, on_bus_error, NULL);
+    struct sigaction bus = {.sa_sigaction = on_bus_error, .sa_flags = SA_SIGINFO};
+    sigemptyset(&bus.sa_mask);
+    const int result = sigaction(SIGBUS, &bus, NULL);
+    assert(result == 0);
     handle(SIGSEGV, on_crash, &before_segv);
     handle(SIGABRT, on_crash, &before_abort);
 }

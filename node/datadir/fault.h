@@ -13,8 +13,8 @@
 void fault_watch(void);
 
 /*
- * From now on it also leaves the mark `damaged` in this directory (DATADIR_DAMAGED), so that the
- * next start does not trust the ledger. -1: it does not.
+ * From now on a fault in the map of data.mdb also leaves the mark `damaged` in this directory
+ * (DATADIR_DAMAGED), so that the next start does not trust the ledger. -1: it does not.
  */
 void fault_mark_in(int dir_fd);
 
