@@ -167,21 +167,12 @@ static int64_t certificate_ends(const struct seen *seen, const struct cluster_no
     return past_s;
 }
 
-/* Of nodes at the same seq the fewer are wrong; of two, nobody knows which. */
 static int64_t digest_differs(const struct seen *seen, const struct cluster_node *node, char *text)
 {
-    uint32_t same = 0;
-    uint32_t other = 0;
-    for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
-        const struct cluster_node *one = &seen->status->nodes[i];
-        if (one->reachable && one->seq == node->seq) {
-            same += digest_equal(&one->digest, &node->digest) ? 1 : 0;
-            other += digest_equal(&one->digest, &node->digest) ? 0 : 1;
-        }
-    }
-    append(text, PROBLEM_TEXT_BYTES, "node %u's ledger differs from the others' at the same seq",
-           node->id);
-    return other > 0 && other >= same ? 1 : 0;
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u's ledger differs from another's: it has seq %" PRIu64 " at index %" PRIu64,
+           node->id, node->seq, node->index);
+    return problems_ledger_differs(seen->status, node) ? 1 : 0;
 }
 
 static int64_t runs_twice(const struct seen *seen, const struct cluster_node *node, char *text)
@@ -498,7 +489,7 @@ void problems_look(struct problems *problems, const struct problems_now *now,
     nodes_count_up(problems, now, status);
     recent_errors_look(&problems->errors, now->now_ns, status);
     summary_write(&seen, status->summary);
-    if (now->now_ns >= problems->look_at_ns) {
+    if (problems_differ_show(status) || now->now_ns >= problems->look_at_ns) {
         problems->look_at_ns = now->now_ns + (uint64_t)PROBLEM_PERIOD_MS * NS_PER_MS;
         judge_all(problems, &seen);
     }

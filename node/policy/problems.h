@@ -64,6 +64,11 @@ uint64_t problems_map_reserve(uint64_t map_bytes);
 /* The map is as full as it may be before what is in the log could no longer be applied. */
 bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes);
 
+/* problems_differ.c: does this node's position contradict that of another that is heard? */
+bool problems_ledger_differs(const struct cluster_status *status, const struct cluster_node *node);
+/* Takes back what the status says of health where ledgers differ. True: some do. */
+bool problems_differ_show(struct cluster_status *status);
+
 /* payledger_problem for each code and node, as Prometheus text. */
 void problems_render(const struct cluster_status *status, struct buffer *out);
 

@@ -271,6 +271,7 @@ static void the_fewer_with_another_digest_are_wrong(void **state)
     (void)set_up(NULL);
     status.nodes[2].digest.bytes[0] = 1;
     status.nodes[2].seq = 6;
+    status.nodes[2].index = 8;
     pass(10);
     assert_int_equal(status.problems_count, 0);
     status.nodes[2].runs_twice = true;
