@@ -110,6 +110,17 @@ struct consensus_callbacks {
      * owner notes it durably. May be NULL.
      */
     void (*on_cut)(void *data, const struct consensus_end *end);
+    /*
+     * The owner's numbering of commands: the first number of an entry, and the first of the entry
+     * after it. False: this entry does not say. May be NULL.
+     */
+    bool (*entry_span)(const void *bytes, size_t size, uint64_t *first, uint64_t *next);
+    /*
+     * The leader's log differs from entries that were loaded at the start and are not applied yet,
+     * although their indexes and terms match. Nothing was acknowledged. The owner gives up this log
+     * and does not return. NULL: the process exits.
+     */
+    void (*on_conflict)(void *data);
 };
 
 struct consensus_options {

@@ -280,6 +280,12 @@ static enum exit_status moved(const struct config *config)
         (void)fprintf(stderr, "payledgerd: %s\n", error);
         return datadir_exit(status);
     }
+    const enum exit_status checked = check_moved(config, dir, error, sizeof(error));
+    if (checked != EXIT_DONE) {
+        (void)fprintf(stderr, "payledgerd: %s\n", error);
+        datadir_close(dir);
+        return checked;
+    }
     const enum identity_place place = datadir_place(dir);
     if (place == IDENTITY_COPIED && (status = datadir_vouch(dir)) != STATUS_OK) {
         (void)fprintf(stderr, "payledgerd: %s/identity: %s\n", config->data, strerror(errno));
@@ -300,6 +306,14 @@ static enum exit_status start(struct config *config, char **argv)
     const enum exit_status status = node_run(config, argv);
     log_flush(LOG_END_MS);
     return status;
+}
+
+/* False, with a message: the command cannot run on the data directory's file system. */
+static bool config_use(const struct config *config, const char *verb)
+{
+    log_set_level(config->log);
+    log_set_format(config->log_format);
+    return preflight_file_system(config, verb);
 }
 
 int main(int argc, char **argv)
@@ -340,8 +354,9 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "payledgerd: %s\n", error);
         return EXIT_CONFIG;
     }
-    log_set_level(config.log);
-    log_set_format(config.log_format);
+    if (!config_use(&config, arguments.verb)) {
+        return EXIT_CONFIG;
+    }
     if (strcmp(arguments.verb, "format") == 0) {
         return (int)format(&config);
     }

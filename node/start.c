@@ -166,13 +166,16 @@ static enum exit_status new_life_await(struct node *node)
 
 static enum exit_status consensus_start(struct node *node, struct consensus_options *options)
 {
+    char error[DATADIR_ERROR_BYTES];
+    enum status status = doubt_audit(node, error, sizeof(error));
     if (doubt_look(node)) {
         return new_life_await(node);
     }
     probe_tell(node->port.probe, "the node is starting: loading the Raft log");
     options->applied_index = doubt_applied_index(node);
-    char error[512];
-    const enum status status = consensus_open(&node->consensus, options, error, sizeof(error));
+    if (status == STATUS_OK) {
+        status = consensus_open(&node->consensus, options, error, sizeof(error));
+    }
     if (status != STATUS_OK) {
         log_error(PART, "%s", error);
         return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND ? new_life_await(node)

@@ -163,6 +163,18 @@ bool node_on_restore(void *data, const struct consensus_manifest *manifest)
     node_restart(node);
 }
 
+static bool node_entry_span(const void *bytes, size_t size, uint64_t *first, uint64_t *next)
+{
+    struct entry_header header;
+    struct reader items;
+    if (entry_read(bytes, size, &header, &items) != STATUS_OK || header.time_ns == 0) {
+        return false; /* a leader's first barrier is written before it knows the seq */
+    }
+    *first = header.first_seq;
+    *next = header.first_seq + header.count;
+    return true;
+}
+
 struct consensus_callbacks node_consensus_callbacks(void)
 {
     return (struct consensus_callbacks){.on_apply = core_on_apply,
@@ -174,5 +186,7 @@ struct consensus_callbacks node_consensus_callbacks(void)
                                         .on_copy = copy_on_stream,
                                         .may_hear = told_may_hear,
                                         .on_offer = offer_look,
-                                        .on_cut = told_on_cut};
+                                        .on_cut = told_on_cut,
+                                        .entry_span = node_entry_span,
+                                        .on_conflict = doubt_on_conflict};
 }

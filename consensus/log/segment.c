@@ -145,6 +145,26 @@ struct segment_verdict segment_judge(const uint8_t *bytes, size_t size)
     return (struct segment_verdict){state, scan.at > FORM_BYTES ? scan.at : 0};
 }
 
+/* The batches up to `size` are whole. */
+static void entries_visit(const uint8_t *bytes, size_t size, const struct segment_visitor *visitor)
+{
+    for (size_t at = FORM_BYTES; at < size;) {
+        const uint64_t count = get_u64(bytes + at + BATCH_COUNT_AT);
+        const uint8_t *head = bytes + at + BATCH_HEADS_AT;
+        at += BATCH_HEADS_AT + count * HEAD_BYTES;
+        for (uint64_t i = 0; i < count; i++, head += HEAD_BYTES) {
+            const struct segment_entry entry = {
+                .term = get_u64(head),
+                .kind = head[HEAD_TYPE_AT] == RAFT_COMMAND   ? SEGMENT_COMMAND
+                        : head[HEAD_TYPE_AT] == RAFT_BARRIER ? SEGMENT_ELECTION
+                                                             : SEGMENT_MEMBERS,
+                .bytes = {(const char *)bytes + at, get_u32(head + HEAD_SIZE_AT)}};
+            visitor->on_entry(visitor->data, &entry);
+            at += entry.bytes.size;
+        }
+    }
+}
+
 /* ---- the files ------------------------------------------------------------------------------ */
 
 struct segment_file {
@@ -153,8 +173,9 @@ struct segment_file {
     struct segment_verdict verdict;
 };
 
-/* Fails with errno. */
-static enum status file_read(int fd, struct segment_file *file)
+/* Fails with errno. `visitor` may be NULL. */
+static enum status file_read(int fd, struct segment_file *file,
+                             const struct segment_visitor *visitor)
 {
     struct stat about;
     if (fstat(fd, &about) != 0) {
@@ -170,8 +191,25 @@ static enum status file_read(int fd, struct segment_file *file)
         count = read(fd, bytes + file->size, (size_t)about.st_size - file->size);
     } while (count > 0);
     file->verdict = segment_judge(bytes, file->size);
+    if (count == 0 && visitor != NULL) {
+        entries_visit(bytes, file->verdict.whole_size, visitor);
+    }
     free(bytes);
     return count == 0 ? STATUS_OK : STATUS_IO;
+}
+
+enum status segment_read(int dir_fd, const char *name, const struct segment_visitor *visitor,
+                         struct segment_verdict *verdict)
+{
+    const int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return STATUS_IO;
+    }
+    struct segment_file file = {.name = name};
+    const enum status status = file_read(fd, &file, visitor);
+    (void)close(fd);
+    *verdict = file.verdict;
+    return status;
 }
 
 /* Fails with errno. raft can not load a segment that is full but for one word: that is cut off. */
@@ -181,7 +219,7 @@ static enum status file_prepare(int dir_fd, struct segment_file *file)
     if (fd < 0) {
         return STATUS_IO;
     }
-    enum status status = file_read(fd, file);
+    enum status status = file_read(fd, file, NULL);
     const size_t left = file->size - file->verdict.whole_size;
     if (status == STATUS_OK && file->verdict.state == SEGMENT_WHOLE && left > 0 &&
         left < BATCH_HEADS_AT && ftruncate(fd, (off_t)file->verdict.whole_size) != 0) {

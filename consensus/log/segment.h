@@ -6,6 +6,7 @@
 #ifndef CONSENSUS_SEGMENT_H
 #define CONSENSUS_SEGMENT_H
 
+#include "base/bytes.h"
 #include "base/status.h"
 
 #include <stddef.h>
@@ -29,6 +30,29 @@ struct segment_verdict {
 };
 
 struct segment_verdict segment_judge(const uint8_t *bytes, size_t size);
+
+enum segment_entry_kind {
+    SEGMENT_COMMAND,
+    SEGMENT_ELECTION, /* raft's own barrier, which is always the first entry of its term */
+    SEGMENT_MEMBERS
+};
+
+struct segment_entry {
+    uint64_t term;
+    enum segment_entry_kind kind;
+    struct text bytes; /* borrowed for the call */
+};
+
+struct segment_visitor {
+    void (*on_entry)(void *data, const struct segment_entry *entry);
+    void *data;
+};
+
+/* Reads one open or closed segment without changing it, and visits the entries of its whole
+ * batches. STATUS_IO with errno, STATUS_NO_MEMORY. */
+enum status MUST_CHECK segment_read(int dir_fd, const char *name,
+                                    const struct segment_visitor *visitor,
+                                    struct segment_verdict *verdict);
 
 /*
  * Judges all open segments in raft's directory, warns of a torn one, and mends what a crash may

@@ -81,6 +81,7 @@ static void consensus_gone(void *data)
     void (*done)(void *data) = consensus->close_done;
     void *done_data = consensus->close_data;
     endpoint_close(&consensus->endpoint);
+    log_owner_close(&consensus->owner);
     free(consensus->raft);
     free(consensus);
     if (done != NULL) {
@@ -159,6 +160,11 @@ static enum status consensus_start_raft(struct consensus *consensus,
     }
     consensus->io_open = true;
     consensus_configure_io(consensus);
+    status = log_owner_open(&consensus->owner, options->dir, &options->identity, error, error_size);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    consensus->guard.owner = &consensus->owner;
     status = consensus_start_core(consensus, options, error, error_size);
     if (status == STATUS_IO && loaded_cut_short(options->dir)) {
         (void)snprintf(

@@ -11,6 +11,8 @@
 #include "consensus/raft/internal.h"
 #include "consensus/raft/message.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,6 +30,7 @@ struct guard_append {
     struct guard *guard;
     struct list node;
     struct consensus_end end; /* of the log, once it is done */
+    raft_index held;          /* the same, or less where the log was cut meanwhile */
     uint32_t age_ms;
 };
 
@@ -36,7 +39,7 @@ static struct guard *guard_of(const struct raft_io *io)
     return &consensus_of(io)->guard;
 }
 
-static void guard_count_error(struct guard *guard)
+void guard_count_error(struct guard *guard)
 {
     if (guard->metrics != NULL) {
         metric_add(guard->metrics, METRIC_IO_ERRORS, 1);
@@ -52,70 +55,6 @@ static int guard_check(struct guard *guard, int error, const char *what)
                   guard->io->errmsg);
     }
     return error;
-}
-
-/* --- what raft traces and otherwise ignores
- * ------------------------------------------------------- */
-
-/*
- * Messages of raft 0.22 that tell of a write that failed and is retried, wrongly retried, or
- * forgotten. The unit test provokes the most important ones with the installed library.
- */
-static const char *const FATAL_MESSAGES[] = {
-    "retry failed write",        /* an append: the retry runs on a wild pointer */
-    "retry snapshot write",      /* a manifest */
-    "retry creating segment",    /* no space, or no file */
-    "can't create segment",      /**/
-    "prepare segment",           /* ... failed, ... ready failed, ... start failed */
-    "setup writer for",          /**/
-    "truncate index",            /* a truncation could not be queued */
-    "start to truncate segment", /* closing a segment could not be queued */
-    "truncate segment ",         /* closing or truncating one failed */
-    "unlink segment",            /* a truncation did not end */
-    "sync data directory",       /**/
-    "snapshot creation failed",  /**/
-    "snapshot.meta creation failed",
-    "store snapshot",
-    "write segment",
-    "short write",
-    "write failed",
-    "conflicting terms",                             /* this log contradicts a committed entry */
-    "can't submit no-op after converting to leader", /* leads without being able to */
-};
-
-bool guard_message_is_fatal(const char *message)
-{
-    /* Reading one back at start; "store snapshot" below means writing one. */
-    static const char restoring[] = "restore snapshot";
-    if (strncmp(message, restoring, sizeof(restoring) - 1) == 0) {
-        return false;
-    }
-    for (size_t i = 0; i < ARRAY_COUNT(FATAL_MESSAGES); i++) {
-        if (strstr(message, FATAL_MESSAGES[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Called on the loop and on threads of libuv's pool. */
-static void guard_trace(struct raft_tracer *tracer, int type, const void *info)
-{
-    struct guard *guard = tracer->impl;
-    if (type != RAFT_TRACER_DIAGNOSTIC || info == NULL) {
-        return;
-    }
-    const struct raft_tracer_info *trace = info;
-    const char *message = trace->diagnostic.message;
-    if (message == NULL) {
-        return;
-    }
-    if (!guard->closing && guard_message_is_fatal(message) && !MUTANT("errors-ignored")) {
-        guard_count_error(guard);
-        fail_stop(EXIT_DISK, "raft", "raft's log can not be written: %s%s (%s:%d)", message,
-                  consensus_hint(message), trace->diagnostic.file, trace->diagnostic.line);
-    }
-    log_debug("raft", "%s", message);
 }
 
 /* --- raft_io
@@ -137,6 +76,10 @@ static int guard_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     guard->restored_index = error != 0 || *snapshot == NULL ? 0 : (*snapshot)->index;
     guard->restored_term = error != 0 || *snapshot == NULL ? 0 : (*snapshot)->term;
     guard->appended = guard->stored;
+    if (error == 0) {
+        guard->held = guard->stored.index;
+        guard_loaded_take(guard, &loaded);
+    }
     return error;
 }
 
@@ -152,7 +95,13 @@ static int guard_set_term(struct raft_io *io, raft_term term)
 static int guard_set_vote(struct raft_io *io, raft_id node)
 {
     struct guard *guard = guard_of(io);
-    return guard_check(guard, guard->original.set_vote(io, node), "storing the vote");
+    int error = guard->original.set_vote(io, node);
+    if (error == 0 && node != 0 && guard->owner != NULL &&
+        !log_owner_vote(guard->owner, raft_current_term(guard->raft), node)) {
+        (void)snprintf(io->errmsg, sizeof io->errmsg, "owner: %s", strerror(errno));
+        error = RAFT_IOERR;
+    }
+    return guard_check(guard, error, "storing the vote");
 }
 
 static void guard_append_done(struct raft_io_append *inner, int error)
@@ -166,6 +115,7 @@ static void guard_append_done(struct raft_io_append *inner, int error)
     raft_io_append_cb done = append->done;
     if (error == 0) {
         guard->stored = append->end;
+        guard->held = append->held > guard->held ? append->held : guard->held;
     }
     list_remove(&append->node);
     free(append);
@@ -189,6 +139,7 @@ static int guard_append(struct raft_io *io, struct raft_io_append *request,
                         const struct raft_entry entries[], unsigned count, raft_io_append_cb done)
 {
     struct guard *guard = guard_of(io);
+    guard_loaded_continue(guard, entries, count);
     struct guard_append *append = calloc(1, sizeof *append);
     if (append == NULL) {
         return guard_check(guard, RAFT_NOMEM, "appending to the log");
@@ -199,6 +150,7 @@ static int guard_append(struct raft_io *io, struct raft_io_append *request,
     append->guard = guard;
     list_push(&guard->appends, &append->node);
     guard->append_next += count;
+    append->held = guard->append_next - 1;
     append->end = guard->stored;
     if (count > 0) {
         append->end = (struct consensus_end){entries[count - 1].term, guard->append_next - 1};
@@ -237,6 +189,18 @@ static void guard_cut(struct guard *guard, raft_index index)
     guard->stored = (struct consensus_end){0};
 }
 
+/* Writes that are in flight still complete, but their entries from `index` on do not count. */
+static void guard_release(struct guard *guard, raft_index index)
+{
+    guard->held = guard->held < index ? guard->held : index - 1;
+    LIST_FOREACH(node, &guard->appends)
+    {
+        struct guard_append *append = CONTAINER_OF(node, struct guard_append, node);
+        append->held = append->held < index ? append->held : index - 1;
+    }
+    guard_loaded_cut(guard, index);
+}
+
 static int guard_truncate(struct raft_io *io, raft_index index)
 {
     struct guard *guard = guard_of(io);
@@ -249,6 +213,7 @@ static int guard_truncate(struct raft_io *io, raft_index index)
                       (unsigned long long)index);
         }
         guard_cut(guard, index);
+        guard_release(guard, index);
         log_info("raft", "cutting the log index=%llu entries=%llu", (unsigned long long)index,
                  (unsigned long long)(guard->append_next - index));
         guard->append_next = index;
@@ -263,6 +228,7 @@ static void guard_put_done(struct raft_io_snapshot_put *inner, int error)
     guard->put.active = false;
     if (error == 0 && guard->put.installed.term != 0) {
         guard->stored = guard->put.installed;
+        guard->held = guard->put.installed.index;
     }
     if (error != RAFT_CANCELED) {
         (void)guard_check(guard, error, "storing a snapshot");
@@ -286,6 +252,7 @@ static int guard_put(struct raft_io *io, unsigned trailing, struct raft_io_snaps
     guard->put.installed = (struct consensus_end){0};
     if (trailing == 0) {
         guard_cut(guard, snapshot->index);
+        guard_release(guard, 1);
         guard->put.installed = (struct consensus_end){snapshot->term, snapshot->index};
         guard->appended = guard->put.installed;
         guard->append_next = snapshot->index + 1; /* an install replaces the log */
@@ -369,6 +336,9 @@ static void guard_recv(struct raft_io *io, struct raft_message *message)
         committed_forbids(consensus_of(io), message)) {
         return; /* neither owns memory */
     }
+    if (message->type == RAFT_APPEND_ENTRIES) {
+        guard_loaded_compare(guard, &message->append_entries);
+    }
     message_check_handed(message, raft, &guard->handed_ms);
     /* raft keeps the former leader's id when a vote moves a follower to a new term. */
     raft_term term = message_leader_term(message);
@@ -435,6 +405,8 @@ static int guard_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *r
  * know that one's term any more. The leader asks further and further back, comes to its own
  * snapshot, which is older than ours, and begins again. What a snapshot covers is committed, so
  * that every leader since has it: the answer is that it is stored.
+ *
+ * Whatever raft believes, no answer acknowledges more than the disk has confirmed.
  */
 static void guard_set_right(const struct guard *guard, struct raft_append_entries_result *result)
 {
@@ -447,6 +419,9 @@ static void guard_set_right(const struct guard *guard, struct raft_append_entrie
         result->last_log_index = covered < raft->last_stored ? covered : raft->last_stored;
     } else {
         result->last_log_index = raft_last_index(guard->raft);
+    }
+    if (result->rejected == 0 && result->last_log_index > guard->held) {
+        result->last_log_index = guard->held;
     }
 }
 
@@ -586,6 +561,7 @@ static void guard_watchdog_closed(uv_handle_t *handle)
 void guard_close(struct guard *guard)
 {
     guard->closing = true;
+    guard_loaded_forget(guard);
     if (guard->watching) {
         guard->watching = false;
         uv_close((uv_handle_t *)&guard->watchdog, guard_watchdog_closed);

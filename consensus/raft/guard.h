@@ -8,11 +8,20 @@
 
 #include "base/list.h"
 #include "base/system/metrics.h"
+#include "consensus/log/loaded.h"
+#include "consensus/log/owner.h"
 #include "consensus/transport/endpoint.h"
 
 #include <raft.h>
 
 enum { GUARD_PERIOD_MS = 1000 }; /* between two looks of the watchdog */
+
+/* The entries that were loaded at the start and are still in the log (guard_loaded.c). */
+struct guard_loaded {
+    struct guard_print *prints; /* NULL once a leader's commands have continued them */
+    raft_index start;
+    size_t count;
+};
 
 struct guard {
     struct raft_io original; /* the functions before the guard */
@@ -26,8 +35,11 @@ struct guard {
     raft_index applied;     /* the owner's state came from this log up to here */
     struct consensus_end stored;   /* where the log ends on the disk */
     struct consensus_end appended; /* the furthest end that was given to it */
-    raft_io_recv_cb recv;          /* raft's */
-    raft_id heard_leader;          /* who last spoke as a leader, and in which term */
+    raft_index held;               /* the disk has the present log up to here */
+    struct guard_loaded loaded;
+    struct log_owner *owner; /* records each vote; may be NULL */
+    raft_io_recv_cb recv;    /* raft's */
+    raft_id heard_leader;    /* who last spoke as a leader, and in which term */
     raft_term heard_term;
     raft_time heard_at;
     uint32_t handed_ms;  /* until a vote may say again that the lead was handed over */
@@ -67,5 +79,21 @@ void guard_close(struct guard *guard);
 
 /* Does the library's trace message tell of a failed write? For tests, and the tracer. */
 bool guard_message_is_fatal(const char *message);
+/* The tracer's `emit` (guard_trace.c). */
+void guard_trace(struct raft_tracer *tracer, int type, const void *info);
+void guard_count_error(struct guard *guard);
+
+/* ---- guard_loaded.c */
+
+/* Remembers what raft has loaded. */
+void guard_loaded_take(struct guard *guard, const struct loaded *loaded);
+/* The entries from `index` on leave the log. */
+void guard_loaded_cut(struct guard *guard, raft_index index);
+/* Before raft sees a leader's entries. Does not return where they show that a loaded entry is not
+ * the leader's entry of that index and term. */
+void guard_loaded_compare(struct guard *guard, const struct raft_append_entries *append);
+/* Before entries are written. Does not return where they do not continue the loaded ones. */
+void guard_loaded_continue(struct guard *guard, const struct raft_entry entries[], unsigned count);
+void guard_loaded_forget(struct guard *guard);
 
 #endif

@@ -40,6 +40,7 @@ struct consensus {
     struct transport transport;
     struct links links;
     struct guard guard;
+    struct log_owner owner;
     struct snapshots snapshots;
     struct flow flow;
     struct raft_io io;

@@ -259,3 +259,15 @@ enum status consensus_log_read(const char *dir, struct log_reading *reading, cha
     return status == STATUS_IO && (loaded_says_cut(error) || loaded_cut_short(dir)) ? STATUS_CORRUPT
                                                                                     : status;
 }
+
+static int probe_done(struct offline *offline, void *data)
+{
+    (void)offline;
+    (void)data;
+    return 0; /* raft_init has probed */
+}
+
+enum status consensus_probe(const char *dir, char *error, size_t error_size)
+{
+    return offline_run(dir, probe_done, NULL, error, error_size);
+}

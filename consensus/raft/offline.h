@@ -33,4 +33,10 @@ struct log_reading {
 enum status MUST_CHECK consensus_log_read(const char *dir, struct log_reading *reading, char *error,
                                           size_t error_size);
 
+/* The manifest in the data file of a snapshot. False where it cannot be read or is none. */
+bool consensus_manifest_read(int dir_fd, const char *name, struct consensus_manifest *manifest);
+
+/* Runs raft's own probe for direct and asynchronous I/O in an empty directory. STATUS_IO. */
+enum status MUST_CHECK consensus_probe(const char *dir, char *error, size_t error_size);
+
 #endif

@@ -9,9 +9,12 @@
 #include "base/check.h"
 #include "base/system/log.h"
 #include "consensus/raft/internal.h"
+#include "consensus/raft/offline.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
+#include <unistd.h>
 
 static const uint64_t MANIFEST_MAGIC = 0x54464e4d4c594150; /* "PAYLMNFT" */
 
@@ -51,6 +54,18 @@ enum status manifest_decode(const void *bytes, size_t size, struct consensus_man
     manifest->seq = get_u64(at + 24);
     memcpy(manifest->digest.bytes, at + 32, DIGEST_BYTES);
     return STATUS_OK;
+}
+
+bool consensus_manifest_read(int dir_fd, const char *name, struct consensus_manifest *manifest)
+{
+    const int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    uint8_t bytes[MANIFEST_BYTES + 1];
+    const ssize_t size = read(fd, bytes, sizeof(bytes));
+    (void)close(fd);
+    return size > 0 && manifest_decode(bytes, (size_t)size, manifest) == STATUS_OK;
 }
 
 /* --- when ---------------------------------------------------------------------------------------

@@ -393,3 +393,14 @@ enum status scrub_all(struct ledger *ledger, struct position *position)
     scrub_close(scrub);
     return status;
 }
+
+enum status scrub_digest_at(struct ledger *ledger, uint64_t seq, struct digest *digest)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(ledger->store, &txn);
+    if (status == STATUS_OK) {
+        status = store_digest(txn, seq, digest);
+        store_read_end(txn);
+    }
+    return status;
+}

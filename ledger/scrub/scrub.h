@@ -82,4 +82,8 @@ uint64_t scrub_rows_all(const struct scrub *scrub);
 /* A whole pass at once; the position that was checked. */
 enum status MUST_CHECK scrub_all(struct ledger *ledger, struct position *position);
 
+/* The digest after the entry that ends at seq, from the ledger's file. Any thread, and read-only
+ * ledgers too. STATUS_NOT_FOUND where it is not kept; the errors of reads. */
+enum status MUST_CHECK scrub_digest_at(struct ledger *ledger, uint64_t seq, struct digest *digest);
+
 #endif

@@ -166,6 +166,9 @@ static enum status datadir_check(struct datadir *dir, const struct config *confi
     if (status == STATUS_OK) { /* until the lock was taken, a restore could replace it */
         status = identity_check(dir->fd, config, &dir->identity, error, error_size);
     }
+    if (status == STATUS_OK && !directory_exchange_mend(dir->path)) {
+        status = fail(STATUS_IO, error, error_size, "%s: %s", dir->path, strerror(errno));
+    }
     if (status == STATUS_OK) {
         status = part_check(dir->raft_path, "raft's log", error, error_size);
     }

@@ -12,6 +12,7 @@
  *     standby       there from a restore until the first start
  *     lock          held by the running process, names it
  *     raft/         raft's log (consensus_format)
+ *     raft/owner    whose log it is, and its last vote (consensus/log/owner.h)
  *     raft.old/     that of the life before
  *     ledger/       LMDB
  *

@@ -97,7 +97,8 @@ enum status directory_empty_but(const char *path, const char *const *names, size
     }
     const char *name = directory_next(dir);
     /* A fresh ext4 file system has a folder for what its check finds. */
-    while (name != NULL && (strcmp(name, "lost+found") == 0 || is_among(name, names, count))) {
+    while (name != NULL && (strcmp(name, "lost+found") == 0 || is_among(name, names, count) ||
+                            strncmp(name, DIRECTORY_PROBE, strlen(DIRECTORY_PROBE)) == 0)) {
         name = directory_next(dir);
     }
     const enum status status = name != NULL ? STATUS_EXISTS : errno != 0 ? STATUS_IO : STATUS_OK;
@@ -129,10 +130,63 @@ void directory_remove(const char *path)
     (void)rmdir(path);
 }
 
+/* While it is under way, `other` is called OTHER.swap.ONE. */
+static const char SWAP[] = ".swap.";
+
+static bool exchange_in_steps(const char *parent, const char *one, const char *other)
+{
+    const char *slash = strrchr(one, '/');
+    char between[PATH_BYTES_MAX + NAME_MAX];
+    (void)snprintf(between, sizeof(between), "%s%s%s", other, SWAP,
+                   slash != NULL ? slash + 1 : one);
+    if (rename(other, between) != 0) {
+        return false;
+    }
+    if (!directory_sync(parent) || rename(one, other) != 0) {
+        const int error = errno;
+        (void)rename(between, other);
+        errno = error;
+        return false;
+    }
+    return directory_sync(parent) && rename(between, one) == 0;
+}
+
 bool directory_exchange(const char *parent, const char *one, const char *other)
 {
-    return directory_sync(one) && renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0 &&
-           directory_sync(parent);
+    if (!directory_sync(one)) {
+        return false;
+    }
+    if (renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0) {
+        return directory_sync(parent);
+    }
+    return (errno == EINVAL || errno == ENOSYS || errno == EOPNOTSUPP) &&
+           exchange_in_steps(parent, one, other) && directory_sync(parent);
+}
+
+bool directory_exchange_mend(const char *parent)
+{
+    DIR *dir = opendir(parent);
+    if (dir == NULL) {
+        return false;
+    }
+    const int fd = dirfd(dir);
+    bool done = true;
+    for (const char *name = directory_next(dir); name != NULL && done; name = directory_next(dir)) {
+        const char *swap = strstr(name, SWAP);
+        if (swap == NULL || swap == name) {
+            continue;
+        }
+        char other[NAME_MAX + 1];
+        (void)snprintf(other, sizeof(other), "%.*s", (int)(swap - name), name);
+        const char *to = faccessat(fd, other, F_OK, 0) != 0 ? other : swap + strlen(SWAP);
+        /* With both names taken it is the leftover of a copy, and nothing needs it. */
+        done =
+            faccessat(fd, to, F_OK, 0) == 0 || (renameat(fd, name, fd, to) == 0 && fsync(fd) == 0);
+    }
+    const int error = errno;
+    (void)closedir(dir);
+    errno = error;
+    return done;
 }
 
 enum { HOLDER_BYTES = 32 };

@@ -9,6 +9,9 @@
 #include <dirent.h>
 #include <stddef.h>
 
+/* The names of the file system probe's scratch directories begin so. They count as nothing. */
+#define DIRECTORY_PROBE ".probe-"
+
 /* What was made, renamed or removed in it is so for good. False with errno. */
 bool directory_sync(const char *path);
 
@@ -33,8 +36,13 @@ void directory_remove_ledger(const char *path);
 /* The same with whatever files are in it. */
 void directory_remove(const char *path);
 
-/* Two directories in `parent` change their names in one step, durably. False with errno. */
+/*
+ * Two directories in `parent` change their names, durably. It takes one step where the file system
+ * has RENAME_EXCHANGE, and three renames elsewhere. False with errno.
+ */
 bool directory_exchange(const char *parent, const char *one, const char *other);
+/* Undoes or completes an exchange that a crash interrupted. Needs the lock. False with errno. */
+bool directory_exchange_mend(const char *parent);
 
 /*
  * Locks the open directory through its file "lock" until *lock_fd is closed or the process ends.

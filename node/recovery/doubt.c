@@ -9,6 +9,7 @@
 #include "node/recovery/recovery.h"
 
 #include "base/system/log.h"
+#include "node/datadir/audit.h"
 
 #include <errno.h>
 #include <string.h>
@@ -45,6 +46,29 @@ bool doubt_look(struct node *node)
               "acknowledged, payments could be lost: it does not vote with it",
               path);
     return true;
+}
+
+enum status doubt_audit(struct node *node, char *error, size_t error_size)
+{
+    const enum status status = audit_run(node->dir, node->ledger, AUDIT_REPAIR, error, error_size);
+    if (status != STATUS_DIVERGED) {
+        return status;
+    }
+    const bool is_replaced = datadir_is_doubted(node->dir) && damage_opened_index(node) == 0;
+    if (node->peers_count == 0 || is_replaced) {
+        return STATUS_CORRUPT;
+    }
+    /* Nothing tells which of the two is wrong. The note outlasts the evidence, which goes with the
+     * ledger. */
+    if (datadir_doubt_write(node->dir) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "the note doubt can not be written");
+    }
+    node_damaged(node, error);
+}
+
+void doubt_on_conflict(void *data)
+{
+    doubt_raise(data);
 }
 
 void doubt_raise(struct node *node)

@@ -60,6 +60,14 @@ void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_i
 /* ---- doubt.c */
 /* At a start: is the directory a copy, or did an earlier process find that its disk forgot? */
 bool doubt_look(struct node *node);
+/*
+ * At a start, with the ledger open and raft not: repairs or judges the log's files. STATUS_CORRUPT:
+ * the node must not vote with them; STATUS_IO, STATUS_NO_MEMORY; each with a sentence. Where the
+ * ledger is suspect too, it does not return: the node fetches the state and then rejoins.
+ */
+enum status MUST_CHECK doubt_audit(struct node *node, char *error, size_t error_size);
+/* on_conflict of consensus; its data is the node. */
+void doubt_on_conflict(void *data);
 /* Peers say that its disk forgot: notes that for good, and restarts. */
 void doubt_raise(struct node *node) __attribute__((noreturn));
 /* For a node in doubt whose ledger is at this raft index. COPY_LEADS: it may begin a new life. */

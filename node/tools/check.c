@@ -5,9 +5,10 @@
 
 #include "ledger/archive/replay.h"
 #include "ledger/scrub/scrub.h"
-#include "node/datadir/datadir.h"
+#include "node/datadir/audit.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
+#include "node/tools/survivor.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -61,6 +62,25 @@ static enum exit_status rebuild_beside(const struct config *config, struct ledge
     return result;
 }
 
+static enum exit_status files_check(const struct datadir *dir, struct ledger *ledger,
+                                    enum audit_mode mode, char *error, size_t error_size)
+{
+    char what[DATADIR_ERROR_BYTES];
+    const enum status status = audit_run(dir, ledger, mode, what, sizeof(what));
+    if (status == STATUS_OK) {
+        return EXIT_DONE;
+    }
+    const bool is_disk = status == STATUS_IO || status == STATUS_NO_MEMORY;
+    (void)snprintf(
+        error, error_size, "%.*s%s", (int)error_size / 2, what,
+        is_disk ? ""
+        : status == STATUS_EXISTS
+            ? ". `payledgerd moved` or the next start sets it aside"
+            : ". Copy the stopped node again into an empty directory, or start this node "
+              "while the others have a quorum: it then rejoins as a new member");
+    return is_disk ? EXIT_DISK : EXIT_DATA;
+}
+
 static enum exit_status ledger_check(const struct config *config, const struct datadir *dir,
                                      bool full, struct position *position, char *error,
                                      size_t error_size)
@@ -85,6 +105,9 @@ static enum exit_status ledger_check(const struct config *config, const struct d
     } else if (full) {
         result = rebuild_beside(config, ledger, datadir_path(dir), error, error_size);
     }
+    if (result == EXIT_DONE) {
+        result = files_check(dir, ledger, AUDIT_REPORT, error, error_size);
+    }
     ledger_close(ledger);
     return result;
 }
@@ -103,4 +126,36 @@ enum exit_status check_run(const struct config *config, bool full, struct positi
     fault_suspect(false);
     datadir_close(dir);
     return result;
+}
+
+/* A ledger that is empty or in an earlier format does not open here: the start compares it. */
+enum exit_status check_moved(const struct config *config, const struct datadir *dir, char *error,
+                             size_t error_size)
+{
+    static struct metrics metrics;
+    const struct ledger_options options = {.path = datadir_ledger_path(dir),
+                                           .map_bytes = config->map_bytes,
+                                           .metrics = &metrics,
+                                           .read_only = true};
+    char what[512];
+    struct ledger *ledger = NULL;
+    struct position position = {0};
+    fault_watch();
+    fault_suspect(true);
+    if (ledger_open(&ledger, &options, what, sizeof(what)) == STATUS_OK) {
+        position = ledger_written(ledger);
+    }
+    const enum exit_status result = files_check(dir, ledger, AUDIT_REPAIR, error, error_size);
+    ledger_close(ledger);
+    fault_suspect(false);
+    if (result != EXIT_DONE) {
+        return result;
+    }
+    struct consensus_end end;
+    const enum status status = survivor_end(config->data, &position, &end, what, sizeof(what));
+    if (status != STATUS_OK) {
+        (void)snprintf(error, error_size, "%s: its log can not be used: %s", config->data, what);
+        return datadir_exit(status);
+    }
+    return EXIT_DONE;
 }

@@ -6,11 +6,16 @@
 #define NODE_CHECK_H
 
 #include "ledger/storage/store.h"
-#include "node/config/config.h"
+#include "node/datadir/datadir.h"
 
 /* EXIT_DONE with the position that was found whole; else a sentence: EXIT_DATA (damaged, in use or
  * foreign), EXIT_DISK. */
 enum exit_status check_run(const struct config *config, bool full, struct position *position,
                            char *error, size_t error_size);
+
+/* Before `payledgerd moved` accepts a directory: is its log usable, and do its files belong
+ * together? Sets stale segments aside. Results as above. */
+enum exit_status check_moved(const struct config *config, const struct datadir *dir, char *error,
+                             size_t error_size);
 
 #endif

@@ -6,6 +6,7 @@
 #include "node/config/credentials.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
+#include "node/datadir/file_system.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -68,4 +69,22 @@ enum exit_status preflight_run(const struct config *config)
     (void)printf("%s is right for node %u of \"%s\"\n%s is good until %.10s\n%s\n", config->path,
                  config_self(config)->id, config->cluster, config->tls_cert, end, text);
     return EXIT_DONE;
+}
+
+bool preflight_file_system(const struct config *config, const char *verb)
+{
+    const bool starts = strcmp(verb, "start") == 0;
+    const bool probes = starts ? access(config->data, F_OK) == 0
+                               : strcmp(verb, "format") == 0 || strcmp(verb, "join") == 0 ||
+                                     strcmp(verb, "restore") == 0 || strcmp(verb, "test") == 0;
+    char text[DATADIR_ERROR_BYTES];
+    const enum file_system_result result =
+        probes ? file_system_probe(config->data, !starts, text, sizeof(text)) : FILE_SYSTEM_FINE;
+    if (result != FILE_SYSTEM_FINE && starts) {
+        log_write(result == FILE_SYSTEM_LACKING ? LOG_ERROR : LOG_WARN, "disk", "%s", text);
+    } else if (result != FILE_SYSTEM_FINE) {
+        (void)fprintf(stderr, "payledgerd: %s%s\n",
+                      result == FILE_SYSTEM_VOLATILE ? "warning: " : "", text);
+    }
+    return result != FILE_SYSTEM_LACKING;
 }

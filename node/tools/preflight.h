@@ -9,4 +9,8 @@
 /* Prints what it found. EXIT_DONE, EXIT_CONFIG. */
 enum exit_status preflight_run(const struct config *config);
 
+/* Before a command makes, tests or starts a node: does the file system of its data directory have
+ * what it needs? Prints why not, and warns of one in memory. True for all other commands. */
+bool preflight_file_system(const struct config *config, const char *verb);
+
 #endif

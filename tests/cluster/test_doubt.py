@@ -295,18 +295,16 @@ async def what_nobody_remembers_is_lost_until_its_disk_is_back(run):
 
 
 @case(40)
-async def a_flipped_vote_is_not_noticed(run):
-    """Not covered. If raft ever gets a checksum there, update docs/operations/disk-faults.md."""
+async def a_flipped_vote_is_noticed(run):
     cluster, _, _ = await filled(run, 1)
-    victim = await cluster.follower()
-    await rest(cluster, victim)
+    victim = await cluster.wait_leader()  # it has surely voted in this term
+    cluster.kill(victim)
     for path in pathlib.Path(cluster.data_dir(victim), "raft").glob("metadata*"):
         content = bytearray(path.read_bytes())
         content[24] ^= 1  # behind form, version and term
         path.write_bytes(content)
     cluster.start(victim)
-    await cluster.wait_leader()
-    assert "doubt:" not in cluster.log_text(victim)
+    assert "lack the last vote" in await cluster.wait_new_life(victim)
 
 
 @case(60)

@@ -59,6 +59,9 @@ UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
 # Sources without a test file of their own, each with the place where it is tested.
 WITHOUT_TEST = {
     "base/crypto/revoked.c": "tests/cluster/test_upkeep.py",
+    "consensus/log/owner.c": "tests/cluster/test_mixed_files.py",
+    "node/datadir/audit.c": "tests/cluster/test_mixed_files.py",
+    "node/datadir/file_system.c": "tests/cluster/test_file_systems.py",
     "node/tools/preflight.c": "tests/cluster/test_upkeep.py",
     "ledger/rules/payment.c": "tests/unit/ledger/test_execute.c",
     "consensus/transport/ask.c": "tests/unit/consensus/test_transport.c",

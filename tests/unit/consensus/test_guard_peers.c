@@ -408,6 +408,7 @@ static void rejection_tells_the_last_entry(void **state)
     assert_int_equal(fake->sent.append_entries_result.last_log_index, 0); /* the log is empty */
     message.append_entries_result.rejected = 0;
     message.append_entries_result.last_log_index = 5;
+    fake->consensus.guard.held = 6;
     assert_int_equal(fake->io.send(&fake->io, &request, &message, NULL), 0);
     assert_int_equal(fake->sent.append_entries_result.last_log_index, 5);
     free(fake);
@@ -430,6 +431,7 @@ static void refusals_of_an_old_term_are_no_success(void **state)
     struct fake *fake = fake_open();
     assert_int_equal(fake->io.start(&fake->io, 25, NULL, raft_refuses), 0);
     fake->raft.current_term = 8;
+    fake->consensus.guard.held = 0xdeadbeef;
     struct raft_message message = {.type = RAFT_INSTALL_SNAPSHOT, .server_id = 2};
     message.install_snapshot.term = 7;
     fake->recv(&fake->io, &message);
@@ -463,7 +465,7 @@ static void what_the_snapshot_covers_is_not_refused(void **state)
     assert_int_equal(fake->io.start(&fake->io, 25, NULL, raft_refuses_139), 0);
     const struct raft_append_entries_result *told = &fake->sent.append_entries_result;
     fake->raft.current_term = 5;
-    fake->raft.last_stored = 145;
+    fake->raft.last_stored = fake->consensus.guard.held = 145;
     fake->raft.trail.snapshot.index = 144;
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES, .server_id = 2};
     message.append_entries.term = 5;

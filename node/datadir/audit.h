@@ -1,0 +1,32 @@
+/*
+ * Do the files of a stopped node belong together? An open segment does not say at which index it
+ * begins: raft appends whatever it finds under such a name to its log. A copy that was made in two
+ * passes can therefore repeat old entries at new indexes, in the current term, and raft then
+ * acknowledges the leader's entries at those indexes without storing them.
+ *
+ * The audit reads the files before raft does, and compares them with each other and with the
+ * ledger. A file that is damaged in itself is left to raft and to consensus/log/segment.h.
+ */
+#ifndef NODE_AUDIT_H
+#define NODE_AUDIT_H
+
+#include "ledger/ledger.h"
+#include "node/datadir/datadir.h"
+
+enum audit_mode {
+    AUDIT_REPORT, /* changes nothing */
+    AUDIT_REPAIR  /* renames open segments that only repeat older entries to stale-open-N */
+};
+
+/*
+ * `ledger` may be NULL; nothing may have been applied to it since it was opened. Failures leave a
+ * sentence, and rename nothing unless the disk fails.
+ *   STATUS_EXISTS    AUDIT_REPORT found an open segment that AUDIT_REPAIR would rename
+ *   STATUS_CORRUPT   the log must not be used; nothing speaks against the ledger
+ *   STATUS_DIVERGED  log and ledger disagree, or the ledger may have applied wrong entries
+ *   STATUS_IO, STATUS_NO_MEMORY
+ */
+enum status MUST_CHECK audit_run(const struct datadir *dir, struct ledger *ledger,
+                                 enum audit_mode mode, char *error, size_t error_size);
+
+#endif
