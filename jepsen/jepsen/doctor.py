@@ -4,7 +4,7 @@ import os
 import subprocess
 import time
 
-from . import faults, flips, net, sandbox, tools
+from . import faults, flips, mixing, net, sandbox, tools
 from .clock import Clock
 from .disk import Disk
 
@@ -129,6 +129,16 @@ async def bit_flip(box):
     return "real", ", ".join(map(str, done))
 
 
+async def mixed_files(box):
+    source, target = (os.path.join(box.directory, name) for name in ("source", "target"))
+    os.makedirs(source)
+    with open(os.path.join(source, "open"), "wb"):
+        mixing.copy_over(source, target)
+    os.rename(os.path.join(source, "open"), os.path.join(source, "closed"))
+    expect(mixing.second_pass(source, target) == ["open"], "no file of the first pass is left")
+    return "real", "a renamed file is in the copy under both names"
+
+
 async def clock(box):
     page = Clock(os.path.join(box.directory, "clock"))
     preload, variables = page.environment()
@@ -158,7 +168,8 @@ async def no_flush(box):
 
 PROBES = {"partition": partition, "packet": packet, "kill": kill, "pause": pause,
           "power-cut": power_cut, "disk-full": disk_full, "io-error": io_error,
-          "slow-disk": slow_disk, "bit-flip": bit_flip, "clock": clock, "(no flush)": no_flush}
+          "slow-disk": slow_disk, "bit-flip": bit_flip, "mixed-files": mixed_files,
+          "clock": clock, "(no flush)": no_flush}
 
 
 class Box:

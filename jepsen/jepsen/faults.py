@@ -12,7 +12,7 @@ import os
 import shutil
 import time
 
-from . import flips
+from . import flips, mixing
 
 PLANS = {
     "partition": ("leader", "halves", "one-way-in", "bridge", "one-way-out", "one", "one-link",
@@ -25,6 +25,7 @@ PLANS = {
     "io-error": ("leader", "one"),
     "slow-disk": ("leader", "one", "minority"),
     "bit-flip": ("log", "ledger"),
+    "mixed-files": ("follower", "majority", "leader"),
     "clock": ("leader", "one", "minority", "majority", "all"),
 }
 # Which faults of others come in the midst of one, where all are wanted together: never two that
@@ -528,6 +529,32 @@ async def _copy(source, target):
         raise RuntimeError(f"cp {source} {target} failed")
 
 
+class MixedFiles(Kill):
+    name = "mixed-files"
+
+    async def start(self):
+        for node in self.targets:
+            await asyncio.to_thread(mixing.copy_over, node.data, node.data + ".copy")
+        await self.cluster.terminate(self.targets)
+        self.left = {}
+        return {}
+
+    async def last(self, seconds):
+        await asyncio.gather(asyncio.sleep(seconds), asyncio.to_thread(self._move))
+
+    def _move(self):
+        for node in self.targets:
+            self.left[node.name] = mixing.second_pass(node.data, node.data + ".copy")
+            shutil.rmtree(node.data)
+            os.rename(node.data + ".copy", node.data)
+            self.cluster.vouch(node)
+
+    async def stop(self):
+        started = (await super().stop())["effective"]
+        return {"effective": started and all(self.left.values()),
+                "proof": f"started with these files of the first pass: {self.left}"}
+
+
 class ClockJump(Fault):
     name = "clock"
     demotes = False
@@ -558,4 +585,4 @@ class ClockJump(Fault):
 
 
 ALL = {kind.name: kind for kind in (Partition, Packet, Kill, Pause, PowerCut, DiskFull, IoError,
-                                    SlowDisk, BitFlip, ClockJump)}
+                                    SlowDisk, BitFlip, MixedFiles, ClockJump)}

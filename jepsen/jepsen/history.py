@@ -151,6 +151,7 @@ FAULTS = (
     "io-error",
     "slow-disk",
     "bit-flip",
+    "mixed-files",
     "clock",
     "join",  # from here on: an operator's tasks
     "resize",

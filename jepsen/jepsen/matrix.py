@@ -27,7 +27,7 @@ CI = [
     Cell("set", "power-cut,slow-disk", 3, length=0.65),
     Cell("register", "pause,partition", 3, length=0.65),
     Cell("idempotency", "packet,disk-full,io-error", 3),
-    Cell("session", "bit-flip,clock", 3),
+    Cell("session", "bit-flip,mixed-files,clock", 3),
 ]
 
 DISKS = "disk-full,io-error,slow-disk"
@@ -36,7 +36,7 @@ LONG_S = 20.0
 FULL = [Cell(workload, faults, nodes) for nodes, rows in (
     (3, {
         "transfer": ("none", "partition", "packet", "kill", "pause", "power-cut", DISKS, "bit-flip",
-                     "clock", "partition,kill", "all", TASKS),
+                     "mixed-files", "clock", "partition,kill", "all", TASKS),
         "holds": ("partition", "kill", "pause", "power-cut", "bit-flip", "clock", "all", TASKS),
         "bank": ("partition", "packet", "kill", "power-cut", "bit-flip", "clock", "all"),
         "register": ("partition", "kill", "pause", "packet", "power-cut", "all"),

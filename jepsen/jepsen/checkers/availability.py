@@ -117,7 +117,7 @@ def _struck(run, window):
         return window.begun, window.begun
     if window.fault in ("partition", "pause"):
         return window.ordered, window.begun
-    if window.fault in ("kill", "power-cut", "bit-flip"):
+    if window.fault in ("kill", "power-cut", "bit-flip", "mixed-files"):
         ends = {value["node"]: time for time, value in run.exits
                 if window.ordered <= time <= window.begun and value["node"] in window.targets}
         end = ends.get(window.leader_before, max(ends.values(), default=window.begun))
