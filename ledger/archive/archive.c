@@ -20,7 +20,7 @@ enum {
     AT_CLUSTER = 16,
     AT_FIRST = 48,
     AT_LAST = 56,
-    HEAD_BYTES = 64,
+    HEAD_BYTES = ARCHIVE_HEAD_BYTES,
     TAIL_BYTES = 2 * DIGEST_BYTES, /* after the last record, and of all before */
     SLICE_RECORDS = 2000,          /* of one read transaction: some milliseconds */
     SLICE_BYTES = 512 * 1024       /* to hash so many takes as long */
@@ -83,7 +83,10 @@ static enum status slice_write(struct writing *writing, struct ledger *ledger)
     }
     status = store_position(txn, &position);
     writing->piece->level = position.level;
-    for (uint32_t i = 0; i < SLICE_RECORDS && status == STATUS_OK && !writing->whole; i++) {
+    const size_t size_max = writing->out->size + SLICE_BYTES;
+    for (uint32_t i = 0; i < SLICE_RECORDS && writing->out->size < size_max &&
+                         status == STATUS_OK && !writing->whole;
+         i++) {
         status = record_add(writing, txn);
     }
     store_read_end(txn);
@@ -179,6 +182,12 @@ enum status archive_read(struct text bytes, struct archive_piece *piece)
     memcpy(read.digest.bytes, at + bytes.size - TAIL_BYTES, DIGEST_BYTES);
     *piece = read;
     return STATUS_OK;
+}
+
+bool archive_heads_differ(const uint8_t one[ARCHIVE_HEAD_BYTES],
+                          const uint8_t other[ARCHIVE_HEAD_BYTES])
+{
+    return memcmp(one + AT_CLUSTER, other + AT_CLUSTER, DIGEST_BYTES) != 0;
 }
 
 enum status archive_verify(const struct archive_piece *piece, const struct digest *before)

@@ -11,6 +11,7 @@
 /* A piece ends behind the entry by which it has so many. Who writes or reads one has it in memory.
  */
 enum { ARCHIVE_PIECE_BYTES = 16 * 1024 * 1024 };
+enum { ARCHIVE_HEAD_BYTES = 64 };
 
 struct archive_piece {
     struct digest cluster_id; /* whose ledger it is */
@@ -35,6 +36,10 @@ enum status MUST_CHECK archive_write(struct ledger *ledger, struct archive_piece
 
 /* STATUS_CORRUPT: something is missing or was changed; STATUS_NEWER: of a later program. */
 enum status MUST_CHECK archive_read(struct text bytes, struct archive_piece *piece);
+
+/* Do the pieces that begin with these bytes name different clusters? Checks nothing else. */
+bool archive_heads_differ(const uint8_t one[ARCHIVE_HEAD_BYTES],
+                          const uint8_t other[ARCHIVE_HEAD_BYTES]);
 
 /* Do its records lead from the digest before them to its own? STATUS_CORRUPT: they do not. */
 enum status MUST_CHECK archive_verify(const struct archive_piece *piece,

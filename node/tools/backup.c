@@ -2,17 +2,22 @@
  * Copies the records of a node's ledger that are not in the backup yet. It runs beside the node: it
  * has the lowest priority, reads at a bounded rate, and in short transactions, as LMDB can not use
  * old pages again meanwhile.
+ *
+ * The file of the ledger lags behind what the cluster has acknowledged. The backup therefore passes
+ * a read barrier first, and waits until the file has reached the seq of that barrier.
  */
 #include "node/tools/backup.h"
 
 #include "base/check.h"
 #include "base/system/clock.h"
 #include "base/system/process.h"
-#include "gateway/http/http_ask.h"
 #include "ledger/archive/archive.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/identity.h"
+#include "node/tools/backup_barrier.h"
 #include "node/tools/backup_files.h"
+#include "node/tools/backup_process.h"
+#include "node/tools/survivor.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,11 +25,15 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { BACKUP_BYTES_PER_US = 20, CROWDED_RESTS = 5, NICE_LOWEST = 19, READY_ASK_MS = 10000 };
+enum { BACKUP_BYTES_PER_US = 20, CROWDED_RESTS = 5, NICE_LOWEST = 19 };
+enum { WRITTEN_WAIT_MS = 10 * COMMIT_PERIOD_MS_MAX, WRITTEN_POLL_MS = 25 };
 
 struct backup {
     const struct config *config;
+    char ledger_path[PATH_BYTES_MAX + 8];
     struct ledger *ledger;
+    bool is_complete;                  /* the position covers all acknowledged payments */
+    char reason[BARRIER_REASON_BYTES]; /* why it may not */
     struct identity identity;
     struct position position; /* where the backup will end */
     struct backup_files files;
@@ -38,27 +47,35 @@ static enum exit_status tell(enum exit_status status, const char *path, const ch
     return status;
 }
 
-static enum exit_status source_open(struct backup *backup)
+static enum exit_status identity_find(struct backup *backup)
 {
-    static struct metrics metrics;
     const char *data = backup->config->data;
-    char path[PATH_BYTES_MAX + 8];
-    char error[512];
     const int fd = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const enum status found = fd < 0 ? STATUS_IO : identity_read(fd, &backup->identity);
     if (fd >= 0) {
         (void)close(fd);
     }
-    if (found != STATUS_OK) {
-        return tell(EXIT_DATA, data, "holds no node");
-    }
-    (void)snprintf(path, sizeof(path), "%s/ledger", data);
-    const struct ledger_options options = {.path = path,
+    return found == STATUS_OK ? EXIT_DONE : tell(EXIT_DATA, data, "holds no node");
+}
+
+/* Opening it again also finds a ledger that a state transfer has replaced. */
+static enum exit_status source_open(struct backup *backup)
+{
+    static struct metrics metrics;
+    char error[512];
+    const struct ledger_options options = {.path = backup->ledger_path,
                                            .map_bytes = backup->config->map_bytes,
                                            .metrics = &metrics,
                                            .read_only = true,
                                            .records_only = true};
+    ledger_close(backup->ledger);
+    backup->ledger = NULL;
+    backup_signals_defer(true);
     const enum status status = ledger_open(&backup->ledger, &options, error, sizeof(error));
+    backup_signals_defer(false);
+    if (status == STATUS_NO_MEMORY) {
+        return tell(EXIT_DISK, error, "cannot map `map_mb` of address space: check `ulimit -v`");
+    }
     if (status != STATUS_OK) {
         return tell(status == STATUS_NEWER ? EXIT_NEWER : EXIT_DATA, "", error);
     }
@@ -66,10 +83,58 @@ static enum exit_status source_open(struct backup *backup)
     return EXIT_DONE;
 }
 
+static enum exit_status running_source_open(struct backup *backup)
+{
+    uint64_t seq = 0;
+    const bool passed = backup_barrier(backup->config, &seq, backup->reason);
+    const uint64_t end_ms = clock_monotonic_ms(clock_system()) + WRITTEN_WAIT_MS;
+    enum exit_status status = source_open(backup);
+    while (passed && status == EXIT_DONE && backup->position.seq < seq &&
+           clock_monotonic_ms(clock_system()) < end_ms) {
+        (void)usleep(WRITTEN_POLL_MS * 1000);
+        status = source_open(backup);
+    }
+    backup->is_complete = passed && backup->position.seq >= seq;
+    if (passed && !backup->is_complete) {
+        (void)snprintf(backup->reason, sizeof(backup->reason),
+                       "the node has not written seq %llu to its ledger within %d s. Check its "
+                       "disk, or back up beside another node",
+                       (unsigned long long)seq, WRITTEN_WAIT_MS / 1000);
+    }
+    return status;
+}
+
+/* Only in a cluster of one does a stopped node know all payments. After a crash, the last ones are
+ * in its log alone. */
+static enum exit_status stopped_source_open(struct backup *backup)
+{
+    const enum exit_status status = source_open(backup);
+    if (status != EXIT_DONE || backup->config->nodes_count > 1) {
+        (void)snprintf(backup->reason, sizeof(backup->reason),
+                       "the node is not running. Start it, or back up beside another node");
+        return status;
+    }
+    char error[BARRIER_REASON_BYTES / 2];
+    bool ahead = false;
+    backup_signals_defer(true);
+    const enum status read = survivor_log_ahead(backup->config->data, backup->files.path,
+                                                &backup->position, &ahead, error, sizeof(error));
+    backup_signals_defer(false);
+    backup->is_complete = read == STATUS_OK && !ahead;
+    (void)snprintf(backup->reason, sizeof(backup->reason),
+                   "the node is not running, and its log %s%s. Start it, and back up again",
+                   read == STATUS_OK ? "has commands that its ledger lacks" : "cannot be read: ",
+                   read == STATUS_OK ? "" : error);
+    return EXIT_DONE;
+}
+
 static enum exit_status target_open(struct backup *backup, const char *to)
 {
     char error[BACKUP_ERROR_BYTES];
-    if (strlen(to) >= PATH_BYTES_MAX || !directory_make_all(to)) {
+    if (to[0] == '\0' || strlen(to) >= PATH_BYTES_MAX) {
+        return tell(EXIT_USAGE, "--to", "the path is empty or too long");
+    }
+    if (!directory_make_all(to)) {
         return tell(EXIT_DISK, to, strerror(errno));
     }
     const int fd = open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -82,6 +147,7 @@ static enum exit_status target_open(struct backup *backup, const char *to)
         return tell(status == STATUS_LOCKED ? EXIT_AGAIN : EXIT_DISK, "", error);
     }
     enum exit_status opened = backup_files_open(&backup->files, to);
+    opened = opened == EXIT_DONE ? backup_files_lock(&backup->files) : opened;
     for (uint32_t i = 0; i < backup->files.count && opened == EXIT_DONE; i++) {
         opened = backup_files_follows(&backup->files, i);
     }
@@ -104,7 +170,11 @@ static enum exit_status end_find(struct backup *backup, struct archive_piece *en
         return tell(EXIT_DATA, path, "is the backup of another cluster: a restored one is another");
     }
     if (end->last > backup->position.seq) {
-        return tell(EXIT_AGAIN, path, "is ahead of this node, which may still catch up");
+        return tell(EXIT_AGAIN, path,
+                    backup->is_complete
+                        ? "is ahead of this node, although the node is up to date: the cluster "
+                          "may have lost payments. See docs/operations/recovery.md"
+                        : "is ahead of this node, which may still catch up");
     }
     return EXIT_DONE;
 }
@@ -123,7 +193,9 @@ static void rest(void *data, size_t bytes)
     const uint64_t paced_us = bytes / BACKUP_BYTES_PER_US;
     backup->cpu_us = cpu_us;
     backup->preemptions = preemptions;
+    backup_signals_defer(false);
     (void)usleep((useconds_t)(crowded_us > paced_us ? crowded_us : paced_us));
+    backup_signals_defer(true);
 }
 
 /* The last digest is the ledger's own: all records before it are those that made the ledger. */
@@ -141,6 +213,7 @@ static enum exit_status pieces_write(struct backup *backup, struct archive_piece
     enum exit_status status = digest_check(backup, end);
     struct buffer bytes;
     buffer_init(&bytes, BACKUP_PIECE_BYTES_MAX);
+    backup_signals_defer(true);
     while (status == EXIT_DONE && end->last < backup->position.seq) {
         end->first = end->last + 1;
         buffer_clear(&bytes);
@@ -159,53 +232,50 @@ static enum exit_status pieces_write(struct backup *backup, struct archive_piece
             status = status == EXIT_DONE ? status : tell(status, "", backup->files.error);
         }
     }
+    if (status == EXIT_DONE && backup->is_complete && end->last == 0) {
+        status = backup_files_mark_empty(&backup->files);
+        status = status == EXIT_DONE ? status : tell(status, "", backup->files.error);
+    }
+    backup_signals_defer(false);
     buffer_deinit(&bytes);
     return status;
-}
-
-/* A ledger that does not grow may be idle, or left behind: only its running node can tell. */
-static bool source_is_current(const struct config *config)
-{
-    if (config->nodes_count == 1) {
-        return true;
-    }
-    const struct config_node *self = config_self(config);
-    const struct http_ask ask = {.host = self->client_host,
-                                 .port = self->client_port,
-                                 .tls = config->tls_clients,
-                                 .timeout_ms = READY_ASK_MS,
-                                 .path = "/readyz"};
-    struct buffer body;
-    buffer_init(&body, MESSAGE_BYTES_MAX);
-    const enum status status = http_ask(&ask, &body);
-    buffer_deinit(&body);
-    return status == STATUS_OK;
 }
 
 static enum exit_status end_tell(const struct backup *backup, const char *to,
                                  const struct archive_piece *end, uint64_t added)
 {
-    const bool is_current = source_is_current(backup->config);
     char time[TIME_TEXT_BYTES];
     char digest[DIGEST_HEX_BYTES];
     time_format(backup->position.time_ns, time);
     digest_format(&end->digest, digest);
     (void)printf("%s %s seq %llu, time %s, digest %s: %llu new\n", to,
-                 is_current ? "has all up to" : "ends at", (unsigned long long)end->last, time,
-                 digest, (unsigned long long)added);
-    return is_current ? EXIT_DONE
-                      : tell(EXIT_AGAIN, to,
-                             "has what this node has, but the cluster may be further: the node "
-                             "does not run, or is not ready (/readyz). Back up beside another one");
+                 backup->is_complete ? "has all up to" : "ends at", (unsigned long long)end->last,
+                 time, digest, (unsigned long long)added);
+    if (!backup->is_complete) {
+        (void)fprintf(stderr,
+                      "payledgerd: %s: has what this node's ledger has, but the cluster may be "
+                      "further: %s\n",
+                      to, backup->reason);
+    }
+    return backup->is_complete ? EXIT_DONE : EXIT_AGAIN;
 }
 
 enum exit_status backup_run(const struct config *config, const char *to)
 {
     struct backup backup = {.config = config, .lock_fd = -1};
     struct archive_piece end;
-    (void)!nice(NICE_LOWEST);
-    enum exit_status status = source_open(&backup);
+    (void)snprintf(backup.ledger_path, sizeof(backup.ledger_path), "%s/ledger", config->data);
+    if (!backup_process_own_id(backup.ledger_path)) {
+        return EXIT_AGAIN;
+    }
+    enum exit_status status = identity_find(&backup);
     status = status == EXIT_DONE ? target_open(&backup, to) : status;
+    if (status == EXIT_DONE) {
+        /* If the node is stopped, whatever answers at its address is another node. */
+        status = backup_ledger_in_use(backup.ledger_path) ? running_source_open(&backup)
+                                                          : stopped_source_open(&backup);
+    }
+    (void)!nice(NICE_LOWEST);
     status = status == EXIT_DONE ? end_find(&backup, &end) : status;
     const uint64_t before = status == EXIT_DONE ? end.last : 0;
     status = status == EXIT_DONE ? pieces_write(&backup, &end) : status;

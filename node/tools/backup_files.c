@@ -10,17 +10,29 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 /* Of equal length, so that `ls` has them in order. */
-#define NAME_FORMAT "%016llu-%016llu.ledger"
+#define NAME_FORMAT     "%016llu-%016llu.ledger"
+#define LOCK_NAME       "backup.lock"
+#define EMPTY_NAME      "empty"
+#define UNFINISHED_NAME "unfinished"
 enum { NAME_BYTES = 16 + 1 + 16 + 7 + 1, FILE_PATH_BYTES = PATH_BYTES_MAX + NAME_BYTES + 8 };
 
 static void name_of(const struct backup_file *file, char name[NAME_BYTES])
 {
     (void)snprintf(name, NAME_BYTES, NAME_FORMAT, (unsigned long long)file->first,
                    (unsigned long long)file->last);
+}
+
+static void path_of(const struct backup_files *files, const struct backup_file *file,
+                    char path[FILE_PATH_BYTES])
+{
+    char name[NAME_BYTES];
+    name_of(file, name);
+    (void)snprintf(path, FILE_PATH_BYTES, "%s/%s", files->path, name);
 }
 
 static bool name_read(const char *text, struct backup_file *file)
@@ -40,7 +52,10 @@ static int file_compare(const void *a, const void *b)
 {
     const struct backup_file *one = a;
     const struct backup_file *other = b;
-    return one->first < other->first ? -1 : one->first > other->first ? 1 : 0;
+    if (one->first != other->first) {
+        return one->first < other->first ? -1 : 1;
+    }
+    return (one->last < other->last) - (one->last > other->last); /* the longest first */
 }
 
 static enum exit_status disk_error(struct backup_files *files, const char *path)
@@ -70,11 +85,48 @@ enum exit_status backup_files_follows(struct backup_files *files, uint32_t index
         (void)snprintf(files->error, sizeof(files->error),
                        "%s: a file that begins with seq %llu is missing", files->path,
                        (unsigned long long)next);
-    } else if (first < next) {
-        (void)snprintf(files->error, sizeof(files->error), "%s: two files have seq %llu",
-                       files->path, (unsigned long long)first);
     }
-    return first == next ? EXIT_DONE : EXIT_DATA;
+    return first <= next ? EXIT_DONE : EXIT_DATA;
+}
+
+static bool head_read(const struct backup_files *files, const struct backup_file *file,
+                      uint8_t head[ARCHIVE_HEAD_BYTES])
+{
+    char path[FILE_PATH_BYTES];
+    path_of(files, file, path);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    const bool whole = read(fd, head, ARCHIVE_HEAD_BYTES) == ARCHIVE_HEAD_BYTES;
+    (void)close(fd);
+    return whole;
+}
+
+/* Drops the files that add nothing to those before them. A damaged file is reported when it is
+ * read. */
+static enum exit_status overlaps_drop(struct backup_files *files)
+{
+    struct backup_file *list = (struct backup_file *)(void *)files->list.data;
+    uint32_t kept = 1;
+    for (uint32_t i = 1; i < files->count; i++) {
+        const struct backup_file *before = &list[kept - 1];
+        uint8_t heads[2][ARCHIVE_HEAD_BYTES];
+        if (list[i].first <= before->last && head_read(files, before, heads[0]) &&
+            head_read(files, &list[i], heads[1]) && archive_heads_differ(heads[0], heads[1])) {
+            (void)snprintf(files->error, sizeof(files->error),
+                           "%s: two files have seq %llu, and they belong to different clusters. "
+                           "Give each cluster its own backup directory",
+                           files->path, (unsigned long long)list[i].first);
+            return EXIT_DATA;
+        }
+        if (list[i].last > before->last) {
+            list[kept++] = list[i];
+        }
+    }
+    files->count = kept;
+    files->list.size = kept * sizeof(*list);
+    return EXIT_DONE;
 }
 
 enum exit_status backup_files_open(struct backup_files *files, const char *path)
@@ -83,6 +135,7 @@ enum exit_status backup_files_open(struct backup_files *files, const char *path)
     buffer_init(&files->list, BACKUP_LIST_BYTES_MAX);
     buffer_init(&files->bytes, BACKUP_PIECE_BYTES_MAX);
     (void)snprintf(files->path, sizeof(files->path), "%s", path);
+    bool marked = false;
     DIR *dir = opendir(path);
     if (dir == NULL) {
         return disk_error(files, path);
@@ -93,6 +146,7 @@ enum exit_status backup_files_open(struct backup_files *files, const char *path)
             write_bytes(&files->list, &file, sizeof(file));
             files->count++;
         }
+        marked = marked || strcmp(name, EMPTY_NAME) == 0;
     }
     const int reason = files->list.failed ? ENOMEM : errno;
     (void)closedir(dir);
@@ -100,14 +154,73 @@ enum exit_status backup_files_open(struct backup_files *files, const char *path)
         errno = reason;
         return disk_error(files, path);
     }
-    if (files->count > 0) {
-        qsort(files->list.data, files->count, sizeof(struct backup_file), file_compare);
+    if (files->count == 0) {
+        files->is_empty = marked;
+        return EXIT_DONE;
     }
+    qsort(files->list.data, files->count, sizeof(struct backup_file), file_compare);
+    return overlaps_drop(files);
+}
+
+static enum exit_status other_run(struct backup_files *files)
+{
+    (void)snprintf(files->error, sizeof(files->error),
+                   "%s: in use by another backup, probably on another host. Try again later",
+                   files->path);
+    return EXIT_AGAIN;
+}
+
+/* A run that is still writing one of them notices the removal, and gives way. */
+static void unfinished_remove(const struct backup_files *files)
+{
+    DIR *dir = opendir(files->path);
+    if (dir == NULL) {
+        return;
+    }
+    for (const char *name = directory_next(dir); name != NULL; name = directory_next(dir)) {
+        if (strcmp(name, UNFINISHED_NAME) == 0 ||
+            strncmp(name, UNFINISHED_NAME ".", sizeof(UNFINISHED_NAME)) == 0) {
+            (void)unlinkat(dirfd(dir), name, 0);
+        }
+    }
+    (void)closedir(dir);
+}
+
+/* NFS passes a lock to its server only if it is on a file that is open for writing. */
+enum exit_status backup_files_lock(struct backup_files *files)
+{
+    char path[FILE_PATH_BYTES];
+    (void)snprintf(path, sizeof(path), "%s/" LOCK_NAME, files->path);
+    files->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    files->is_locked = files->lock_fd >= 0;
+    if (!files->is_locked) {
+        return disk_error(files, path);
+    }
+    if (flock(files->lock_fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        return other_run(files);
+    }
+    unfinished_remove(files);
     return EXIT_DONE;
+}
+
+uint64_t backup_files_size(const struct backup_files *files)
+{
+    uint64_t size = 0;
+    for (uint32_t i = 0; i < files->count; i++) {
+        const struct backup_file file = file_at(files, i);
+        char path[FILE_PATH_BYTES];
+        struct stat found;
+        path_of(files, &file, path);
+        size += stat(path, &found) == 0 ? (uint64_t)found.st_size : 0;
+    }
+    return size;
 }
 
 void backup_files_close(struct backup_files *files)
 {
+    if (files->is_locked) {
+        (void)close(files->lock_fd);
+    }
     buffer_deinit(&files->list);
     buffer_deinit(&files->bytes);
 }
@@ -148,10 +261,8 @@ enum exit_status backup_files_read(struct backup_files *files, uint32_t index,
                                    struct archive_piece *piece)
 {
     const struct backup_file file = file_at(files, index);
-    char name[NAME_BYTES];
     char path[FILE_PATH_BYTES];
-    name_of(&file, name);
-    (void)snprintf(path, sizeof(path), "%s/%s", files->path, name);
+    path_of(files, &file, path);
     if (!bytes_read(files, path)) {
         return disk_error(files, path);
     }
@@ -199,20 +310,76 @@ static bool file_write(const char *path, struct text bytes)
     return written;
 }
 
+enum exit_status backup_files_mark_empty(struct backup_files *files)
+{
+    char path[FILE_PATH_BYTES];
+    (void)snprintf(path, sizeof(path), "%s/" EMPTY_NAME, files->path);
+    return file_write(path, TEXT("")) && directory_sync(files->path) ? EXIT_DONE
+                                                                     : disk_error(files, path);
+}
+
+/* Lists the directory again. *last: the seq at which the backup ends now. */
+static enum exit_status end_read(struct backup_files *files, uint64_t *last)
+{
+    struct backup_files now;
+    const enum exit_status status = backup_files_open(&now, files->path);
+    if (status == EXIT_DONE) {
+        *last = backup_files_before(&now, now.count);
+    } else {
+        memcpy(files->error, now.error, sizeof(files->error));
+    }
+    backup_files_close(&now);
+    return status;
+}
+
+/* A link never replaces a file. File systems without links get a rename. */
+static enum exit_status file_publish(struct backup_files *files, const char *unfinished,
+                                     const char *path)
+{
+    uint64_t last = 0;
+    const enum exit_status status = end_read(files, &last);
+    if (status != EXIT_DONE) {
+        return status;
+    }
+    if (last != backup_files_before(files, files->count)) {
+        return other_run(files);
+    }
+    if (link(unfinished, path) != 0 && (errno == EEXIST || rename(unfinished, path) != 0)) {
+        return errno == EEXIST || errno == ENOENT || errno == ESTALE ? other_run(files)
+                                                                     : disk_error(files, path);
+    }
+    /* Only an empty directory accepts any cluster, so only a first file can meet a foreign one. */
+    if (last == 0 && end_read(files, &last) == EXIT_DATA) {
+        (void)unlink(path);
+        return EXIT_DATA;
+    }
+    return EXIT_DONE;
+}
+
 enum exit_status backup_files_add(struct backup_files *files, const struct archive_piece *piece,
                                   struct text bytes)
 {
     const struct backup_file file = {piece->first, piece->last};
-    char name[NAME_BYTES];
     char path[FILE_PATH_BYTES];
     char unfinished[FILE_PATH_BYTES];
-    name_of(&file, name);
-    (void)snprintf(path, sizeof(path), "%s/%s", files->path, name);
-    (void)snprintf(unfinished, sizeof(unfinished), "%s/unfinished", files->path);
-    if (!file_write(unfinished, bytes)) {
-        return disk_error(files, unfinished);
+    unsigned long long run = 0;
+    random_bytes(&run, sizeof(run));
+    path_of(files, &file, path);
+    (void)snprintf(unfinished, sizeof(unfinished), "%s/" UNFINISHED_NAME ".%016llx", files->path,
+                   run);
+    const enum exit_status status =
+        file_write(unfinished, bytes)        ? file_publish(files, unfinished, path)
+        : errno == ENOENT || errno == ESTALE ? other_run(files)
+                                             : disk_error(files, unfinished);
+    (void)unlink(unfinished);
+    if (status != EXIT_DONE) {
+        return status;
     }
-    if (rename(unfinished, path) != 0 || !directory_sync(files->path)) {
+    if (files->count == 0) {
+        (void)snprintf(unfinished, sizeof(unfinished), "%s/" EMPTY_NAME, files->path);
+        (void)unlink(unfinished);
+    }
+    if (!directory_sync(files->path)) {
         return disk_error(files, path);
     }
     write_bytes(&files->list, &file, sizeof(file));

@@ -1,6 +1,10 @@
 /*
  * A directory of backups: pieces of a ledger's archive (ledger/archive/archive.h), one a file,
  * named after the seqs in it. A file is whole or absent, whatever happens.
+ *
+ * Locks do not reach other hosts on every shared file system, so two runs can add files at the same
+ * time. Their files may then overlap. That is harmless, because one cluster has one record for each
+ * seq: the list omits a file that adds nothing, and a reader skips the records that it has.
  */
 #ifndef NODE_BACKUP_FILES_H
 #define NODE_BACKUP_FILES_H
@@ -21,6 +25,9 @@ struct backup_files {
     char path[PATH_BYTES_MAX + 1];
     struct buffer list; /* struct backup_file, by seq */
     uint32_t count;
+    bool is_empty;  /* a backup found the ledger empty */
+    bool is_locked; /* then lock_fd is open */
+    int lock_fd;
     struct buffer bytes; /* of the piece that was read last */
     char error[BACKUP_ERROR_BYTES];
 };
@@ -29,24 +36,35 @@ struct backup_file {
     uint64_t first, last;
 };
 
-/* Lists what is there. EXIT_DISK. Every failure here leaves a sentence in files->error. Closes also
- * after one. */
+/* Lists what is there. EXIT_DISK; EXIT_DATA: files of two clusters overlap. Every failure here
+ * leaves a sentence in files->error. Closes also after one. */
 enum exit_status backup_files_open(struct backup_files *files, const char *path);
 void backup_files_close(struct backup_files *files);
+
+/* Excludes other writers until the close, where the file system can, and removes their temporary
+ * files. EXIT_AGAIN: another run has the lock. EXIT_DISK. */
+enum exit_status backup_files_lock(struct backup_files *files);
+
+/* The size of the listed files in bytes. */
+uint64_t backup_files_size(const struct backup_files *files);
 
 /* The index of the first file that reaches this seq; files->count: none does. */
 uint32_t backup_files_find(const struct backup_files *files, uint64_t seq);
 
 /* The last seq of the file before this one, whose index may be files->count; 0: there is none. */
 uint64_t backup_files_before(const struct backup_files *files, uint32_t index);
-/* Does this file begin right behind that? EXIT_DATA: it does not. */
+/* Does this file continue that one? EXIT_DATA: there is a gap. */
 enum exit_status backup_files_follows(struct backup_files *files, uint32_t index);
 
 /* Reads a file; the piece borrows from it until the next one. EXIT_DATA, EXIT_NEWER, EXIT_DISK. */
 enum exit_status backup_files_read(struct backup_files *files, uint32_t index,
                                    struct archive_piece *piece);
 
-/* Writes one durably. EXIT_DISK. */
+/* Records that the ledger has no records yet, which no piece can express. EXIT_DISK. */
+enum exit_status backup_files_mark_empty(struct backup_files *files);
+
+/* Writes one durably. EXIT_AGAIN: another run is adding files. EXIT_DATA: that run backs up another
+ * cluster. EXIT_DISK. */
 enum exit_status backup_files_add(struct backup_files *files, const struct archive_piece *piece,
                                   struct text bytes);
 

@@ -13,11 +13,15 @@
 #include "node/tools/survivor.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
-/* Addresses, not memory; a ledger takes a fifth more than its records. */
-#define CHECK_MAP_BYTES ((uint64_t)1 << 42)
+/* The first map of a full check. A ledger of payments takes a fifth more than its records. */
+enum { CHECK_MAP_TIMES = 2, CHECK_MAP_SPARE_BYTES = 64 * 1024 * 1024 };
 
 struct restore {
     struct backup_files files;
@@ -27,6 +31,7 @@ struct restore {
     struct position begin; /* what the ledger has already */
     struct position end;
     bool stopped; /* before the backup's own end */
+    bool is_full; /* the map or the disk had no room for the ledger */
     enum exit_status status;
 };
 
@@ -72,6 +77,7 @@ static enum exit_status piece_replay(struct restore *restore, const struct archi
             const enum status status =
                 restore->ledger != NULL ? ledger_replay(restore->ledger, record) : STATUS_OK;
             if (status != STATUS_OK) {
+                restore->is_full = status == STATUS_FULL;
                 return failed(restore, status == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, seq,
                               status == STATUS_CORRUPT ? "the record can not be done again"
                                                        : status_text(status));
@@ -105,6 +111,7 @@ static enum exit_status piece_read(struct restore *restore, uint32_t index,
     }
     const bool overlaps = piece->first <= restore->begin.seq;
     piece_behind(piece, restore->begin.seq);
+    piece_behind(piece, backup_files_before(&restore->files, index));
     return archive_verify(piece, before) == STATUS_OK
                ? EXIT_DONE
                : failed(restore, EXIT_DATA, piece->first,
@@ -144,7 +151,9 @@ static enum exit_status pieces_take(struct restore *restore)
     if (restore->ledger == NULL) {
         return EXIT_DONE;
     }
-    if (ledger_replay_end(restore->ledger, LOG_RESTORED_INDEX) != STATUS_OK) {
+    const enum status ended = ledger_replay_end(restore->ledger, LOG_RESTORED_INDEX);
+    if (ended != STATUS_OK) {
+        restore->is_full = ended == STATUS_FULL;
         return failed(restore, EXIT_DISK, piece.last, "the ledger can not be written");
     }
     restore->end = ledger_written(restore->ledger);
@@ -180,6 +189,7 @@ static enum exit_status later_file_print(struct restore *restore, uint32_t index
         return status;
     }
     piece_behind(&piece, restore->end.seq);
+    piece_behind(&piece, backup_files_before(&restore->files, index));
     struct reader records = reader_of(piece.records.data, piece.records.size);
     for (uint64_t seq = piece.first; seq <= piece.last; seq++) {
         const struct text record = read_text(&records, RECORD_BYTES_MAX);
@@ -228,6 +238,13 @@ static bool target_open(struct restore *restore, const char *path, char *error, 
     }
     if (status != STATUS_OK) {
         restore->status = datadir_exit(status);
+        if (status == STATUS_NO_MEMORY) {
+            (void)snprintf(error, error_size,
+                           "%s: cannot map %llu MiB of address space for the ledger: check "
+                           "`ulimit -v`. This says nothing about the backup",
+                           path, (unsigned long long)(restore->map_bytes >> 20));
+            restore->status = EXIT_DISK;
+        }
         return false;
     }
     restore->begin = ledger_written(restore->ledger);
@@ -286,7 +303,10 @@ static enum exit_status restore_open(struct restore *restore, const char *from)
     if (restore->status == EXIT_DONE && restore->files.count == 0) {
         (void)snprintf(
             restore->files.error, sizeof(restore->files.error),
-            "%s: holds no backup (a node's data directory is restored with --accept-loss)", from);
+            restore->files.is_empty
+                ? "%s: the ledger was empty when it was backed up: use `payledgerd format`"
+                : "%s: holds no backup (a node's data directory is restored with --accept-loss)",
+            from);
         restore->status = EXIT_DATA;
     }
     /* Before all the work, where the names tell which files are needed. */
@@ -376,28 +396,58 @@ enum exit_status restore_survivor(const struct config *config, const char *from)
     return EXIT_DONE;
 }
 
+/* Accounts take more room than payments, so the map doubles for as long as the disk has room. */
+static void check_rebuild(struct restore *restore, const char *path, char *error, size_t error_size)
+{
+    char file[PATH_BYTES_MAX + 32];
+    struct position end;
+    struct statvfs disk;
+    (void)snprintf(file, sizeof(file), "%s/data.mdb", path);
+    restore->map_bytes =
+        (CHECK_MAP_TIMES * backup_files_size(&restore->files) >> 20 << 20) + CHECK_MAP_SPARE_BYTES;
+    (void)unlink(file); /* of a check that was killed */
+    for (bool again = true; again; restore->map_bytes *= 2) {
+        restore->is_full = false;
+        (void)ledger_fill(restore, path, &end, error, error_size);
+        (void)unlink(file);
+        again = restore->is_full && statvfs(path, &disk) == 0 &&
+                (uint64_t)disk.f_bavail * disk.f_frsize > restore->map_bytes;
+    }
+}
+
+static void check_full(struct restore *restore, const char *from, char *error, size_t error_size)
+{
+    char path[PATH_BYTES_MAX + sizeof("/ledger.check")];
+    (void)snprintf(path, sizeof(path), "%s/ledger.check", from);
+    const int fd = directory_make(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (fd < 0) {
+        restore->status = EXIT_DISK;
+        (void)snprintf(error, error_size, "%s: %s. --full needs a writable backup directory", path,
+                       strerror(errno));
+        return;
+    }
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        restore->status = EXIT_AGAIN;
+        (void)snprintf(error, error_size, "%s: in use by another check. Try again later", path);
+    } else {
+        check_rebuild(restore, path, error, error_size);
+        directory_remove_ledger(path);
+    }
+    (void)close(fd);
+}
+
 enum exit_status restore_check(const char *from, bool full)
 {
-    struct restore restore = {.until = {UINT64_MAX, INT64_MAX}, .map_bytes = CHECK_MAP_BYTES};
+    struct restore restore = {.until = {UINT64_MAX, INT64_MAX}};
     char error[BACKUP_ERROR_BYTES] = "";
-    char path[PATH_BYTES_MAX + sizeof("/ledger.check")];
-    if (restore_open(&restore, from) != EXIT_DONE) {
+    if (restore_open(&restore, from) != EXIT_DONE && !restore.files.is_empty) {
         return restore_end(&restore, restore.files.error);
     }
-    if (!full) {
+    if (full && !restore.files.is_empty) {
+        check_full(&restore, from, error, sizeof(error));
+    } else {
         restore.status = pieces_take(&restore);
         (void)snprintf(error, sizeof(error), "%s", restore.files.error);
-    } else {
-        struct position end;
-        (void)snprintf(path, sizeof(path), "%s/ledger.check", from);
-        directory_remove_ledger(path); /* of a check that was killed */
-        if (directory_make(path)) {
-            (void)ledger_fill(&restore, path, &end, error, sizeof(error));
-        } else {
-            restore.status = EXIT_DISK;
-            (void)snprintf(error, sizeof(error), "%s: %s", path, strerror(errno));
-        }
-        directory_remove_ledger(path);
     }
     if (restore.status == EXIT_DONE) {
         end_print(&restore.end, from);

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "consensus/raft/offline.h"
 #include "ledger/archive/replay.h"
+#include "ledger/model/entry.h"
 #include "ledger/model/level.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/datadir.h"
@@ -109,6 +110,31 @@ enum status survivor_end(const char *path, const struct position *ledger, struct
     const enum status status = log_read(path, path, ledger->index, &reading, error, error_size);
     if (status == STATUS_OK) {
         *end = consensus_end_before(&reading.end, &applied) ? applied : reading.end;
+    }
+    return status;
+}
+
+/* Advances the index over the entries that contain no command. */
+static void entry_skip(void *data, struct consensus_end at, struct text bytes)
+{
+    uint64_t *index = data;
+    struct entry_header header;
+    struct reader items;
+    if (at.index == *index + 1 &&
+        (bytes.size == 0 ||
+         (entry_read(bytes.data, bytes.size, &header, &items) == STATUS_OK && header.count == 0))) {
+        *index = at.index;
+    }
+}
+
+enum status survivor_log_ahead(const char *path, const char *room, const struct position *ledger,
+                               bool *ahead, char *error, size_t error_size)
+{
+    uint64_t index = ledger->index;
+    struct log_reading reading = {.on_entry = entry_skip, .data = &index};
+    const enum status status = log_read(path, room, ledger->index, &reading, error, error_size);
+    if (status == STATUS_OK) {
+        *ahead = index < reading.end.index;
     }
     return status;
 }

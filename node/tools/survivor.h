@@ -17,6 +17,14 @@
 enum status MUST_CHECK survivor_end(const char *path, const struct position *ledger,
                                     struct consensus_end *end, char *error, size_t error_size);
 
+/*
+ * Does the log of the stopped node have commands beyond this position of its ledger? The log is
+ * copied into the directory `room` while it is read. Errors as above.
+ */
+enum status MUST_CHECK survivor_log_ahead(const char *path, const char *room,
+                                          const struct position *ledger, bool *ahead, char *error,
+                                          size_t error_size);
+
 struct survivor {
     const char *path;
     const struct config *config; /* of the new node */
