@@ -5,8 +5,11 @@
 #include "node/tools/missing.h"
 
 #include "base/check.h"
+#include "node/tools/backup_process.h"
 #include "node/tools/missing_internal.h"
+#include "node/tools/survivor.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +25,9 @@ static const char *const USAGE =
     "is\n"
     "changed. HOST:PORT is a client address of a running node; --ca: it speaks TLS. A closed\n"
     "cluster wants a key that sees all accounts in PAYLEDGER_KEY.\n"
-    "Look at the requests, then send them: payledger call --file FILE\n";
+    "Review the requests, then send them: payledger call --file FILE\n"
+    "Send the lost freezes, limits, rules and other changes after them. See\n"
+    "docs/operations/recovery.md.\n";
 
 static enum exit_status missing_write(struct missing *missing)
 {
@@ -56,6 +61,38 @@ static enum exit_status missing_write(struct missing *missing)
     return status;
 }
 
+/* After a crash, the last acknowledged payments are in the log alone. */
+static enum exit_status log_check(const struct missing *missing)
+{
+    const struct position position = ledger_written(missing->ledger);
+    const char *temporary = getenv("TMPDIR");
+    char room[PATH_BYTES_MAX];
+    char error[512];
+    bool ahead = false;
+    enum status status = STATUS_IO;
+    (void)snprintf(room, sizeof(room), "%s/payledger-XXXXXX",
+                   temporary != NULL ? temporary : "/tmp");
+    if (mkdtemp(room) != NULL) {
+        status = survivor_log_ahead(missing->data, room, &position, &ahead, error, sizeof(error));
+        (void)rmdir(room);
+    } else {
+        (void)snprintf(error, sizeof(error), "%.256s: %s", room, strerror(errno));
+    }
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr,
+                      "payledgerd: warning: %s: cannot check the log for payments that the ledger "
+                      "lacks: %s\n",
+                      missing->data, error);
+    } else if (ahead) {
+        (void)fprintf(stderr,
+                      "payledgerd: %s: the requests are incomplete, because the log has commands "
+                      "after seq %llu. Run `payledgerd restore --from %s --accept-loss` into a "
+                      "spare data directory, and run `missing` on that directory\n",
+                      missing->data, (unsigned long long)position.seq, missing->data);
+    }
+    return ahead ? EXIT_DATA : EXIT_DONE;
+}
+
 static bool words_read(struct missing *missing, int count, char **words)
 {
     const char *from = NULL;
@@ -80,6 +117,7 @@ static bool words_read(struct missing *missing, int count, char **words)
     (void)snprintf(missing->from, sizeof(missing->from), "%s/ledger/data.mdb", from);
     const bool is_data = access(missing->from, F_OK) == 0;
     (void)snprintf(missing->from, sizeof(missing->from), "%s%s", from, is_data ? "/ledger" : "");
+    missing->data = is_data ? from : NULL;
     return true;
 }
 
@@ -100,7 +138,9 @@ static enum exit_status missing_open(struct missing *missing)
     const enum status status = ledger_open(&missing->ledger, &options, error, sizeof(error));
     if (status != STATUS_OK) {
         (void)fprintf(stderr, "payledgerd: %s\n", error);
-        return status == STATUS_NEWER ? EXIT_NEWER : EXIT_DATA;
+        return status == STATUS_NEWER       ? EXIT_NEWER
+               : status == STATUS_NO_MEMORY ? EXIT_DISK
+                                            : EXIT_DATA;
     }
     return message_reader_open(&missing->reader, MESSAGE_BYTES_MAX) == STATUS_OK ? EXIT_DONE
                                                                                  : EXIT_DISK;
@@ -114,12 +154,20 @@ enum exit_status missing_run(int count, char **words)
         (void)fprintf(stderr, "%s", USAGE);
         return EXIT_USAGE;
     }
+    if (!backup_process_own_id(missing.from)) {
+        return EXIT_AGAIN;
+    }
     missing.ask.host = missing.host;
     buffer_init(&missing.request, MESSAGE_BYTES_MAX);
     buffer_init(&missing.answer, MESSAGE_BYTES_MAX);
+    const bool is_stopped = missing.data != NULL && !backup_ledger_in_use(missing.from);
     enum exit_status status = missing_open(&missing);
     if (status == EXIT_DONE) {
         status = missing_write(&missing);
+        if (is_stopped && (status == EXIT_DONE || status == EXIT_DATA) &&
+            log_check(&missing) != EXIT_DONE) {
+            status = EXIT_DATA;
+        }
     }
     if (missing.lacks_key) {
         (void)fprintf(stderr, "payledgerd: this needs an administrator's key: export "

@@ -65,6 +65,56 @@ struct json_writer missing_question(struct missing *missing, const char *method)
     return writer;
 }
 
+bool missing_payment(struct missing *missing, const struct uuid *id, const struct value **payment)
+{
+    char text[UUID_TEXT_BYTES];
+    uuid_format(id, text);
+    struct json_writer writer = missing_question(missing, "payment.get");
+    json_field_string(&writer, "id", text);
+    json_object_close(&writer);
+    json_object_close(&writer);
+    const struct value *answer = missing_answer(missing);
+    *payment = answer != NULL ? value_member(answer, "result") : NULL;
+    return answer != NULL;
+}
+
+bool missing_events(struct missing *missing, uint64_t from, const char *const *types,
+                    void (*take)(void *data, const struct value *event), void *data)
+{
+    char cursor[CURSOR_BYTES] = "";
+    bool end = false;
+    while (!end) {
+        struct json_writer writer = missing_question(missing, "event.list");
+        json_field_unsigned(&writer, "from", from);
+        json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
+        json_key(&writer, "types");
+        json_array_open(&writer);
+        for (size_t i = 0; types[i] != NULL; i++) {
+            json_string(&writer, types[i]);
+        }
+        json_array_close(&writer);
+        if (cursor[0] != '\0') {
+            json_field_string(&writer, "cursor", cursor);
+        }
+        json_object_close(&writer);
+        json_object_close(&writer);
+        const struct value *answer = missing_answer(missing);
+        const struct value *page = answer != NULL ? value_member(answer, "result") : NULL;
+        const struct value *events = page != NULL ? value_member(page, "events") : NULL;
+        const struct value *is_end = page != NULL ? value_member(page, "end") : NULL;
+        if (events == NULL || is_end == NULL || !value_boolean(is_end, &end)) {
+            return false;
+        }
+        for (const struct value *event = value_first(events); event != NULL;
+             event = value_next(event)) {
+            take(data, event);
+        }
+        const struct text next = missing_text(page, "cursor");
+        (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
+    }
+    return true;
+}
+
 /* Can the cluster be asked for it by its id? Not where an id was free after it. */
 static bool is_known_by_id(const struct decision *decision)
 {

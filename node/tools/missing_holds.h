@@ -4,6 +4,7 @@
 
 #include "ledger/ledger.h"
 #include "ledger/model/command.h"
+#include "node/tools/missing_internal.h"
 
 enum comes_back {
     BACK_AS_ASKED,
@@ -19,5 +20,11 @@ enum comes_back {
 enum status MUST_CHECK missing_hold(struct ledger *ledger, uint64_t common,
                                     const struct payment *payment, enum comes_back *way,
                                     uint64_t *hold_seq);
+
+/*
+ * Turns the capture of a hold that has expired in the cluster into a plain payment with the same id
+ * and the captured amounts. Leaves any other payment as it is. False: an error was printed.
+ */
+bool missing_capture_detach(struct missing *missing, uint64_t seq, struct payment *payment);
 
 #endif

@@ -16,6 +16,7 @@ enum { MISSING_PATH_BYTES = PATH_BYTES_MAX + 16 };
 /* An old ledger, and a node of the cluster that it is compared with. */
 struct missing {
     char from[MISSING_PATH_BYTES];
+    const char *data; /* the data directory around it; NULL: only the ledger was given */
     struct ledger *ledger;
     char host[HOST_BYTES_MAX + 1];
     struct http_ask ask;
@@ -31,6 +32,15 @@ const struct value *missing_answer(struct missing *missing);
 
 /* A text of an answer; empty where it is not there. */
 struct text missing_text(const struct value *object, const char *name);
+
+/* *payment: the cluster's payment with this id, valid until the next request; NULL if it has none.
+ * False: an error was printed. */
+bool missing_payment(struct missing *missing, const struct uuid *id, const struct value **payment);
+
+/* Passes each event of the cluster after seq `from` to `take`, which must send no request. `types`
+ * ends with NULL. False: an error was printed. */
+bool missing_events(struct missing *missing, uint64_t from, const char *const *types,
+                    void (*take)(void *data, const struct value *event), void *data);
 
 /* The record of a seq in the old ledger. False: an error was told; so with all of these. */
 bool missing_recall(struct missing *missing, uint64_t seq, recall_use use, void *data);

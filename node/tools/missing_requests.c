@@ -4,13 +4,15 @@
  *
  * What was refused comes back as refused: tried now it might succeed. Payments that came together
  * are one request, of which all are posted or none. Holds: node/tools/missing_holds.c. What seems
- * to have been paid again under another id: node/tools/missing_since.c.
+ * to have been paid again under another id: node/tools/missing_since.c. Freezes, limits and rules
+ * that are in the way: node/tools/missing_obstacles.c.
  */
 #include "node/tools/missing_internal.h"
 
 #include "base/check.h"
 #include "gateway/methods/params.h"
 #include "node/tools/missing_holds.h"
+#include "node/tools/missing_obstacles.h"
 #include "node/tools/missing_since.h"
 
 #include <stdio.h>
@@ -33,6 +35,7 @@ struct requests {
     bool failed;           /* an error was told */
     uint64_t written, left_out, alike;
     struct since since;
+    struct obstacles *obstacles;
     struct buffer waited; /* struct waited_refund */
 };
 
@@ -111,8 +114,8 @@ static void change_tell(struct requests *requests, uint64_t seq, const struct co
     command_request_write(&writer, command);
     (void)fprintf(
         stderr,
-        "payledgerd: seq %llu: a change of what was there is left out: decide anew, before "
-        "you send the payments: %.*s\n",
+        "payledgerd: seq %llu: a change of what was there is left out. If it still applies, send "
+        "it after the payments: %.*s\n",
         (unsigned long long)seq, (int)requests->request.size, requests->request.data);
 }
 
@@ -151,6 +154,10 @@ static bool had_less_left(const struct requests *requests, const struct payment 
 
 static void together_add(struct requests *requests, uint64_t seq, const struct command *command)
 {
+    const bool approved = command->payment.step == STEP_APPROVE;
+    if (!obstacles_lift(requests->obstacles, &command->payment, approved)) {
+        requests->failed = true;
+    }
     if (requests->together_count == 0) {
         buffer_clear(&requests->together);
         requests->together_seq = seq;
@@ -220,11 +227,17 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
         together_print(requests);
     }
     if (way == BACK_BEHIND_ITS_HOLD) {
-        requests->failed = !missing_recall(requests->missing, hold_seq, hold_use, requests);
+        requests->failed =
+            !missing_recall(requests->missing, hold_seq, hold_use, requests) || requests->failed;
         requests->together_grown = true;
     }
+    struct command again = *command;
+    if (way == BACK_AS_ASKED && !missing_capture_detach(requests->missing, seq, &again.payment)) {
+        requests->failed = true;
+        return;
+    }
     since_tell(requests, seq, &command->payment);
-    together_add(requests, seq, command);
+    together_add(requests, seq, &again);
 }
 
 /*
@@ -265,16 +278,11 @@ static bool waits_still(struct requests *requests, const struct payment *payment
 static void approved_use(struct requests *requests, uint64_t seq, const char *id,
                          const struct command *command)
 {
-    struct json_writer writer = missing_question(requests->missing, "payment.get");
-    json_field_string(&writer, "id", id);
-    json_object_close(&writer);
-    json_object_close(&writer);
-    const struct value *answer = missing_answer(requests->missing);
-    if (answer == NULL) {
+    const struct value *there = NULL;
+    if (!missing_payment(requests->missing, &command->payment.id, &there)) {
         requests->failed = true;
         return;
     }
-    const struct value *there = value_member(answer, "result");
     const bool refused =
         there != NULL && text_equal(missing_text(there, "status"), TEXT("refused"));
     (void)fprintf(stderr, "payledgerd: seq %llu: payment %s was approved and posted: %s",
@@ -290,7 +298,7 @@ static void approved_use(struct requests *requests, uint64_t seq, const char *id
     again.payment.has_amounts =
         again.payment.kind == KIND_REFUND; /* not all that is left by then */
     buffer_clear(&requests->request);
-    writer = json_writer_of(&requests->request);
+    struct json_writer writer = json_writer_of(&requests->request);
     command_request_write(&writer, &again);
     request_print(requests, stderr);
     requests->left_out++;
@@ -341,7 +349,9 @@ static void write_use(void *data, const struct decision *decision, const struct 
     if (!decision->together || refused) {
         together_print(requests);
     }
-    if (refused) {
+    if (!obstacles_note(requests->obstacles, command)) {
+        requests->failed = true;
+    } else if (refused) {
         refused_print(requests, command);
     } else if (command->kind == COMMAND_PAYMENT) {
         posted_use(requests, decision->seq, command);
@@ -360,7 +370,10 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     buffer_init(&requests.waited, MESSAGE_BYTES_MAX);
     /* Less than a message, for what is around it. */
     buffer_init(&requests.together, MESSAGE_BYTES_MAX - AROUND_BYTES);
-    const enum exit_status status = since_read(&requests.since, missing, common, last);
+    enum exit_status status = since_read(&requests.since, missing, common, last);
+    if (status == EXIT_DONE && !obstacles_open(&requests.obstacles, &requests.since, common)) {
+        status = EXIT_AGAIN;
+    }
     requests.failed = status != EXIT_DONE;
     for (uint64_t seq = common + 1; seq <= last && !requests.failed; seq++) {
         requests.failed = !missing_recall(missing, seq, write_use, &requests) || requests.failed;
@@ -368,6 +381,10 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     if (!requests.failed) {
         together_print(&requests);
     }
+    if (status == EXIT_DONE) {
+        requests.written += obstacles_restore(requests.obstacles);
+    }
+    obstacles_close(requests.obstacles);
     if (requests.alike > ALIKE_TOLD_MAX) {
         (void)fprintf(stderr, "payledgerd: and %llu more that are like another one\n",
                       (unsigned long long)requests.alike - ALIKE_TOLD_MAX);

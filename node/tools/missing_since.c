@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CURSOR_BYTES = 64 };
 #define SINCE_BYTES_MAX (2048UL * 1024 * 1024)
 
 /* A payment that the cluster posted behind the loss. */
@@ -65,8 +64,9 @@ static struct digest pays_of(struct buffer *pays, const struct payment *payment,
     return digest_of(pays->data, pays->size);
 }
 
-static void event_take(struct since *since, const struct value *event)
+static void event_take(void *data, const struct value *event)
 {
+    struct since *since = data;
     struct since_payment payment = {0};
     const struct value *legs = value_member(event, "legs");
     buffer_clear(&since->pays);
@@ -84,40 +84,6 @@ static void event_take(struct since *since, const struct value *event)
 }
 
 /* ---- what the cluster has posted, and the old ledger knows ---------------------------------- */
-
-static bool events_read(struct since *since, uint64_t common)
-{
-    char cursor[CURSOR_BYTES] = "";
-    bool end = false;
-    while (!end) {
-        struct json_writer writer = missing_question(since->missing, "event.list");
-        json_field_unsigned(&writer, "from", common);
-        json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
-        json_key(&writer, "types");
-        json_array_open(&writer);
-        json_string(&writer, "payment.posted");
-        json_array_close(&writer);
-        if (cursor[0] != '\0') {
-            json_field_string(&writer, "cursor", cursor);
-        }
-        json_object_close(&writer);
-        json_object_close(&writer);
-        const struct value *answer = missing_answer(since->missing);
-        const struct value *page = answer != NULL ? value_member(answer, "result") : NULL;
-        const struct value *events = page != NULL ? value_member(page, "events") : NULL;
-        const struct value *is_end = page != NULL ? value_member(page, "end") : NULL;
-        if (events == NULL || is_end == NULL || !value_boolean(is_end, &end)) {
-            return false;
-        }
-        for (const struct value *event = value_first(events); event != NULL;
-             event = value_next(event)) {
-            event_take(since, event);
-        }
-        const struct text next = missing_text(page, "cursor");
-        (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
-    }
-    return true;
-}
 
 static void old_use(void *data, const struct decision *decision, const struct command *command)
 {
@@ -172,7 +138,8 @@ enum exit_status since_read(struct since *since, struct missing *missing, uint64
     buffer_init(&since->payments, SINCE_BYTES_MAX);
     buffer_init(&since->back, SINCE_BYTES_MAX);
     buffer_init(&since->pays, MESSAGE_BYTES_MAX);
-    if (!events_read(since, common)) {
+    static const char *const types[] = {"payment.posted", NULL};
+    if (!missing_events(missing, common, types, event_take, since)) {
         return EXIT_AGAIN;
     }
     if (since->payments.size > 0) {
@@ -227,13 +194,17 @@ static bool payment_find(struct since *since, const struct digest *pays, uint64_
     return true;
 }
 
+bool since_is_back(const struct since *since, const struct uuid *id)
+{
+    return since->back.size > 0 && bsearch(id, since->back.data, since->back.size / sizeof(*id),
+                                           sizeof(*id), id_compare) != NULL;
+}
+
 enum since_found since_find(struct since *since, uint64_t seq, const struct payment *payment,
                             struct uuid *id)
 {
     if (since->payments.size == 0 || (payment_follows(payment) && !payment->has_legs) ||
-        (since->back.size > 0 &&
-         bsearch(&payment->id, since->back.data, since->back.size / sizeof(struct uuid),
-                 sizeof(struct uuid), id_compare) != NULL)) {
+        since_is_back(since, &payment->id)) {
         return SINCE_NOTHING;
     }
     const struct digest whole = pays_of(&since->pays, payment, true);

@@ -20,6 +20,9 @@ enum exit_status since_read(struct since *since, struct missing *missing, uint64
                             uint64_t last);
 void since_deinit(struct since *since);
 
+/* Have both the old ledger and the cluster posted this payment after the common seq? */
+bool since_is_back(const struct since *since, const struct uuid *id);
+
 enum since_found {
     SINCE_NOTHING,
     SINCE_ALIKE,       /* another payment has the same accounts and amounts */

@@ -1,0 +1,525 @@
+/*
+ * Only an account that was changed after the common seq, in either history, can have other terms
+ * than its payments had. A rule can be in the way without any change, because it counts the
+ * payments of many days on the day they come back.
+ */
+#include "node/tools/missing_obstacles.h"
+
+#include "ledger/model/rule.h"
+
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { NAMES_MAX = 16 * 1024 * 1024, RULE_PARAMS_BYTES = 2048 };
+#define UNLIMITED (~(u128)0)
+
+/* The key of both trees. `rule` is an index into the rules, and 0 for an account's terms. */
+struct name {
+    uint32_t rule;
+    char id[ACCOUNT_ID_BYTES_MAX + 1];
+};
+
+struct terms {
+    struct name name;
+    bool is_changed; /* in either history */
+    bool is_asked;   /* the next three fields are the cluster's, or else those of the opening */
+    bool debit_normal;
+    uint8_t state; /* enum account_state */
+    u128 overdraft;
+    u128 overdraft_old; /* the highest that the lost payments had so far */
+    bool is_opened;     /* by a request that was written */
+    u128 overdraft_raised;
+    struct terms *lifted_next;
+};
+
+/* What one account has paid under one rule since the common seq. */
+struct usage {
+    struct name name;
+    u128 sum;
+    bool has_new; /* includes a payment that the old ledger does not have */
+};
+
+struct live_rule {
+    struct own_name id, debit, credit, currency;
+    u128 max;
+    uint64_t seq;
+    bool has_period, has_approvers;
+    bool was_ended; /* in the old ledger */
+    bool is_lifted;
+    char params[RULE_PARAMS_BYTES]; /* the JSON members that create it, without the id */
+};
+
+struct obstacles {
+    struct missing *missing;
+    const struct since *since;
+    uint64_t common;
+    void *terms, *usages; /* trees of <search.h> */
+    uint64_t names_count;
+    struct terms *lifted;
+    struct live_rule rules[IN_FORCE_MAX];
+    uint32_t rules_count;
+    bool needs_history; /* the cluster has changed an overdraft limit */
+    bool failed;        /* an error was printed */
+    uint64_t written;
+};
+
+static int name_compare(const void *a, const void *b)
+{
+    const struct name *one = a;
+    const struct name *other = b;
+    return one->rule != other->rule ? (one->rule < other->rule ? -1 : 1)
+                                    : strcmp(one->id, other->id);
+}
+
+/* Adds a zeroed node of `size` bytes if there is none, unless `size` is 0. */
+static void *node_find(struct obstacles *obstacles, void **tree, uint32_t rule, struct text id,
+                       size_t size)
+{
+    struct name name = {.rule = rule};
+    (void)snprintf(name.id, sizeof(name.id), "%.*s", (int)id.size, id.data);
+    void *const *found = (void *const *)tfind(&name, tree, name_compare);
+    if (found != NULL || size == 0 || obstacles->failed) {
+        return found != NULL ? *found : NULL;
+    }
+    struct name *node = obstacles->names_count++ < NAMES_MAX ? calloc(1, size) : NULL;
+    if (node != NULL) {
+        *node = name;
+    }
+    if (node == NULL || tsearch(node, tree, name_compare) == NULL) {
+        (void)fprintf(stderr, "payledgerd: not enough memory to track the changed accounts\n");
+        obstacles->failed = true;
+        free(node);
+        return NULL;
+    }
+    return node;
+}
+
+static struct terms *terms_find(struct obstacles *obstacles, struct text id, bool add)
+{
+    return node_find(obstacles, &obstacles->terms, 0, id, add ? sizeof(struct terms) : 0);
+}
+
+static struct usage *usage_of(struct obstacles *obstacles, uint32_t rule, struct text debit)
+{
+    return node_find(obstacles, &obstacles->usages, rule, debit, sizeof(struct usage));
+}
+
+/* An amount or "unlimited". */
+static u128 amount_of(const struct value *object, const char *name)
+{
+    const struct text digits = missing_text(object, name);
+    u128 amount = UNLIMITED;
+    (void)u128_parse(digits.data, digits.size, &amount);
+    return amount;
+}
+
+static u128 limit_of(const struct overdraft *overdraft)
+{
+    return overdraft->kind == OVERDRAFT_UNLIMITED ? UNLIMITED : overdraft->limit;
+}
+
+static bool rule_covers(const struct live_rule *rule, const struct leg *leg)
+{
+    return leg->amount > 0 && text_equal(name_text(&rule->currency), leg->currency.text) &&
+           pattern_takes(name_text(&rule->debit), leg->debit.text) &&
+           pattern_takes(name_text(&rule->credit), leg->credit.text);
+}
+
+/* ---- what the cluster has ------------------------------------------------------------------- */
+
+static void name_take(struct own_name *name, const struct value *row, const char *member)
+{
+    const struct text text = missing_text(row, member);
+    if (text.size > 0 && text.size <= sizeof(name->bytes)) {
+        name_set(name, text);
+    }
+}
+
+/* Ids, patterns and amounts need no escaping in JSON. */
+static void params_add(struct live_rule *rule, const char *before, struct text text,
+                       const char *after)
+{
+    const size_t used = strlen(rule->params);
+    (void)snprintf(rule->params + used, sizeof(rule->params) - used, "%s%.*s%s", before,
+                   (int)text.size, text.data, after);
+}
+
+static void member_copy(struct live_rule *rule, const char *name, const struct value *value)
+{
+    params_add(rule, ",\"", text_of(name), "\":");
+    if (value_kind(value) == VALUE_STRING) {
+        params_add(rule, "\"", value_text(value), "\"");
+    } else if (value_kind(value) == VALUE_ARRAY) {
+        for (const struct value *id = value_first(value); id != NULL; id = value_next(id)) {
+            params_add(rule, id == value_first(value) ? "[\"" : "\"", value_text(id),
+                       value_next(id) != NULL ? "\"," : "\"]");
+        }
+    } else {
+        params_add(rule, "", value_source(value), "");
+    }
+}
+
+static void rule_take(struct live_rule *rule, const struct value *row)
+{
+    static const char *const members[] = {"debit", "credit",    "currency", "max",
+                                          "per",   "approvers", "need",     "within_seconds"};
+    const struct value *created = value_member(row, "created_seq");
+    int64_t seq = 0;
+    name_take(&rule->id, row, "id");
+    name_take(&rule->debit, row, "debit");
+    name_take(&rule->credit, row, "credit");
+    name_take(&rule->currency, row, "currency");
+    rule->max = amount_of(row, "max");
+    rule->seq = created != NULL && value_integer(created, &seq) ? (uint64_t)seq : 0;
+    rule->has_period = !text_equal(missing_text(row, "per"), text_of(period_names[PERIOD_PAYMENT]));
+    rule->has_approvers = value_member(row, "approvers") != NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
+        const struct value *value = value_member(row, members[i]);
+        if (value != NULL) {
+            member_copy(rule, members[i], value);
+        }
+    }
+}
+
+static bool rules_read(struct obstacles *obstacles)
+{
+    struct json_writer writer = missing_question(obstacles->missing, "rule.list");
+    json_field_unsigned(&writer, "limit", IN_FORCE_MAX);
+    json_object_close(&writer);
+    json_object_close(&writer);
+    const struct value *answer = missing_answer(obstacles->missing);
+    const struct value *page = answer != NULL ? value_member(answer, "result") : NULL;
+    const struct value *rows = page != NULL ? value_member(page, "rules") : NULL;
+    for (const struct value *row = rows != NULL ? value_first(rows) : NULL;
+         row != NULL && obstacles->rules_count < IN_FORCE_MAX; row = value_next(row)) {
+        rule_take(&obstacles->rules[obstacles->rules_count++], row);
+    }
+    return rows != NULL;
+}
+
+static void account_event_take(void *data, const struct value *event)
+{
+    struct obstacles *obstacles = data;
+    struct terms *terms = terms_find(obstacles, missing_text(event, "id"), true);
+    if (terms != NULL) {
+        terms->is_changed = true;
+    }
+    if (text_equal(missing_text(event, "type"), TEXT("account.updated")) &&
+        value_member(event, "overdraft") != NULL) {
+        obstacles->needs_history = true;
+    }
+}
+
+static void payment_event_take(void *data, const struct value *event)
+{
+    struct obstacles *obstacles = data;
+    const struct value *legs = value_member(event, "legs");
+    struct uuid id;
+    const bool is_back =
+        uuid_parse(missing_text(event, "id"), &id) && since_is_back(obstacles->since, &id);
+    for (const struct value *row = legs != NULL ? value_first(legs) : NULL; row != NULL;
+         row = value_next(row)) {
+        const struct leg leg = {.debit.text = missing_text(row, "debit"),
+                                .credit.text = missing_text(row, "credit"),
+                                .currency.text = missing_text(row, "currency"),
+                                .amount = amount_of(row, "amount")};
+        for (uint32_t i = 0; i < obstacles->rules_count; i++) {
+            const struct live_rule *rule = &obstacles->rules[i];
+            struct usage *usage = rule->has_period && rule_covers(rule, &leg)
+                                      ? usage_of(obstacles, i, leg.debit.text)
+                                      : NULL;
+            if (usage != NULL) {
+                usage->sum += leg.amount;
+                usage->has_new = usage->has_new || !is_back;
+            }
+        }
+    }
+}
+
+/* Finds the overdraft limit that each changed account had at the common seq. */
+static void history_use(void *data, const struct decision *decision, const struct command *command)
+{
+    const bool opens = command->kind == COMMAND_ACCOUNT_OPEN;
+    const struct account_update *update = &command->account_update;
+    if (decision->code != CODE_OK ||
+        (!opens && (command->kind != COMMAND_ACCOUNT_UPDATE || !update->has_overdraft))) {
+        return;
+    }
+    struct terms *terms =
+        terms_find(data, opens ? command->account_open.id : update->account.text, false);
+    if (terms != NULL) {
+        terms->overdraft_old =
+            limit_of(opens ? &command->account_open.overdraft : &update->overdraft);
+    }
+}
+
+bool obstacles_open(struct obstacles **obstacles, const struct since *since, uint64_t common)
+{
+    static const char *const accounts[] = {"account.opened", "account.updated", NULL};
+    static const char *const payments[] = {"payment.posted", "payment.held", "payment.pending",
+                                           NULL};
+    struct obstacles *opened = calloc(1, sizeof(*opened));
+    *obstacles = opened;
+    if (opened == NULL) {
+        (void)fprintf(stderr, "payledgerd: out of memory\n");
+        return false;
+    }
+    opened->missing = since->missing;
+    opened->since = since;
+    opened->common = common;
+    bool read = rules_read(opened) &&
+                missing_events(opened->missing, common, accounts, account_event_take, opened) &&
+                (opened->rules_count == 0 ||
+                 missing_events(opened->missing, common, payments, payment_event_take, opened));
+    for (uint64_t seq = 1; read && opened->needs_history && seq <= common; seq++) {
+        read = missing_recall(opened->missing, seq, history_use, opened);
+    }
+    return read && !opened->failed;
+}
+
+void obstacles_close(struct obstacles *obstacles)
+{
+    if (obstacles != NULL) {
+        tdestroy(obstacles->terms, free);
+        tdestroy(obstacles->usages, free);
+    }
+    free(obstacles);
+}
+
+bool obstacles_note(struct obstacles *obstacles, const struct command *command)
+{
+    const struct account_open *open = &command->account_open;
+    const struct account_update *update = &command->account_update;
+    struct terms *terms = NULL;
+    if (command->kind == COMMAND_ACCOUNT_OPEN) {
+        terms = terms_find(obstacles, open->id, true);
+        if (terms != NULL) {
+            terms->debit_normal = open->debit_normal;
+            terms->overdraft = limit_of(&open->overdraft);
+            terms->overdraft_old = terms->overdraft;
+        }
+    } else if (command->kind == COMMAND_ACCOUNT_UPDATE) {
+        terms = terms_find(obstacles, update->account.text, true);
+        if (terms != NULL) {
+            const u128 limit = update->has_overdraft ? limit_of(&update->overdraft) : 0;
+            terms->is_changed = true;
+            terms->overdraft_old = limit > terms->overdraft_old ? limit : terms->overdraft_old;
+        }
+    }
+    for (uint32_t i = 0; command->kind == COMMAND_RULE_END && i < obstacles->rules_count; i++) {
+        if (text_equal(name_text(&obstacles->rules[i].id), command->rule_end.id)) {
+            obstacles->rules[i].was_ended = true;
+        }
+    }
+    return !obstacles->failed;
+}
+
+/* ---- lifting -------------------------------------------------------------------------------- */
+
+/* One payment. */
+struct passage {
+    struct obstacles *obstacles;
+    const struct payment *payment;
+    bool is_asked, is_due;
+};
+
+/* A payment that the cluster has decided is only replayed, and needs nothing lifted. */
+static bool is_due(struct passage *passage)
+{
+    const struct value *there = NULL;
+    if (!passage->is_asked) {
+        passage->is_asked = true;
+        if (!missing_payment(passage->obstacles->missing, &passage->payment->id, &there)) {
+            passage->obstacles->failed = true;
+        }
+        passage->is_due =
+            there == NULL || text_equal(missing_text(there, "status"), TEXT("pending"));
+    }
+    return passage->is_due && !passage->obstacles->failed;
+}
+
+static void terms_ask(struct obstacles *obstacles, struct terms *terms)
+{
+    struct json_writer writer = missing_question(obstacles->missing, "account.get");
+    json_field_string(&writer, "id", terms->name.id);
+    json_object_close(&writer);
+    json_object_close(&writer);
+    const struct value *answer = missing_answer(obstacles->missing);
+    const struct value *row = answer != NULL ? value_member(answer, "result") : NULL;
+    obstacles->failed = obstacles->failed || answer == NULL;
+    terms->is_asked = true;
+    if (row == NULL) {
+        return;
+    }
+    const struct text state = missing_text(row, "state");
+    terms->debit_normal = text_equal(missing_text(row, "normal"), TEXT("debit"));
+    terms->overdraft = amount_of(row, "overdraft");
+    terms->state = text_equal(state, text_of(account_state_names[ACCOUNT_FROZEN])) ? ACCOUNT_FROZEN
+                   : text_equal(state, text_of(account_state_names[ACCOUNT_CLOSED]))
+                       ? ACCOUNT_CLOSED
+                       : ACCOUNT_OPEN;
+}
+
+/* Ids and these values need no escaping in JSON. */
+static void update_print(struct obstacles *obstacles, const struct terms *terms, const char *field,
+                         const char *value)
+{
+    (void)printf("{\"method\":\"account.update\",\"params\":{\"id\":\"%s\",\"%s\":\"%s\"}}\n",
+                 terms->name.id, field, value);
+    obstacles->written++;
+}
+
+static const char *limit_text(u128 limit, char text[U128_TEXT_BYTES])
+{
+    if (limit == UNLIMITED) {
+        return "unlimited";
+    }
+    (void)u128_format(limit, text);
+    return text;
+}
+
+static void account_lift(struct passage *passage, struct text id, bool is_credit)
+{
+    struct obstacles *obstacles = passage->obstacles;
+    struct terms *terms = terms_find(obstacles, id, false);
+    if (terms == NULL || !terms->is_changed) {
+        return;
+    }
+    if (!terms->is_asked) {
+        terms_ask(obstacles, terms);
+    }
+    const bool pays = is_credit == terms->debit_normal;
+    const bool opens = !terms->is_opened &&
+                       (terms->state == ACCOUNT_CLOSED || (terms->state == ACCOUNT_FROZEN && pays));
+    const bool raises = pays && terms->overdraft_old > terms->overdraft &&
+                        terms->overdraft_old > terms->overdraft_raised;
+    if ((!opens && !raises) || !is_due(passage)) {
+        return;
+    }
+    if (!terms->is_opened && terms->overdraft_raised == 0) {
+        terms->lifted_next = obstacles->lifted;
+        obstacles->lifted = terms;
+    }
+    if (opens) {
+        terms->is_opened = true;
+        update_print(obstacles, terms, "state", account_state_names[ACCOUNT_OPEN]);
+    }
+    if (raises) {
+        char text[U128_TEXT_BYTES];
+        terms->overdraft_raised = terms->overdraft_old;
+        update_print(obstacles, terms, "overdraft", limit_text(terms->overdraft_raised, text));
+    }
+}
+
+/*
+ * The cluster does not report how much of a rule an account has used. Usage before the common seq
+ * left room for the lost payments, unless the rule was ended for them or new payments have taken
+ * that room.
+ */
+static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
+                            const struct payment *payment)
+{
+    const struct live_rule *rule = &obstacles->rules[index];
+    bool rejects = false;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        const struct leg *leg = &payment->legs[i];
+        if (!rule_covers(rule, leg)) {
+            continue;
+        }
+        u128 sum = 0;
+        for (uint32_t k = 0; k <= i; k++) {
+            const struct leg *other = &payment->legs[k];
+            const bool shares =
+                text_equal(other->debit.text, leg->debit.text) && rule_covers(rule, other);
+            sum += shares ? other->amount : 0;
+        }
+        struct usage *usage = rule->has_period ? usage_of(obstacles, index, leg->debit.text) : NULL;
+        if (usage != NULL) {
+            usage->sum += leg->amount;
+            sum = usage->sum;
+            rejects =
+                rejects || (rule->seq <= obstacles->common && (rule->was_ended || usage->has_new));
+        }
+        rejects = rejects || sum > rule->max;
+    }
+    return rejects;
+}
+
+bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, bool approved)
+{
+    struct passage passage = {.obstacles = obstacles, .payment = payment};
+    if (payment_releases(payment) || since_is_back(obstacles->since, &payment->id)) {
+        return true;
+    }
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        account_lift(&passage, payment->legs[i].debit.text, false);
+        account_lift(&passage, payment->legs[i].credit.text, true);
+    }
+    for (uint32_t i = 0; i < obstacles->rules_count && payment->kind != KIND_CAPTURE; i++) {
+        struct live_rule *rule = &obstacles->rules[i];
+        if (!rule->is_lifted && rule_may_reject(obstacles, i, payment) &&
+            !(approved && rule->has_approvers) && is_due(&passage)) {
+            rule->is_lifted = true;
+            (void)printf("{\"method\":\"rule.end\",\"params\":{\"id\":\"%.*s\"}}\n", rule->id.size,
+                         rule->id.bytes);
+            obstacles->written++;
+        }
+    }
+    return !obstacles->failed;
+}
+
+/* ---- putting back --------------------------------------------------------------------------- */
+
+/* A rule's id is never free again, so its successor gets the seq of the rule as a suffix. */
+static void rule_restore(struct obstacles *obstacles, const struct live_rule *rule)
+{
+    char suffix[24];
+    char id[ACCOUNT_ID_BYTES_MAX + sizeof(suffix)];
+    if (rule->was_ended) {
+        (void)fprintf(stderr, "payledgerd: the requests end rule %.*s, as the old ledger did\n",
+                      rule->id.size, rule->id.bytes);
+        return;
+    }
+    const int room = ACCOUNT_ID_BYTES_MAX -
+                     snprintf(suffix, sizeof(suffix), ".r%llu", (unsigned long long)rule->seq);
+    (void)snprintf(id, sizeof(id), "%.*s%s", rule->id.size < room ? rule->id.size : room,
+                   rule->id.bytes, suffix);
+    (void)printf("{\"method\":\"rule.create\",\"params\":{\"id\":\"%s\"%s}}\n", id, rule->params);
+    obstacles->written++;
+    (void)fprintf(stderr,
+                  "payledgerd: rule %.*s could reject lost payments: the requests end it, and "
+                  "create it again after the payments as %s%s\n",
+                  rule->id.size, rule->id.bytes, id,
+                  rule->has_period ? ", which starts counting at zero" : "");
+}
+
+uint64_t obstacles_restore(struct obstacles *obstacles)
+{
+    for (const struct terms *terms = obstacles->lifted; terms != NULL; terms = terms->lifted_next) {
+        char texts[2][U128_TEXT_BYTES];
+        if (terms->overdraft_raised != 0) {
+            const char *limit = limit_text(terms->overdraft, texts[0]);
+            update_print(obstacles, terms, "overdraft", limit);
+            (void)fprintf(stderr,
+                          "payledgerd: the requests raise the overdraft limit of account %s to %s "
+                          "for its lost payments, and then set it back to %s\n",
+                          terms->name.id, limit_text(terms->overdraft_raised, texts[1]), limit);
+        }
+        if (terms->is_opened) {
+            const char *state = account_state_names[terms->state];
+            update_print(obstacles, terms, "state", state);
+            (void)fprintf(stderr,
+                          "payledgerd: the requests open account %s for its lost payments, and "
+                          "then set it back to %s\n",
+                          terms->name.id, state);
+        }
+    }
+    for (uint32_t i = 0; i < obstacles->rules_count; i++) {
+        if (obstacles->rules[i].is_lifted) {
+            rule_restore(obstacles, &obstacles->rules[i]);
+        }
+    }
+    return obstacles->written;
+}

@@ -1,0 +1,209 @@
+"""After a restore to an earlier moment, the requests of `payledgerd missing` bring every payment
+back, whether the later changes are sent before or after them."""
+import json
+import pathlib
+
+from book import Book, posted
+from client import leg, legs_payment, new_id, payment
+from cluster import wait_until
+from harness import case
+from test_backup import DATA_STATUS, Backup, prepared
+from test_missing import missing, send
+
+
+class Loss:
+    """A cluster of one, and the payments that it acknowledges after a moment."""
+
+    @classmethod
+    async def make(cls, run):
+        loss = cls()
+        loss.run, loss.paid = run, []
+        loss.old = await run.started(nodes=1)
+        loss.client = await run.client(loss.old, 1)
+        loss.book = await Book.make(loss.client)
+        loss.shop = await loss.book.customer(loss.client)
+        return loss
+
+    async def mark(self):
+        self.seq = (await self.client.call("ledger.digest"))["seq"]
+
+    async def send(self, params):
+        await self.client.call("payment.create", params)
+        self.paid.append(params)
+
+    async def pay(self, account, amount):
+        await self.send(payment(account, self.shop, amount))
+
+    async def update(self, account, **fields):
+        await self.client.call("account.update", {"id": account, **fields})
+
+    async def rule(self, name, account, most, per, **more):
+        await self.client.call("rule.create", {"id": name, "debit": account, "max": str(most),
+                                               "currency": self.book.currency, "per": per,
+                                               **more})
+
+    async def state(self):
+        accounts = (await self.client.call("account.list"))["accounts"]
+        rules = (await self.client.call("rule.list"))["rules"]
+        return ({one["id"]: (one["posted"], one["held"], one["state"], one["overdraft"])
+                 for one in accounts},
+                sorted((one["debit"], one["max"], one["per"], one.get("approvers"), one.get("need"))
+                       for one in rules))
+
+    async def restored(self):
+        """Starts a cluster at the moment; returns it, and the changes that restore lists."""
+        await self.old.terminate(1)
+        backup = Backup(self.old)
+        backup.add(1)
+        new = prepared(self.run, nodes=1)
+        done = new.daemon("restore", "--config", new.config, "--node", "1", "--from", backup.dir,
+                          "--until-seq", str(self.seq), check=True)
+        new.start()
+        self.client = await self.run.client(new, await new.wait_leader())
+        return new, "".join(line + "\n" for line in done.stdout.splitlines() if line[0] == "{")
+
+    def requests(self, new):
+        return missing(new, self.old.data_dir(1), 1, check=True)
+
+    async def check_posted(self):
+        for one in self.paid:
+            assert (await self.client.call("payment.get", {"id": one["id"]}))["status"] == "posted"
+
+
+async def history(run):
+    """Each account has a change that would reject its payments, before them or after them."""
+    loss = await Loss.make(run)
+    client, book = loss.client, loss.book
+    frozen, thawed, capped, freed, counted, holding = [await book.customer(client, 100)
+                                                       for _ in range(6)]
+    closed, raised = await book.customer(client), await book.customer(client)
+    lowered = await book.customer(client, overdraft="50")
+    for user in ("anna", "ben"):
+        await client.call("user.create", {"id": user})
+    await loss.update(thawed, state="frozen")
+    await loss.rule("freed", freed, 10, "total")
+    await loss.rule("counted", counted, 10, "total")
+    await loss.pay(freed, 8)
+    await loss.mark()
+
+    for _ in range(3):
+        await loss.pay(frozen, 1)
+    await loss.update(frozen, state="frozen")
+    await loss.update(thawed, state="open")
+    await loss.pay(thawed, 2)
+    await loss.update(thawed, state="frozen")
+    await loss.send(payment(book.bank, closed, 3))
+    await loss.pay(closed, 3)
+    await loss.update(closed, state="closed")
+    await loss.pay(lowered, 40)
+    await loss.update(lowered, overdraft="0")
+    await loss.update(raised, overdraft="30")
+    await loss.pay(raised, 30)
+    await loss.update(raised, overdraft="5")
+    await loss.send(legs_payment(leg(capped, loss.shop, 4), leg(capped, book.bank, 4)))
+    await loss.rule("capped", capped, 5, "payment", approvers=["anna", "ben"], need=2)
+    await client.call("rule.end", {"id": "freed"})
+    await loss.pay(freed, 8)
+    await loss.pay(counted, 10)
+    hold = payment(holding, loss.shop, 9, hold_seconds=3600)
+    await client.call("payment.create", hold)
+    await loss.send({"id": new_id(), "capture": hold["id"], "amount": "7"})
+    await loss.update(holding, state="frozen")
+    late = await book.customer(client)
+    await loss.update(late, overdraft="unlimited")
+    await loss.pay(late, 6)
+    await loss.update(late, state="frozen")
+    await loss.update(book.bank, state="frozen")
+    return loss, await loss.state()
+
+
+async def comes_back(run, changes_first):
+    loss, state = await history(run)
+    new, changes = await loss.restored()
+    if changes_first:
+        assert send(new, changes)[1] == 0
+    found = loss.requests(new)
+    assert '"counted"' not in found.stdout, "a rule with room keeps its count"
+    for _ in range(2):
+        assert send(new, found.stdout)[1] == 0
+        await loss.check_posted()
+    again = loss.requests(new).stdout
+    assert "account.update" not in again and "rule." not in again, again
+    named = [line[line.index("{"):] for line in found.stderr.splitlines() if "{" in line]
+    assert send(new, "\n".join(named))[1] == 0
+    assert await loss.state() == state
+
+
+@case(60)
+async def the_changes_follow_the_payments(run):
+    await comes_back(run, changes_first=False)
+
+
+@case(60)
+async def the_changes_were_sent_first(run):
+    await comes_back(run, changes_first=True)
+
+
+@case(60)
+async def what_was_decided_since_stays(run):
+    loss = await Loss.make(run)
+    account = await loss.book.customer(loss.client, overdraft="20")
+    await loss.rule("daily", account, 20, "day")
+    await loss.mark()
+    await loss.pay(account, 15)
+    new, _ = await loss.restored()
+    await loss.client.call("payment.create", payment(loss.book.bank, account, 10))
+    await loss.client.call("payment.create", payment(account, loss.shop, 10))
+    await loss.update(account, state="frozen", overdraft="1")
+    found = loss.requests(new)
+    assert "set it back to frozen" in found.stderr and "rule daily" in found.stderr, found
+    assert send(new, found.stdout)[1] == 0
+    await loss.check_posted()
+    accounts, rules = await loss.state()
+    assert accounts[account] == ("-15", "0", "frozen", "1")
+    assert rules == [(account, "20", "day", None, None)]
+
+
+@case(60)
+async def a_capture_outlives_its_hold(run):
+    loss = await Loss.make(run)
+    account = await loss.book.customer(loss.client, 100)
+    hold = payment(account, loss.shop, 50, hold_seconds=3)
+    loss.seq = (await loss.client.call("payment.create", hold))["seq"]
+    await loss.send({"id": new_id(), "capture": hold["id"], "amount": "40"})
+    await loss.send({"id": new_id(), "refund": loss.paid[0]["id"], "amount": "15"})
+    new, _ = await loss.restored()
+
+    async def expired():
+        return (await loss.client.call("payment.get", {"id": hold["id"]}))["status"] == "expired"
+    await wait_until("the hold to expire", 10, expired)
+    for _ in range(2):
+        assert send(new, loss.requests(new).stdout) == (2, 0)
+        await loss.check_posted()
+        assert await posted(loss.client, loss.shop) == 25
+
+
+@case(60)
+async def payments_in_the_log_alone_are_not_passed_over(run):
+    loss = await Loss.make(run)
+    await loss.mark()
+    backup = Backup(loss.old)
+    await loss.old.terminate(1)
+    backup.add(1)
+    ledger = pathlib.Path(loss.old.data_dir(1), "ledger/data.mdb")
+    before = ledger.read_bytes()
+    loss.old.start()
+    loss.client = await run.client(loss.old, await loss.old.wait_leader())
+    await loss.pay(loss.book.bank, 5)
+    loss.old.kill(1)
+    ledger.write_bytes(before)  # as if the crash had come before the ledger was written
+    new, spare = prepared(run, nodes=1), prepared(run, nodes=1)
+    backup.restore(new)
+    new.start()
+    await new.wait_leader()
+    done = missing(new, loss.old.data_dir(1), 1)
+    assert done.returncode == DATA_STATUS and "--accept-loss" in done.stderr, done
+    spare.daemon("restore", "--config", spare.config, "--node", "1", "--from", loss.old.data_dir(1),
+                 "--accept-loss", check=True)
+    done = missing(new, spare.data_dir(1), 1, check=True)
+    assert json.loads(done.stdout)["params"]["id"] == loss.paid[0]["id"], done
