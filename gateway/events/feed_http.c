@@ -12,6 +12,19 @@
 
 static const char AGAIN[] = "retry: 2000\n\n";
 
+bool stream_ask_again(struct session *session, const struct http_message *request)
+{
+    if (!text_equal(request->method, TEXT("GET")) ||
+        !text_equal(request->path, TEXT("/v1/events")) ||
+        !http_accepts(request->accept, "text/event-stream")) {
+        return false;
+    }
+    struct http_response response = {
+        .status = 200, .content_type = "text/event-stream", .body = text_of(AGAIN)};
+    session_respond(session, &response);
+    return true;
+}
+
 void stream_request(struct session *session, const struct http_message *request)
 {
     struct buffer message;
@@ -33,7 +46,6 @@ static void stream_refuse(struct session *session, struct text json)
 {
     const struct code_info *info = code_info(session->refused_code);
     const bool again = info != NULL && info->retryable == YES;
-    const bool browser = session->stream_form == STREAM_EVENTS;
     const uint16_t status = session->unauthorized                          ? 401
                             : again                                        ? 503
                             : session->refused_code == CODE_CURSOR_FOREIGN ? 409
@@ -42,12 +54,12 @@ static void stream_refuse(struct session *session, struct text json)
                                      .content_type = "application/json",
                                      .retry_after_s = again ? 1 : 0,
                                      .body = json};
-    if (again && browser) {
-        response = (struct http_response){
-            .status = 200, .content_type = "text/event-stream", .body = text_of(AGAIN)};
-    }
     session->stream_form = STREAM_NONE;
-    session_respond(session, &response);
+    /* A stream has one subscription, so the limit that it meets is that of the node. */
+    const bool is_full = session->refused_code == CODE_TOO_MANY_SUBSCRIPTIONS;
+    if ((!again && !is_full) || !stream_ask_again(session, http_message(session->http))) {
+        session_respond(session, &response);
+    }
 }
 
 void stream_answer(struct session *session, struct text json)

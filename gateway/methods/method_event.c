@@ -147,10 +147,14 @@ static void wait_read(struct fields *fields, struct call *call)
     call->query.until_seq = SEQ_MAX;
 }
 
-/* What this node does not have yet is waited for. */
+/* What this node does not have yet is waited for. A read barrier reaches every valid cursor. */
 static void seq_wait(struct call *call)
 {
-    const struct query *query = &call->query;
+    struct query *query = &call->query;
+    if (query->has_after && call->read_mode == READ_LINEARIZABLE) {
+        query->cursor_seq = query->after.seq;
+        return;
+    }
     const uint64_t seq = query->has_after                ? query->after.seq
                          : query->from.kind == POINT_SEQ ? query->from.seq
                                                          : 0;

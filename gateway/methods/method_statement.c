@@ -50,6 +50,10 @@ void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call
     }
     call->query.cursor = (uint64_t)last;
     call->query.to = (struct point){.kind = POINT_SEQ, .seq = (uint64_t)to};
+    if (call->read_mode == READ_LINEARIZABLE) {
+        call->query.cursor_seq = (uint64_t)to; /* the read barrier reaches every valid cursor */
+        return;
+    }
     call->min_seq = call->min_seq > (uint64_t)to ? call->min_seq : (uint64_t)to;
 }
 

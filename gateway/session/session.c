@@ -102,7 +102,9 @@ void session_end(struct session *session, uint16_t code, const char *reason)
         session_dirty(session);
         break;
     case SESSION_HTTP:
-        if (session->http_busy || !http_idle(session->http)) {
+        if (session->http_busy && stream_ask_again(session, http_message(session->http))) {
+            session_finish(session);
+        } else if (session->http_busy || !http_idle(session->http)) {
             struct http_response response = {
                 .status = code == WEBSOCKET_INTERNAL ? 500 : 503,
                 .content_type = "text/plain; charset=utf-8",
@@ -248,7 +250,9 @@ static void session_request(struct session *session, const struct http_message *
     metric_add(session_metrics(session), METRIC_HTTP_REQUESTS, 1);
     if (session->refused && !route_watches(request)) {
         struct http_response response = {.status = 503, .retry_after_s = 1};
-        session_respond(session, &response);
+        if (!stream_ask_again(session, request)) {
+            session_respond(session, &response);
+        }
         return;
     }
     if (!route_wants_login(session, request) || login_take(session, request->authorization)) {

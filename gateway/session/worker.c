@@ -90,15 +90,21 @@ static void refused_log(struct gateway_worker *worker, const char *why)
 
 /*
  * There is no room to listen to it. Its request is mostly there already: a socket that is closed
- * with something unread resets the connection, and the answer with it.
+ * with something unread resets the connection, and the answer with it. An EventSource gets no
+ * answer: it reconnects after a lost connection, but not after a 503.
  */
 static void turn_away(const struct gateway_worker *worker, int fd)
 {
     static const char answer[] = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\n"
                                  "Content-Length: 0\r\nConnection: close\r\n\r\n";
+    static const char events[] = "text/event-stream";
     char ignored[2048];
-    if (worker->tls == NULL && send(fd, answer, sizeof(answer) - 1, MSG_DONTWAIT | MSG_NOSIGNAL) ==
-                                   (ssize_t)sizeof(answer) - 1) {
+    const ssize_t size = recv(fd, ignored, sizeof(ignored), MSG_DONTWAIT | MSG_PEEK);
+    const bool reconnects =
+        size > 0 && memmem(ignored, (size_t)size, events, sizeof(events) - 1) != NULL;
+    if (worker->tls == NULL && !reconnects &&
+        send(fd, answer, sizeof(answer) - 1, MSG_DONTWAIT | MSG_NOSIGNAL) ==
+            (ssize_t)sizeof(answer) - 1) {
         (void)shutdown(fd, SHUT_WR);
         (void)recv(fd, ignored, sizeof(ignored), MSG_DONTWAIT);
     }

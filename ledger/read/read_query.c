@@ -360,12 +360,22 @@ static bool heeds_sight(enum query_kind kind)
            kind == QUERY_EVENT_LIST || kind == QUERY_MANDATE_LIST || kind == QUERY_RULE_LIST;
 }
 
+static enum status run_from_cursor(struct run *run)
+{
+    const uint64_t seq = run->query->cursor_seq;
+    if (seq > run->position->seq && (!run->query->live || seq > tail_seq(run->tail))) {
+        run->head.code = CODE_CURSOR_FOREIGN;
+        return STATUS_OK;
+    }
+    return run_kind(run);
+}
+
 /* With his rights of now, whatever state is read, and however long the question has waited. */
 static enum status run_for_asker(struct run *run, struct user *user)
 {
     const struct sender *asker = &run->query->asker;
     if (asker->user == 0 || sender_is_local(asker)) {
-        return run_kind(run);
+        return run_from_cursor(run);
     }
     const enum status status = store_user_newest(run->txn, asker->user, user);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
@@ -380,7 +390,7 @@ static enum status run_for_asker(struct run *run, struct user *user)
         run->head.code = CODE_NOT_ALLOWED;
         return STATUS_OK;
     }
-    return run_kind(run);
+    return run_from_cursor(run);
 }
 
 enum status query_run(struct store_txn *txn, const struct position *position, struct tail *tail,

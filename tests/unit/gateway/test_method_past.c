@@ -45,8 +45,8 @@ static void a_statement_goes_on_to_where_it_ended(void **state)
     assert_true(call.kind == CALL_SCAN && call.query.cursor == 57);
     assert_true(call.query.from.seq == 5);
     assert_true(call.query.to.kind == POINT_SEQ && call.query.to.seq == 120);
+    assert_true(call.query.cursor_seq == 120);
     /* A node that is behind would end the span earlier, and show another closing balance. */
-    assert_true(call.min_seq == 120);
     assert_int_equal(
         prepare("account.statement", "\"id\":\"a\",\"cursor\":\"57-120\",\"stale\":true"),
         PREPARED_CALL);

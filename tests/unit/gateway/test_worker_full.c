@@ -87,12 +87,37 @@ static void test_a_full_node_still_says_how_it_is(void **state)
     rig_close(rig);
 }
 
+/* A browser never reconnects after a 503. */
+static void test_an_event_source_is_told_to_reconnect(void **state)
+{
+    (void)state;
+    struct rig *rig = rig_open();
+    rig->options.sessions_max = 1;
+    rig_start(rig);
+    struct peer first;
+    struct peer peer;
+    peer_open_websocket(&first, rig->port, NULL);
+    peer_open(&peer, rig->port, NULL);
+    assert_int_equal(peer_request(&peer, "GET /v1/events HTTP/1.1\r\nHost: a\r\n"
+                                         "Accept: text/event-stream\r\n\r\n"),
+                     200);
+    assert_non_null(strstr((const char *)peer.text.data, "Content-Type: text/event-stream"));
+    assert_true(peer_sees_end(&peer, REPLY_MS));
+    peer_close(&peer);
+    peer_open(&peer, rig->port, NULL);
+    assert_int_equal(peer_request(&peer, "GET /v1/events HTTP/1.1\r\nHost: a\r\n\r\n"), 503);
+    peer_close(&peer);
+    peer_close(&first);
+    rig_close(rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_too_many_connections_are_told_so),
         cmocka_unit_test(test_the_newest_are_heard_however_many_came),
         cmocka_unit_test(test_a_full_node_still_says_how_it_is),
+        cmocka_unit_test(test_an_event_source_is_told_to_reconnect),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
