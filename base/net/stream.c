@@ -388,7 +388,10 @@ const char *stream_peer_address(const struct stream *stream)
 const char *stream_error(const struct stream *stream)
 {
     assert(stream != NULL);
-    return stream->error[0] != '\0' ? stream->error : "no error";
+    if (stream->error[0] != '\0') {
+        return stream->error;
+    }
+    return stream->reason != STATUS_OK ? status_text(stream->reason) : "no error";
 }
 
 void *stream_data(const struct stream *stream)

@@ -55,9 +55,13 @@ static void link_stream_closed(struct stream *stream, void *data, enum status st
     assert(link->stream == stream);
     /* What this side closed for a reason of its own has a status, and no error of the stream. */
     const bool broke = status == STATUS_NETWORK || status == STATUS_TLS || status == STATUS_CLOSED;
+    const bool has_detail = broke && strcmp(stream_error(stream), status_text(status)) != 0;
     char why[LINK_WHY_BYTES];
-    (void)snprintf(why, sizeof why, "%s%s%s", status_text(status), broke ? ": " : "",
-                   broke ? stream_error(stream) : "");
+    (void)snprintf(why, sizeof why, "%s%s%s", status_text(status), has_detail ? ": " : "",
+                   has_detail ? stream_error(stream) : "");
+    if (endpoint_revokes(links->endpoint, stream)) {
+        (void)snprintf(why, sizeof why, "%s", refusal_text(REFUSAL_REVOKED));
+    }
     link->stream = NULL;
     if (!links->closing) {
         link_dial(link, PEER_RETRY_MS);
