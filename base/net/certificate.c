@@ -419,12 +419,12 @@ static bool node_paths_make(char paths[4][PATH_BYTES_MAX], const char *dir, uint
            path_make(paths[3], dir, "ca.key");
 }
 
-/* What certificate_revoke_node has set aside of this file; NULL: there is none. */
-static X509 *revoked_certificate(const char *path)
+/* NULL: there is none. certificate_revoke_node sets files aside with the suffix ".revoked". */
+static X509 *model_read(const char *dir, uint32_t node_id, const char *suffix)
 {
-    char aside[PATH_BYTES_MAX + sizeof(".revoked")];
-    (void)snprintf(aside, sizeof aside, "%s.revoked", path);
-    BIO *file = BIO_new_file(aside, "r");
+    char path[PATH_BYTES_MAX + NAME_BYTES + sizeof(".revoked")];
+    (void)snprintf(path, sizeof path, "%s/node%u.pem%s", dir, node_id, suffix);
+    BIO *file = BIO_new_file(path, "r");
     X509 *found = file != NULL ? PEM_read_bio_X509(file, NULL, tls_no_pass_phrase, NULL) : NULL;
     BIO_free(file);
     ERR_clear_error();
@@ -433,6 +433,13 @@ static X509 *revoked_certificate(const char *path)
 
 enum status certificate_make_node(const char *dir, uint32_t node_id, const char *const *hosts,
                                   uint32_t hosts_count, char *error, size_t error_size)
+{
+    return certificate_make_node_like(dir, dir, node_id, hosts, hosts_count, error, error_size);
+}
+
+enum status certificate_make_node_like(const char *dir, const char *model_dir, uint32_t node_id,
+                                       const char *const *hosts, uint32_t hosts_count, char *error,
+                                       size_t error_size)
 {
     assert(dir != NULL);
     assert(node_id >= 1 && node_id <= NODE_ID_MAX);
@@ -454,7 +461,8 @@ enum status certificate_make_node(const char *dir, uint32_t node_id, const char 
         return status;
     }
     EVP_PKEY *key = EVP_EC_gen("P-256");
-    X509 *before = revoked_certificate(paths[1]);
+    X509 *before = model_read(model_dir, node_id, "");
+    before = before != NULL ? before : model_read(model_dir, node_id, ".revoked");
     X509 *certificate =
         key != NULL ? node_certificate_make(key, ca, ca_key, node_id, before, hosts, hosts_count)
                     : NULL;

@@ -27,6 +27,12 @@ enum status MUST_CHECK certificate_make_node(const char *dir, uint32_t node_id,
                                              const char *const *hosts, uint32_t hosts_count,
                                              char *error, size_t error_size);
 
+/* The same, with the names of the node's certificate in MODEL_DIR, or of its revoked one. */
+enum status MUST_CHECK certificate_make_node_like(const char *dir, const char *model_dir,
+                                                  uint32_t node_id, const char *const *hosts,
+                                                  uint32_t hosts_count, char *error,
+                                                  size_t error_size);
+
 /*
  * Writes DIR/node<ID>.pem anew, in one step: good from now on for as long as a new one, with the
  * same key, the same names and these hosts, signed by DIR/ca.key. Errors as above; the old one

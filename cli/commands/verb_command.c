@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
+#include "cli/console/iso4217.h"
 #include "gateway/methods/field_json.h"
 #include "gateway/methods/method.h"
 #include "ledger/model/commands.h"
@@ -269,6 +270,21 @@ static bool has_if_seq(const struct command_row *row)
     return i < row->fields_count;
 }
 
+/* Another scale can be intended, as for prices in fractions of a cent. */
+static void scale_warn(struct console *console, const struct value *currency)
+{
+    const struct text code = member_text(currency, "code");
+    const int64_t scale = member_integer(currency, "scale");
+    uint8_t standard = 0;
+    if (iso4217_scale(code, &standard) && scale != standard) {
+        (void)fprintf(console->errors,
+                      "warning: %.*s has %lld decimals in this ledger, but ISO 4217 says %u. The "
+                      "scale cannot be changed, so every client must convert amounts with %lld\n",
+                      (int)code.size, code.data, (long long)scale, (unsigned)standard,
+                      (long long)scale);
+    }
+}
+
 enum client_exit command_run(struct console *console)
 {
     uint32_t kind = 0;
@@ -287,6 +303,9 @@ enum client_exit command_run(struct console *console)
     struct reply reply;
     if (end == CLIENT_DONE) {
         end = console_call(console, row->method, &reply);
+    }
+    if (end == CLIENT_DONE && kind == COMMAND_CURRENCY_CREATE) {
+        scale_warn(console, reply.result);
     }
     if (end != CLIENT_DONE || console_json(console, &reply)) {
         return end;

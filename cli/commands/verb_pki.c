@@ -7,13 +7,30 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum { PKI_HOSTS_MAX = CERTIFICATE_HOSTS_MAX };
+
+/* Where the documentation keeps the certificates in use. */
+#define PKI_CURRENT "pki"
 
 struct pki {
     const char *dir;
     uint64_t nodes_count;
+    bool replaces; /* a new CA for the nodes and names in PKI_CURRENT */
 };
+
+static bool is_current_node(uint64_t node)
+{
+    char path[64];
+    (void)snprintf(path, sizeof(path), PKI_CURRENT "/node%llu.pem", (unsigned long long)node);
+    if (access(path, R_OK) == 0) {
+        return true;
+    }
+    (void)snprintf(path, sizeof(path), PKI_CURRENT "/node%llu.pem.revoked",
+                   (unsigned long long)node);
+    return access(path, R_OK) == 0;
+}
 
 /* The node of "3=shop.example", and its name; false where it is something else. */
 static bool host_split(const struct pki *pki, const char *host, uint64_t *node, const char **name)
@@ -60,12 +77,18 @@ static enum client_exit pki_read(struct console *console, struct pki *pki)
 {
     char error[ARGS_ERROR_BYTES];
     pki->dir = args_value(&console->args, "--dir", 0);
-    if (pki->dir == NULL || pki->dir[0] == '\0' || !args_has(&console->args, "--nodes")) {
-        return console_usage(console, "--dir and --nodes are needed");
-    }
-    if (args_number(&console->args, "--nodes", 0, 1, NODE_ID_MAX, &pki->nodes_count, error) !=
-        STATUS_OK) {
+    pki->replaces = !args_has(&console->args, "--nodes");
+    if (!pki->replaces && args_number(&console->args, "--nodes", 0, 1, NODE_ID_MAX,
+                                      &pki->nodes_count, error) != STATUS_OK) {
         return console_usage(console, "%s", error);
+    }
+    for (uint64_t node = 1; pki->replaces && node <= NODE_ID_MAX; node++) {
+        pki->nodes_count = is_current_node(node) ? node : pki->nodes_count;
+    }
+    if (pki->dir == NULL || pki->dir[0] == '\0' || pki->nodes_count == 0) {
+        return console_usage(console,
+                             "--dir and --nodes are needed. To replace the CA in ./" PKI_CURRENT
+                             " for the same nodes and names, omit --nodes");
     }
     /* All arguments are checked before the first file is written. */
     for (uint64_t node = 1; node <= pki->nodes_count; node++) {
@@ -115,7 +138,7 @@ enum client_exit pki_add_run(struct console *console)
 
 enum client_exit pki_init_run(struct console *console)
 {
-    struct pki pki;
+    struct pki pki = {.nodes_count = 0};
     char error[1024] = "";
     enum client_exit end = pki_read(console, &pki);
     if (end != CLIENT_DONE) {
@@ -130,11 +153,21 @@ enum client_exit pki_init_run(struct console *console)
         uint32_t count = 0;
         end = hosts_of(console, &pki, node, hosts, &count);
         assert(end == CLIENT_DONE);
-        status = certificate_make_node(pki.dir, (uint32_t)node, hosts, count, error, sizeof(error));
+        if (!pki.replaces || is_current_node(node)) {
+            status = certificate_make_node_like(pki.dir, pki.replaces ? PKI_CURRENT : pki.dir,
+                                                (uint32_t)node, hosts, count, error, sizeof(error));
+        }
     }
     if (status != STATUS_OK) {
         (void)console_fail(console, "%s", error);
         return CLIENT_REFUSED;
+    }
+    if (pki.replaces) {
+        (void)fprintf(console->out,
+                      "made %s/ca.pem and certificates for the nodes and names in " PKI_CURRENT
+                      "; keep ca.key away from the nodes\n",
+                      pki.dir);
+        return CLIENT_DONE;
     }
     (void)fprintf(console->out,
                   "made %s/ca.pem and certificates for nodes 1 to %llu; keep ca.key away from "

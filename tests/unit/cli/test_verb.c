@@ -114,7 +114,7 @@ static void test_arguments_are_refused_before_anything_is_sent(void **state)
                 {"batch|/dev/null|--name=", "must not be empty"},
                 {"bench|--accounts|1", "--accounts 1: must be"},
                 {"bench|--connections|0", "--connections 0"},
-                {"pki|init|--dir|x", "--dir and --nodes"},
+                {"pki|init|--nodes|3", "--dir and --nodes"},
                 {"pki|init|--dir|x|--nodes|3|--host|4=a", "--host 4=a"},
                 {"pki|init|--dir|x|--nodes|03", "--nodes 03"},
                 {"pki|renew", "--dir is needed"},
