@@ -164,7 +164,7 @@ done
 """
 
 
-@case(90)
+@case(90, slow=True)
 async def two_hosts_share_a_directory(run):
     """Each FUSE mount has locks of its own, as a host has where the file system shares none."""
     require_root()

@@ -5,7 +5,7 @@ import pathlib
 
 from book import Book, posted
 from client import leg, legs_payment, new_id, payment
-from cluster import wait_until
+from cluster import slow, wait_until
 from harness import case
 from test_backup import DATA_STATUS, Backup, prepared
 from test_missing import missing, send
@@ -164,11 +164,11 @@ async def what_was_decided_since_stays(run):
     assert rules == [(account, "20", "day", None, None)]
 
 
-@case(60)
+@case(90, slow=True)
 async def a_capture_outlives_its_hold(run):
     loss = await Loss.make(run)
     account = await loss.book.customer(loss.client, 100)
-    hold = payment(account, loss.shop, 50, hold_seconds=3)
+    hold = payment(account, loss.shop, 50, hold_seconds=int(slow(3)))
     loss.seq = (await loss.client.call("payment.create", hold))["seq"]
     await loss.send({"id": new_id(), "capture": hold["id"], "amount": "40"})
     await loss.send({"id": new_id(), "refund": loss.paid[0]["id"], "amount": "15"})
