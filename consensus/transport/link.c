@@ -364,11 +364,12 @@ void links_revoke(struct links *links)
 {
     for (uint32_t i = 0; i < links->endpoint->peers_count; i++) {
         struct link *link = &links->links[i];
-        if (link->receiver != NULL && endpoint_revokes(links->endpoint, link->receiver->stream)) {
-            receiver_drop(link->receiver, refusal_text(REFUSAL_REVOKED));
-        }
+        /* The outgoing stream first, or the link would be reported as up again in between. */
         if (endpoint_revokes(links->endpoint, link->stream)) {
             stream_close(link->stream, STATUS_TLS, 0);
+        }
+        if (link->receiver != NULL && endpoint_revokes(links->endpoint, link->receiver->stream)) {
+            receiver_drop(link->receiver, refusal_text(REFUSAL_REVOKED));
         }
     }
 }

@@ -91,4 +91,4 @@ async def a_revoked_key_is_logged_as_revoked(run):
     await wait_until("node 3 to be refused", 10, refused)
     log = cluster.log_text(1)
     assert "link to node 3 is down: the certificate's key is revoked" in log, log
-    assert "no error" not in log, log
+    assert "no error" not in log and "node 3 is up" not in log.split("revoked", 1)[1], log
