@@ -48,7 +48,7 @@ uint64_t ledger_uncommitted_bytes(const struct ledger *ledger);
 /* Pages of memory that they take until the next commit, at most. */
 uint64_t ledger_uncommitted_pages(const struct ledger *ledger);
 
-/* Bytes by which the ledger's file may still grow (map_bytes). Any thread. */
+/* As store_room: the capacity left in map_bytes, free pages included. Any thread. */
 uint64_t ledger_room(struct ledger *ledger);
 
 /* The first damage that was met in the ledger's file, as a sentence that names table and key; ""
@@ -158,7 +158,7 @@ struct applied {
 /*
  * Applies a committed entry; indexes grow. Requests of an own entry come back in `answered`.
  * STATUS_NEWER (its level is above what this program knows; entry_level says it), STATUS_INVALID
- * (not an entry), STATUS_CORRUPT (the ledger is damaged), STATUS_IO, STATUS_FULL (the map),
+ * (not an entry), STATUS_CORRUPT (the ledger is damaged), STATUS_IO, STATUS_FULL, STATUS_MAP_FULL,
  * STATUS_NO_MEMORY: the node stops.
  */
 enum status MUST_CHECK ledger_apply(struct ledger *ledger, uint64_t index, const void *data,

@@ -232,10 +232,10 @@ enum status datadir_look(const struct config *config, enum identity_place *place
 
 enum exit_status datadir_exit(enum status status)
 {
-    return status == STATUS_IO || status == STATUS_FULL ? EXIT_DISK
-           : status == STATUS_NEWER                     ? EXIT_NEWER
-           : status == STATUS_AGAIN                     ? EXIT_AGAIN
-                                                        : EXIT_DATA;
+    return status == STATUS_IO || status == STATUS_FULL || status == STATUS_MAP_FULL ? EXIT_DISK
+           : status == STATUS_NEWER                                                  ? EXIT_NEWER
+           : status == STATUS_AGAIN                                                  ? EXIT_AGAIN
+                                                                                     : EXIT_DATA;
 }
 
 void datadir_close(struct datadir *dir)

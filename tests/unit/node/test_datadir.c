@@ -291,6 +291,7 @@ static void test_notes_of_a_later_program_are_told(void **state)
         assert_non_null(strstr(fixture->error, "newer program"));
     }
     assert_int_equal(datadir_exit(STATUS_NEWER), EXIT_NEWER);
+    assert_int_equal(datadir_exit(STATUS_MAP_FULL), EXIT_DISK);
 }
 
 static void test_notes_survive(void **state)
