@@ -205,8 +205,10 @@ static const struct option rule_options[] = {
     OPTIONS_END};
 
 static const struct verb verbs[] = {
-    {"pki init", "--dir DIR --nodes N [--host ID=NAME]...",
-     "make a CA and a certificate for each node", "", pki_options, 0, 0, pki_init_run},
+    {"pki init", "--dir DIR [--nodes N] [--host ID=NAME]...",
+     "make a CA and a certificate for each node",
+     "Without --nodes, use the node numbers and names in ./pki.\n", pki_options, 0, 0,
+     pki_init_run},
     {"pki add", "--dir DIR --nodes N,N... [--host ID=NAME]...", "make certificates for more nodes",
      "", pki_add_options, 0, 0, pki_add_run},
     {"pki renew", "--dir DIR [--node N] [--host ID=NAME]...", "make certificates good for longer",
