@@ -31,7 +31,7 @@ struct restore {
     struct position begin; /* what the ledger has already */
     struct position end;
     bool stopped; /* before the backup's own end */
-    bool is_full; /* the map or the disk had no room for the ledger */
+    bool is_full; /* the map had no room for the ledger */
     enum exit_status status;
 };
 
@@ -77,7 +77,7 @@ static enum exit_status piece_replay(struct restore *restore, const struct archi
             const enum status status =
                 restore->ledger != NULL ? ledger_replay(restore->ledger, record) : STATUS_OK;
             if (status != STATUS_OK) {
-                restore->is_full = status == STATUS_FULL;
+                restore->is_full = status == STATUS_MAP_FULL;
                 return failed(restore, status == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, seq,
                               status == STATUS_CORRUPT ? "the record can not be done again"
                                                        : status_text(status));
@@ -153,8 +153,8 @@ static enum exit_status pieces_take(struct restore *restore)
     }
     const enum status ended = ledger_replay_end(restore->ledger, LOG_RESTORED_INDEX);
     if (ended != STATUS_OK) {
-        restore->is_full = ended == STATUS_FULL;
-        return failed(restore, EXIT_DISK, piece.last, "the ledger can not be written");
+        restore->is_full = ended == STATUS_MAP_FULL;
+        return failed(restore, EXIT_DISK, piece.last, status_text(ended));
     }
     restore->end = ledger_written(restore->ledger);
     const bool took_all = !stopped || restore->end.seq == piece.last;

@@ -202,3 +202,20 @@ async def a_follower_with_a_full_map_says_what_to_raise(run):
     cluster.start(follower)
     await cluster.wait_leader()
     await check_cluster(cluster)
+
+
+@case(60)
+async def a_restore_into_a_small_map_says_what_to_raise(run):
+    cluster = await run.started(nodes=1)
+    client = await run.client(cluster, 1)
+    book = await Book.make(client)
+    await Weight(book, await book.customer(client)).add(client, 11)
+    assert (await cluster.terminate(1))[0] == 0
+    backup, old = os.path.join(cluster.dir, "backup"), cluster.data_dir(1) + ".old"
+    cluster.daemon("backup", "--config", cluster.config, "--node", "1", "--to", backup, check=True)
+    os.rename(cluster.data_dir(1), old)
+    for source in ([backup], [old, "--accept-loss"]):
+        done = cluster.daemon("restore", "--config", small_map(cluster), "--node", "1", "--from",
+                              *source)
+        assert done.returncode == DISK_STATUS and "raise map_mb" in done.stderr, done
+        shutil.rmtree(cluster.data_dir(1), ignore_errors=True)
