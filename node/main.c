@@ -308,12 +308,23 @@ static enum exit_status start(struct config *config, char **argv)
     return status;
 }
 
-/* False, with a message: the command cannot run on the data directory's file system. */
-static bool config_use(const struct config *config, const char *verb)
+/* Loads the configuration. Also fails, with a message, if the command cannot run on the data
+ * directory or its file system. */
+static enum exit_status config_use(struct config *config, const struct arguments *arguments)
 {
+    const char *verb = arguments->verb;
+    char error[CONFIG_ERROR_BYTES];
+    if (config_load(config, arguments->config, arguments->node, error, sizeof(error)) !=
+        STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s\n", error);
+        return EXIT_CONFIG;
+    }
     log_set_level(config->log);
     log_set_format(config->log_format);
-    return preflight_file_system(config, verb);
+    if (survivor_needs_import(config, strcmp(verb, "check") == 0)) {
+        return strcmp(verb, "test") == 0 ? EXIT_CONFIG : EXIT_DATA;
+    }
+    return preflight_file_system(config, verb) ? EXIT_DONE : EXIT_CONFIG;
 }
 
 int main(int argc, char **argv)
@@ -349,13 +360,9 @@ int main(int argc, char **argv)
         node_hold_signals();
     }
     static struct config config;
-    char error[CONFIG_ERROR_BYTES];
-    if (config_load(&config, arguments.config, arguments.node, error, sizeof(error)) != STATUS_OK) {
-        (void)fprintf(stderr, "payledgerd: %s\n", error);
-        return EXIT_CONFIG;
-    }
-    if (!config_use(&config, arguments.verb)) {
-        return EXIT_CONFIG;
+    const enum exit_status usable = config_use(&config, &arguments);
+    if (usable != EXIT_DONE) {
+        return (int)usable;
     }
     if (strcmp(arguments.verb, "format") == 0) {
         return (int)format(&config);

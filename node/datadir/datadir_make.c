@@ -48,9 +48,21 @@ static bool may_stand_by(const struct making *making)
     return making->origin != NULL && making->origin->fits != NULL;
 }
 
+/* A restore that cannot be continued, only repeated, has this in the note until it has finished. */
+static struct text standby_payload(const struct making *making)
+{
+    return may_stand_by(making) ? TEXT("") : TEXT("repeat");
+}
+
 static bool stands_by(const struct making *making)
 {
-    return may_stand_by(making) && faccessat(making->fd, note_standby.name, F_OK, 0) == 0;
+    struct buffer bytes;
+    buffer_init(&bytes, NOTE_BYTES_MAX);
+    const bool found = making->origin != NULL &&
+                       note_read(making->fd, &note_standby, &bytes) == STATUS_OK &&
+                       bytes.size == standby_payload(making).size;
+    buffer_deinit(&bytes);
+    return found;
 }
 
 /* As directory_empty. A run that ended before it had written anything of worth does not count. */
@@ -68,8 +80,10 @@ static enum status blank_look(const struct making *making)
 static enum status ledger_make(struct making *making, struct position *end)
 {
     const struct datadir_origin *origin = making->origin;
+    const struct text payload = standby_payload(making);
     if (!directory_make(making->ledger_path) ||
-        (may_stand_by(making) && note_write(making->fd, &note_standby, "", 0) != STATUS_OK)) {
+        (origin != NULL &&
+         note_write(making->fd, &note_standby, payload.data, payload.size) != STATUS_OK)) {
         return disk_failed(making, making->ledger_path);
     }
     if (origin == NULL) {
@@ -97,12 +111,26 @@ static bool is_finished(const struct making *making, const struct position *end)
            digest_equal(&found.self.cluster_id, &wanted.self.cluster_id);
 }
 
+/* Discards what an interrupted run has left. No node has run there. */
+static enum status ledger_repeat(struct making *making, struct position *end)
+{
+    if (identity_remove(making->fd) != STATUS_OK) {
+        return disk_failed(making, making->config->data);
+    }
+    directory_remove(making->raft_path);
+    directory_remove_ledger(making->ledger_path);
+    return ledger_make(making, end);
+}
+
 /* Identity and log belong to the ledger's end: they go before that moves, and only then. */
 static enum status ledger_continue(struct making *making, struct position *end)
 {
     const struct datadir_origin *origin = making->origin;
     if (!stands_by(making)) {
         return not_empty(making); /* a node ran there before the lock was taken */
+    }
+    if (!may_stand_by(making)) {
+        return ledger_repeat(making, end);
     }
     const enum status status =
         origin->fits(origin->data, making->ledger_path, end, making->error, making->error_size);
@@ -152,9 +180,11 @@ static enum status contents_make(struct making *making, bool is_empty)
     if (making->origin != NULL) {
         identity_restore(&making->identity, end.seq, &end.digest);
     }
-    return identity_write(making->fd, &making->identity) == STATUS_OK
-               ? STATUS_OK
-               : disk_failed(making, making->config->data);
+    status = identity_write(making->fd, &making->identity);
+    if (status == STATUS_OK && making->origin != NULL && !may_stand_by(making)) {
+        status = note_remove(making->fd, &note_standby);
+    }
+    return status == STATUS_OK ? STATUS_OK : disk_failed(making, making->config->data);
 }
 
 static enum status make(struct making *making, char *error, size_t error_size)

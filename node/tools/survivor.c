@@ -15,11 +15,13 @@
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
+#include "node/legacy/legacy.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/sendfile.h>
@@ -102,12 +104,12 @@ static enum status log_read(const char *path, const char *room, uint64_t ledger_
                : status;
 }
 
-enum status survivor_end(const char *path, const struct position *ledger, struct consensus_end *end,
-                         char *error, size_t error_size)
+static enum status end_find(const char *path, const char *room, const struct position *ledger,
+                            struct consensus_end *end, char *error, size_t error_size)
 {
     struct log_reading reading = {.on_entry = NULL};
     const struct consensus_end applied = {ledger->term, ledger->index};
-    const enum status status = log_read(path, path, ledger->index, &reading, error, error_size);
+    const enum status status = log_read(path, room, ledger->index, &reading, error, error_size);
     if (status == STATUS_OK) {
         *end = consensus_end_before(&reading.end, &applied) ? applied : reading.end;
     }
@@ -139,12 +141,75 @@ enum status survivor_log_ahead(const char *path, const char *room, const struct 
     return status;
 }
 
+enum status survivor_end(const char *path, const struct position *ledger, struct consensus_end *end,
+                         char *error, size_t error_size)
+{
+    return end_find(path, path, ledger, end, error, error_size);
+}
+
+/* ---- a directory of the first release ------------------------------------------------------ */
+
+/* The copy of the log goes to the temporary directory: nothing may be written to the old one. */
+static enum status legacy_end(const struct config *config, struct consensus_end *end, char *error,
+                              size_t error_size)
+{
+    const char *temporary = getenv("TMPDIR");
+    char room[PATH_BYTES_MAX];
+    (void)snprintf(room, sizeof(room), "%s/payledger-XXXXXX",
+                   temporary != NULL && temporary[0] != '\0' ? temporary : "/tmp");
+    struct position position;
+    int lock_fd = -1;
+    enum status status = legacy_lock(config->data, &lock_fd, error, error_size);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    fault_watch();
+    fault_suspect(true);
+    status = legacy_position(config->data, config->map_bytes, &position, error, error_size);
+    fault_suspect(false);
+    if (status == STATUS_OK && mkdtemp(room) == NULL) {
+        (void)snprintf(error, error_size, "%s: %s. Set TMPDIR", room, strerror(errno));
+        status = STATUS_IO;
+    } else if (status == STATUS_OK) {
+        status = end_find(config->data, room, &position, end, error, error_size);
+        directory_remove(room);
+    }
+    (void)close(lock_fd);
+    return status;
+}
+
+bool survivor_needs_import(const struct config *config, bool prints_end)
+{
+    if (!legacy_is(config->data)) {
+        return false;
+    }
+    char error[DATADIR_ERROR_BYTES];
+    struct consensus_end end = {0};
+    if (prints_end && legacy_end(config, &end, error, sizeof(error)) != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: cannot find the end of the log: %s\n", error);
+    } else if (prints_end) {
+        (void)printf("log end: term %llu index %llu\n", (unsigned long long)end.term,
+                     (unsigned long long)end.index);
+    }
+    (void)fprintf(
+        stderr,
+        "payledgerd: %s: has store format 3, which this release imports but does not run on.\n"
+        "Stop all nodes and run `payledgerd check` on each. The longest log has the highest\n"
+        "term, and then the highest index, in the line `log end`. Move the data directories\n"
+        "aside, copy the one with the longest log to every node as OLD_DIR, and run there:\n"
+        "    payledgerd restore --config FILE --node N --from OLD_DIR --accept-loss\n"
+        "See docs/operations/upgrade.md.\n",
+        config->data);
+    return true;
+}
+
 /* ---- the new ledger ------------------------------------------------------------------------ */
 
 struct log_tail {
     struct ledger *ledger;
     struct consensus_end at; /* the last entry that the ledger has */
     uint64_t record_term;    /* of its last record */
+    bool is_legacy;
     enum status status;
 };
 
@@ -164,8 +229,9 @@ static void entry_apply(void *data, struct consensus_end at, struct text bytes)
     struct list answered;
     list_init(&answered);
     if (bytes.size > 0) {
-        tail->status =
-            ledger_apply(tail->ledger, at.index, bytes.data, bytes.size, &applied, &answered);
+        tail->status = tail->is_legacy ? legacy_apply(tail->ledger, bytes, &applied)
+                                       : ledger_apply(tail->ledger, at.index, bytes.data,
+                                                      bytes.size, &applied, &answered);
     }
     if (tail->status == STATUS_OK && applied.diverged) {
         tail->status = STATUS_CORRUPT;
@@ -188,7 +254,15 @@ static enum status tail_apply(const struct survivor *survivor, struct log_tail *
         (void)snprintf(why, sizeof(why), "at index %llu: %s", (unsigned long long)tail->at.index,
                        status_text(status));
     }
-    if (status != STATUS_OK) {
+    if (status == STATUS_OK && tail->is_legacy) {
+        status = ledger_replay_end(tail->ledger, tail->at.index);
+        (void)snprintf(error, error_size, "%s: %s", survivor->config->data, status_text(status));
+    } else if (status != STATUS_OK && tail->is_legacy) {
+        (void)snprintf(error, error_size,
+                       "%s: its log does not continue its ledger (%s). Start the cluster with the "
+                       "old release until all nodes have the same seq, stop it, and try again",
+                       survivor->path, why);
+    } else if (status != STATUS_OK) {
         (void)snprintf(error, error_size,
                        "%s: its log does not continue its ledger (%s). Try another copy or "
                        "survivor. To go on with the ledger alone: payledgerd backup of that node, "
@@ -198,20 +272,23 @@ static enum status tail_apply(const struct survivor *survivor, struct log_tail *
     return status;
 }
 
-static enum status ledger_make(struct survivor *survivor, const char *path, char *error,
-                               size_t error_size)
+static enum status ledger_make(struct survivor *survivor, bool is_legacy, const char *path,
+                               char *error, size_t error_size)
 {
     char from[PART_PATH_BYTES];
     (void)snprintf(from, sizeof(from), "%s/ledger", survivor->path);
     struct remade remade;
     fault_suspect(true);
+    const uint64_t map_bytes = survivor->config->map_bytes;
     enum status status =
-        convert_remake(from, path, survivor->config->map_bytes, &remade, error, error_size);
+        is_legacy ? legacy_remake(survivor->path, path, map_bytes, &remade, error, error_size)
+                  : convert_remake(from, path, map_bytes, &remade, error, error_size);
     fault_suspect(false);
     if (status != STATUS_OK) {
         return status;
     }
     struct log_tail tail = {.ledger = remade.ledger,
+                            .is_legacy = is_legacy,
                             .at = {remade.source.term, remade.source.index},
                             .record_term = ledger_position(remade.ledger).term};
     status = tail_apply(survivor, &tail, error, error_size);
@@ -234,9 +311,12 @@ enum status survivor_fill(void *data, const char *path, struct position *end, ch
                           size_t error_size)
 {
     struct survivor *survivor = data;
-    const int fd = open(survivor->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool is_legacy = legacy_is(survivor->path);
+    int fd = is_legacy ? -1 : open(survivor->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum status status = STATUS_FOREIGN;
-    if (fd < 0 || faccessat(fd, "ledger", F_OK, 0) != 0) {
+    if (is_legacy) {
+        status = legacy_lock(survivor->path, &fd, error, error_size);
+    } else if (fd < 0 || faccessat(fd, "ledger", F_OK, 0) != 0) {
         (void)snprintf(
             error, error_size,
             "%s: is no data directory of a node (a backup is restored without --accept-loss)",
@@ -246,7 +326,10 @@ enum status survivor_fill(void *data, const char *path, struct position *end, ch
                        survivor->path);
         status = STATUS_LOCKED;
     } else {
-        status = ledger_make(survivor, path, error, error_size);
+        status = STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        status = ledger_make(survivor, is_legacy, path, error, error_size);
         *end = survivor->end;
     }
     if (fd >= 0) {

@@ -25,6 +25,12 @@ enum status MUST_CHECK survivor_log_ahead(const char *path, const char *room,
                                           const struct position *ledger, bool *ahead, char *error,
                                           size_t error_size);
 
+/*
+ * Is the node's data directory one of the first release, which only a restore can read? If so,
+ * prints how to proceed, and with `prints_end` where its log ends. The directory is not changed.
+ */
+bool survivor_needs_import(const struct config *config, bool prints_end);
+
 struct survivor {
     const char *path;
     const struct config *config; /* of the new node */

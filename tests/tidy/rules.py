@@ -28,12 +28,14 @@ ORDER = (
     "consensus/consensus.h", "consensus/transport/", "consensus/log/", "consensus/raft/",
     "gateway/json/", "gateway/http/", "gateway/call.h gateway/gateway.h", "gateway/methods/",
     "gateway/render/", "gateway/page/", "gateway/session/ gateway/events/", "gateway/",
-    "node/config/", "node/datadir/", "node/tools/", "node/apply/", "node/policy/", "node/state/",
-    "node/request/", "node/recovery/", "node/transfer/", "node/cluster/", "node/",
+    "node/config/", "node/datadir/", "node/legacy/", "node/tools/", "node/apply/", "node/policy/",
+    "node/state/", "node/request/", "node/recovery/", "node/transfer/", "node/cluster/", "node/",
     "cli/rpc/", "cli/console/", "cli/batch/", "cli/bench/", "cli/commands/", "cli/",
 )
 RANKS = {prefix: rank for rank, row in enumerate(ORDER) for prefix in row.split()}
 DIRECTORY_FILES_MAX = 40
+# The code for the first release's formats has one entry point.
+LEGACY_USERS = ("node/legacy/", "node/tools/survivor.c")
 
 # Foreign header -> where it may be included; tests may open the doors that they
 # test. The pattern is matched against the name between the angle brackets.
@@ -175,6 +177,8 @@ def include_order(tree):
                 yield path, number, f'"{name}": own headers are included by their whole path'
             elif not name.startswith(allowed) or rank(name) > rank(path):
                 yield path, number, f'{os.path.dirname(path)}/ must not include "{name}"'
+            elif name.startswith("node/legacy/") and not path.startswith(LEGACY_USERS):
+                yield path, number, f'only {LEGACY_USERS[1]} may include "{name}"'
 
 
 def directories(tree):
