@@ -1,0 +1,159 @@
+"""What the tests of earlier releases share: their programs, a history that uses every command and
+refusal of a release, and the answers that a ledger with this history must give for ever."""
+import asyncio
+import os
+import pathlib
+
+from client import leg, legs_payment, payment
+from harness import TREE, Skip
+
+FIRST, SECOND = "ce315c18", "beb403e3"
+ARCHIVES = pathlib.Path(TREE, "tests", "releases", "data")
+# The first release accepted amounts below 2^126. Later ones accept new amounts below 2^112.
+HUGE = 2 ** 124
+# A decomposed letter, the same letter composed, an emoji selector, a tab, and a trailing space.
+ODD_REFERENCES = ["cafe\u0301", "caf\u00e9", "\u2764\ufe0f", "a\tb", "padded "]
+
+
+def release_build(commit):
+    build = os.path.join(TREE, "build", "releases", commit)
+    if not os.access(os.path.join(build, "payledgerd"), os.X_OK):
+        raise Skip(f"there is no build/releases/{commit}: scripts/build-release {commit}")
+    return build
+
+
+def pay(*arguments, **more):
+    return "payment.create", payment(*arguments, **more)
+
+
+def batch(mode, *items):
+    return "payment.batch", {"mode": mode, "items": list(items)}
+
+
+def account(name, currency, **more):
+    return "account.open", {"id": name, "currency": currency, **more}
+
+
+def common_history(tag):
+    """Requests that every release accepts. Two histories with different tags can share a ledger."""
+    eur, usd = f"EUR{tag}", f"USD{tag}"
+    bank, alice, shop, cash, dollars = (f"{name}:{tag}" for name in
+                                        ("bank", "alice", "shop", "cash", "dollars"))
+    posted, refused = payment(bank, alice, 10000), payment(alice, shop, 10 ** 9)
+    return [
+        ("currency.create", {"code": eur, "scale": 2}),
+        ("currency.create", {"code": usd, "scale": 0}),
+        account(bank, eur, overdraft="unlimited"), account(alice, eur),
+        account(shop, eur, overdraft="500"), account(cash, eur, normal="debit"),
+        account(dollars, usd, overdraft="unlimited"),
+        ("payment.create", posted), ("payment.create", refused),
+        pay(cash, alice, 70), pay(alice, cash, 71), pay(shop, alice, 500), pay(shop, alice, 1),
+        pay(alice, shop, 1999, currency=eur, reference=f"invoice {tag}",
+            effective_at="2020-02-29T12:00:00.5Z", valid_until="2200-01-01T00:00:00Z",
+            metadata={"note": "caf\u00e9", "list": [1, 2.5, None], "deep": {"a": {}}}),
+        pay(alice, shop, 5, reference=f"invoice {tag}"),
+        pay(alice, shop, 5, valid_until="2001-01-01T00:00:00Z", reference=f"late {tag}"),
+        pay(alice, "nobody", 5), pay("nobody", alice, 5), pay(alice, alice, 5),
+        pay(alice, dollars, 5), pay(alice, shop, 5, currency=usd),
+        pay(alice, shop, 5, currency="NONE"),
+        ("payment.create", legs_payment(leg(alice, shop, 9000), leg(bank, alice, 8000),
+                                        leg(shop, bank, 30, currency=eur))),
+        ("payment.create", legs_payment(leg(bank, shop, 1), leg(alice, shop, 10 ** 6))),
+        ("payment.create", legs_payment(*[leg(bank, shop, i + 1) for i in range(64)])),
+        batch("independent", *[payment(bank, shop, i + 1) for i in range(20)],
+              payment(alice, "nobody", 1)),
+        batch("atomic", payment(bank, alice, 10 ** 5), payment(alice, shop, 10 ** 5)),
+        # The third item lacks funds only because of the second.
+        batch("atomic", payment(bank, alice, 7), payment(alice, shop, 7000),
+              payment(alice, shop, 7000), payment(bank, shop, 1, reference=f"free {tag}")),
+        batch("atomic", payment(bank, shop, 1, reference=f"twice {tag}"),
+              payment(bank, shop, 2, reference=f"twice {tag}")),
+        batch("atomic", payment(bank, shop, 3), refused),
+        batch("atomic", posted, payment(bank, shop, 4)),
+    ]
+
+
+def first_history(tag):
+    """Also what only the first release accepted."""
+    code, mint, vault, credit = f"BIG{tag}", f"mint:{tag}", f"vault:{tag}", f"credit:{tag}"
+    return [
+        *common_history(tag),
+        ("currency.create", {"code": code, "scale": 18}),
+        account(mint, code, overdraft="unlimited"), account(vault, code),
+        account(credit, code, overdraft=str(2 ** 126 - 1)),
+        pay(mint, vault, HUGE, reference=f"huge {tag}"), pay(credit, vault, HUGE + 1),
+        pay(vault, mint, 2 * HUGE - 5), pay(vault, mint, 7),
+        # The gross total of the currency would reach 2^126, although no balance would.
+        pay(mint, vault, 4), pay(mint, vault, 2 ** 126 - 1),
+        ("payment.create", legs_payment(leg(mint, vault, 1), leg(mint, "nobody", 2 ** 125))),
+        batch("atomic", payment(mint, vault, 2), payment(mint, vault, 2),
+              payment(mint, vault, HUGE)),
+        *[pay(f"bank:{tag}", f"shop:{tag}", 1, reference=tag + text) for text in ODD_REFERENCES],
+    ]
+
+
+async def send_all(client, requests):
+    """Sends the requests without waiting in between, so that they take only milliseconds."""
+    replies = await asyncio.gather(*[await client.send(*request) for request in requests])
+    for request, reply in zip(requests, replies):
+        assert "result" in reply or reply["error"]["data"]["recorded"], (request, reply)
+    return replies
+
+
+def payments_of(requests):
+    for method, params in requests:
+        if method == "payment.create":
+            yield params
+        elif method == "payment.batch":
+            yield from params["items"]
+
+
+def questions_about(requests):
+    """Every read, and a retry of every request that has an id. None of them changes the ledger."""
+    retried = ("currency.create", "account.open", "payment.create", "payment.batch")
+    asked = [request for request in requests if request[0] in retried]
+    asked += [("payment.get", {"id": params["id"]}) for params in payments_of(requests)]
+    for method, params in requests:
+        if method == "account.open":
+            asked += [("account.get", {"id": params["id"]}),
+                      ("payment.list", {"account": params["id"], "limit": 1000})]
+    return [*asked, ("currency.list", {}), ("account.list", {"limit": 1000}),
+            ("ledger.totals", {}), ("ledger.info", {})]
+
+
+def lasting(method, reply):
+    """The reply without the term and time of the state that was read, which move on."""
+    part = reply.get("result") or reply["error"]["data"]
+    is_record = method in ("payment.get", "payment.create", "account.open", "currency.create")
+    if not is_record or part.get("recorded") is False:
+        for name in ("term", "time", "digest", "cluster_id"):
+            part.pop(name, None)
+    return {name: reply[name] for name in ("result", "error") if name in reply}
+
+
+async def answers_to(client, questions):
+    return [[method, params, lasting(method, await client.reply(method, params))]
+            for method, params in questions]
+
+
+def difference(new, old, path=""):
+    """Where the new answer does not say all that the old one said. It may say more, and word its
+    messages differently."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        found = (difference(new.get(name), old[name], f"{path}.{name}")
+                 for name in old if name != "message")
+    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        found = (difference(*pair, f"{path}[{i}]") for i, pair in enumerate(zip(new, old)))
+    else:
+        return None if new == old else f"{path} is {new!r:.300}, and was {old!r:.300}"
+    return next(filter(None, found), None)
+
+
+async def check_answers(client, answers):
+    assert len(answers) > 50
+    wrong = []
+    for method, params, old in answers:
+        new = await client.reply(method, params)
+        if found := difference(new, old):
+            wrong.append(f"{method} {params!r:.200}: {found}: {new!r:.300}")
+    assert not wrong, f"{len(wrong)} of {len(answers)} answers differ:\n" + "\n".join(wrong[:5])

@@ -1,0 +1,209 @@
+"""The data directories and backups that each release wrote (tests/releases/data) open whole."""
+import fcntl
+import hashlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import tarfile
+
+from book import check_cluster
+from client import new_id, payment
+from harness import case
+from preload import preloaded
+from releases import ARCHIVES, FIRST, HUGE, ODD_REFERENCES, SECOND, check_answers
+
+DATA, TRY_AGAIN, CONFIG = 65, 75, 78
+
+
+def unpacked(run, commit, nodes):
+    """A cluster without data directories, the directory with the archive's files, its answers."""
+    cluster = run.cluster(nodes=nodes)
+    cluster.make_pki()
+    cluster.write_config()
+    old = pathlib.Path(cluster.dir, "old")
+    with tarfile.open(ARCHIVES / f"{commit}.tar.xz") as tar:
+        tar.extractall(old)
+    return cluster, old, json.loads((old / "answers.json").read_text())
+
+
+def daemon(cluster, verb, *more, node=1, status=0):
+    done = cluster.daemon(verb, "--config", cluster.config, "--node", str(node), *map(str, more))
+    assert done.returncode == status, f"{verb}: {done.returncode}: {done.stdout}{done.stderr}"
+    return done.stdout + done.stderr
+
+
+def take_over(cluster, source, **options):
+    return daemon(cluster, "restore", "--from", source, "--accept-loss", **options)
+
+
+def files_of(directory):
+    """Changes with every write, and with every file that is made or removed."""
+    return {path: (path.stat().st_mtime_ns,
+                   path.is_file() and hashlib.sha256(path.read_bytes()).digest())
+            for path in [directory, *directory.rglob("*")]}
+
+
+async def started(run, cluster):
+    cluster.start()
+    await cluster.wait_leader()
+    return await run.client(cluster, await cluster.follower() if len(cluster.nodes) > 1 else 1)
+
+
+@case(60)
+async def the_directories_of_the_second_release_start(run):
+    cluster, old, answers = unpacked(run, SECOND, 3)
+    shutil.move(old / "data", cluster.dir)
+    for number in cluster.nodes:
+        cluster.vouch(number, check=True)
+    client = await started(run, cluster)
+    await check_answers(client, answers)
+    await client.call("payment.create", payment("bank:A", "shop:A", 1))
+    await check_cluster(cluster)
+
+
+@case(60)
+async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
+    cluster, old, answers = unpacked(run, SECOND, 1)
+    cluster.daemon("check", "--from", str(old / "backup"), "--full", check=True)
+    ends = [re.search(r"seq \d+", take_over(cluster, old / "data" / "node1")).group()]
+    shutil.rmtree(cluster.data_dir(1))
+    ends.append(re.search(r"seq \d+", daemon(cluster, "restore", "--from", old / "backup")).group())
+    await check_answers(await started(run, cluster), answers)
+    assert ends[0] == ends[1]
+
+
+@case(60)
+async def the_first_release_is_taken_over_from_ledger_and_log_alike(run):
+    """Each node gets another share of the commands from the log: none, about half, and all."""
+    cluster, old, answers = unpacked(run, FIRST, 3)
+    shutil.copytree(old / "killed", old / "log", ignore=shutil.ignore_patterns("ledger"))
+    shutil.copytree(old / "unwritten", old / "log" / "ledger")
+    before = files_of(old)
+    said = [take_over(cluster, old / name, node=number)
+            for number, name in enumerate(("stopped", "killed", "log"), 1)]
+    assert files_of(old) == before
+    (seq, _), = {re.search(r"seq (\d+), (.*)", text).groups() for text in said}
+    tails = [int(re.search(r"(\d+) of these", text).group(1)) for text in said]
+    assert 0 == tails[0] < tails[1] < tails[2] == int(seq), tails
+    for number in cluster.nodes:
+        assert "is whole" in daemon(cluster, "check", "--full", node=number)
+    await check_answers(await started(run, cluster), answers)
+    assert (await check_cluster(cluster))[0] == int(seq)
+
+
+@case(60)
+async def a_ledger_of_the_first_release_is_backed_up_and_restored(run):
+    cluster, old, answers = unpacked(run, FIRST, 1)
+    take_over(cluster, old / "killed")
+    await started(run, cluster)
+    daemon(cluster, "backup", "--to", old / "backup")
+    cluster.kill(1)
+    shutil.rmtree(cluster.data_dir(1))
+    daemon(cluster, "restore", "--from", old / "backup")
+    await check_answers(await started(run, cluster), answers)
+
+
+@case(60)
+async def old_values_do_not_lift_the_limits_of_new_payments(run):
+    cluster, old, answers = unpacked(run, FIRST, 1)
+    take_over(cluster, old / "stopped")
+    client = await started(run, cluster)
+    sent = [params for method, params, _ in answers if method == "payment.create"]
+    huge = next(params for params in sent if params.get("amount") == str(HUGE))
+    for params in ({**huge, "id": new_id()}, {**sent[0], "amount": str(HUGE)},
+                   {**huge, "amount": str(2 ** 126)}):
+        await client.refused("payment.create", params, "amount_out_of_range", recorded=False)
+    await client.refused("payment.create", {**huge, "amount": str(HUGE + 1)},
+                         "idempotency_mismatch")
+    wide = {"id": "credit:A", "overdraft": str(2 ** 126 - 1)}
+    await client.refused("account.update", wide, "amount_out_of_range")
+    await client.refused("account.open", {**wide, "id": "new", "currency": "BIGA"},
+                         "amount_out_of_range")
+    await client.call("account.update", {"id": "credit:A", "state": "frozen"})
+
+    # A refund is a new payment, so a huge payment is refunded in parts.
+    refund = {"refund": huge["id"], "force": True}
+    await client.refused("payment.create", {"id": new_id(), **refund}, "amount_out_of_range",
+                         recorded=False)
+    for _ in range(3):
+        await client.call("payment.create", {"id": new_id(), **refund, "amount": str(2 ** 111)})
+    legs = (await client.call("payment.get", {"id": huge["id"]}))["legs"]
+    assert legs[0]["refunded"] == str(3 * 2 ** 111), legs
+    statement = await client.call("account.statement", {"id": "vault:A"})
+    assert statement["lines"][0]["credits"] == str(HUGE), statement
+    events = (await client.call("event.list", {"from": 0, "limit": 1000}))["events"]
+    assert str(HUGE) in json.dumps(events) and wide["overdraft"] in json.dumps(events)
+
+    for text in ODD_REFERENCES:
+        found = await client.call("payment.get", {"reference": "A" + text})
+        assert found["reference"] in ("A" + text, "A" + ODD_REFERENCES[1]), found
+        await client.refused("payment.create", payment("bank:A", "shop:A", 1, reference="A" + text),
+                             "reference_conflict")
+    # This item would post today if its id were free.
+    aborted = next(params["items"][0] for method, params, _ in answers
+                   if method == "payment.batch" and params["items"][0]["amount"] == "7")
+    await client.refused("payment.create", aborted, "batch_aborted", recorded=True)
+
+
+@case()
+async def every_command_says_how_to_take_over_the_first_release(run):
+    cluster, old, _ = unpacked(run, FIRST, 1)
+    data = pathlib.Path(cluster.data_dir(1))
+    ends = []
+    for name in ("killed", "stopped"):
+        shutil.rmtree(data, ignore_errors=True)
+        shutil.copytree(old / name, data)
+        before = files_of(data)
+        for *command, status in (("start", DATA), ("moved", DATA), ("test", CONFIG),
+                                 ("backup", "--to", old / "backup", DATA), ("check", DATA)):
+            said = daemon(cluster, *command, status=status)
+            assert "--from OLD_DIR --accept-loss" in said and "is damaged" not in said, said
+        ends.append([int(part) for part in
+                     re.search(r"log end: term (\d+) index (\d+)", said).groups()])
+        assert "Move the data directories" in take_over(cluster, data, status=DATA)
+        assert files_of(data) == before
+    assert ends[0] < ends[1]
+
+
+@case()
+async def a_directory_of_the_first_release_that_is_not_whole_is_rejected(run):
+    cluster, old, _ = unpacked(run, FIRST, 1)
+    with open(old / "killed" / "lock", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # as the running node does
+        assert "stop all nodes first" in take_over(cluster, old / "killed", status=DATA)
+    file = old / "killed" / "ledger" / "data.mdb"
+    file.write_bytes(file.read_bytes().replace(b"invoice A", b"invoice a"))
+    assert "cannot import the records after seq" in take_over(cluster, old / "killed", status=DATA)
+    shutil.move(old / "stopped" / "raft", old / "raft")
+    (old / "stopped" / "raft").mkdir()
+    assert "lost its tail" in take_over(cluster, old / "stopped", status=DATA)
+    # The failures have left nothing behind that is in the way.
+    shutil.copytree(old / "raft", old / "stopped" / "raft", dirs_exist_ok=True)
+    take_over(cluster, old / "stopped")
+
+
+@case(120, slow=True)
+async def an_interrupted_takeover_is_repeated(run):
+    """The process is killed at its first flush of a file, then at its second, and so on."""
+    cluster, old, _ = unpacked(run, FIRST, 1)
+    whole = take_over(cluster, old / "killed")
+    assert "is not empty" in take_over(cluster, old / "killed", status=DATA)
+    env = {"LD_PRELOAD": preloaded(run, cluster, "tests/cluster/killed_at_sync.c")}
+    for count in range(1, 200):
+        shutil.rmtree(cluster.data_dir(1))
+        done = cluster.daemon("restore", "--config", cluster.config, "--node", "1", "--from",
+                              str(old / "killed"), "--accept-loss",
+                              env={**env, "PAYLEDGER_TEST_SYNC": str(count)})
+        if done.returncode == 0:
+            break
+        assert done.returncode == -signal.SIGKILL, done
+        names = os.listdir(cluster.data_dir(1)) if os.path.isdir(cluster.data_dir(1)) else []
+        if "identity" not in names and "standby" in names:
+            assert "restore has not finished" in daemon(cluster, "start", status=TRY_AGAIN)
+        if "identity" not in names or "standby" in names:  # else only its last flush was missing
+            assert take_over(cluster, old / "killed") == whole
+        assert "is whole" in daemon(cluster, "check")
+    assert count > 10 and done.stdout == whole, done

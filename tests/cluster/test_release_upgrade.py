@@ -1,0 +1,146 @@
+"""Upgrades from the real programs of each release (scripts/build-release), under load."""
+import asyncio
+import os
+import re
+import shutil
+
+from book import Book, Stream, check_stream
+from client import new_id, payment
+from cluster import wait_until
+from harness import case
+from releases import (FIRST, SECOND, answers_to, check_answers, common_history, first_history,
+                      questions_about, release_build, send_all)
+from test_release_data import DATA, daemon, take_over
+
+SMALL_LOG = "snapshot_mb = 1  snapshot_trailing = 64"
+
+
+async def old_cluster(run, commit, **options):
+    """Certificates and data directories are made by the release, too."""
+    cluster = run.cluster(nodes=3, **options)
+    cluster.build = release_build(commit)
+    cluster.format()
+    cluster.start()
+    client = await run.client(cluster, await cluster.wait_leader())
+    book = await Book.make(client)
+    accounts = [await book.customer(client, overdraft="unlimited") for _ in range(6)]
+    return cluster, client, Stream(cluster, book, accounts)
+
+
+async def outcomes(client, requests):
+    """Sends the requests. Returns the answers about them that later payments do not change."""
+    await send_all(client, requests)
+    questions = [question for question in questions_about(requests)
+                 if question[0] in ("payment.create", "payment.get")]
+    return [(method, params, reply) for method, params, reply in await answers_to(client, questions)
+            if "result" in reply or reply["error"]["data"]["recorded"]]
+
+
+async def restart(cluster, stream, number, build):
+    assert (await cluster.terminate(number, 8))[0] == 0
+    cluster.start(number, build=build)
+    await cluster.wait_leader()
+    await stream.spread()
+    await stream.flowing(30)
+
+
+async def lead(cluster, stream, number):
+    """Makes the node the leader, and waits for payments through all nodes."""
+    async def leads():
+        await asyncio.to_thread(cluster.post, number, "cluster.lead", {"node": number})
+        return await cluster.leader() == number
+    await wait_until(f"node {number} to lead", 20, leads, 0.2)
+    await cluster.wait_leader()
+    await stream.spread()
+    await stream.flowing(30)
+
+
+@case(120, slow=True)
+async def the_second_release_is_upgraded_node_by_node(run):
+    cluster, client, stream = await old_cluster(run, SECOND)
+    old = cluster.build
+    answers = await outcomes(client, common_history("A"))
+    hold = payment("bank:A", "shop:A", 100, hold_seconds=3600)
+    await client.call("payment.create", hold)
+    stream.start()
+    try:
+        await stream.flowing(30)
+        await lead(cluster, stream, 3)
+        await restart(cluster, stream, 1, run.build)  # a new follower of an old leader
+        await lead(cluster, stream, 1)  # a new leader of old followers
+        await restart(cluster, stream, 1, old)  # and back
+        for number in cluster.nodes:
+            await restart(cluster, stream, number, run.build)
+        cluster.build = run.build
+        client = await run.client(cluster, 2)
+        before = (await cluster.status(2))["level"]
+        assert (await client.settled("cluster.upgrade", {}))["level"] > before == 1
+        await stream.flowing(30)
+    finally:
+        stream.stopping = True
+    await stream.stop()
+    await check_stream(cluster, client, stream)
+    await check_answers(client, answers)
+    await client.call("payment.create", {"id": new_id(), "capture": hold["id"]})
+    run.note(f"{len(stream.done)} payments, {stream.retries} retries")
+
+
+async def outrun(cluster, client, book, number):
+    """Makes the node need a state transfer, and waits until it has had one."""
+    account = await book.customer(client)
+    cluster.kill(number)
+
+    async def log_is_cut():
+        for _ in range(40):
+            await client.settled("payment.batch", {"mode": "independent", "items": [
+                payment(book.bank, account, 1, metadata={"pad": "x" * 4000}) for _ in range(8)]})
+        leader = await cluster.wait_leader()
+        return await cluster.metric_sum("payledger_snapshots_taken_total", [leader]) >= 3
+    await wait_until("three snapshots", 60, log_is_cut)
+    cluster.start(number)
+
+    async def copied():
+        return os.path.exists(os.path.join(cluster.data_dir(number), "copy-index"))
+    await wait_until("the state transfer", 30, copied)
+    await cluster.wait_leader()
+    await cluster.wait_equal()
+
+
+@case(180, slow=True)
+async def the_first_release_is_taken_over_after_kill_9_under_load(run):
+    """As docs/operations/upgrade.md says, with the release's own cluster.conf and certificates."""
+    cluster, client, stream = await old_cluster(run, FIRST, raft=SMALL_LOG)
+    answers = await outcomes(client, first_history("A"))
+    copied = await cluster.follower()
+    await outrun(cluster, client, await Book.make(client), copied)
+    stream.start()
+    try:
+        await stream.flowing(200)
+        cluster.kill(*cluster.nodes)
+        cluster.build = run.build
+        ends = {}
+        for number in cluster.nodes:
+            said = daemon(cluster, "check", node=number, status=DATA)
+            end = re.search(r"log end: term (\d+) index (\d+)", said)
+            ends[number] = int(end.group(1)), int(end.group(2))
+            shutil.move(cluster.data_dir(number), cluster.data_dir(number) + ".old")
+        # The node that had the state transfer can be taken over as well.
+        take_over(cluster, cluster.data_dir(copied) + ".old", node=copied)
+        assert "is whole" in daemon(cluster, "check", node=copied)
+        shutil.rmtree(cluster.data_dir(copied))
+        longest = cluster.data_dir(max(ends, key=ends.get)) + ".old"
+        said = [take_over(cluster, longest, node=number) for number in (1, 2)]
+        cluster.start(1, 2)
+        await cluster.wait_leader()
+        daemon(cluster, "join", node=3)
+        cluster.start(3)
+        await cluster.wait_leader(40)
+        await stream.spread()
+        await stream.flowing(100)
+    finally:
+        stream.stopping = True
+    await stream.stop()
+    client = await run.client(cluster, 3)
+    await check_stream(cluster, client, stream)
+    await check_answers(client, answers)
+    run.note(f"{len(stream.done)} payments; {said[0].splitlines()[-1][:40]}")
