@@ -46,7 +46,7 @@ struct cluster_node {
 /* One of node/policy/problems.c. */
 struct cluster_problem {
     const char *code; /* "disk_low" */
-    const char *help; /* where to read on: "docs/operations.md#certificates" */
+    const char *help; /* where to read on: "docs/operations/deploy.md#clocks" */
     uint32_t node;    /* whom it is about; 0: the cluster */
     bool is_error;    /* else a notice */
     bool is_over;     /* it is gone, but not yet for long enough to end */

@@ -57,7 +57,7 @@ void log_fields(enum log_level level, const char *part, const struct log_field *
 #define log_warn(part, ...)  log_write(LOG_WARN, part, __VA_ARGS__)
 #define log_error(part, ...) log_write(LOG_ERROR, part, __VA_ARGS__)
 
-/* Exit statuses of payledgerd: docs/operations.md. */
+/* Exit statuses of payledgerd: docs/operations/troubleshooting.md. */
 enum exit_status {
     EXIT_DONE = 0,
     EXIT_USAGE = 64,

@@ -347,7 +347,7 @@ static const struct verb verbs[] = {
     {"cluster lead", "NODE", "let a node lead", "", no_options, 1, 1, cluster_lead_run},
     {"call", "METHOD [JSON] | --file FILE", "any method with its params",
      "For example: payledger call payment.get '{\"id\":\"0198d2c4-a0f0-7c3e-9b1f-5a1122334455\"}'\n"
-     "docs/protocol.md has all methods; rpc.discover lists them.\n"
+     "docs/reference/methods/README.md has all methods; rpc.discover lists them.\n"
      "With --file the requests of a file are sent in their order, one a line, as\n"
      "    {\"method\":\"payment.create\",\"params\":{...}}\n"
      "A refused one does not stop it, unless it may be done later, or with another key.\n"

@@ -1,7 +1,7 @@
 /*
  * The paths of the client port. All of them are there only for the node's own names, and what could
  * pay also checks where it was started from: a web page of another host may neither open the
- * WebSocket nor post (docs/reference/protocol.md, Transport).
+ * WebSocket nor post (docs/reference/protocol.md#routes).
  */
 #include "gateway/session/route.h"
 

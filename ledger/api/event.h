@@ -1,6 +1,7 @@
 /*
- * Events: what each seq did, told from its record alone (docs/protocol.md). Nothing is stored for
- * them. A cursor names an event by its seq and a check over what only this history has there.
+ * Events: what each seq did, told from its record alone (docs/reference/methods/events.md). Nothing
+ * is stored for them. A cursor names an event by its seq and a check over what only this history
+ * has there.
  */
 #ifndef LEDGER_EVENT_H
 #define LEDGER_EVENT_H

@@ -3,8 +3,8 @@
  * overlay) and at apply on every node (on the store), and must come to the same decision: no clock
  * but the entry's time, no floats, no pointer or hash order.
  *
- * The order of checks is a contract with clients (docs/protocol.md): id seen before, original,
- * accounts exist, currency, accounts differ, closed accounts, preconditions (reference),
+ * The order of checks is a contract with clients (docs/reference/protocol.md): id seen before,
+ * original, accounts exist, currency, accounts differ, closed accounts, preconditions (reference),
  * valid_until, overflow, frozen accounts, balance limits, mandates, rules; each check runs over all
  * legs before the next check begins.
  */

@@ -4,7 +4,7 @@
  * The same file serves every node of the cluster; what is meant for one node (the templates with
  * "{id}") is expanded for the node that is asked for. The reader is stricter than the library:
  * repeated or unknown keys, missing ones, leading zeros, bare words and values out of bounds are
- * refused with the file, the line and the value. docs/configuration.md lists the keys.
+ * refused with the file, the line and the value. docs/reference/configuration.md lists the keys.
  */
 #ifndef NODE_CONFIG_H
 #define NODE_CONFIG_H

@@ -98,6 +98,19 @@ async def commands_and_their_options(run):
 
 
 @case()
+async def quoted_log_messages_exist(_run):
+    page = "docs/operations/troubleshooting.md"
+    sources = "".join(path.read_text(encoding="utf-8")
+                      for top in ("base", "consensus", "gateway", "ledger", "node")
+                      for path in Path(TREE, top).rglob("*.[ch]"))
+    strings = re.sub(r'"\s+"', "", sources)
+    quoted = [text for row in rows(page) for text in re.findall(r"`([^`]+)`", row[0])]
+    assert len(quoted) > 30, quoted
+    missing = [text for text in quoted if text not in strings]
+    assert not missing, f"{page} quotes text that no program prints: {missing}"
+
+
+@case()
 async def cited_tests_exist(_run):
     text = "".join(path.read_text(encoding="utf-8") for path in Path(TREE, "docs").rglob("*.md"))
     cases = {one.name for one in CASES}

@@ -1,8 +1,8 @@
 /*
- * A second ledger, written from the rules alone (docs/protocol.md), to compare the real one with.
- * It is small and plain: accounts, currencies and references are indexes into fixed tables, an
- * atomic batch is a copy of the books that is put back, and balances are added up anew from the
- * legs.
+ * A second ledger, written from the rules alone (docs/reference/protocol.md), to compare the real
+ * one with. It is small and plain: accounts, currencies and references are indexes into fixed
+ * tables, an atomic batch is a copy of the books that is put back, and balances are added up anew
+ * from the legs.
  */
 #ifndef TESTS_SUPPORT_MODEL_H
 #define TESTS_SUPPORT_MODEL_H

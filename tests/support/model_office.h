@@ -1,6 +1,6 @@
 /*
- * Approvals once more, from docs/protocol.md alone, for one office. It keeps nothing but a list of
- * payments: balances, what is held, counters and references are added up anew each time.
+ * Approvals once more, from docs/reference/protocol.md alone, for one office. It keeps nothing but
+ * a list of payments: balances, what is held, counters and references are added up anew each time.
  *
  * `seller` and `shop` pay each other. The clerk pays from both, and has lent `seller` to a friend
  * and to a bot of his own making. All three are among the approvers, and try whatever they can.
