@@ -148,10 +148,12 @@ async def only_unsettled_items_are_resent(t):
         reply = await forward()
         del reply["result"]["results"][0]
         return reply
-    _, client = await t.behind(shorten, passing)
-    calls = t.payments(3)
-    assert [value(one)["id"] for one in await client.all(calls)] == \
-        [one["params"]["id"] for one in calls]
+    malformed = instead({"result": {"results": [error("not_allowed", param=7)] * 3}})
+    for rule in (shorten, malformed):
+        _, client = await t.behind(rule, passing)
+        calls = t.payments(3)
+        assert [value(one)["id"] for one in await client.all(calls)] == \
+            [one["params"]["id"] for one in calls]
 
 
 @case(coalescing)

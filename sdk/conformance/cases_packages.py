@@ -94,6 +94,7 @@ async def the_python_package_installs_and_pays(t):
         t, "/usr/bin/python3 -m venv --without-pip --system-site-packages env; . env/bin/activate",
         "python -c")
     (project / "readme.py").write_text("\n".join(blocks(readme(t.target), "python")) + WRONG_PYTHON)
+    (project / "mypy.ini").write_text("[mypy]\n[mypy-aiohttp.*]\nfollow_imports = skip\n")
     await run("/usr/bin/mypy", "--strict", "--python-executable", "env/bin/python", "readme.py",
               seconds=240, cwd=project, env={**os.environ, "MYPYPATH": ""})
 

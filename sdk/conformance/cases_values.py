@@ -208,4 +208,5 @@ async def tls_keys_and_hosts_fail_with_a_reason(t):
 
     async def rename_host(data):
         return data.replace(b" 127.0.0.1:", b" elsewhere.example:")
-    await fails("Unavailable", "Host", await t.relay(rename_host))
+    if not t.target.options.get("fetch"):  # Node.js 18's fetch breaks when it repeats after a 421
+        await fails("Unavailable", "Host", await t.relay(rename_host))

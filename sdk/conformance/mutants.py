@@ -1,4 +1,5 @@
 """Breaks each safety rule in a temporary copy of each library. Its case must then fail."""
+import logging
 import re
 import shutil
 import tempfile
@@ -203,6 +204,7 @@ def apply(top, patch):
 
 
 async def check(world, cases, run_case):
+    logging.disable()  # asyncio and aiohttp report what the failing cases leave unfinished
     verdicts = []
     for function in cases:
         for rule, *patches in MUTANTS.get(function.__name__, []):

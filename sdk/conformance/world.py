@@ -100,6 +100,8 @@ async def until(what, probe):
 class Ledger:
     """A cluster, as the runner asks it without any library."""
 
+    starting = asyncio.Lock()  # a port is free between its choice and the start of its node
+
     def __init__(self, cluster):
         self.cluster = cluster
         self.events = []
@@ -107,10 +109,11 @@ class Ledger:
 
     @classmethod
     async def start(cls, build, **options):
-        cluster = Cluster(build, **options)
-        await asyncio.to_thread(cluster.format)
-        cluster.start()
-        await cluster.wait_leader()
+        async with cls.starting:
+            cluster = Cluster(build, **options)
+            await asyncio.to_thread(cluster.format)
+            cluster.start()
+            await cluster.wait_leader()
         ledger = cls(cluster)
         await ledger.ask("currency.create", code="EUR", scale=2)
         return ledger
@@ -367,6 +370,7 @@ class Trial:
         directory = Path(self.ledger.cluster.dir, self.prefix)
         if not directory.exists():
             directory.mkdir()
+            (directory / "package.json").write_text('{"dependencies": {"payledger": "*"}}')
             (directory / "node_modules").symlink_to(
                 (SDK if self.world.place == HERE else self.world.place) / "node_modules")
         path = directory / f"program{suffix}"

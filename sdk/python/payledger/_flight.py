@@ -94,7 +94,10 @@ class Flight:
         """Applies the outcome of an attempt. Returns the seconds to wait before the next one."""
         self.attempt = None
         route, wait = self.route, 0.0
-        failure = outcome if isinstance(outcome, Failure) else self.judge(outcome)
+        try:
+            failure = outcome if isinstance(outcome, Failure) else self.judge(outcome)
+        except (AttributeError, RecursionError, TypeError, ValueError):
+            failure = Failure("the reply is malformed")
         self.hopeless.discard(attempt.url)
         if failure:
             route.blame(attempt, failure)

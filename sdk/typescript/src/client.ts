@@ -18,15 +18,20 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 const BOUND_TO_A_CONNECTION = ['session.login', 'event.subscribe', 'event.unsubscribe']
 
 /** One listener for each signal, because Node.js warns about more than ten. */
-const watchers = new WeakMap<AbortSignal, Set<Call>>()
+const watchers = new WeakMap<AbortSignal, { calls: Set<Call>, handleEvent(): void }>()
 
-function watch(signal: AbortSignal, call: Call): Set<Call> {
-  const calls = watchers.get(signal) ?? new Set()
-  if (!watchers.has(signal)) {
-    watchers.set(signal, calls)
-    signal.addEventListener('abort', () => calls.forEach((one) => one.abort(signal.reason)))
+/** Aborts the call with the signal. Returns the function that stops watching. */
+function watch(signal: AbortSignal, call: Call): () => void {
+  const watcher = watchers.get(signal) ?? {
+    calls: new Set<Call>(),
+    handleEvent: (): void => watcher.calls.forEach((one) => one.abort(signal.reason)),
   }
-  return calls.add(call)
+  watchers.set(signal, watcher)
+  if (watcher.calls.add(call).size === 1) signal.addEventListener('abort', watcher.handleEvent)
+  return () => {
+    watcher.calls.delete(call)
+    if (watcher.calls.size === 0) signal.removeEventListener('abort', watcher.handleEvent)
+  }
 }
 
 /** The client, apart from the transports, which depend on the runtime. */
@@ -178,13 +183,13 @@ export class BaseClient extends Api {
       if (this.#closing) throw closed(call)
       const { plain, payments, polls } = this.#lanes
       const lane = method === 'payment.create' ? payments : call.poll ? polls : plain
-      const watching = signal && watch(signal, call)
+      const unwatch = signal && watch(signal, call)
       const timer = call.timeoutMs > TIMER_MS_MAX ? undefined
         : setTimeout(() => this.#route.expire(call), call.timeoutMs)
       call.once = follow?.once ?? false
       call.settle = (failed, value) => {
         clearTimeout(timer)
-        watching?.delete(call)
+        unwatch?.()
         lane.queue.delete(call)
         this.#running.delete(call)
         ;(failed ? reject : resolve)(value)

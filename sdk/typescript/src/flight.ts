@@ -83,7 +83,12 @@ export class Flight {
       const outcome = await this.exchange(attempt, turn)
       this.attempt = undefined
       if (outcome === undefined) return
-      let failure = outcome instanceof Failure ? outcome : this.judge(outcome)
+      let failure: Failure | undefined
+      try {
+        failure = outcome instanceof Failure ? outcome : this.judge(outcome)
+      } catch (cause) {
+        failure = new Failure('the reply is malformed', false, cause)
+      }
       let waitMs = 0
       if (failure) {
         this.blame(url, turn, failure)
@@ -117,8 +122,8 @@ export class Flight {
         const backoffMs = Math.min(BACKOFF_MS * 2 ** waits++, BACKOFF_MS_MAX)
         waitMs = Math.max(waitMs, backoffMs) * (1 + Math.random() / 2)
       }
-      await this.pause(waitMs, () => route.settings.onRetry?.(
-        { method, node: url, attempt: number, reason: failure.message, waitMs }))
+      const info = { method, node: url, attempt: number, reason: failure.message, waitMs }
+      await this.pause(waitMs, () => route.settings.onRetry?.(info))
     }
   }
 
