@@ -205,6 +205,12 @@ async def tls_keys_and_hosts_fail_with_a_reason(t):
         await fails("Unavailable", "certificate rejected", url, ca=other, key=key)
         plain = t.ledger.urls(t.target.scheme + "s")[0]
         await fails("Unavailable", "does not use TLS", plain, ca=own)
+        client = await t.client(t.url(private.cluster.nodes[1].client_port))
+        for _ in range(10):  # the hint needs a last attempt that was not cut short by the deadline
+            outcome = await client.one(call("ledger.info", timeout=slow(0.3)))
+            if "TLS" in outcome.get("message", ""):
+                break
+        failed(outcome, "Unavailable", says="If the nodes use TLS")
 
     async def rename_host(data):
         return data.replace(b" 127.0.0.1:", b" elsewhere.example:")

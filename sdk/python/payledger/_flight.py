@@ -4,6 +4,7 @@ from __future__ import annotations
 import itertools
 import logging
 import random
+import re
 import time
 
 from ._call import Call, retry_after
@@ -16,6 +17,8 @@ POLL_SECONDS = 10.0
 BACKOFF_SECONDS = 0.05
 BACKOFF_SECONDS_MAX = 1.0
 REQUESTS_MAX = 64  # in flight, not counting coalesced payments and polls
+# How a node that expects TLS answers a request without it.
+HANG_UP = re.compile(r"(?im)^  (http|ws):.*(closed|reset|disconnected|broken pipe)")
 
 logger = logging.getLogger("payledger")
 _random = random.SystemRandom()  # independent of the application's seed, and of fork
@@ -28,6 +31,7 @@ class Route:
         self.nodes = nodes
         # Only grows, so that attempts which fail together move the client once.
         self.turn = _random.randrange(len(nodes))
+        self.answered = False  # whether any node has ever replied
         self.ids = itertools.count(1)
         # The latest failure of each node that has not served a request since.
         self.failures: dict[str, Failure] = {}
@@ -43,6 +47,8 @@ class Route:
     def give_up(self, call: Call, reason: str) -> None:
         failures = self.failures.copy()
         lines = "".join(f"\n  {url}: {failure}" for url, failure in failures.items())
+        if not self.answered and HANG_UP.search(lines):
+            lines += "\n  If the nodes use TLS, use https or wss, and set ca for a private CA."
         call.give_up(reason + lines, next(reversed(failures.values()), None))
 
     def expire(self, call: Call) -> None:
@@ -111,6 +117,7 @@ class Flight:
             if self.lost % len(route.nodes) == 0:
                 wait = BACKOFF_SECONDS
         else:
+            route.answered = True
             route.failures.pop(attempt.url, None)
             self.lost = 0
             for call in self.calls:

@@ -10,12 +10,16 @@ const ATTEMPT_MS_MAX = 64_000
 const POLL_MS = 10_000
 const BACKOFF_MS = 50
 const BACKOFF_MS_MAX = 1_000
+/** How a node that expects TLS answers a request without it. */
+const HANG_UP = /^ {2}(http|ws):.*(closed|reset|hang up)/im
 
 /** The nodes of a client, and the one that is in use. */
 export class Route {
   /** Only grows, so that attempts which fail together move the client once. */
   turn: number
   requests = 0
+  /** Whether any node has ever replied. */
+  answered = false
   /** The latest failure of each node that has not served a request since. */
   readonly failures = new Map<string, Failure>()
 
@@ -34,7 +38,9 @@ export class Route {
   giveUp(call: Call, reason: string): void {
     const failures = [...this.failures]
     const list = failures.map(([url, failure]) => `\n  ${url}: ${failure.message}`).join('')
-    call.giveUp(reason + list, failures.at(-1)?.[1])
+    const hint = !this.answered && HANG_UP.test(list)
+      ? '\n  If the nodes use TLS, use https or wss, and set ca for a private CA.' : ''
+    call.giveUp(reason + list + hint, failures.at(-1)?.[1])
   }
 
   expire(call: Call): void {
@@ -100,6 +106,7 @@ export class Flight {
         else hopeless.delete(url)
         if (++lost % nodes === 0) waitMs = BACKOFF_MS
       } else {
+        route.answered = true
         route.failures.delete(url)
         hopeless.delete(url)
         lost = 0
