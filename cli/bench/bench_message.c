@@ -63,6 +63,42 @@ static void payment_put(const struct bench_batch *batch, struct bench_dice *dice
     digits_put(at + PAYMENT_CREDIT_AT, credit, ACCOUNT_DIGITS);
 }
 
+/* A buyer pays a seller, a fee (account 0) and a tax (account 1). Each @ starts a variable part. */
+#define ORDER_TEXT                                                                                 \
+    "{\"id\":\"@0000000-0000-0000-0000-000000000000\",\"legs\":["                                  \
+    "{\"debit\":\"bench-@000000\",\"credit\":\"bench-@000000\",\"amount\":\"90\"},"                \
+    "{\"debit\":\"bench-@000000\",\"credit\":\"bench-0000000\",\"amount\":\"7\"},"                 \
+    "{\"debit\":\"bench-@000000\",\"credit\":\"bench-0000001\",\"amount\":\"3\"}],"                \
+    "\"reference\":\"order-@00000000000-@0000000\",\"metadata\":{\"customer\":\"cus_@000000\","    \
+    "\"channel\":\"web\",\"country\":\"DE\",\"card\":{\"brand\":\"visa\",\"last4\":\"4242\"},"     \
+    "\"items\":3,\"description\":\"Two paperback books and a reading lamp, sent by "               \
+    "standard post\",\"gift\":false}}"
+enum { ORDER_BYTES = sizeof(ORDER_TEXT) - 1, UUID_HEAD = 8, UUID_TAIL = 12 };
+static_assert(ORDER_BYTES + 128 < BENCH_ORDER_WEIGHT * BENCH_PAYMENT_BYTES_MAX, "with a head");
+
+static void order_put(const struct bench_batch *batch, struct bench_dice *dice, uint32_t item,
+                      char *at)
+{
+    uint32_t buyer = 0;
+    uint32_t seller = 0;
+    char id_text[UUID_TEXT_BYTES];
+    bench_plan_accounts(batch->plan, dice, &buyer, &seller);
+    if (buyer < 2) { /* the fee and tax accounts cannot pay themselves */
+        buyer = seller == 2 ? 3 : 2;
+    }
+    const struct uuid id = bench_item_id(batch, item);
+    uuid_format(&id, id_text);
+    memcpy(at, ORDER_TEXT, ORDER_BYTES);
+    memcpy(at = rawmemchr(at, '@'), id_text, UUID_CHARACTERS);
+    for (int i = 0; i < 4; i++) {
+        digits_put(at = rawmemchr(at, '@'), i == 1 ? seller : buyer, ACCOUNT_DIGITS);
+    }
+    /* The reference starts with the id's tail, which is random in both kinds of ids. */
+    memcpy(at = rawmemchr(at, '@'), id_text + UUID_CHARACTERS - UUID_TAIL, UUID_TAIL);
+    memcpy(at = rawmemchr(at, '@'), id_text, UUID_HEAD);
+    digits_put(rawmemchr(at, '@'), buyer, ACCOUNT_DIGITS);
+}
+
 static void literal(struct buffer *out, struct text text)
 {
     write_bytes(out, text.data, text.size);
@@ -88,15 +124,17 @@ void bench_request_pay(const struct bench_batch *batch, struct bench_dice *dice,
     if (payments > 1) {
         literal(out, TEXT("{\"mode\":\"independent\",\"results\":\"refused\",\"items\":["));
     }
-    const size_t bytes = (size_t)payments * (PAYMENT_BYTES + 1);
+    const bool orders = batch->plan->options->orders;
+    const size_t each = orders ? (size_t)ORDER_BYTES : (size_t)PAYMENT_BYTES;
+    const size_t bytes = payments * (each + 1);
     if (!buffer_reserve(out, bytes)) {
         return;
     }
     char *at = (char *)out->data + out->size;
     for (uint32_t i = 0; i < payments; i++) {
-        payment_put(batch, dice, i, at);
-        at[PAYMENT_BYTES] = ',';
-        at += PAYMENT_BYTES + 1;
+        (orders ? order_put : payment_put)(batch, dice, i, at);
+        at[each] = ',';
+        at += each + 1;
     }
     out->size += bytes - 1; /* no comma behind the last */
     literal(out, payments == 1 ? TEXT("}") : TEXT("]}}"));

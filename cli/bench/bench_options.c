@@ -44,6 +44,7 @@ static enum client_exit read_words(struct console *console, struct bench_options
         bool *flag;
     } rows[] = {
         {"--ids", {"v7", "random"}, &ids_random},
+        {"--shape", {"plain", "order"}, &options->orders},
         {"--arrivals", {"poisson", "uniform"}, &options->uniform_arrivals},
         {"--reads", {"account", "payment"}, &options->read_payments},
         {"--retry", {"off", "on"}, &options->retry},
@@ -178,11 +179,18 @@ static enum client_exit read_numbers(struct console *console, struct bench_optio
 static enum client_exit options_check(struct console *console, const struct bench_options *options)
 {
     /* What is sent at once fits the write queue of a connection. */
-    if (options->payments > BENCH_UNANSWERED_MAX / options->in_flight) {
+    const uint32_t weight = options->orders ? BENCH_ORDER_WEIGHT : 1;
+    if (options->payments > BENCH_UNANSWERED_MAX / weight / options->in_flight) {
         return console_usage(console,
-                             "--in-flight %u of --payments %u: at most %d payments of a "
+                             "--in-flight %u of --payments %u: at most %u payments of a "
                              "connection are on their way at once",
-                             options->in_flight, options->payments, BENCH_UNANSWERED_MAX);
+                             options->in_flight, options->payments, BENCH_UNANSWERED_MAX / weight);
+    }
+    if (options->orders && (options->accounts < BENCH_ORDER_ACCOUNTS_MIN ||
+                            options->payments > BATCH_ITEMS_MAX / weight)) {
+        return console_usage(console,
+                             "--shape order needs at least %d --accounts and at most %u --payments",
+                             BENCH_ORDER_ACCOUNTS_MIN, BATCH_ITEMS_MAX / weight);
     }
     if (options->threads > options->connections) {
         return console_usage(console, "--threads %u: each needs a connection of its own",

@@ -14,7 +14,9 @@ enum {
     BENCH_MEASURED_S_MAX = 86400,
     BENCH_BACKLOG_MAX = 1 << 24,
     BENCH_VERIFY_MAX = 1 << 30, /* accepted; at most BENCH_IDS_MAX ids are kept */
-    BENCH_EXPONENT_MAX = 5
+    BENCH_EXPONENT_MAX = 5,
+    BENCH_ORDER_WEIGHT = 4, /* in limits on size, an order counts as this many plain payments */
+    BENCH_ORDER_ACCOUNTS_MIN = 4
 };
 
 /* The default. PostgreSQL's pgbench, with which figures are compared, takes none up to 1. */
@@ -31,6 +33,7 @@ struct bench_options {
     uint32_t mix_reads;    /* their ratio */
     bool stale;
     bool ids_v7;           /* UUIDv7, else random ones (v4) */
+    bool orders;           /* three legs, a reference and metadata, else one leg */
     bool uniform_arrivals; /* else a Poisson process */
     bool read_payments;    /* else accounts */
     bool retry;            /* payments that were refused for now, or whose outcome is unknown */

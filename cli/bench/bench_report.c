@@ -108,6 +108,7 @@ static void write_settings(struct json_writer *writer, const struct console *con
     json_field_unsigned(writer, "mix_payments", options->mix_payments);
     json_field_unsigned(writer, "mix_reads", options->mix_reads);
     json_field_boolean(writer, "stale", options->stale);
+    json_field_string(writer, "shape", options->orders ? "order" : "plain");
     json_field_string(writer, "ids", options->ids_v7 ? "v7" : "random");
     json_field_string(writer, "to", to != NULL ? to : "all");
     json_field_unsigned(writer, "threads", options->threads);

@@ -144,6 +144,7 @@ static const struct option bench_options[] = {
     {"--distribution", "uniform|zipf|hot", false, "which accounts pay (uniform)"},
     {"--mix", "P:R", false, "requests that pay and that read an account (1:0)"},
     {"--stale", NULL, false, "read from each node's state at once"},
+    {"--shape", "plain|order", false, "order: three legs, a reference and metadata (plain)"},
     {"--ids", "v7|random", false, "ids of payments: UUIDv7 or v4 (v7)"},
     {"--to", "TARGET", false, "all, leader, followers, or the HOST:PORT of one node (all)"},
     {"--threads", "N", false, "of the generator (1)"},

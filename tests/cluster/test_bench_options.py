@@ -94,3 +94,17 @@ async def the_load_goes_to_the_chosen_nodes(run):
         bench(cluster, "--rate", "300", "--verify", "none", "--to", target)
         grown = zip(cluster.nodes, before, await requests())
         assert {number for number, old, new in grown if new - old > 50} == wanted, target
+
+
+@case(60)
+async def orders_have_three_legs_a_reference_and_metadata(run):
+    cluster = await run.common(nodes=1)
+    client = await run.client(cluster, 1)
+    for payments in ("1", "5"):
+        result, _ = bench(cluster, "--shape", "order", "--rate", "200", "--payments", payments)
+        assert result["run"]["posted"] > 0 and result["run"]["refused"] == 0, result
+    last = (await client.call("ledger.info", {}))["seq"]
+    event = (await client.call("event.list", {"from": last - 1}))["events"][-1]
+    assert [leg["amount"] for leg in event["legs"]] == ["90", "7", "3"], event
+    assert event["reference"].startswith("order-") and "@" not in json.dumps(event), event
+    pay_tool(cluster, "bench", "--shape", "order", "--accounts", "3", status=2)
