@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/system/log.h"
+#include "consensus/log/aio.h"
 #include "consensus/log/loaded.h"
 #include "consensus/log/segment.h"
 #include "consensus/raft/internal.h"
@@ -92,6 +93,7 @@ static void consensus_gone(void *data)
 static void consensus_raft_closed(struct raft *raft)
 {
     struct consensus *consensus = raft->data;
+    aio_closing_end();
     raft_uv_close(&consensus->io);
     endpoint_when_idle(&consensus->endpoint, consensus_gone, consensus);
 }
@@ -117,6 +119,7 @@ void consensus_close(struct consensus *consensus, void (*done)(void *data), void
     }
     if (consensus->raft_open) {
         flow_answer(&consensus->flow);
+        aio_closing_begin();
         raft_close(consensus->raft, consensus_raft_closed); /* closes the transport, too */
         snapshots_cancel(&consensus->snapshots);
         return;
