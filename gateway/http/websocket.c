@@ -35,6 +35,7 @@ struct websocket {
     bool fin;
     uint8_t opcode;
     uint64_t payload_left;
+    uint32_t mask; /* of a data frame, rotated so that its lowest byte applies next */
     /* what wslay may take now, and where it writes */
     const uint8_t *input;
     size_t input_size;
@@ -328,6 +329,19 @@ static enum status frame_end(struct websocket *websocket, struct buffer *out)
     return STATUS_OK;
 }
 
+/* Eight bytes at a time; wslay would take them one by one. */
+static void unmask(struct websocket *websocket, uint8_t *at, size_t size)
+{
+    const uint64_t wide = (uint64_t)websocket->mask << 32 | websocket->mask;
+    for (; size >= sizeof(wide); size -= sizeof(wide), at += sizeof(wide)) {
+        put_u64(at, get_u64(at) ^ wide);
+    }
+    for (; size > 0; size--, at++) {
+        *at ^= (uint8_t)websocket->mask;
+        websocket->mask = websocket->mask >> 8 | websocket->mask << 24;
+    }
+}
+
 /* Puts a piece of payload where its frame belongs. */
 static enum status payload_add(struct websocket *websocket, const struct wslay_frame_iocb *frame)
 {
@@ -342,8 +356,12 @@ static enum status payload_add(struct websocket *websocket, const struct wslay_f
     if (websocket->close_sent) {
         return STATUS_OK; /* only the other side's close frame matters now */
     }
-    write_bytes(&websocket->message, frame->data, frame->data_length);
-    return websocket->message.failed ? STATUS_NO_MEMORY : STATUS_OK;
+    struct buffer *message = &websocket->message;
+    write_bytes(message, frame->data, frame->data_length);
+    if (!message->failed && websocket->mask != 0 && frame->data_length > 0) {
+        unmask(websocket, message->data + message->size - frame->data_length, frame->data_length);
+    }
+    return message->failed ? STATUS_NO_MEMORY : STATUS_OK;
 }
 
 /* Lets wslay take head or payload. STATUS_AGAIN: more bytes are needed; STATUS_OK: frame's end. */
@@ -399,6 +417,11 @@ static enum status frame_begin(struct websocket *websocket, const uint8_t *data,
     websocket->in_payload = true;
     if (wslay_is_ctrl_frame(websocket->opcode)) {
         websocket->control_size = 0;
+    } else if (websocket->side == WEBSOCKET_SIDE_SERVER) {
+        /* wslay gets the head without its mask, and payload_add unmasks. */
+        websocket->head[1] &= 0x7f;
+        websocket->head_size -= FRAME_MASK_BYTES;
+        websocket->mask = get_u32(websocket->head + websocket->head_size);
     }
     frame_input_set(websocket, websocket->head, websocket->head_size);
     return frame_read(websocket, out);

@@ -26,7 +26,11 @@ const char *plain_text_fault(struct text text)
 {
     const char *end = text.data + text.size;
     size_t size = 0;
-    for (const char *at = text.data; at < end; at += size) {
+    const char *first = text.data;
+    while (first < end && *first >= ' ' && *first <= '~') {
+        first++; /* printable ASCII needs none of the Unicode checks */
+    }
+    for (const char *at = first; at < end; at += size) {
         const uint32_t character = json_utf8_character(at, end, &size);
         if (json_is_control(character)) {
             return "has a control character, or one that changes the direction of writing";
@@ -39,7 +43,7 @@ const char *plain_text_fault(struct text text)
             return "has another blank than the plain one, such as a no-break space";
         }
     }
-    if (!normal_form_is(text)) {
+    if (first < end && !normal_form_is(text)) {
         return "is not in Unicode's form NFC, in which texts that look the same are the same: "
                "write it so, as text.normalize(\"NFC\") does";
     }

@@ -135,6 +135,31 @@ static void test_joins_fragments_around_control_frames(void **state)
     buffer_deinit(&out);
 }
 
+static void test_unmasks_frames_that_are_cut_at_any_offset(void **state)
+{
+    (void)state;
+    char text[200] = "";
+    for (size_t i = 0; i + 1 < sizeof(text); i++) {
+        text[i] = (char)('!' + i % 89);
+    }
+    struct buffer wire;
+    struct buffer out;
+    buffer_init(&wire, 4096);
+    buffer_init(&out, 4096);
+    frame(&wire, TEXT_FRAME, text, 21);
+    frame(&wire, FIN | PONG, "abc", 3);
+    frame(&wire, FIN, text + 21, strlen(text) - 21);
+    struct websocket *websocket = open_side(WEBSOCKET_SIDE_SERVER);
+    for (size_t step = 1; step <= wire.size; step++) {
+        size_t at = 0;
+        check_ok(feed_steps(websocket, &wire, &at, step, &out));
+        check_message(websocket, text);
+    }
+    websocket_close(websocket);
+    buffer_deinit(&wire);
+    buffer_deinit(&out);
+}
+
 static void test_closes_on_broken_frames(void **state)
 {
     (void)state;
@@ -467,6 +492,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_joins_fragments_around_control_frames),
+        cmocka_unit_test(test_unmasks_frames_that_are_cut_at_any_offset),
         cmocka_unit_test(test_closes_on_broken_frames),
         cmocka_unit_test(test_takes_text_in_utf8_only),
         cmocka_unit_test(test_refuses_a_size_when_it_is_announced),
