@@ -180,26 +180,6 @@ static enum status execute_item(struct application *application, struct reader *
     return STATUS_OK;
 }
 
-enum { WARM_COMMANDS = 32 };
-
-/* Fetches the accounts of the next plain payments from memory together, as place.c does. */
-static void warm(const struct ledger *ledger, struct reader ahead)
-{
-    struct ref accounts[2 * WARM_COMMANDS];
-    uint32_t count = 0;
-    struct entry_item item;
-    while (count < 2 * WARM_COMMANDS && entry_item_read(&ahead, &item) == STATUS_OK &&
-           item.kind == ENTRY_ITEM_COMMAND && payment_accounts_peek(&ahead, &accounts[count])) {
-        count += 2;
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        store_warm_place(ledger->txn, accounts[i].number);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        store_warm_row(ledger->txn, accounts[i].number);
-    }
-}
-
 /* Executes the commands; the digest and the position then contain them. */
 static enum status execute_entry(struct application *application, struct reader items)
 {
@@ -210,8 +190,7 @@ static enum status execute_entry(struct application *application, struct reader 
     uint32_t warmed = 0;
     while (status == STATUS_OK && view->error == STATUS_OK && reader_left(&items) > 0) {
         if (application->executed >= warmed) {
-            warm(ledger, items);
-            warmed = application->executed + WARM_COMMANDS;
+            warmed = application->executed + warm_items(ledger, items);
         }
         status = execute_item(application, &items);
     }

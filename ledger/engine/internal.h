@@ -126,6 +126,18 @@ void pending_free(struct pending *pending);
 /* A new item, zeroed but for its request; NULL: no memory. At most ENTRY_COMMANDS_MAX. */
 struct item *pending_add(struct pending *pending, struct ledger_request *request);
 
+/* ---- ledger_warm.c ------------------------------------------------------------------------- */
+
+enum { WARM_ACCOUNTS = 64 }; /* prefetched at once */
+
+/*
+ * Prefetch accounts for a request's next commands, for the first waiting requests, and for an
+ * entry's next items. Each returns after how many of those to call it again, which is at least 1.
+ */
+uint32_t warm_commands(struct ledger *ledger, struct reader ahead);
+uint32_t warm_requests(struct ledger *ledger);
+uint32_t warm_items(const struct ledger *ledger, struct reader ahead);
+
 /* ---- place.c ------------------------------------------------------------------------------- */
 
 enum place {

@@ -113,33 +113,6 @@ enum place place_own(struct ledger *ledger, struct pending *pending,
     return place;
 }
 
-enum { WARM_COMMANDS = 32 };
-
-/*
- * Accounts stand at random places in memory: those of the next payments are fetched together, so
- * that their ways from memory overlap. Looks at plain payments only, and decides nothing.
- */
-static void warm(struct ledger *ledger, struct reader ahead)
-{
-    struct ref accounts[2 * WARM_COMMANDS];
-    uint64_t numbers[2 * WARM_COMMANDS];
-    uint32_t count = 0;
-    while (count < 2 * WARM_COMMANDS && payment_accounts_peek(&ahead, &accounts[count])) {
-        count += 2;
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        store_warm_name(ledger->txn, accounts[i].text);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        numbers[i] = store_warm_number(ledger->txn, accounts[i].text);
-        map_warm_slot(&ledger->overlay.maps[TABLE_ACCOUNTS], &numbers[i], sizeof(numbers[i]));
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        store_warm_row(ledger->txn, numbers[i]);
-        map_warm_node(&ledger->overlay.maps[TABLE_ACCOUNTS], &numbers[i], sizeof(numbers[i]));
-    }
-}
-
 enum place place_request(struct ledger *ledger, struct pending *pending,
                          const struct execution *execution, struct ledger_request *request)
 {
@@ -159,9 +132,10 @@ enum place place_request(struct ledger *ledger, struct pending *pending,
         item->last = true;
         return PLACE_DONE;
     }
-    for (uint32_t i = 0; request->next < request->count; i++) {
-        if (i % WARM_COMMANDS == 0 && request->count - request->next >= WARM_COMMANDS) {
-            warm(ledger, request->rest);
+    uint32_t warmed = 0;
+    while (request->next < request->count) {
+        if (request->next >= warmed && request->count > 1) {
+            warmed = request->next + warm_commands(ledger, request->rest);
         }
         const enum place place = place_command(ledger, pending, execution, request);
         if (place != PLACE_DONE) {

@@ -219,10 +219,12 @@ static enum status fill(struct ledger *ledger, struct pending *pending,
                                                        : STATUS_NO_MEMORY;
     }
     bool full = false;
+    uint32_t warmed = 0;
     while (!list_empty(&ledger->waiting) && pending->items_count < ENTRY_COMMANDS_ENOUGH &&
            pending->cost < ENTRY_COMMANDS_ENOUGH) {
         struct ledger_request *request =
             CONTAINER_OF(ledger->waiting.next, struct ledger_request, node);
+        warmed = (warmed > 0 ? warmed : warm_requests(ledger)) - 1;
         const enum place place = place_request(ledger, pending, execution, request);
         if (ledger->overlay.view.error != STATUS_OK) {
             return ledger->overlay.view.error;

@@ -7,12 +7,17 @@
 #include "base/check.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     CHUNK_SLOTS = 1024, /* rows that get their memory together */
     WORD_BITS = 64,
     VALUE_ALIGN = 8, /* values hold pointers and 64-bit numbers */
-    NAMES_MIN = 32 * 1024
+    NAMES_MIN = 32 * 1024,
+    /* A name's hint is in one of eight slots in one cache line. A slot holds the upper bits of the
+     * name's hash, and the number in the lower NUMBER_BITS. */
+    NAME_WAYS = 8,
+    NUMBER_BITS = 40
 };
 
 /* Numbers, then values: a look-up that misses touches one line only. */
@@ -81,6 +86,12 @@ uint64_t cache_in_the_way(const struct cache *cache, uint64_t number, void **val
     return held == number ? 0 : held;
 }
 
+static uint64_t *names_make(size_t count)
+{
+    uint64_t *names = aligned_alloc(NAME_WAYS * sizeof(*names), count * sizeof(*names));
+    return names == NULL ? NULL : memset(names, 0, count * sizeof(*names));
+}
+
 static bool tables_take(struct cache *cache)
 {
     if (cache->chunks != NULL) {
@@ -89,7 +100,7 @@ static bool tables_take(struct cache *cache)
     cache->chunks = calloc(cache->slots_count / CHUNK_SLOTS, sizeof(struct cache_chunk *));
     cache->dirty = calloc(cache->slots_count / WORD_BITS, sizeof(*cache->dirty));
     cache->names_count = cache->slots_count < NAMES_MIN ? cache->slots_count : NAMES_MIN;
-    cache->named_number = calloc(cache->names_count, sizeof(*cache->named_number));
+    cache->named_number = names_make(cache->names_count);
     if (cache->chunks == NULL || cache->dirty == NULL || cache->named_number == NULL) {
         cache_clear(cache);
         return false;
@@ -165,7 +176,7 @@ void *cache_next(const struct cache *cache, uint32_t *at)
 }
 
 /* Whoever chooses names that meet here only loses the hint. */
-static uint32_t name_slot(const struct cache *cache, struct text name)
+static uint64_t name_hash(struct text name)
 {
     uint64_t hash = name.size;
     const char *at = name.data;
@@ -179,18 +190,36 @@ static uint32_t name_slot(const struct cache *cache, struct text name)
         at += size;
         left -= size;
     }
-    return (uint32_t)(hash & (cache->names_count - 1));
+    return hash;
+}
+
+static uint64_t *name_line(const struct cache *cache, uint64_t hash)
+{
+    return &cache->named_number[hash & (cache->names_count - NAME_WAYS)];
+}
+
+/* The slot with this hash, else an empty one, else the one to evict. */
+static uint64_t *name_slot(const struct cache *cache, uint64_t hash)
+{
+    uint64_t *line = name_line(cache, hash);
+    for (uint32_t i = 0; i < NAME_WAYS; i++) {
+        if (line[i] == 0 || (line[i] ^ hash) >> NUMBER_BITS == 0) {
+            return &line[i];
+        }
+    }
+    return &line[hash % NAME_WAYS];
 }
 
 uint64_t cache_named(const struct cache *cache, struct text name)
 {
-    return cache->named_number == NULL ? 0 : cache->named_number[name_slot(cache, name)];
+    const uint64_t mask = (UINT64_C(1) << NUMBER_BITS) - 1;
+    return cache->named_number == NULL ? 0 : *name_slot(cache, name_hash(name)) & mask;
 }
 
 /* The hints are lost; each comes back with the next look-up of its name. */
 static void names_grow(struct cache *cache)
 {
-    uint64_t *names = calloc((size_t)4 * cache->names_count, sizeof(*names));
+    uint64_t *names = names_make((size_t)4 * cache->names_count);
     if (names != NULL) {
         free(cache->named_number);
         cache->named_number = names;
@@ -206,14 +235,15 @@ void cache_note_name(struct cache *cache, struct text name, uint64_t number)
         names_grow(cache);
     }
     if (cache->named_number != NULL) {
-        cache->named_number[name_slot(cache, name)] = number;
+        const uint64_t hash = name_hash(name);
+        *name_slot(cache, hash) = hash >> NUMBER_BITS << NUMBER_BITS | number;
     }
 }
 
 void cache_warm_name(const struct cache *cache, struct text name)
 {
     if (cache->named_number != NULL) {
-        __builtin_prefetch(&cache->named_number[name_slot(cache, name)]);
+        __builtin_prefetch(name_line(cache, name_hash(name)));
     }
 }
 

@@ -206,8 +206,9 @@ void overlay_init(struct overlay *overlay, struct view *base)
         if (table == TABLE_PAYMENTS) {
             continue; /* records have their ring */
         }
-        const uint32_t key_bytes_max =
-            kind->key == KEY_BYTES ? (uint32_t)KEY_BYTES_MAX : (uint32_t)sizeof(uint64_t);
+        const uint32_t key_bytes_max = table == TABLE_PAYMENT_IDS ? (uint32_t)sizeof(struct uuid)
+                                       : kind->key == KEY_BYTES   ? (uint32_t)KEY_BYTES_MAX
+                                                                  : (uint32_t)sizeof(uint64_t);
         const uint32_t mark_bytes = kind->ordered ? sizeof(bool) : 0;
         map_init(&overlay->maps[table], key_bytes_max, held_bytes(table) + mark_bytes,
                  held_max(table));

@@ -3,6 +3,8 @@
 #include "base/check.h"
 #include "tests/support/check.h"
 
+#include <stdio.h>
+
 enum { SLOTS = 2048, VALUE_BYTES = 32 };
 
 static struct cache cache;
@@ -142,6 +144,24 @@ static void test_clear_forgets_dirty_rows_and_names(void **state)
     check_held(3);
 }
 
+static void test_a_half_full_table_keeps_nearly_all_names(void **state)
+{
+    (void)state;
+    char name[16];
+    put(1, false);
+    const uint32_t count = cache.names_count / 2;
+    for (uint32_t number = 1; number <= count; number++) {
+        (void)snprintf(name, sizeof(name), "user-%u", number);
+        cache_note_name(&cache, text_of(name), number);
+    }
+    uint32_t kept = 0;
+    for (uint32_t number = 1; number <= count; number++) {
+        (void)snprintf(name, sizeof(name), "user-%u", number);
+        kept += cache_named(&cache, text_of(name)) == number;
+    }
+    assert_in_range(kept, count * 97 / 100, count); /* one slot per name would keep 79 % */
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -153,6 +173,7 @@ int main(void)
         TEST(test_dirty_rows_come_in_the_order_of_their_numbers),
         TEST(test_every_place_with_memory_is_walked_through),
         TEST(test_clear_forgets_dirty_rows_and_names),
+        TEST(test_a_half_full_table_keeps_nearly_all_names),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,100 @@
+/*
+ * Prefetches the accounts of upcoming payments. Accounts lie at random addresses, so fetching
+ * several at once overlaps their cache misses. Nothing here affects a result.
+ */
+#include "ledger/engine/internal.h"
+
+struct upcoming {
+    struct ref accounts[WARM_ACCOUNTS];
+    uint32_t count; /* always even */
+};
+
+/* Adds the accounts of the next command. False: it is not a payment that names its accounts. */
+static bool upcoming_add(struct upcoming *upcoming, struct reader *ahead)
+{
+    struct reader plain = *ahead;
+    if (payment_accounts_peek(&plain, &upcoming->accounts[upcoming->count])) {
+        *ahead = plain;
+        upcoming->count += 2;
+        return true;
+    }
+    struct command command;
+    if (command_read(ahead, &command, NULL) != STATUS_OK || command.kind != COMMAND_PAYMENT ||
+        payment_follows(&command.payment)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < command.payment.legs_count && upcoming->count < WARM_ACCOUNTS; i++) {
+        upcoming->accounts[upcoming->count++] = command.payment.legs[i].debit;
+        upcoming->accounts[upcoming->count++] = command.payment.legs[i].credit;
+    }
+    return true;
+}
+
+static void warm_by_name(struct ledger *ledger, const struct upcoming *upcoming)
+{
+    struct map *overlay = &ledger->overlay.maps[TABLE_ACCOUNTS];
+    uint64_t numbers[WARM_ACCOUNTS];
+    for (uint32_t i = 0; i < upcoming->count; i++) {
+        store_warm_name(ledger->txn, upcoming->accounts[i].text);
+    }
+    for (uint32_t i = 0; i < upcoming->count; i++) {
+        numbers[i] = store_warm_number(ledger->txn, upcoming->accounts[i].text);
+        map_warm_slot(overlay, &numbers[i], sizeof(numbers[i]));
+    }
+    for (uint32_t i = 0; i < upcoming->count; i++) {
+        store_warm_row(ledger->txn, numbers[i]);
+        map_warm_node(overlay, &numbers[i], sizeof(numbers[i]));
+    }
+}
+
+uint32_t warm_commands(struct ledger *ledger, struct reader ahead)
+{
+    struct upcoming upcoming;
+    upcoming.count = 0;
+    uint32_t commands = 0;
+    while (upcoming.count < WARM_ACCOUNTS && upcoming_add(&upcoming, &ahead)) {
+        commands++;
+    }
+    warm_by_name(ledger, &upcoming);
+    return commands > 0 ? commands : WARM_ACCOUNTS;
+}
+
+uint32_t warm_requests(struct ledger *ledger)
+{
+    if (ledger->waiting.next->next == &ledger->waiting) {
+        return 1; /* a single request has nothing to overlap with */
+    }
+    struct upcoming upcoming;
+    upcoming.count = 0;
+    uint32_t requests = 0;
+    for (struct list *node = ledger->waiting.next;
+         node != &ledger->waiting && upcoming.count < WARM_ACCOUNTS && requests < WARM_ACCOUNTS;
+         node = node->next, requests++) {
+        const struct ledger_request *request = CONTAINER_OF(node, struct ledger_request, node);
+        struct reader ahead = request->rest;
+        if (request->count == 1) {
+            (void)upcoming_add(&upcoming, &ahead);
+        }
+    }
+    warm_by_name(ledger, &upcoming);
+    return requests;
+}
+
+uint32_t warm_items(const struct ledger *ledger, struct reader ahead)
+{
+    struct upcoming upcoming;
+    upcoming.count = 0;
+    uint32_t commands = 0;
+    struct entry_item item;
+    while (upcoming.count < WARM_ACCOUNTS && entry_item_read(&ahead, &item) == STATUS_OK &&
+           item.kind == ENTRY_ITEM_COMMAND && upcoming_add(&upcoming, &ahead)) {
+        commands++;
+    }
+    for (uint32_t i = 0; i < upcoming.count; i++) {
+        store_warm_place(ledger->txn, upcoming.accounts[i].number);
+    }
+    for (uint32_t i = 0; i < upcoming.count; i++) {
+        store_warm_row(ledger->txn, upcoming.accounts[i].number);
+    }
+    return commands > 0 ? commands : WARM_ACCOUNTS;
+}
