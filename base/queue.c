@@ -114,6 +114,10 @@ void queue_push_quietly(struct queue *queue, struct list *item, uint64_t bytes)
     queue_lock(queue);
     bool wakes = queue->count == 0 && !queue->wait_loud;
     queue_add(queue, item, bytes);
+    if (queue->bytes_awaited != 0 && queue->bytes >= queue->bytes_awaited) {
+        queue->bytes_awaited = 0;
+        wakes = true;
+    }
     queue_unlock_and_wake(queue, wakes);
 }
 
@@ -152,13 +156,13 @@ uint32_t queue_pop_all(struct queue *queue, struct list *to)
     return count;
 }
 
-static struct timespec deadline_after_ms(int64_t timeout_ms)
+static struct timespec deadline_after_ns(int64_t timeout_ns)
 {
     struct timespec deadline;
     int result = clock_gettime(CLOCK_MONOTONIC, &deadline);
     assert(result == 0);
-    deadline.tv_sec += (time_t)(timeout_ms / 1000);
-    deadline.tv_nsec += (long)(timeout_ms % 1000) * 1000000;
+    deadline.tv_sec += (time_t)(timeout_ns / 1000000000);
+    deadline.tv_nsec += (long)(timeout_ns % 1000000000);
     if (deadline.tv_nsec >= 1000000000) {
         deadline.tv_nsec -= 1000000000;
         deadline.tv_sec++;
@@ -166,15 +170,17 @@ static struct timespec deadline_after_ms(int64_t timeout_ms)
     return deadline;
 }
 
-static uint32_t queue_wait_for(struct queue *queue, struct list *to, int64_t timeout_ms, bool loud)
+static uint32_t queue_wait_for(struct queue *queue, struct list *to, int64_t timeout_ns, bool loud,
+                               uint64_t bytes)
 {
     assert(to != NULL);
-    assert(timeout_ms >= -1);
-    struct timespec deadline = deadline_after_ms(timeout_ms < 0 ? 0 : timeout_ms);
+    struct timespec deadline = deadline_after_ns(timeout_ns < 0 ? 0 : timeout_ns);
     queue_lock(queue);
     queue->wait_loud = loud;
-    while ((loud ? queue->loud : queue->count) == 0 && !queue->closed) {
-        int result = timeout_ms < 0
+    queue->bytes_awaited = bytes;
+    while ((loud ? queue->loud : queue->count) == 0 && !queue->closed &&
+           (bytes == 0 || queue->bytes < bytes)) {
+        int result = timeout_ns < 0
                          ? pthread_cond_wait(&queue->filled, &queue->lock)
                          : pthread_cond_timedwait(&queue->filled, &queue->lock, &deadline);
         assert(result == 0 || result == ETIMEDOUT);
@@ -183,6 +189,7 @@ static uint32_t queue_wait_for(struct queue *queue, struct list *to, int64_t tim
         }
     }
     queue->wait_loud = false;
+    queue->bytes_awaited = 0;
     uint32_t count = queue_take(queue, to);
     queue_unlock(queue);
     return count;
@@ -190,12 +197,18 @@ static uint32_t queue_wait_for(struct queue *queue, struct list *to, int64_t tim
 
 uint32_t queue_wait(struct queue *queue, struct list *to, int64_t timeout_ms)
 {
-    return queue_wait_for(queue, to, timeout_ms, false);
+    return queue_wait_for(queue, to, timeout_ms * 1000000, false, 0);
 }
 
 uint32_t queue_wait_loud(struct queue *queue, struct list *to, int64_t timeout_ms)
 {
-    return queue_wait_for(queue, to, timeout_ms, true);
+    return queue_wait_for(queue, to, timeout_ms * 1000000, true, 0);
+}
+
+uint32_t queue_wait_bytes(struct queue *queue, struct list *to, uint64_t bytes, int64_t timeout_ns)
+{
+    assert(bytes > 0);
+    return queue_wait_for(queue, to, timeout_ns, true, bytes);
 }
 
 void queue_close(struct queue *queue)

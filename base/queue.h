@@ -28,6 +28,7 @@ struct queue {
     bool wait_loud; /* the reader sleeps until there is a loud one */
     uint32_t count_max;
     uint64_t bytes;
+    uint64_t bytes_awaited; /* the reader also wakes at this weight; 0: it does not */
     bool closed;
     queue_wake wake;
     void *wake_data;
@@ -61,6 +62,9 @@ uint32_t queue_wait(struct queue *queue, struct list *to, int64_t timeout_ms);
 
 /* The same, but only a loud item ends the wait early; quiet ones come with it. */
 uint32_t queue_wait_loud(struct queue *queue, struct list *to, int64_t timeout_ms);
+
+/* As queue_wait_loud, but the wait also ends once the items weigh `bytes` (above 0) together. */
+uint32_t queue_wait_bytes(struct queue *queue, struct list *to, uint64_t bytes, int64_t timeout_ns);
 
 /* Later pushes are refused; a waiting reader wakes. Items inside stay until popped. */
 void queue_close(struct queue *queue);

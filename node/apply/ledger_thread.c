@@ -19,7 +19,6 @@ static const char *const PART = "ledger";
 
 enum {
     WAIT_MS_MAX = 100,    /* how long the thread sleeps at most: deadlines are looked at then */
-    GATHER_MS = 1,        /* how often requests that wait for company are looked at */
     STORED_POLL_US = 200, /* how often raft's own disk is looked at while a commit waits */
     STORED_GRACE_MS = 50, /* a commit may be late by so much before applying pauses for the disk */
     STORED_WAIT_MS_MAX =
@@ -397,8 +396,8 @@ static void ledger_thread_wait(struct ledger_thread *thread, int64_t timeout_ms)
 {
     if (thread->gathering) {
         thread->gathering = false;
-        (void)queue_wait_loud(&thread->queue, &thread->todo,
-                              timeout_ms < GATHER_MS ? timeout_ms : GATHER_MS);
+        (void)queue_wait_bytes(&thread->queue, &thread->todo, thread->gather.missing,
+                               timeout_ms == 0 ? 0 : (int64_t)thread->gather.left_ns);
     } else if (window_has_room(thread)) {
         (void)queue_wait(&thread->queue, &thread->todo, timeout_ms);
     } else {
@@ -506,7 +505,7 @@ void ledger_thread_submit(struct ledger_thread *thread, struct job *job)
     job->queued.kind = WORK_SUBMIT;
     atomic_fetch_add(queued_with(thread, job), job->cost);
     if (job->kind == JOB_EXECUTE || job->kind == JOB_BARRIER) {
-        queue_push_quietly(&thread->queue, &job->queued.node, 0);
+        queue_push_quietly(&thread->queue, &job->queued.node, job->cost);
     } else {
         queue_push_always(&thread->queue, &job->queued.node, 0);
     }

@@ -3,6 +3,7 @@
 #include "base/system/clock.h"
 #include "tests/support/check.h"
 
+#include <sched.h>
 #include <stdatomic.h>
 
 struct item {
@@ -162,6 +163,39 @@ static void test_a_sleeping_reader_wakes_for_a_loud_item_alone(void **state)
     queue_deinit(&queue);
 }
 
+/* Pushes three quiet items once the reader sleeps. */
+static void *push_to_sleeper(void *data)
+{
+    static struct item items[3];
+    struct queue *queue = data;
+    for (bool asleep = false; !asleep; sched_yield()) {
+        pthread_mutex_lock(&queue->lock);
+        asleep = queue->wait_loud;
+        pthread_mutex_unlock(&queue->lock);
+    }
+    for (uint32_t i = 0; i < 3; i++) {
+        queue_push_quietly(queue, &items[i].node, 2);
+    }
+    return NULL;
+}
+
+static void test_quiet_items_wake_the_reader_at_the_awaited_weight(void **state)
+{
+    (void)state;
+    struct queue queue;
+    struct list taken;
+    pthread_t thread;
+    list_init(&taken);
+    atomic_store(&wakes, 0);
+    check_ok(queue_init(&queue, 10, count_wake, &wakes));
+    assert_int_equal(queue_wait_bytes(&queue, &taken, 5, 1000), 0);
+    assert_int_equal(pthread_create(&thread, NULL, push_to_sleeper, &queue), 0);
+    assert_int_equal(queue_wait_bytes(&queue, &taken, 5, -1), 3);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(atomic_load(&wakes), 1);
+    queue_deinit(&queue);
+}
+
 static void test_a_closed_queue_refuses_and_keeps_its_items(void **state)
 {
     (void)state;
@@ -290,6 +324,7 @@ int main(void)
         cmocka_unit_test(test_a_list_comes_in_order_and_wakes_once),
         cmocka_unit_test(test_a_quiet_item_waits_for_a_loud_one),
         cmocka_unit_test(test_a_sleeping_reader_wakes_for_a_loud_item_alone),
+        cmocka_unit_test(test_quiet_items_wake_the_reader_at_the_awaited_weight),
         cmocka_unit_test(test_a_closed_queue_refuses_and_keeps_its_items),
         cmocka_unit_test(test_waiting_ends_at_its_time),
         cmocka_unit_test(test_closing_wakes_a_waiting_reader),
