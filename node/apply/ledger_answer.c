@@ -67,8 +67,13 @@ static void read_answer(struct ledger_thread *thread, struct job *job)
 {
     struct call *call = job->call;
     assert(call != NULL);
-    job->call = NULL;
     list_remove(&job->node);
+    if (job->kind == JOB_SCAN && !call->query.live &&
+        job->min_seq > ledger_written(thread->options.ledger).seq) {
+        list_push(&thread->scans, &job->node);
+        return;
+    }
+    job->call = NULL;
     if (job->kind == JOB_READ) {
         enum status status = ledger_query(thread->options.ledger, &call->query, &call->answer);
         if (status != STATUS_OK) {
@@ -85,7 +90,11 @@ bool ledger_reads_look(struct ledger_thread *thread)
     const struct clock *clock = thread->options.clock;
     const struct ledger *ledger = thread->options.ledger;
     seq_wait_reach(&thread->applied, ledger_position(ledger).seq, &thread->readable);
-    seq_wait_reach(&thread->committed, ledger_written(ledger).seq, &thread->readable);
+    /* A commit covers everything applied, so it frees all waiting scans at once. */
+    if (!list_empty(&thread->scans) &&
+        CONTAINER_OF(thread->scans.next, struct job, node)->min_seq <= ledger_written(ledger).seq) {
+        list_move_all(&thread->readable, &thread->scans);
+    }
     if (list_empty(&thread->readable)) {
         return false;
     }
@@ -144,14 +153,13 @@ void ledger_read_take(struct ledger_thread *thread, struct job *job)
     if (MUTANT("min-seq-ignored")) {
         job->min_seq = 0;
     }
-    const bool applied = job->kind == JOB_READ || (job->call != NULL && job->call->query.live);
-    seq_wait_add(applied ? &thread->applied : &thread->committed, job, &thread->readable);
+    seq_wait_add(&thread->applied, job, &thread->readable);
 }
 
 void ledger_reads_end(struct ledger_thread *thread)
 {
     seq_wait_reach(&thread->applied, UINT64_MAX, &thread->readable);
-    seq_wait_reach(&thread->committed, UINT64_MAX, &thread->readable);
+    list_move_all(&thread->readable, &thread->scans);
     for (struct list *node = list_pop(&thread->readable); node != NULL;
          node = list_pop(&thread->readable)) {
         struct job *job = CONTAINER_OF(node, struct job, node);

@@ -7,6 +7,7 @@
 #define NODE_LEDGER_INTERNAL_H
 
 #include "base/queue.h"
+#include "node/apply/commit_pace.h"
 #include "node/apply/gather.h"
 #include "node/apply/ledger_thread.h"
 #include "node/apply/seq_wait.h"
@@ -37,16 +38,16 @@ struct ledger_thread {
     /* Only the thread itself touches what follows. */
     struct list deadlines; /* jobs by deadline_node, in order of arrival */
     uint64_t now_ns;       /* as of the beginning of this round */
-    /* Reads wait for the applied state, scans for the committed one; then all for their turn. */
-    struct seq_wait applied, committed;
-    struct list readable;
+    /* Reads and scans wait for the applied state, then for their turn; scans also for a commit. */
+    struct seq_wait applied;
+    struct list readable, scans;
     uint64_t epoch;
     bool in_epoch;
     uint32_t in_flight; /* entries given to the core and neither applied nor dropped */
     struct gather gather;
     bool gathering; /* requests wait for company */
-    uint64_t committed_at_ms;
-    uint64_t commit_took_ms;   /* the last one */
+    struct commit_pace pace;
+    bool commit_delayed_work;  /* work was waiting when it ended, and is not looked at yet */
     struct list events;        /* for the core, handed over together */
     struct list todo;          /* work that was popped and not done */
     struct list durable;       /* WORK_DURABLE whose flush is wanted */

@@ -126,7 +126,7 @@ static void work_epoch_end(struct ledger_thread *thread, struct list *answered)
 static void commit_do(struct ledger_thread *thread)
 {
     struct ledger *ledger = thread->options.ledger;
-    const uint64_t begun_ms = clock_monotonic_ms(thread->options.clock);
+    const uint64_t begun_ns = clock_monotonic_ns(thread->options.clock);
     enum status status =
         thread->commit == COMMIT_FLUSH ? ledger_flush(ledger) : ledger_commit(ledger);
     if (status != STATUS_OK) {
@@ -134,8 +134,9 @@ static void commit_do(struct ledger_thread *thread)
         ledger_thread_fail(thread, status, "commit failed");
     }
     thread->commit = COMMIT_NONE;
-    thread->committed_at_ms = clock_monotonic_ms(thread->options.clock);
-    thread->commit_took_ms = thread->committed_at_ms - begun_ms;
+    const uint64_t ended_ns = clock_monotonic_ns(thread->options.clock);
+    thread->pace = (struct commit_pace){.ended_ns = ended_ns, .took_ns = ended_ns - begun_ns};
+    thread->commit_delayed_work = ledger_thread_has_work(thread);
     for (struct list *node = list_pop(&thread->durable); node != NULL;
          node = list_pop(&thread->durable)) {
         struct work *work = CONTAINER_OF(node, struct work, queued.node);
@@ -278,30 +279,25 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
     return true;
 }
 
-/* How long after the last commit the next one is due: long ones are made less often. */
-static uint64_t commit_period_ms(const struct ledger_thread *thread)
+static uint64_t commit_due_ns(const struct ledger_thread *thread, bool early)
 {
-    uint64_t rest_ms = thread->commit_took_ms * COMMIT_REST_TIMES;
-    rest_ms = rest_ms < COMMIT_PERIOD_MS_MAX ? rest_ms : COMMIT_PERIOD_MS_MAX;
-    return rest_ms > COMMIT_PERIOD_MS ? rest_ms : COMMIT_PERIOD_MS;
+    return commit_pace_due_ns(&thread->pace, early && !list_empty(&thread->scans));
 }
 
-static bool commit_is_due(struct ledger_thread *thread, uint64_t now_ms)
+static bool commit_is_due(struct ledger_thread *thread, uint64_t now_ns)
 {
     struct ledger *ledger = thread->options.ledger;
     uint64_t bytes = ledger_uncommitted_bytes(ledger);
     if (bytes == 0) {
         return false;
     }
-    uint64_t age_ms = now_ms - thread->committed_at_ms;
-    const uint64_t period_ms = commit_period_ms(thread);
-    bool due = age_ms >= period_ms || bytes >= COMMIT_ENTRY_BYTES_MAX ||
+    bool due = now_ns >= commit_due_ns(thread, true) || bytes >= COMMIT_ENTRY_BYTES_MAX ||
                ledger_uncommitted_pages(ledger) >= COMMIT_PAGES_MAX;
     if (!due) {
         return false;
     }
     bool stored = atomic_load(&thread->stored) >= ledger_position(ledger).index;
-    return stored || age_ms >= period_ms + STORED_GRACE_MS;
+    return stored || now_ns >= commit_due_ns(thread, false) + STORED_GRACE_MS * UINT64_C(1000000);
 }
 
 static void publish(struct ledger_thread *thread)
@@ -321,6 +317,12 @@ static void work_all(struct ledger_thread *thread, struct list *answered)
     while (!list_empty(&thread->todo) && commit_try(thread)) {
         work_do(thread, list_pop(&thread->todo), answered);
     }
+    if (thread->commit_delayed_work) { /* only commands count, not the entries of read barriers */
+        const struct ledger *ledger = thread->options.ledger;
+        thread->commit_delayed_work = false;
+        thread->pace.delayed_payments = ledger_backlog(ledger).commands > 0 ||
+                                        ledger_position(ledger).seq > ledger_written(ledger).seq;
+    }
 }
 
 enum ledger_step ledger_thread_step(struct ledger_thread *thread)
@@ -338,7 +340,7 @@ enum ledger_step ledger_thread_step(struct ledger_thread *thread)
     more = ledger_reads_look(thread) || more;
     uint64_t now_ns = clock_monotonic_ns(thread->options.clock);
     ledger_deadlines_look(thread, now_ns);
-    if (free_to_go && commit_is_due(thread, now_ns / 1000000)) {
+    if (free_to_go && commit_is_due(thread, now_ns)) {
         commit_want(thread, COMMIT_DATA);
         free_to_go = commit_try(thread);
         more = ledger_reads_look(thread) || more;
@@ -384,9 +386,9 @@ static int64_t wait_ms(const struct ledger_thread *thread, enum ledger_step step
     if (ledger_uncommitted_bytes(thread->options.ledger) == 0) {
         return WAIT_MS_MAX;
     }
-    const uint64_t age_ms = clock_monotonic_ms(thread->options.clock) - thread->committed_at_ms;
-    const uint64_t period_ms = commit_period_ms(thread);
-    const uint64_t rest_ms = age_ms < period_ms ? period_ms - age_ms : 1;
+    const uint64_t now_ns = clock_monotonic_ns(thread->options.clock);
+    const uint64_t due_ns = commit_due_ns(thread, true);
+    const uint64_t rest_ms = 1 + (now_ns < due_ns ? (due_ns - now_ns) / 1000000 : 0);
     return rest_ms < WAIT_MS_MAX ? (int64_t)rest_ms : WAIT_MS_MAX;
 }
 
@@ -437,11 +439,11 @@ enum status ledger_thread_open(struct ledger_thread **out,
     list_init(&thread->deadlines);
     list_init(&thread->readable);
     seq_wait_init(&thread->applied, ledger_position(options->ledger).seq);
-    seq_wait_init(&thread->committed, ledger_written(options->ledger).seq);
+    list_init(&thread->scans);
     list_init(&thread->events);
     list_init(&thread->todo);
     list_init(&thread->durable);
-    thread->committed_at_ms = clock_monotonic_ms(options->clock);
+    thread->pace.ended_ns = clock_monotonic_ns(options->clock);
     thread->published = ledger_position(options->ledger);
     enum status status = queue_init(&thread->queue, NODE_REQUESTS_MAX, NULL, NULL);
     if (status != STATUS_OK) {

@@ -5,9 +5,9 @@
  *
  * It keeps one LMDB transaction open over many entries and commits after COMMIT_PERIOD_MS (later
  * where commits take long), or past COMMIT_ENTRY_BYTES_MAX or COMMIT_PAGES_MAX. Scans wait for
- * that: readers never bring a commit forward. It never commits past what raft has on this node's
- * own disk (ledger_thread_stored): a start that finds raft's last index below LMDB's then knows
- * that the log lost its tail.
+ * a commit, and may bring it forward (commit_pace.h). It never commits past what raft has on this
+ * node's own disk (ledger_thread_stored): a start that finds raft's last index below LMDB's then
+ * knows that the log lost its tail.
  */
 #ifndef NODE_LEDGER_THREAD_H
 #define NODE_LEDGER_THREAD_H

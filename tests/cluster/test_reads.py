@@ -64,8 +64,6 @@ async def min_seq_reads_your_writes_anywhere(run):
         made = await clients[writer].call("payment.create", payment(book.bank, alice, 1))
         state = await clients[reader].call("account.get", {"id": alice, "min_seq": made["seq"]})
         assert int(state["posted"]) == count and state["seq"] >= made["seq"], state
-        if count % 10:
-            continue  # a list waits for the ledger's next commit
         page = await clients[reader].call("payment.list", {"account": alice, "limit": 1,
                                                            "min_seq": made["seq"]})
         assert page["payments"][0]["seq"] == made["seq"], page

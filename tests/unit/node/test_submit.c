@@ -1,4 +1,5 @@
 /* Where calls go: to the ledger, to the leader, or back to the client. */
+#include "node/apply/commit_pace.h"
 #include "node/cluster/cluster.h"
 #include "node/request/request.h"
 #include "node/wiring.h"
@@ -372,30 +373,73 @@ static void reads_of_a_failed_barrier_were_surely_not_executed(void **state)
     expect_code(rig, read, CODE_NO_LEADER);
 }
 
-/* A scan reads what is committed, and lets the ledger commit when it would anyway. */
-static void a_scan_brings_no_commit_forward(void **state)
+static void create(struct node_rig *rig, const char *code, uint64_t index)
+{
+    struct call *call = node_rig_execute(rig, code);
+    submit(rig, call);
+    node_rig_apply(rig, index);
+    expect_code(rig, call, CODE_OK);
+}
+
+static struct call *scan_from(struct node_rig *rig, uint64_t min_seq)
+{
+    struct call *scan = node_rig_read(rig);
+    scan->kind = CALL_SCAN;
+    scan->read_mode = READ_MIN_SEQ;
+    scan->min_seq = min_seq;
+    submit(rig, scan);
+    return scan;
+}
+
+static void a_scan_brings_the_commit_of_its_seq_forward(void **state)
 {
     struct node_rig *rig = *state;
     const struct metrics *metrics = &rig->node.metrics;
     node_rig_lead(rig);
-    struct call *call = node_rig_execute(rig, "EUR");
-    submit(rig, call);
-    node_rig_apply(rig, 1);
+    struct call *scan = scan_from(rig, 2);
+    create(rig, "EUR", 1);
+    assert_int_equal(metric_get(metrics, METRIC_FLUSHES), 0);
+    create(rig, "USD", 2);
+    expect_code(rig, scan, CODE_OK);
+    create(rig, "CHF", 3);
+    expect_code(rig, scan_from(rig, 2), CODE_OK);
+    assert_int_equal(metric_get(metrics, METRIC_FLUSHES), 1);
+    expect_code(rig, scan_from(rig, 3), CODE_OK);
+    assert_int_equal(metric_get(metrics, METRIC_FLUSHES), 2);
+}
+
+static struct call *arriving;
+
+/* A clock on which the first commit takes a millisecond, during which `arriving` is submitted. */
+static uint64_t committing_ns(void *data)
+{
+    struct node_rig *rig = data;
+    if (arriving != NULL && metric_get(&rig->node.metrics, METRIC_FLUSHES) == 1) {
+        struct call *call = arriving;
+        arriving = NULL;
+        rig->now_ns += 1000000;
+        check_ok(node_submit(&rig->node, call));
+    }
+    return rig->now_ns;
+}
+
+static void scans_wait_after_a_commit_that_delayed_a_command(void **state)
+{
+    struct node_rig *rig = *state;
+    node_rig_lead(rig);
+    create(rig, "EUR", 1);
+    struct call *call = arriving = node_rig_execute(rig, "USD");
+    rig->clock.monotonic_ns = committing_ns;
+    expect_code(rig, scan_from(rig, 1), CODE_OK);
+    node_rig_step(rig);
+    node_rig_apply(rig, 2);
     expect_code(rig, call, CODE_OK);
-    struct call *scan = node_rig_read(rig);
-    scan->kind = CALL_SCAN;
-    scan->read_mode = READ_MIN_SEQ;
-    scan->min_seq = 1;
-    submit(rig, scan);
-    for (uint32_t i = 1; i < COMMIT_PERIOD_MS; i++) {
+    struct call *scan = scan_from(rig, 2);
+    for (uint32_t i = 0; i < COMMIT_EARLY_REST_TIMES; i++) {
+        assert_false(node_rig_answered(rig, scan));
         rig->now_ns += 1000000;
         node_rig_step(rig);
-        assert_false(node_rig_answered(rig, scan));
     }
-    assert_int_equal(metric_get(metrics, METRIC_FLUSHES), 0);
-    rig->now_ns += 1000000;
-    node_rig_step(rig);
-    assert_int_equal(metric_get(metrics, METRIC_FLUSHES), 1);
     expect_code(rig, scan, CODE_OK);
 }
 
@@ -546,7 +590,8 @@ int main(void)
         TEST(reads_share_a_barrier_and_later_ones_the_next),
         TEST(a_read_waits_for_the_seq_of_its_barrier),
         TEST(reads_of_a_failed_barrier_were_surely_not_executed),
-        TEST(a_scan_brings_no_commit_forward),
+        TEST(a_scan_brings_the_commit_of_its_seq_forward),
+        TEST(scans_wait_after_a_commit_that_delayed_a_command),
         TEST(many_reads_let_payments_in_between),
         TEST(waiting_reads_take_no_place_of_payments),
         TEST(reads_that_wait_for_a_seq_take_no_place_of_others),

@@ -1,0 +1,15 @@
+/* The time between two commits. Slow commits are made less often. */
+#include "node/apply/commit_pace.h"
+
+#include "base/limits.h"
+
+uint64_t commit_pace_due_ns(const struct commit_pace *pace, bool list_waits)
+{
+    const uint64_t shortest_ns = COMMIT_PERIOD_MS * UINT64_C(1000000);
+    const uint64_t longest_ns = COMMIT_PERIOD_MS_MAX * UINT64_C(1000000);
+    uint64_t period_ns = pace->took_ns * COMMIT_REST_TIMES;
+    period_ns = period_ns < longest_ns ? period_ns : longest_ns;
+    period_ns = period_ns > shortest_ns ? period_ns : shortest_ns;
+    const uint64_t rest_ns = pace->delayed_payments ? pace->took_ns * COMMIT_EARLY_REST_TIMES : 0;
+    return pace->ended_ns + (list_waits && rest_ns < period_ns ? rest_ns : period_ns);
+}
