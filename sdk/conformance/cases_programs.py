@@ -114,6 +114,17 @@ console.log(await new Client().account.get({ id: 'nobody' }).catch((e) => e inst
 """, NO_COLOR="1")).strip() == "true"
 
 
+@case(lambda target: target.name == "node-http")
+async def misuse_in_javascript_names_the_remedy(t):
+    output = await t.script("""
+import { Client } from 'payledger'
+for (const misuse of [() => new Client('one:2346'), () => [...new Client().account.list()]]) {
+  try { misuse() } catch (error) { console.log(error.message) }
+}
+""")
+    assert "{ nodes, key" in output and "for await" in output, output
+
+
 @case(once_a_language)
 async def the_test_helper_names_a_missing_program(t):
     program = """

@@ -6,11 +6,11 @@ from ._json import dumps
 from ._listing import AsyncListing, Listing, is_final_refusal
 from ._sync import Client
 from ._tables import VERSION
-from ._values import format_amount, id_from, new_id, parse_amount
+from ._values import format_amount, id_from, new_id, new_key, parse_amount
 
 __version__ = VERSION
 __all__ = [
     "AsyncClient", "AsyncListing", "Client", "LedgerError", "Listing", "OutcomeUnknown", "Pending",
     "Refused", "Unavailable", "dumps", "format_amount", "id_from", "is_final_refusal", "new_id",
-    "parse_amount", "types",
+    "new_key", "parse_amount", "types",
 ]

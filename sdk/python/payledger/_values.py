@@ -1,8 +1,10 @@
-"""Amounts and payment ids."""
+"""Amounts, payment ids and API keys."""
 from __future__ import annotations
 
+import hashlib
 import os
 import re
+import secrets
 import time
 import uuid
 
@@ -63,3 +65,9 @@ def id_from(namespace: str | uuid.UUID, name: str) -> str:
     if not UUID_TEXT.fullmatch(str(namespace)):
         raise ValueError("the namespace must be a UUID")
     return str(uuid.uuid5(uuid.UUID(str(namespace)), name))
+
+
+def new_key() -> tuple[str, str]:
+    """Creates an API key and its fingerprint, which `user.create` and `key.create` take."""
+    key = "plk1_" + secrets.token_urlsafe(32)
+    return key, hashlib.sha256(key.encode()).hexdigest()

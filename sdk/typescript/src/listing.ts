@@ -19,6 +19,13 @@ export class Listing<Row, Page> implements AsyncIterable<Row> {
   }
 }
 
+// Not declared in the class, so that TypeScript still rejects a synchronous loop.
+Object.defineProperty(Listing.prototype, Symbol.iterator, {
+  value() {
+    throw new TypeError('a list is asynchronous: write for await (const row of list)')
+  },
+})
+
 /**
  * Whether an event says that a payment is refused for good. An item of an aborted atomic batch
  * also appears as `payment.refused`, but its id is still free and may be posted later.

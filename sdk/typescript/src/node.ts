@@ -1,8 +1,10 @@
 // The entry point for Node.js, Deno and Bun.
-import { X509Certificate, randomUUID } from 'node:crypto'
+import { X509Certificate, randomUUID, webcrypto } from 'node:crypto'
 import { BaseClient } from './client.js'
 import { httpTransport } from './http.js'
 import { timeOrdered } from './ids.js'
+import { generateKey } from './keys.js'
+import type { NewKey } from './keys.js'
 import type { ClientOptions, Settings } from './options.js'
 import { SUBPROTOCOL, socketTransport, standardSocketTransport } from './socket.js'
 import type { Socket } from './socket.js'
@@ -44,4 +46,9 @@ export class Client extends BaseClient {
 /** Creates a payment id (UUIDv7). Store it before paying, and reuse it for every retry. */
 export function newId(): string {
   return timeOrdered(randomUUID())
+}
+
+/** Creates an API key and its fingerprint. */
+export function newKey(): Promise<NewKey> {
+  return generateKey(webcrypto)
 }

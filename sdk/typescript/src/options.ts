@@ -47,7 +47,9 @@ const CLIENT_OPTIONS = { nodes: '', key: 'string', ca: 'string', timeoutMs: 'num
 const CALL_OPTIONS = { timeoutMs: 'number', signal: 'object' }
 
 function check(options: unknown, types: Record<string, string>): void {
-  if (!isObject(options)) throw new TypeError('the options must be an object')
+  if (!isObject(options)) {
+    throw new TypeError(`the options must be an object: { ${Object.keys(types).join(', ')} }`)
+  }
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(types, name)) {
       throw new TypeError(`unknown option ${name}; use ${Object.keys(types).join(', ')}`)
