@@ -1,69 +1,54 @@
 #!/usr/bin/python3
 """Keeps a copy of all balances in a SQLite file, from the ledger's events alone.
 
-    examples/balances.py balances.db 127.0.0.1:2346 127.0.0.1:2347 127.0.0.1:2348
-
-The cursor is written in the same transaction as what was made of the event. So this may be killed at
-any moment, or begun again on another node: it goes on where it was, and misses nothing. With a key
-in PAYLEDGER_KEY it keeps the balances that this key sees.
+The cursor is stored in the same transaction as the balances, so the program can be killed at any
+moment and continues where it stopped. It copies the accounts that PAYLEDGER_KEY can read.
 """
-import http.client
-import json
-import os
+import argparse
 import sqlite3
 import sys
-import time
-import urllib.error
-import urllib.parse
-import urllib.request
 
-SILENCE_S = 60  # then the connection may be dead: the next one begins where this one ended
-KEY = os.environ.get("PAYLEDGER_KEY")  # a closed cluster wants one
-LOGIN = {} if KEY is None else {"Authorization": "Bearer " + KEY}
+from payledger import Client, LedgerError
+from payledger.types import LegResult
 
-
-def events(node, cursor):
-    """Yields the events behind the cursor as they come; None: from the beginning."""
-    fields = {"from": 0} if cursor is None else {"cursor": cursor}
-    url = f"http://{node}/v1/events?{urllib.parse.urlencode(fields)}"
-    request = urllib.request.Request(url, headers=LOGIN)
-    with urllib.request.urlopen(request, timeout=SILENCE_S) as answer:
-        for line in answer:
-            if line.endswith(b"\n"):  # else the stream has ended before the line did
-                yield json.loads(line)
+# A balance can have 38 digits, which is too many for a SQLite integer.
+SCHEMA = """
+CREATE TABLE IF NOT EXISTS balances (account TEXT PRIMARY KEY, posted TEXT, currency TEXT);
+CREATE TABLE IF NOT EXISTS cursors (id PRIMARY KEY, cursor TEXT);
+"""
 
 
-def keep(database, event):
-    """Balances have up to 38 digits: they are kept as text, never as floating-point numbers."""
-    with database:  # one transaction
-        if event["type"] == "payment.posted":  # no other event moves money
-            for leg in event["legs"]:
-                for side in ("debit", "credit"):
-                    if f"{side}_balance" in leg:  # else the key does not see this account
-                        database.execute("REPLACE INTO balances VALUES (?, ?, ?)",
-                                         (leg[side], leg[f"{side}_balance"], leg["currency"]))
-        database.execute("REPLACE INTO cursors VALUES (1, ?)", (event["cursor"],))
+def store(database: sqlite3.Connection, leg: LegResult) -> None:
+    for account, balance in ((leg["debit"], leg.get("debit_balance")),
+                             (leg["credit"], leg.get("credit_balance"))):
+        if balance is not None:  # None if the account is not visible to the key
+            database.execute("REPLACE INTO balances VALUES (?, ?, ?)",
+                             (account, str(balance), leg["currency"]))
 
 
-def main(path, *nodes):
-    database = sqlite3.connect(path)
-    database.execute("CREATE TABLE IF NOT EXISTS balances (account PRIMARY KEY, posted, currency)")
-    database.execute("CREATE TABLE IF NOT EXISTS cursors (id PRIMARY KEY, cursor)")
-    while True:
-        for node in nodes:
-            row = database.execute("SELECT cursor FROM cursors").fetchone()
-            try:
-                for event in events(node, row and row[0]):
-                    keep(database, event)
-            except urllib.error.HTTPError as error:
-                if error.code < 500:  # a wrong key, or another ledger's cursor: somebody must look
-                    sys.exit(f"{node}: {error.read().decode()}")
-            except (OSError, http.client.HTTPException):
-                pass  # the node ended, or was silent: the next one knows as much
-            time.sleep(0.2)
+def copy(client: Client, database: sqlite3.Connection) -> None:
+    database.executescript(SCHEMA)
+    (saved,) = database.execute("SELECT cursor FROM cursors").fetchone() or (None,)
+    for page in client.follow(from_=0, cursor=saved).pages():
+        with database:  # one transaction
+            for event in page["events"]:
+                if event["type"] == "payment.posted":  # no other event moves money
+                    for leg in event["legs"]:
+                        store(database, leg)
+            database.execute("REPLACE INTO cursors VALUES (1, ?)", (page["cursor"],))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("database", help="the SQLite file")
+    parser.add_argument("nodes", nargs="*", help="default: PAYLEDGER_NODES")
+    args = parser.parse_args()
+    with Client(args.nodes or None) as client:
+        try:
+            copy(client, sqlite3.connect(args.database))
+        except LedgerError as error:  # a revoked key or another ledger's cursor, never an outage
+            sys.exit(f"{error} ({error.code})")
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
-        sys.exit(__doc__)
-    main(*sys.argv[1:])
+    main()

@@ -1,79 +1,59 @@
 #!/usr/bin/python3
-"""Approves each payment that waits for it, unless it goes to an account of a list.
+"""Approves each payment that waits for PAYLEDGER_KEY's user, unless it pays a blocked account.
 
-    PAYLEDGER_KEY=plk1_... examples/fraud_check.py blocked.txt 127.0.0.1:2346 127.0.0.1:2347
-
-It keeps nothing: the ledger knows what waits, and to say the same twice does no harm. So it may be
-killed at any moment, and several may run at once. While none runs, payments wait and are then refused.
+The program stores nothing, because the ledger knows what is pending and a repeated decision is
+harmless. It can be killed at any moment, and several copies can run at once. While none runs,
+payments wait until their rule's time is up and are then refused.
 """
-import http.client
-import itertools
-import json
+import argparse
+import math
 import os
 import sys
-import time
-import urllib.error
-import urllib.request
+from pathlib import Path
 
-TIMEOUT_S = 10  # above the nodes' request_timeout_ms, far below the rule's time: a node may hang
-PAUSE_S = 0.2
+from payledger import Client, LedgerError, Refused
+from payledger.types import Payment, PaymentEvent
 
 
-def is_fraud(payment, path):
-    """Your own judgement goes here: the payment has its legs, reference and metadata."""
+def is_fraud(payment: Payment | PaymentEvent, blocked: Path) -> bool:
+    """Put your own check here. The payment has its legs, reference and metadata."""
+    accounts = blocked.read_text(encoding="utf-8").split()
+    return any(leg["credit"] in accounts for leg in payment["legs"])
+
+
+def decide(client: Client, payment: Payment | PaymentEvent, blocked: Path) -> None:
+    decision = client.payment.reject if is_fraud(payment, blocked) else client.payment.approve
     try:
-        with open(path, encoding="utf-8") as file:
-            blocked = file.read().split()
-    except OSError as error:
-        sys.exit(f"{path}: {error.strerror}")  # no other node helps, and nothing is approved blindly
-    return any(leg["credit"] in blocked for leg in payment["legs"])
+        print(payment["id"], decision(id=payment["id"])["status"], flush=True)
+    except Refused as error:  # it is too late, or the payment waits for another approver
+        print(f"{payment['id']}: {error}", file=sys.stderr)
 
 
-def call(node, method, **params):
-    """The result; None after an error that is final."""
-    body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).encode()
-    headers = {"Content-Type": "application/json", "Authorization": "Bearer " + os.environ["PAYLEDGER_KEY"]}
-    with urllib.request.urlopen(urllib.request.Request(f"http://{node}/v1", body, headers), timeout=TIMEOUT_S) as file:
-        answer = json.load(file)
-    if "error" in answer:
-        if answer["error"]["data"]["retryable"]:
-            raise ConnectionError(answer["error"]["message"])
-        print(f"{method} {params.get('id', '')}: {answer['error']['message']}", file=sys.stderr)
-    return answer.get("result")
+def serve(client: Client, blocked: Path) -> None:
+    # The events start where the list was first read, so that no payment is missed.
+    start = None
+    for page in client.payment.list(status="pending").pages():
+        start = page["seq"] if start is None else start
+        for payment in page["payments"]:
+            decide(client, payment, blocked)
+    for event in client.follow(from_=start, types=["payment.pending"]):
+        if event["type"] == "payment.pending":
+            decide(client, event, blocked)
 
 
-def judge(node, payments, path):
-    for payment in payments:
-        result = call(node, "payment.reject" if is_fraud(payment, path) else "payment.approve", id=payment["id"])
-        if result is not None:  # else it was too late, or it waits for somebody else
-            print(payment["id"], result["status"], flush=True)
-
-
-def serve(node, path):
-    """What waits already, then what comes: the events begin where the list was first read."""
-    page = call(node, "payment.list", status="pending")
-    begin = {"from": page["seq"]}
-    judge(node, page["payments"], path)
-    while page["cursor"] is not None:
-        page = call(node, "payment.list", status="pending", cursor=page["cursor"])
-        judge(node, page["payments"], path)
-    while True:
-        page = call(node, "event.list", types=["payment.pending"], wait=True, cursor=page["cursor"], **begin)
-        judge(node, page["events"], path)
-
-
-def main(path, *nodes):
-    for node in itertools.cycle(nodes):
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("blocked", type=Path, help="a file of account ids, one a line")
+    parser.add_argument("nodes", nargs="*", help="default: PAYLEDGER_NODES")
+    args = parser.parse_args()
+    if not os.environ.get("PAYLEDGER_KEY"):
+        parser.error("set PAYLEDGER_KEY to the key of an approver")
+    with Client(args.nodes or None, timeout=math.inf) as client:  # wait out any outage
         try:
-            serve(node, path)
-        except (OSError, http.client.HTTPException) as error:
-            if isinstance(error, urllib.error.HTTPError) and error.code == 401:
-                sys.exit(f"{node}: the key is not known")
-            print(f"{node}: {error}", file=sys.stderr)  # the next one knows as much
-            time.sleep(PAUSE_S)
+            serve(client, args.blocked)
+        except (LedgerError, OSError) as error:
+            sys.exit(str(error))
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3 or "PAYLEDGER_KEY" not in os.environ:
-        sys.exit(__doc__)
-    main(*sys.argv[1:])
+    main()

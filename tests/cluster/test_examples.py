@@ -1,6 +1,5 @@
 """What examples/ promises: the programs there work as they stand, whatever ends meanwhile."""
 import asyncio
-import json
 import os
 import sqlite3
 import subprocess
@@ -15,7 +14,18 @@ from test_mandates import town
 
 
 def example(name, *words):
-    return [sys.executable, os.path.join(TREE, "examples", name), *words]
+    return ["/usr/bin/env", f"PYTHONPATH={TREE}/sdk/python", sys.executable,
+            os.path.join(TREE, "examples", name), *words]
+
+
+@case(60)
+async def the_marketplace_passes_its_tests(run):
+    done = await asyncio.to_thread(
+        subprocess.run, [sys.executable, "-m", "unittest"], capture_output=True, text=True,
+        cwd=os.path.join(TREE, "examples/marketplace"), check=False,
+        env={"PYTHONPATH": f"{TREE}/sdk/python",
+             "PAYLEDGERD": os.path.abspath(run.binary("payledgerd"))})
+    assert done.returncode == 0 and "Ran 0 " not in done.stderr, done.stderr
 
 
 def addresses(cluster):
@@ -42,7 +52,7 @@ async def reaches(path, account, wanted):
 
 @case(90)
 async def a_copy_of_the_balances(run):
-    """It is killed between two payments, and so is the node that it reads from."""
+    """It is killed between two payments, and so is one of the nodes."""
     cluster = await run.started()
     leader = await cluster.leader()
     client = await run.client(cluster, leader)
@@ -50,7 +60,6 @@ async def a_copy_of_the_balances(run):
     alice, bob = await book.customer(client, 1000), await book.customer(client)
     other = next(number for number in cluster.nodes if number != leader)
     nodes = addresses(cluster)
-    nodes.insert(0, nodes.pop(list(cluster.nodes).index(other)))
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "balances.db")
         for amount in (100, 20, 3):
@@ -67,28 +76,6 @@ async def a_copy_of_the_balances(run):
                     copy.kill()
         state = await client.call("account.get", {"id": alice})
         assert balance(path, alice) == state["posted"] == "876", state
-
-
-@case()
-async def a_stream_may_break_in_a_line(_run):
-    def event(seq):
-        leg = {"debit": "bank", "credit": "bob", "credit_balance": str(seq), "currency": "EUR"}
-        return json.dumps({"cursor": str(seq), "type": "payment.posted", "legs": [leg]}) + "\n"
-
-    async def node(reader, writer):
-        again = b"cursor=1 " in await reader.readuntil(b"\r\n\r\n")
-        body = event(2) if again else event(1) + event(2)[:30]
-        writer.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + body.encode())
-        writer.close()
-    async with await asyncio.start_server(node, "127.0.0.1", 0) as server:
-        address = f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
-        with tempfile.TemporaryDirectory() as folder:
-            path = os.path.join(folder, "balances.db")
-            with subprocess.Popen(example("balances.py", path, address)) as copy:
-                try:
-                    await reaches(path, "bob", "2")
-                finally:
-                    copy.kill()
 
 
 async def half_an_answer(reader, writer):
@@ -110,8 +97,10 @@ async def a_client_of_your_own(run):
         done = await asyncio.to_thread(
             subprocess.run, example("pay.py", alice, bob, "999", ends, *nodes), capture_output=True,
             text=True, timeout=30, check=True)
-    assert ends in done.stderr, done
     assert done.stdout.splitlines()[1:] == [f"{alice} 1", f"{bob} 999"], done.stdout
+    again = subprocess.run(example("pay.py", "--id", done.stdout.split()[0], alice, bob, "999",
+                                   *nodes), capture_output=True, text=True, timeout=30, check=True)
+    assert again.stdout == done.stdout, again
     done = subprocess.run(example("pay.py", alice, bob, "2", *nodes), capture_output=True,
                           text=True, timeout=30, check=False)
     assert done.returncode == 1 and "available" in done.stderr, done

@@ -1,0 +1,113 @@
+"""The money of a marketplace: buyers' wallets, sellers' earnings, a fee, and the tax on that fee.
+
+Every operation is safe to repeat, because its payment id is derived from a name that the caller
+already has, such as the order number. After a crash, `OutcomeUnknown` or `Unavailable`, call it
+again with the same arguments. A refused id stays refused, so after `Refused`, remove the cause and
+call it with the next `attempt`. All attempts share one reference, so at most one of them posts.
+"""
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from uuid import UUID
+
+from payledger import Client, format_amount, id_from, parse_amount
+from payledger.types import Leg
+
+CURRENCY, SCALE = "EUR", 2
+FEE_PERCENT = 10
+TAX_PERCENT = 19  # of the fee
+HOLD_SECONDS = 7 * 24 * 3600
+
+
+@dataclass(frozen=True)
+class Order:
+    number: int
+    buyer: str
+    seller: str
+    prices: Mapping[str, str]  # by item, such as {"lamp": "19.99"}
+
+    def shares(self, items: Collection[str]) -> list[int]:
+        """The seller's share, the fee and the tax of these items, in cents.
+
+        Each item is rounded by itself, so the refunds of all items add up to the sale exactly.
+        """
+        prices = [parse_amount(self.prices[item], SCALE) for item in set(items)]
+        fees = [price * FEE_PERCENT // 100 for price in prices]
+        tax = sum(fee * TAX_PERCENT // 100 for fee in fees)
+        return [sum(prices) - sum(fees) - tax, sum(fees), tax]
+
+    def legs(self) -> list[Leg]:
+        payees = (f"seller:{self.seller}", "fees", "tax")
+        return [{"debit": f"wallet:{self.buyer}", "credit": payee, "amount": amount}
+                for payee, amount in zip(payees, self.shares(self.prices)) if amount != 0]
+
+    def amounts(self, items: Collection[str]) -> list[int]:
+        """The part of each leg that belongs to these items."""
+        return self.shares(items)[:len(self.legs())]  # a cheap order has no tax, or no fee either
+
+
+class Marketplace:
+    def __init__(self, client: Client, namespace: UUID) -> None:
+        """`namespace` is a random UUID from your configuration. Keep it secret and unchanged."""
+        self._client = client
+        self._namespace = namespace
+
+    def set_up(self) -> None:
+        self._client.currency.create(code=CURRENCY, scale=SCALE)
+        self._client.account.open(id="bank", currency=CURRENCY, normal="debit")
+        self._client.account.open(id="fees", currency=CURRENCY)
+        self._client.account.open(id="tax", currency=CURRENCY)
+
+    def add_buyer(self, buyer: str) -> None:
+        self._client.account.open(id=f"wallet:{buyer}", currency=CURRENCY)
+
+    def add_seller(self, seller: str) -> None:
+        self._client.account.open(id=f"seller:{seller}", currency=CURRENCY)
+
+    def available(self, account: str) -> str:
+        cents = self._client.account.get(id=account)["available"]
+        return "unlimited" if cents is None else format_amount(cents, SCALE)
+
+    def top_up(self, charge: str, buyer: str, amount: str, attempt: int = 1) -> None:
+        """Credits a card charge to a wallet. `charge` is the card processor's id."""
+        name = f"charge {charge}"
+        self._client.pay(id=self._id(name, attempt), reference=name, debit="bank",
+                         credit=f"wallet:{buyer}", amount=parse_amount(amount, SCALE))
+
+    def sell(self, order: Order, attempt: int = 1) -> None:
+        """Pays the seller, the fee and the tax at once, or none of them."""
+        name = f"order {order.number}"
+        self._client.pay(id=self._id(name, attempt), reference=name, legs=order.legs(),
+                         metadata={"items": sorted(order.prices)})
+
+    def reserve(self, order: Order, attempt: int = 1) -> bool:
+        """Holds the price until the order ships. Returns False if that hold has since ended."""
+        name = f"order {order.number} hold"
+        hold = self._client.hold(id=self._id(name, attempt), reference=name, legs=order.legs(),
+                                 hold_seconds=HOLD_SECONDS)
+        return hold["status"] == "held"
+
+    def ship(self, order: Order, items: Collection[str], attempt: int = 1) -> None:
+        """Charges for the shipped items of a reserved order, and frees the rest of the money."""
+        name = f"order {order.number}"
+        hold = self._client.payment.get(reference=f"{name} hold")
+        self._client.capture(id=self._id(f"{name} capture", attempt), reference=name,
+                             capture=hold["id"], amounts=order.amounts(items),
+                             metadata={"items": sorted(items)})
+
+    def refund(self, order: Order, item: str, attempt: int = 1) -> None:
+        """Returns the price of one paid item. The seller, the fee and the tax each pay a share."""
+        name = f"order {order.number} refund {item}"
+        sale = self._client.payment.get(reference=f"order {order.number}")
+        if item not in sale["metadata"]["items"]:
+            raise ValueError(f"order {order.number} did not charge for {item}")
+        self._client.refund(id=self._id(name, attempt), reference=name, refund=sale["id"],
+                            amounts=order.amounts([item]))
+
+    def pay_out(self, seller: str, period: str, amount: str, attempt: int = 1) -> None:
+        """Takes a payout from a seller's earnings. Send the bank transfer after this returns."""
+        name = f"payout {seller} {period}"
+        self._client.pay(id=self._id(name, attempt), reference=name, debit=f"seller:{seller}",
+                         credit="bank", amount=parse_amount(amount, SCALE))
+
+    def _id(self, name: str, attempt: int) -> str:
+        return id_from(self._namespace, f"{name}:{attempt}")
