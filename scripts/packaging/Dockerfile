@@ -2,7 +2,7 @@
 FROM debian:12-slim AS build
 COPY . /source
 RUN /source/scripts/install-deps && /source/scripts/package --to /packages
-RUN cd /packages && apt-get download libraft0/bookworm-backports
+RUN cd /packages && rm python3-*.deb && apt-get download libraft0/bookworm-backports
 
 FROM debian:12-slim
 COPY --from=build /packages /packages

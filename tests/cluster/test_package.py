@@ -103,6 +103,15 @@ async def pay(machine, euros_then):
                         f"""grep '"posted":"{euros_then}00"'""")
 
 
+def use_python_library(machine):
+    assert "posted" in machine.sh(f"""dpkg -i /mnt/python3-payledger_*-1_all.deb
+        {PAY} account open dave EUR
+        /usr/bin/python3 -c 'from payledger import *; print(Client("127.0.0.1:2347").pay(
+            id=new_id(), debit="bank", credit="dave", amount=1)["status"])'
+        dpkg --purge python3-payledger
+        test ! -e /usr/lib/python3/dist-packages/payledger""")
+
+
 @case(240)
 async def it_is_installed_updated_and_removed_without_loss(run):
     with tempfile.TemporaryDirectory(prefix="payledger-package-") as folder:
@@ -112,6 +121,7 @@ async def it_is_installed_updated_and_removed_without_loss(run):
         async with booted(folder) as machine:
             await install(machine)
             await pay(machine, 1)
+            use_python_library(machine)
 
             before = machine.unit("MainPID")
             assert "systemctl restart" in machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")
@@ -131,7 +141,7 @@ async def it_is_installed_updated_and_removed_without_loss(run):
 
             machine.sh("dpkg --purge payledger; ! curl http://127.0.0.1:2347/livez")
             machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")
-            assert "4 payments" in machine.sh(f"{AS_USER} payledgerd check {NODE} 2")
+            assert "5 payments" in machine.sh(f"{AS_USER} payledgerd check {NODE} 2")
 
             # A node that waits for its peers can be reloaded and stopped.
             machine.sh(f"""systemctl stop 'run-*.service'
