@@ -1,8 +1,10 @@
 """The examples of the manual are true: each page is replayed as manual.py describes."""
+import asyncio
 import json
 import os
 import re
 import shlex
+import subprocess
 from pathlib import Path
 
 from harness import TREE, case, require_program
@@ -45,10 +47,22 @@ def source_tree(run):
     return Shell(str(top), range(first, first + 3), os.environ["PATH"])
 
 
-async def replay_in_source_tree(run, page):
+async def install_libraries(shell):
+    """Makes both client libraries importable. sdk/test checks their real installation."""
+    status, output = await shell.run(
+        f"top={shlex.quote(TREE)}; PYTHONPATH=$top/sdk/python; mkdir node_modules && "
+        'ln -s "$top/sdk/typescript" node_modules/payledger')
+    assert status == 0, output
+    await asyncio.to_thread(subprocess.run, [f"{TREE}/sdk/prepare"], check=True)
+
+
+async def replay_in_source_tree(run, *pages, libraries=False):
     shell = source_tree(run)
+    if libraries:
+        await install_libraries(shell)
     try:
-        assert await replay(page, shell) > 0, f"{page} has no examples"
+        for page in pages:
+            assert await replay(page, shell) > 0, f"{page} has no examples"
     finally:
         await shell.run("scripts/cluster down")
 
@@ -70,9 +84,9 @@ async def guides_are_true(run):
         await replay_on_new_cluster(run, [f"docs/guides/{name}.md"])
 
 
-@case(90)
+@case(180)
 async def the_readme_is_true(run):
-    await replay_in_source_tree(run, "README.md")
+    await replay_in_source_tree(run, "README.md", "docs/guides/sdks.md", libraries=True)
 
 
 @case(120, slow=True)
