@@ -19,23 +19,23 @@
     STATUS(OK, "ok", "success")                                                                    \
     STATUS(NO_MEMORY, "no_memory", "out of memory")                                                \
     STATUS(INVALID, "invalid", "invalid argument or input")                                        \
-    STATUS(LIMIT, "limit", "a named limit was reached")                                            \
+    STATUS(LIMIT, "limit", "a limit was reached")                                                  \
     STATUS(FULL, "full", "a queue, buffer or disk is full")                                        \
-    STATUS(NOT_FOUND, "not_found", "no such thing")                                                \
-    STATUS(EXISTS, "exists", "exists already")                                                     \
+    STATUS(NOT_FOUND, "not_found", "not found")                                                    \
+    STATUS(EXISTS, "exists", "already exists")                                                     \
     STATUS(IO, "io", "a disk operation failed")                                                    \
-    STATUS(CORRUPT, "corrupt", "stored data is damaged")                                           \
+    STATUS(CORRUPT, "corrupt", "stored data is corrupt")                                           \
     STATUS(DIVERGED, "diverged", "this replica differs from the log")                              \
-    STATUS(FOREIGN, "foreign", "data of another cluster or node")                                  \
+    STATUS(FOREIGN, "foreign", "the data belongs to another cluster or node")                      \
     STATUS(LOCKED, "locked", "in use by another process")                                          \
     STATUS(NETWORK, "network", "a network operation failed")                                       \
     STATUS(TLS, "tls", "a TLS operation failed")                                                   \
-    STATUS(PROTOCOL, "protocol", "the peer broke the protocol")                                    \
-    STATUS(TIMEOUT, "timeout", "a deadline passed")                                                \
+    STATUS(PROTOCOL, "protocol", "the peer violated the protocol")                                 \
+    STATUS(TIMEOUT, "timeout", "timed out")                                                        \
     STATUS(CLOSED, "closed", "closed")                                                             \
-    STATUS(NOT_LEADER, "not_leader", "this node does not lead")                                    \
-    STATUS(AGAIN, "again", "not now: try again later")                                             \
-    STATUS(NEWER, "newer", "made by a newer program than this one")                                \
+    STATUS(NOT_LEADER, "not_leader", "this node is not the leader")                                \
+    STATUS(AGAIN, "again", "temporarily unavailable: try again later")                             \
+    STATUS(NEWER, "newer", "written by a newer version of payledger")                              \
     STATUS(MAP_FULL, "map_full", "the ledger has reached map_mb; raise map_mb in cluster.conf")
 
 enum status {

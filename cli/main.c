@@ -18,7 +18,7 @@ static enum client_exit help(int count, char *const *words)
     if (verb_help(stdout, count > 0 ? topic : NULL)) {
         return CLIENT_DONE;
     }
-    (void)fprintf(stderr, "payledger help: there is no command '%s'\n", topic);
+    verb_unknown(stderr, words[0], count > 1 ? words[1] : NULL);
     return CLIENT_USAGE;
 }
 
@@ -62,7 +62,7 @@ static enum client_exit run(const struct verb *verb, int count, char *const *arg
         return console_usage(&console, "an argument is missing");
     }
     if (console.args.words_count > verb->words_max) {
-        return console_usage(&console, "there is no place for '%.80s'",
+        return console_usage(&console, "unexpected argument '%.80s'",
                              console.args.words[verb->words_max]);
     }
     enum client_exit end = console_open(&console, verb);
@@ -72,7 +72,7 @@ static enum client_exit run(const struct verb *verb, int count, char *const *arg
     console_close(&console);
     const bool written = fflush(stdout) == 0 && ferror(stdout) == 0;
     if (!written && end == CLIENT_DONE && !console_reader_gone(stdout)) {
-        return console_fail(&console, "the output could not be written");
+        return console_fail(&console, "cannot write the output");
     }
     return end;
 }
@@ -117,9 +117,7 @@ int main(int argc, char **argv)
         return (int)command_missing(argc, argv);
     }
     if (verb == NULL) {
-        (void)fprintf(stderr, "payledger: there is no command '%s%s%s'; see payledger help\n",
-                      argv[begin], begin + 1 < argc ? " " : "",
-                      begin + 1 < argc ? argv[begin + 1] : "");
+        verb_unknown(stderr, argv[begin], begin + 1 < argc ? argv[begin + 1] : NULL);
         return CLIENT_USAGE;
     }
     /* The options before the command join those behind it. */

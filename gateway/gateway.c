@@ -87,7 +87,7 @@ static enum status workers_bind(struct gateway *gateway, struct addrinfo *addres
         const enum status status = worker_open(&gateway->workers[gateway->workers_count], options,
                                                gateway->tls, gateway->page_policy, fd);
         if (status != STATUS_OK) {
-            (void)snprintf(error, error_size, "cannot make a worker: %s", status_text(status));
+            (void)snprintf(error, error_size, "cannot start a worker: %s", status_text(status));
             return status;
         }
         gateway->workers[gateway->workers_count].pace = &gateway->pace;

@@ -24,7 +24,8 @@ static enum status text_take(struct own_key *key, const char *where, char *text,
     struct digest fingerprint;
     text[strcspn(text, "\r\n")] = '\0';
     if (!key_fingerprint(text_of(text), &fingerprint)) {
-        (void)snprintf(error, error_size, "%s: is no key (plk1_ and 43 characters)", where);
+        (void)snprintf(error, error_size,
+                       "%s: not a valid API key (expected plk1_ followed by 43 characters)", where);
         return STATUS_INVALID;
     }
     memcpy(key->text, text, sizeof key->text);
@@ -45,7 +46,9 @@ static enum status file_read(struct own_key *key, char *error, size_t error_size
     if (fstat(fd, &about) != 0 || read(fd, text, sizeof text - 1) < 0) {
         status = fail(key->path, strerror(errno), error, error_size);
     } else if ((about.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
-        status = fail(key->path, "others may read it: chmod 600, and if they did, end the key",
+        status = fail(key->path,
+                      "other users can read this key file: run chmod 600, and revoke the key if it "
+                      "may have leaked",
                       error, error_size);
     } else {
         status = text_take(key, key->path, text, error, error_size);
@@ -69,7 +72,8 @@ enum status own_key_find(struct own_key *key, char *error, size_t error_size)
     }
     if (given != NULL && given[0] == '\0') {
         /* What a failed KEY=$(...) leaves. The file's key may do far more than the one meant. */
-        (void)snprintf(error, error_size, "PAYLEDGER_KEY: is empty: give it a key, or unset it");
+        (void)snprintf(error, error_size,
+                       "PAYLEDGER_KEY: is empty: set it to an API key, or unset it");
         return STATUS_INVALID;
     }
     if (given != NULL) {
@@ -102,7 +106,7 @@ enum status own_key_keep(const struct own_key *key, char *error, size_t error_si
 {
     assert(key->text[0] != '\0');
     if (key->path[0] == '\0') {
-        return fail("HOME", "is not set: there is no place for the key", error, error_size);
+        return fail("HOME", "is not set: cannot locate the API key file", error, error_size);
     }
     if (!folders_make(key->path)) {
         return fail(key->path, strerror(errno), error, error_size);

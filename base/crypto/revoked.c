@@ -10,7 +10,7 @@
 
 enum { REVOKED_PATH_BYTES = PATH_BYTES_MAX + 8, REVOKED_LINE_BYTES = 256 };
 
-static const char TOO_MANY[] = "there are too many keys: make another CA";
+static const char TOO_MANY[] = "too many revoked keys: create a new CA";
 
 static void path_of(const char *ca_path, char path[REVOKED_PATH_BYTES])
 {

@@ -224,7 +224,7 @@ static enum status hosts_check(const char *dir, const char *const *hosts, uint32
 {
     assert(hosts != NULL || hosts_count == 0);
     if (hosts_count > CERTIFICATE_HOSTS_MAX) {
-        return report_failure(report, STATUS_LIMIT, dir, "a certificate names at most 16 hosts");
+        return report_failure(report, STATUS_LIMIT, dir, "a certificate can name at most 16 hosts");
     }
     for (uint32_t i = 0; i < hosts_count; i++) {
         if (host_kind(hosts[i]) != GEN_IPADD && !host_is_name(hosts[i])) {
@@ -371,7 +371,7 @@ static enum status pair_read(const char *certificate_path, const char *key_path,
             const char *name = strrchr(certificate_path, '/');
             char reason[NAME_BYTES];
             assert(name != NULL); /* see path_make */
-            (void)snprintf(reason, sizeof reason, "is not the key of %s", name + 1);
+            (void)snprintf(reason, sizeof reason, "is not the private key of %s", name + 1);
             status = report_failure(report, STATUS_TLS, key_path, reason);
         }
         return status;

@@ -143,13 +143,13 @@ static void on_timer(uv_timer_t *timer)
     switch (stream->state) {
     case RESOLVING:
     case CONNECTING:
-        stream_fail(stream, STATUS_TIMEOUT, "connecting took too long");
+        stream_fail(stream, STATUS_TIMEOUT, "the connection attempt timed out");
         break;
     case HANDSHAKE:
         if (stream->tls == NULL) {
             stream_opened(stream); /* accepted just before */
         } else {
-            stream_fail(stream, STATUS_TIMEOUT, "the TLS handshake took too long");
+            stream_fail(stream, STATUS_TIMEOUT, "the TLS handshake timed out");
         }
         break;
     case OPEN:

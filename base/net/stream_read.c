@@ -48,8 +48,8 @@ static void on_read(uv_stream_t *tcp, ssize_t count, const uv_buf_t *buffer)
     if (count == UV_EOF) {
         bool cut = stream->tls != NULL;
         stream_ended(stream, cut ? STATUS_NETWORK : STATUS_CLOSED,
-                     cut ? "the connection ended without TLS's closing alert"
-                         : "the other side closed");
+                     cut ? "the connection ended without a TLS close_notify alert"
+                         : "the other side closed the connection");
         return;
     }
     if (count < 0) {
@@ -141,7 +141,7 @@ void stream_pump(struct stream *stream)
     if (status == STATUS_TLS || status == STATUS_NO_MEMORY) {
         stream_refuse(stream);
     } else if (status == STATUS_CLOSED) {
-        stream_ended(stream, STATUS_CLOSED, "the other side closed");
+        stream_ended(stream, STATUS_CLOSED, "the other side closed the connection");
     } else {
         stream_flush_later(stream); /* the handshake's next message, or nothing */
     }

@@ -44,7 +44,7 @@ static bool writing_fill(struct stream *stream)
     }
     enum status status = tls_drain(stream->tls, &stream->writing);
     if (status != STATUS_OK) {
-        stream_fail(stream, status, "the write queue can not grow");
+        stream_fail(stream, status, "cannot grow the write queue");
         return false;
     }
     return stream->writing.size > 0;

@@ -167,7 +167,7 @@ enum status tls_context_open(struct tls_context **context, const struct tls_opti
     assert((options->cert_path == NULL) == (options->key_path == NULL));
     ERR_clear_error();
     if (options->verify_peer && options->ca_path == NULL) {
-        (void)snprintf(error, error_size, "a CA is needed to verify the other side");
+        (void)snprintf(error, error_size, "a CA certificate is required to verify the other side");
         return STATUS_TLS;
     }
     if (options->server && options->cert_path == NULL) {

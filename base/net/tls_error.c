@@ -37,11 +37,12 @@ const char *tls_verify_text(long result)
         {X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN,
          "the other side's certificate is from an unknown CA"},
         {X509_V_ERR_CERT_SIGNATURE_FAILURE,
-         "the signature of the other side's certificate is wrong"},
+         "the other side's certificate has an invalid signature"},
         {X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT, "the other side's certificate is self-signed"},
         {X509_V_ERR_HOSTNAME_MISMATCH, "the other side's certificate does not name the host"},
         {X509_V_ERR_IP_ADDRESS_MISMATCH, "the other side's certificate does not name the address"},
-        {X509_V_ERR_INVALID_PURPOSE, "the other side's certificate is not meant for this side"},
+        {X509_V_ERR_INVALID_PURPOSE,
+         "the other side's certificate is not valid for this purpose (client or server)"},
     };
     const char *text = reason_find(table, ARRAY_COUNT(table), result);
     return text != NULL ? text : X509_verify_cert_error_string(result);
@@ -53,23 +54,23 @@ static const char *ssl_text(long reason)
     static const struct reason_text table[] = {
         {SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE, "the other side sent no certificate"},
         {SSL_R_WRONG_VERSION_NUMBER, "the other side does not speak TLS"},
-        {SSL_R_HTTP_REQUEST, "plain HTTP came to a TLS port"},
-        {SSL_R_HTTPS_PROXY_REQUEST, "plain HTTP came to a TLS port"},
+        {SSL_R_HTTP_REQUEST, "received plain HTTP on a TLS port"},
+        {SSL_R_HTTPS_PROXY_REQUEST, "received plain HTTP on a TLS port"},
         {SSL_R_PACKET_LENGTH_TOO_LONG, "the other side does not speak TLS"},
-        {SSL_R_UNSUPPORTED_PROTOCOL, "the other side's version of TLS is too old"},
+        {SSL_R_UNSUPPORTED_PROTOCOL, "the other side's TLS version is too old"},
         {SSL_R_NO_SHARED_CIPHER, "the two sides have no cipher in common"},
-        {SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC, "a record was damaged on its way"},
-        {SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the other side refuses our version of TLS"},
-        {SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED, "the other side demands a certificate"},
+        {SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC, "a TLS record was corrupted in transit"},
+        {SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the other side rejected our TLS version"},
+        {SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED, "the other side requires a certificate"},
         {SSL_R_TLSV1_ALERT_UNKNOWN_CA, "the other side does not know our certificate's CA"},
         {SSL_R_TLSV1_ALERT_DECRYPT_ERROR, "the other side could not verify our signature"},
         {SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED, "the other side says our certificate has expired"},
         {SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED, "the other side says our certificate is revoked"},
-        {SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, "the other side refuses our certificate"},
-        {SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, "the other side refuses our certificate"},
-        {SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE, "the other side refuses our certificate"},
-        {SSL_R_TLSV1_ALERT_ACCESS_DENIED, "the other side refuses our certificate"},
-        {SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE, "the other side found no common ground"},
+        {SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, "the other side rejected our certificate"},
+        {SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, "the other side rejected our certificate"},
+        {SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE, "the other side rejected our certificate"},
+        {SSL_R_TLSV1_ALERT_ACCESS_DENIED, "the other side rejected our certificate"},
+        {SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE, "the other side could not agree on TLS parameters"},
     };
     return reason_find(table, ARRAY_COUNT(table), reason);
 }
@@ -77,7 +78,7 @@ static const char *ssl_text(long reason)
 const char *tls_error_text(unsigned long error)
 {
     if (error == 0) {
-        return "no reason is known";
+        return "unknown reason";
     }
     if (ERR_SYSTEM_ERROR(error)) {
         return strerror(ERR_GET_REASON(error));
@@ -86,5 +87,5 @@ const char *tls_error_text(unsigned long error)
     if (text == NULL) {
         text = ERR_reason_error_string(error);
     }
-    return text != NULL ? text : "an unnamed error of OpenSSL";
+    return text != NULL ? text : "unknown OpenSSL error";
 }

@@ -113,7 +113,8 @@ static void note_append(struct lines *lines)
     }
     char note[LOG_LINE_BYTES_MAX];
     const size_t size =
-        line_make(note, LOG_WARN, "log", "%llu lines were lost: standard error did not take them",
+        line_make(note, LOG_WARN, "log",
+                  "%llu log lines were dropped: standard error was not read fast enough",
                   (unsigned long long)out.lost);
     assert(size <= NOTE_BYTES);
     memcpy(lines->bytes + lines->size, note, size);

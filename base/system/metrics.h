@@ -9,7 +9,7 @@
 
 #include <stdatomic.h>
 
-#define MEMORY_HELP "Memory by what holds it; file: of the ledger, which the kernel may take back"
+#define MEMORY_HELP "Memory use by kind; file: mapped ledger pages, which the kernel can reclaim"
 
 /*
  * New ones stand at the end: nodes, of different releases perhaps, tell each other the values in
@@ -22,25 +22,25 @@
     METRIC(REQUESTS_REFUSED, "payledger_requests_refused_total", COUNTER,                          \
            "Requests answered with an error")                                                      \
     METRIC(NOTIFICATIONS, "payledger_notifications_total", COUNTER,                                \
-           "Requests without id, neither executed nor answered")                                   \
-    METRIC(OVERLOADED, "payledger_overloaded_total", COUNTER, "Requests refused as overloaded")    \
+           "Requests without an id, which are neither executed nor answered")                      \
+    METRIC(OVERLOADED, "payledger_overloaded_total", COUNTER, "Requests rejected as overloaded")   \
     METRIC(SESSIONS, "payledger_sessions", GAUGE, "Open WebSocket sessions")                       \
     METRIC(SCANS_PUT_OFF, "payledger_scans_put_off_total", COUNTER,                                \
-           "Histories and lists that waited for another turn of their worker")                     \
+           "Times a long list or history read yielded to other requests")                          \
     METRIC(SESSIONS_OPENED, "payledger_sessions_opened_total", COUNTER,                            \
            "WebSocket sessions opened")                                                            \
     METRIC(HTTP_REQUESTS, "payledger_http_requests_total", COUNTER, "HTTP requests")               \
     METRIC(PROTOCOL_ERRORS, "payledger_protocol_errors_total", COUNTER,                            \
-           "Client connections closed for breaking a protocol")                                    \
+           "Client connections closed for a protocol violation")                                   \
     METRIC(FORWARDS, "payledger_forwards_total", COUNTER, "Requests forwarded to the leader")      \
     METRIC(FORWARDS_SERVED, "payledger_forwards_served_total", COUNTER,                            \
-           "Requests taken from other nodes")                                                      \
-    METRIC(REPLAYS, "payledger_replays_total", COUNTER, "Payments answered from their record")     \
-    METRIC(UNKNOWN, "payledger_unknown_total", COUNTER, "Requests answered with unknown")          \
+           "Requests forwarded by other nodes")                                                    \
+    METRIC(REPLAYS, "payledger_replays_total", COUNTER, "Payments answered as idempotent replays") \
+    METRIC(UNKNOWN, "payledger_unknown_total", COUNTER, "Requests whose outcome was unknown")      \
     METRIC(ENTRIES_PROPOSED, "payledger_entries_proposed_total", COUNTER, "Log entries proposed")  \
     METRIC(ENTRIES_APPLIED, "payledger_entries_applied_total", COUNTER, "Log entries applied")     \
     METRIC(ENTRIES_VOID, "payledger_entries_void_total", COUNTER,                                  \
-           "Log entries without effect because their sequence did not fit")                        \
+           "Log entries skipped because their seq did not continue the ledger")                    \
     METRIC(ENTRIES_SKIPPED, "payledger_entries_skipped_total", COUNTER,                            \
            "Log entries at or below the stored index, skipped at replay")                          \
     METRIC(PAYMENTS_POSTED, "payledger_payments_posted_total", COUNTER, "Payments posted")         \
@@ -49,49 +49,53 @@
     METRIC(OUTCOME_DIFFERENCES, "payledger_outcome_differences_total", COUNTER,                    \
            "Outcomes that differ from the expected ones")                                          \
     METRIC(ELECTIONS, "payledger_elections_total", COUNTER, "Times this node became leader")       \
-    METRIC(TERM, "payledger_term", GAUGE, "Current raft term")                                     \
-    METRIC(LEADER, "payledger_is_leader", GAUGE, "1 while this node leads")                        \
-    METRIC(SEQ, "payledger_seq", GAUGE, "Applied sequence")                                        \
-    METRIC(RAFT_INDEX, "payledger_raft_index", GAUGE, "Applied raft index")                        \
+    METRIC(TERM, "payledger_term", GAUGE, "Current Raft term")                                     \
+    METRIC(LEADER, "payledger_is_leader", GAUGE, "1 while this node is the leader")                \
+    METRIC(SEQ, "payledger_seq", GAUGE, "Last applied seq")                                        \
+    METRIC(RAFT_INDEX, "payledger_raft_index", GAUGE, "Last applied Raft index")                   \
     METRIC(SNAPSHOTS_TAKEN, "payledger_snapshots_taken_total", COUNTER, "Snapshots taken")         \
     METRIC(SNAPSHOTS_INSTALLED, "payledger_snapshots_installed_total", COUNTER,                    \
-           "State copies installed from a peer")                                                   \
-    METRIC(COPIES_SERVED, "payledger_copies_served_total", COUNTER, "State copies sent to a peer") \
+           "State transfers received from a peer")                                                 \
+    METRIC(COPIES_SERVED, "payledger_copies_served_total", COUNTER,                                \
+           "State transfers sent to a peer")                                                       \
     METRIC(FLUSHES, "payledger_flushes_total", COUNTER, "LMDB commits")                            \
     METRIC(LOG_APPENDS, "payledger_log_appends_total", COUNTER,                                    \
-           "Appends to raft's log; several may share one flush")                                   \
-    METRIC(LOG_BYTES, "payledger_log_bytes_total", COUNTER, "Bytes of entries appended to it")     \
+           "Appends to the Raft log; several may share one flush")                                 \
+    METRIC(LOG_BYTES, "payledger_log_bytes_total", COUNTER,                                        \
+           "Bytes of entries appended to the Raft log")                                            \
     METRIC(IO_ERRORS, "payledger_io_errors_total", COUNTER, "Disk errors")                         \
     METRIC(LOG_LINES_DROPPED, "payledger_log_lines_dropped_total", COUNTER,                        \
-           "Lines of the log that nobody took from standard error in time")                        \
+           "Log lines dropped because standard error was not read fast enough")                    \
     METRIC(SCRUB_PASSES, "payledger_scrub_passes_total", COUNTER,                                  \
-           "Times the whole ledger was checked and found whole")                                   \
-    METRIC(SCRUB_ROWS, "payledger_scrub_rows", GAUGE, "Rows checked in the present pass")          \
+           "Completed scrub passes that found no corruption")                                      \
+    METRIC(SCRUB_ROWS, "payledger_scrub_rows", GAUGE, "Rows checked in the current scrub pass")    \
     METRIC(PEER_CONNECTS, "payledger_peer_connects_total", COUNTER, "Peer connections opened")     \
-    METRIC(PEER_REFUSED, "payledger_peer_refused_total", COUNTER, "Peer connections refused")      \
+    METRIC(PEER_REFUSED, "payledger_peer_refused_total", COUNTER, "Peer connections rejected")     \
     METRIC(APPLY_QUEUE_BYTES, "payledger_apply_queue_bytes", GAUGE, "Bytes waiting to be applied") \
     METRIC(IN_FLIGHT, "payledger_requests_in_flight", GAUGE, "Requests in flight on this node")    \
     METRIC(CERTIFICATE_END_NODE, "payledger_certificate_end_timestamp_seconds{file=\"node\"}",     \
-           GAUGE, "When the certificate ends")                                                     \
+           GAUGE, "Expiry time of the certificate")                                                \
     METRIC(CERTIFICATE_END_CA, "payledger_certificate_end_timestamp_seconds{file=\"ca\"}", GAUGE,  \
-           "When the certificate ends")                                                            \
+           "Expiry time of the certificate")                                                       \
     METRIC(BUILD_INFO, "payledger_build_info{version=\"" PAYLEDGER_VERSION "\"}", GAUGE,           \
-           "The highest level that this program runs")                                             \
-    METRIC(LEVEL, "payledger_level", GAUGE, "Level of the ledger")                                 \
+           "Highest feature level that this version supports")                                     \
+    METRIC(LEVEL, "payledger_level", GAUGE, "Feature level of the ledger")                         \
     METRIC(CONTRADICTIONS, "payledger_contradictions", GAUGE,                                      \
-           "Kinds of contradictions in the ledger that a majority of nodes finds alike: a bug")    \
-    METRIC(HOLDS, "payledger_holds", GAUGE, "Open holds, and payments that wait for approval")     \
+           "Kinds of consistency check that fail on a quorum of nodes, which indicates a bug")     \
+    METRIC(HOLDS, "payledger_holds", GAUGE, "Open holds and payments that are pending approval")   \
     METRIC(HOLDS_OVERDUE, "payledger_holds_overdue", GAUGE,                                        \
-           "Of these the ones past their end, counted up to 10240")                                \
-    METRIC(TAKES_PART, "payledger_takes_part", GAUGE, "1 while this node votes and stores")        \
+           "Open holds and pending payments past their expiry, counted up to 10240")               \
+    METRIC(TAKES_PART, "payledger_takes_part", GAUGE,                                              \
+           "1 while this node votes and stores log entries")                                       \
     METRIC(LEDGER_TIME, "payledger_ledger_timestamp_seconds", GAUGE,                               \
-           "Time of the last command that was applied")                                            \
-    METRIC(LEDGER_BYTES, "payledger_ledger_bytes", GAUGE,                                          \
-           "The ledger's file, as far as it is used")                                              \
-    METRIC(LEDGER_MAP_BYTES, "payledger_ledger_map_bytes", GAUGE, "How large it may become")       \
-    METRIC(DISK_FREE, "payledger_disk_free_bytes", GAUGE, "Room on the data directory's disk")     \
+           "Ledger time of the last applied command")                                              \
+    METRIC(LEDGER_BYTES, "payledger_ledger_bytes", GAUGE, "Used size of the ledger file")          \
+    METRIC(LEDGER_MAP_BYTES, "payledger_ledger_map_bytes", GAUGE,                                  \
+           "Maximum size of the ledger file")                                                      \
+    METRIC(DISK_FREE, "payledger_disk_free_bytes", GAUGE,                                          \
+           "Free space on the data directory's disk")                                              \
     METRIC(MEMORY_LIMIT, "payledger_memory_limit_bytes", GAUGE,                                    \
-           "Of the cgroup, or the machine's memory")                                               \
+           "Memory limit of the cgroup, or else the machine's memory")                             \
     METRIC(MEMORY_CLIENTS, "payledger_memory_bytes{part=\"clients\"}", GAUGE, MEMORY_HELP)         \
     METRIC(MEMORY_REQUESTS, "payledger_memory_bytes{part=\"requests\"}", GAUGE, MEMORY_HELP)       \
     METRIC(MEMORY_LOG, "payledger_memory_bytes{part=\"log\"}", GAUGE, MEMORY_HELP)                 \
@@ -99,17 +103,17 @@
     METRIC(MEMORY_OTHER, "payledger_memory_bytes{part=\"other\"}", GAUGE, MEMORY_HELP)             \
     METRIC(MEMORY_FILE, "payledger_memory_bytes{part=\"file\"}", GAUGE, MEMORY_HELP)               \
     METRIC(OPEN_FDS, "process_open_fds", GAUGE, "Open files and connections")                      \
-    METRIC(MAX_FDS, "process_max_fds", GAUGE, "How many the system allows")                        \
-    METRIC(START_TIME, "process_start_time_seconds", GAUGE, "When the process began")              \
+    METRIC(MAX_FDS, "process_max_fds", GAUGE, "Limit on open files and connections")               \
+    METRIC(START_TIME, "process_start_time_seconds", GAUGE, "Start time of the process")           \
     METRIC(PAYMENTS_ACCEPTED, "payledger_payments_accepted", GAUGE,                                \
-           "1 while the cluster takes payments, as this node sees it")                             \
-    METRIC(MEMBERS, "payledger_members", GAUGE, "Nodes that vote")                                 \
+           "1 while the cluster accepts payments, as seen by this node")                           \
+    METRIC(MEMBERS, "payledger_members", GAUGE, "Voting nodes")                                    \
     METRIC(SPARE_NODES, "payledger_spare_nodes", GAUGE,                                            \
-           "So many of them may fail and payments go on, as this node sees it")                    \
+           "Nodes that can fail without stopping payments, as seen by this node")                  \
     METRIC(REQUESTS_FAILED, "payledger_requests_failed_total", COUNTER,                            \
-           "Requests that the cluster could not serve: overloaded, unknown and their like")        \
+           "Requests that the cluster could not serve, such as overloaded and unknown")            \
     METRIC(REQUESTS_WITHOUT_KEY, "payledger_requests_without_key_total", COUNTER,                  \
-           "Requests that a closed cluster would have refused")                                    \
+           "Requests without an API key, which would be rejected if authentication were required") \
     METRIC(FEEDS, "payledger_feeds", GAUGE,                                                        \
            "Subscriptions, streams and calls that wait for events")                                \
     METRIC(EVENTS_SENT, "payledger_events_sent_total", COUNTER,                                    \

@@ -71,7 +71,7 @@ static enum status csv_split(struct batch_parser *parser, struct text fields[CSV
             return batch_fail(parser, "more than %d fields", CSV_FIELDS_MAX);
         }
         if (!csv_field(line, &at, out)) {
-            return batch_fail(parser, "field %u: quotes do not fit", *count + 1);
+            return batch_fail(parser, "field %u: unbalanced quotes", *count + 1);
         }
         fields[*count] = (struct text){(const char *)out->data + begin, out->size - begin};
         *count += 1;
@@ -99,16 +99,16 @@ enum status batch_csv_head(struct batch_parser *parser)
         if (column == COLUMN_COUNT || seen[column]) {
             return batch_fail(parser, "column '%.*s' is %s", batch_shown(fields[i]), fields[i].data,
                               column == COLUMN_COUNT
-                                  ? "unknown: there are debit, credit, amount, currency, id, "
-                                    "reference, valid_until, with commas between them"
-                                  : "there twice");
+                                  ? "unknown: use debit, credit, amount, currency, id, reference, "
+                                    "valid_until, separated by commas"
+                                  : "given twice");
         }
         seen[column] = true;
         parser->columns[i] = (uint8_t)column;
     }
     for (int column = COLUMN_DEBIT; column <= COLUMN_CURRENCY; column++) {
         if (!seen[column]) {
-            return batch_fail(parser, "column '%s' is missing in the head", column_names[column]);
+            return batch_fail(parser, "column '%s' is missing in the header", column_names[column]);
         }
     }
     parser->columns_count = count;
@@ -130,7 +130,7 @@ static enum status amount_read(struct batch_parser *parser, struct text amount,
                           (unsigned)scale);
     }
     if (*minor == 0) {
-        return batch_fail(parser, "amount '%.*s': must be more than nothing", batch_shown(amount),
+        return batch_fail(parser, "amount '%.*s': must be greater than zero", batch_shown(amount),
                           amount.data);
     }
     amount_format((i128)*minor, scale, whole);
@@ -201,7 +201,7 @@ enum status batch_csv_line(struct batch_parser *parser)
         return status;
     }
     if (count != parser->columns_count) {
-        return batch_fail(parser, "%u fields, the head has %u", count, parser->columns_count);
+        return batch_fail(parser, "%u fields, but the header has %u", count, parser->columns_count);
     }
     for (int column = 0; column < COLUMN_COUNT; column++) {
         values[column] = TEXT("");

@@ -146,11 +146,13 @@ static enum client_exit page_ask(struct console *console)
     if (sent != CALL_REFUSED || !text_equal(reply.code, TEXT("not_allowed"))) {
         return console_end(console, sent, &reply);
     }
-    (void)fprintf(console->errors,
-                  "nothing was sent: another user has sent payments under this name that you do "
-                  "not see, so\nlines of this file may be paid already. Let him send it, or "
-                  "somebody who sees its accounts.\nAnother name would pay everything again. Only "
-                  "if his file has nothing to do with yours: the\nsame command with --as-new\n");
+    (void)fprintf(console->errors, "nothing was sent: another user has sent payments under this "
+                                   "name that you cannot read, so lines\n"
+                                   "of this file may already be paid. Ask that user, or one who "
+                                   "can read the accounts, to send it.\n"
+                                   "A different name would pay everything again. Only if that "
+                                   "user's file is unrelated to yours,\n"
+                                   "repeat the command with --as-new\n");
     return CLIENT_USAGE;
 }
 
@@ -312,10 +314,10 @@ static enum client_exit lines_compare(struct edits *edits)
     }
     (void)fprintf(
         edits->console->errors,
-        "nothing was sent: what was paid under this name is not in the file any more, and "
-        "lines\nthat are not paid may be the same, edited. Put them back as they were, "
-        "and pay a difference\nby itself. If they are payments of their own: the same "
-        "command with --as-new\n");
+        "nothing was sent: payments made under this name are no longer in the file, and the "
+        "unpaid\n"
+        "lines may be edited versions of them. Restore the original lines and pay any difference\n"
+        "separately. If the unpaid lines are new payments, repeat the command with --as-new\n");
     return CLIENT_USAGE;
 }
 

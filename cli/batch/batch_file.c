@@ -47,14 +47,15 @@ enum status batch_excuse(const struct batch_parser *parser)
 enum status batch_own_id(struct batch_parser *parser, struct text id, struct batch_item *item)
 {
     if (!uuid_parse(id, &item->id)) {
-        return batch_fail(parser, "id '%.*s': must be a UUID", batch_shown(id), id.data);
+        return batch_fail(parser, "id '%.*s': must be a UUID; your own number goes in reference",
+                          batch_shown(id), id.data);
     }
     const enum status status = parser->options->name != NULL ? batch_excuse(parser) : STATUS_OK;
     if (status == STATUS_NOT_FOUND) {
         parser->hopeless = true;
-        return batch_fail(parser, "the payment has an id, and --name would give it another. Send "
-                                  "it as it was sent before, by its id or by --name: the other "
-                                  "way pays it again");
+        return batch_fail(
+            parser, "the payment has an id, and --name would give it another. Send it the same way "
+                    "as before, by its id or by --name: switching would pay it again");
     }
     return status;
 }
@@ -63,8 +64,9 @@ enum status batch_content_begin(struct batch_parser *parser, uint32_t legs_count
 {
     if (parser->options->name == NULL) {
         parser->hopeless = true;
-        return batch_fail(parser, "the payment has no id, so that sending the file again would pay "
-                                  "again; give each payment an id, or none and --name NAME");
+        return batch_fail(parser,
+                          "the payment has no id, so sending the file again would pay it again; "
+                          "give each payment an id, or give none and use --name NAME");
     }
     buffer_clear(&parser->content);
     write_text(&parser->content, text_of(parser->options->name));
@@ -188,7 +190,7 @@ static enum status items_compare(struct batch_parser *parser)
         const struct batch_item first = batch_file_item(parser->file, item.group);
         parser->line = item.line;
         if (!item.derived && item.number > 0) {
-            return batch_fail(parser, "its id stands in line %llu too: each payment has its own",
+            return batch_fail(parser, "line %llu has the same id: each payment needs its own",
                               (unsigned long long)first.line);
         }
         const bool differs = item.derived && !notes_same(parser->file, &item, &first);
@@ -197,11 +199,11 @@ static enum status items_compare(struct batch_parser *parser)
             return status;
         }
         if (status == STATUS_NOT_FOUND) {
-            return batch_fail(parser,
-                              "pays the same as line %llu, only metadata or effective_at differ: "
-                              "nobody could tell later which of them is paid. Give the one that "
-                              "was not sent yet a reference of its own",
-                              (unsigned long long)first.line);
+            return batch_fail(
+                parser,
+                "pays the same as line %llu, and only metadata or effective_at differ, so a retry "
+                "could not tell them apart. Give the unsent line its own reference",
+                (unsigned long long)first.line);
         }
     }
     return STATUS_OK;
@@ -255,11 +257,11 @@ static bool line_blank(struct text line)
 static const char *document_fault(struct text line)
 {
     if (line.data[0] == '[') {
-        return "JSON is an object a line here, not an array: jq -c '.[]' makes lines of it";
+        return "expected one JSON object per line, not an array: convert it with jq -c '.[]'";
     }
     const struct text rest = {line.data + 1, line.size - 1};
     return line.data[0] == '{' && line_blank(rest)
-               ? "a JSON object stands on one line: jq -c . writes it so"
+               ? "each JSON object must be on one line: convert it with jq -c ."
                : NULL;
 }
 
@@ -307,7 +309,7 @@ static enum status lines_read(struct batch_parser *parser, struct text bytes)
         parser->line += 1;
         parser->text = batch_line_take(&bytes);
         if (parser->faults_count == BATCH_FAULTS_MAX) {
-            return batch_fail(parser, "from here on the file was not looked at");
+            return batch_fail(parser, "the rest of the file was not checked");
         }
         status = line_read(parser);
     }
@@ -331,7 +333,7 @@ enum status batch_file_parse(struct batch_file *file, struct text bytes,
     buffer_deinit(&parser.unquoted);
     buffer_deinit(&parser.content);
     if (status == STATUS_OK && file->items_count == 0) {
-        (void)snprintf(error, BATCH_ERROR_BYTES, "there are no payments in it");
+        (void)snprintf(error, BATCH_ERROR_BYTES, "the file contains no payments");
         status = STATUS_INVALID;
     }
     status = status == STATUS_OK ? items_number(file) : status;

@@ -47,11 +47,10 @@ static enum status amount_fail(struct batch_parser *parser, const char *path,
     }
     char example[AMOUNT_TEXT_BYTES];
     amount_format(500, scale, example);
-    return batch_fail(parser,
-                      "%samount '%.*s': must be a string of minor units, more than nothing: "
-                      "\"500\" is %s %.*s",
-                      path, batch_shown(text), text.data, example, (int)currency.size,
-                      currency.data);
+    return batch_fail(
+        parser,
+        "%samount '%.*s': must be a string of minor units, greater than zero: \"500\" is %s %.*s",
+        path, batch_shown(text), text.data, example, (int)currency.size, currency.data);
 }
 
 static void example_keep(struct batch_parser *parser, const struct batch_example *example)
@@ -71,8 +70,9 @@ static enum status leg_currency(struct batch_parser *parser, const struct value 
     if (given(leg, "currency") == NULL) {
         enum status status = parser->options->currency(parser->options->data, debit, credit, code);
         if (status == STATUS_NOT_FOUND) {
-            return batch_fail(parser, "%scurrency is missing, and you see neither %.*s nor %.*s",
-                              path, (int)debit.size, debit.data, (int)credit.size, credit.data);
+            return batch_fail(parser,
+                              "%scurrency is missing, and you can read neither %.*s nor %.*s", path,
+                              (int)debit.size, debit.data, (int)credit.size, credit.data);
         }
         return status;
     }
@@ -142,8 +142,8 @@ static enum status fields_known(struct batch_parser *parser, const struct value 
         }
         if (i == ARRAY_COUNT(known)) {
             return batch_fail(parser,
-                              "%.60s: a payment with this field needs an id of its own, "
-                              "and is sent without --name",
+                              "%.60s: a payment with this field needs its own id, and must be sent "
+                              "without --name",
                               value_name(field));
         }
     }

@@ -184,8 +184,8 @@ static enum client_exit call_fail(struct batch_run *run, enum call_end end,
     }
     const char *reason = caller_reason(run->console->caller);
     (void)fprintf(errors, "%s%s%s\n",
-                  doubtful > 0 ? "unknown: no node said what became of the last payments"
-                               : "unreachable: no node could answer",
+                  doubtful > 0 ? "unknown: no node reported the outcome of the last payments"
+                               : "unreachable: no node responded",
                   reason[0] != '\0' ? "\n" : "", reason);
     return doubtful > 0 ? CLIENT_UNKNOWN : CLIENT_UNREACHABLE;
 }
@@ -252,7 +252,7 @@ static enum client_exit chunk_ask(struct batch_run *run, struct chunk *chunk)
         result = value_next(result);
     }
     if (missing > 0 || result != NULL) {
-        (void)console_fail(run->console, "the answer does not have one result per payment");
+        (void)console_fail(run->console, "the response does not have one result per payment");
         return CLIENT_UNKNOWN;
     }
     return CLIENT_DONE;

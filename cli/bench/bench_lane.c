@@ -189,7 +189,7 @@ static void on_stage(uv_timer_t *timer)
     struct lane *lane = timer->data;
     const uint64_t now_ns = lane_now_ns();
     if (lane->ended) {
-        bench_load_note(lane->load, "requests were left without an answer at the end");
+        bench_load_note(lane->load, "requests were still unanswered at the end of the run");
         lane_close(lane);
         return;
     }

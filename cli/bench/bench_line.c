@@ -196,7 +196,7 @@ static void on_message(struct connection *connection, void *data, struct text me
     assert(line->connection == connection);
     if (!bench_answer_slot(message, &index) || index >= lane->plan->options->in_flight ||
         !line->slots[index].busy || line->slots[index].resting) {
-        line_break(line, "an answer belongs to no request");
+        line_break(line, "a response matches no request");
         return;
     }
     struct slot *slot = &line->slots[index];
@@ -214,7 +214,7 @@ static void on_message(struct connection *connection, void *data, struct text me
         struct bench_verdict verdict;
         if (!pay_judge(lane, &batch, message, &verdict)) {
             char reason[256];
-            (void)snprintf(reason, sizeof(reason), "an answer was not understood: %.*s",
+            (void)snprintf(reason, sizeof(reason), "cannot parse a response: %.*s",
                            message.size < 150 ? (int)message.size : 150, message.data);
             line_break(line, reason);
             return;

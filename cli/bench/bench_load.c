@@ -24,7 +24,7 @@ static void load_reason(struct bench_load *load, char *error, size_t error_size)
     int result = pthread_mutex_lock(&load->reason_lock);
     assert(result == 0);
     (void)snprintf(error, error_size, "%s",
-                   load->reason[0] != '\0' ? load->reason : "no connection in time");
+                   load->reason[0] != '\0' ? load->reason : "the connection attempt timed out");
     result = pthread_mutex_unlock(&load->reason_lock);
     assert(result == 0);
 }
@@ -72,7 +72,7 @@ enum status bench_load_open(struct bench_load *load, char *error, size_t error_s
     }
     for (uint32_t i = 0; i < load->lanes_count; i++) {
         if (pthread_create(&load->lanes[i].thread, NULL, lane_run, &load->lanes[i]) != 0) {
-            (void)snprintf(error, error_size, "no thread could be made");
+            (void)snprintf(error, error_size, "cannot create a thread");
             return STATUS_NO_MEMORY;
         }
         load->lanes[i].running = true;

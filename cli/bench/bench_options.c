@@ -181,10 +181,10 @@ static enum client_exit options_check(struct console *console, const struct benc
     /* What is sent at once fits the write queue of a connection. */
     const uint32_t weight = options->orders ? BENCH_ORDER_WEIGHT : 1;
     if (options->payments > BENCH_UNANSWERED_MAX / weight / options->in_flight) {
-        return console_usage(console,
-                             "--in-flight %u of --payments %u: at most %u payments of a "
-                             "connection are on their way at once",
-                             options->in_flight, options->payments, BENCH_UNANSWERED_MAX / weight);
+        return console_usage(
+            console,
+            "--in-flight %u of --payments %u: a connection can have at most %u payments in flight",
+            options->in_flight, options->payments, BENCH_UNANSWERED_MAX / weight);
     }
     if (options->orders && (options->accounts < BENCH_ORDER_ACCOUNTS_MIN ||
                             options->payments > BATCH_ITEMS_MAX / weight)) {
@@ -193,7 +193,7 @@ static enum client_exit options_check(struct console *console, const struct benc
                              BENCH_ORDER_ACCOUNTS_MIN, BATCH_ITEMS_MAX / weight);
     }
     if (options->threads > options->connections) {
-        return console_usage(console, "--threads %u: each needs a connection of its own",
+        return console_usage(console, "--threads %u: each thread needs its own connection",
                              options->threads);
     }
     if (options->rate_per_s == 0 &&

@@ -44,11 +44,14 @@ static void role_note(struct console *console, const struct value *user)
                       (text_equal(role, TEXT("pay")) && has_debit(console, user));
     const char *note = NULL;
     if (args_has(&console->args, "--approvers")) {
-        note = pays ? "pays from these accounts too: what he sends needs other approvers" : NULL;
+        note = pays ? "also pays from these accounts, and cannot approve its own payments: those "
+                      "need other approvers"
+                    : NULL;
     } else if (pays) {
-        note = "pays from these accounts by his own right, which no mandate limits: a rule does";
+        note = "can already pay from these accounts directly, which a mandate does not limit: use "
+               "a rule";
     } else if (text_equal(role, TEXT("operate"))) {
-        note = "is an operator, and never pays, by a mandate neither";
+        note = "is an operator and cannot pay, even with a mandate";
     }
     if (note != NULL) {
         (void)fprintf(console->errors, "note: %.*s %s\n", (int)id.size, id.data, note);
@@ -68,8 +71,8 @@ static enum client_exit users_page_check(struct console *console, const char *id
         role_note(console, one);
         if (maker.size > 0 && !is_among(args_value(&console->args, "--maker", 0), maker)) {
             return console_usage(console,
-                                 "%.*s was made by %.*s, who can act in his name: take another "
-                                 "name, or agree with --maker %.*s",
+                                 "%.*s was created by %.*s, who can act as that user: choose "
+                                 "another user, or confirm with --maker %.*s",
                                  (int)id.size, id.data, (int)maker.size, maker.data,
                                  (int)maker.size, maker.data);
         }
@@ -101,7 +104,7 @@ enum client_exit rule_users_check(struct console *console, const char *ids)
         }
         const struct text next = member_text(reply.result, "cursor");
         if (next.size >= sizeof(cursor) || (next.size > 0 && text_equal(next, text_of(cursor)))) {
-            return console_fail(console, "the node's answer does not say where the list goes on");
+            return console_fail(console, "the node's response has no cursor to continue the list");
         }
         (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
         end = users_page_check(console, ids, member(reply.result, "users"));
@@ -147,9 +150,11 @@ void rule_accounts_note(struct console *console, struct text currency)
         if (pattern == NULL || !takes_none(console, text_of(pattern), currency)) {
             continue;
         }
-        (void)fprintf(console->errors,
-                      "note: so far %s '%s' takes no account%s%.*s that you see%s\n", options[i],
-                      pattern, currency.size > 0 ? " in " : "", (int)currency.size, currency.data,
-                      strchr(pattern, '*') == NULL ? "; for all under a name write 'NAME:*'" : "");
+        (void)fprintf(
+            console->errors,
+            "note: %s '%s' currently matches no account%s%.*s that you can read%s\n", options[i],
+            pattern, currency.size > 0 ? " in " : "", (int)currency.size, currency.data,
+            strchr(pattern, '*') == NULL ? "; to match all accounts under a name, write 'NAME:*'"
+                                         : "");
     }
 }

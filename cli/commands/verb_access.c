@@ -42,16 +42,17 @@ static enum client_exit admin_make(struct console *console, const char *id, bool
     }
     end = end == CLIENT_DONE ? console_end(console, sent, &reply) : end;
     if (!drawn && end == CLIENT_DONE) {
-        (void)fprintf(
-            console->errors,
-            "note: no key was drawn: the one in %s, which may be another cluster's too, "
-            "is now that of %s. To part them: payledger key create %s, then key end %s 1\n",
-            console->own_key.of_file ? console->own_key.path : "PAYLEDGER_KEY", id, id, id);
+        (void)fprintf(console->errors,
+                      "note: no new API key was generated: the key in %s, which another cluster "
+                      "may also use, now belongs to %s. To use a separate key: payledger key "
+                      "create %s, then key end %s 1\n",
+                      console->own_key.of_file ? console->own_key.path : "PAYLEDGER_KEY", id, id,
+                      id);
     }
     if (end == CLIENT_REFUSED && text_equal(reply.code, TEXT("already_exists"))) {
         (void)fprintf(console->errors,
-                      "%s has another key than yours: log in with it, or be an administrator of "
-                      "another name, payledger access close NAME\n",
+                      "%s already exists with a different API key: use that key, or choose another "
+                      "administrator name with payledger access close NAME\n",
                       id);
     }
     console_use_key(console, console->own_key.text);
@@ -107,22 +108,23 @@ enum client_exit access_close_run(struct console *console)
     end = end == CLIENT_DONE ? console_end(console, sent, &reply) : end;
     if (end == CLIENT_REFUSED && text_equal(reply.code, TEXT("not_allowed")) &&
         !console->own_key.of_file) {
-        (void)fprintf(console->errors,
-                      "the key in PAYLEDGER_KEY is no administrator's: unset it\n");
+        (void)fprintf(
+            console->errors,
+            "the API key in PAYLEDGER_KEY does not belong to an administrator: unset it\n");
     }
     if (end != CLIENT_DONE || console_json(console, &reply)) {
         return end;
     }
-    (void)fprintf(console->out, "closed: nobody is served without a key from now on\n");
+    (void)fprintf(console->out, "closed: every request now requires an API key\n");
     (void)fprintf(console->out, "administrators:");
     ids_print(console, member(reply.result, "admins"));
     if (member_integer(reply.result, "mandates_count") > 0) {
-        (void)fprintf(console->out, "mandates made without a key, by anybody (%lld):",
+        (void)fprintf(console->out, "mandates created without authentication (%lld):",
                       (long long)member_integer(reply.result, "mandates_count"));
         ids_print(console, member(reply.result, "mandates"));
     }
     if (console->own_key.of_file) {
-        (void)fprintf(console->out, "your key is in %s: keep a copy elsewhere\n",
+        (void)fprintf(console->out, "your API key is in %s: keep a copy elsewhere\n",
                       console->own_key.path);
     }
     if (console->own_key.of_file && console_in_clear(console)) {
@@ -138,7 +140,7 @@ enum client_exit access_open_run(struct console *console)
     enum client_exit end = access_set(console, false, &sent, &reply);
     end = end == CLIENT_DONE ? console_end(console, sent, &reply) : end;
     if (end == CLIENT_DONE && !console_json(console, &reply)) {
-        (void)fprintf(console->out, "open: whoever is on a node's machine needs no key\n");
+        (void)fprintf(console->out, "open: clients on a node's machine need no API key\n");
     }
     return end;
 }
@@ -152,7 +154,7 @@ enum client_exit whoami_run(struct console *console)
         return end;
     }
     if (key->text[0] == '\0') {
-        (void)fprintf(console->errors, "nobody: there is no key, in PAYLEDGER_KEY or in %s\n",
+        (void)fprintf(console->errors, "nobody: there is no API key in PAYLEDGER_KEY or in %s\n",
                       key->path);
         return CLIENT_REFUSED;
     }
@@ -174,7 +176,7 @@ enum client_exit whoami_run(struct console *console)
         (void)fprintf(console->out, "key %lld",
                       (long long)member_integer(reply.result, "key_number"));
     } else {
-        (void)fprintf(console->out, "the key that this node's configuration names");
+        (void)fprintf(console->out, "the administrator key from this node's configuration");
     }
     (void)fprintf(console->out, ", in %s\n", key->of_file ? key->path : "PAYLEDGER_KEY");
     return CLIENT_DONE;

@@ -50,8 +50,8 @@ enum client_exit payment_end(struct console *console, const struct value *paymen
     const struct text end = member_time(payment, "ends_at");
     (void)fflush(console->out);
     (void)fprintf(console->errors,
-                  "not paid yet: it waits for approval until %.*s UTC; %s\n"
-                  "an approver says: payledger approve %.*s\n",
+                  "not paid yet: pending approval until %.*s UTC; %s\n"
+                  "to approve it, an approver runs: payledger approve %.*s\n",
                   (int)end.size, end.data, approvals_text(payment, approvals), (int)id.size,
                   id.data);
     return CLIENT_PENDING;

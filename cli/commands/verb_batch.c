@@ -206,8 +206,8 @@ static enum client_exit batch_read(struct console *console, struct batch_file *f
         end = !last_line_cut(asker.old.bytes)
                   ? batch_parse(&asker, file, name)
                   : console_fail(console,
-                                 "%s: the last line has no end: was the file cut off? "
-                                 "Where it is whole, end it with an empty line",
+                                 "%s: the last line has no newline, so the file may be truncated. "
+                                 "If it is complete, add a newline at the end",
                                  path);
     }
     batch_old_deinit(&asker.old);
@@ -241,8 +241,8 @@ static enum client_exit batch_notice(struct console *console, const struct batch
     }
     if (equal > 0) {
         (void)fprintf(console->errors,
-                      "line %llu equals an earlier one%s: equal lines are payments of their own\n",
-                      (unsigned long long)line, equal > 1 ? ", and it is not the only one" : "");
+                      "line %llu equals an earlier one%s: equal lines are separate payments\n",
+                      (unsigned long long)line, equal > 1 ? ", and so do other lines" : "");
     }
     return CLIENT_DONE;
 }
@@ -375,7 +375,7 @@ static enum client_exit refusals_print(const struct batch_run *run)
     }
     table_print(&table, run->console->out);
     if (held_up > 0) {
-        (void)fprintf(run->console->out, "%u other line%s held up by that\n", held_up,
+        (void)fprintf(run->console->out, "%u other line%s aborted as a result\n", held_up,
                       held_up > 1 ? "s were" : " was");
     }
     table_deinit(&table);
@@ -388,31 +388,30 @@ static void advice_print(const struct batch_run *run, const struct counts *count
 {
     FILE *errors = run->console->errors;
     if (counts->unknown + counts->unsent > 0) {
-        (void)fprintf(errors, "the same command goes on from there: nothing is paid twice\n");
+        (void)fprintf(errors, "run the same command again to resume: nothing is paid twice\n");
     }
     if (counts->pending > 0) {
-        (void)fprintf(errors, "pending lines are not paid yet, they wait for approval: the same "
-                              "command tells later what became of them\n");
+        (void)fprintf(errors, "pending lines are not paid until they are approved: run the same "
+                              "command later to see their outcome\n");
     }
     if (counts->refused_derived > 0 && !run->again) {
-        (void)fprintf(errors,
-                      "refused lines stay refused; the same command with --again tries them "
-                      "once more, and pays nothing twice\n");
+        (void)fprintf(errors, "refused lines stay refused; run the same command with --again to "
+                              "retry them. Nothing is paid twice\n");
     }
     if (counts->taken > 0) {
-        (void)fprintf(errors, "lines with idempotency_mismatch may be paid already, with other "
+        (void)fprintf(errors, "lines with idempotency_mismatch may be paid already, with different "
                               "fields or by another user: a new id or name would pay them again\n");
     }
     if (counts->conflicts > 0) {
-        (void)fprintf(
-            errors,
-            "lines with reference_conflict may be paid already: payledger payment get "
-            "REFERENCE. A payment keeps\nits reference when it is paid back: a line that is "
-            "to be paid beside it needs another one\n");
+        (void)fprintf(errors, "lines with reference_conflict may be paid already: check with "
+                              "payledger payment get REFERENCE.\n"
+                              "A refunded payment keeps its reference, so an additional payment "
+                              "needs a different one\n");
     }
     if (counts->own_ids > 0) {
-        (void)fprintf(errors, "an id that was refused stays refused: a line with an id of its own "
-                              "needs a new one\n");
+        (void)fprintf(
+            errors,
+            "a refused id stays refused: to retry a line that has its own id, give it a new one\n");
     }
 }
 
@@ -463,7 +462,7 @@ enum client_exit batch_run(struct console *console)
         return console_usage(console, "%s", error);
     }
     if (run.atomic && args_has(&console->args, "--chunk")) {
-        return console_usage(console, "--atomic and --chunk exclude each other");
+        return console_usage(console, "--atomic and --chunk cannot be used together");
     }
     char name[NAME_ROOM];
     run.items_max = run.atomic ? BATCH_ITEMS_MAX : (uint32_t)chunk;

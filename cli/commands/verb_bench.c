@@ -134,7 +134,7 @@ static enum client_exit bench_report(const struct bench *bench)
         written = bench_write(&out, bench->series) && written;
     }
     buffer_deinit(&out);
-    return written ? CLIENT_DONE : console_fail(bench->console, "the result could not be written");
+    return written ? CLIENT_DONE : console_fail(bench->console, "cannot write the result");
 }
 
 /* The exit status, and in words what is wrong. */
@@ -143,12 +143,12 @@ static enum client_exit bench_judge(const struct bench *bench)
     const struct bench_result *result = &bench->result;
     FILE *errors = bench->console->errors;
     if (bench_generator_busy(&bench->options, result)) {
-        (void)fputs("warning: a thread of the generator used more than 80 % of a core: the load "
-                    "may be the bound. Give --threads, or another machine.\n",
+        (void)fputs("warning: a load generator thread used more than 80 % of a core, so the "
+                    "generator may be the bottleneck. Raise --threads, or use another machine.\n",
                     errors);
     }
     if (bench_checks_failed(&result->checks)) {
-        (void)fputs("FAILED: the ledger does not hold what was acknowledged\n", errors);
+        (void)fputs("FAILED: the ledger does not match the acknowledged payments\n", errors);
         return CLIENT_REFUSED;
     }
     if (!bench_checks_passed(&result->checks)) {
@@ -165,7 +165,9 @@ static enum client_exit bench_whole(struct bench *bench)
     struct digest fingerprint;
     const char *key = getenv("PAYLEDGER_BENCH_KEY");
     if (key != NULL && !key_fingerprint(text_of(key), &fingerprint)) {
-        return console_usage(console, "PAYLEDGER_BENCH_KEY: is no key (plk1_ and 43 characters)");
+        return console_usage(
+            console,
+            "PAYLEDGER_BENCH_KEY: not a valid API key (expected plk1_ followed by 43 characters)");
     }
     enum client_exit end = bench_accounts_open(console, &bench->options);
     end = end == CLIENT_DONE ? bench_totals_read(console, 0, &bench->before) : end;

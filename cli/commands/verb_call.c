@@ -28,7 +28,7 @@ static enum client_exit items_end(struct console *console, const struct value *r
     }
     (void)fprintf(console->errors, "%u payment%s of the batch %s not posted%s\n", refused,
                   refused > 1 ? "s" : "", refused > 1 ? "were" : "was",
-                  open > 0 ? "; send it again: some may be" : "");
+                  open > 0 ? "; send it again: some may succeed" : "");
     return open > 0 ? CLIENT_UNKNOWN : CLIENT_REFUSED;
 }
 
@@ -104,8 +104,9 @@ static enum client_exit line_send(struct console *console, struct requests *requ
 {
     char method[METHOD_BYTES_MAX + 1];
     if (!line_read(console, requests, line, method)) {
-        return console_fail(console, "line %llu is no request {\"method\":...,\"params\":{...}}",
-                            (unsigned long long)requests->line);
+        return console_fail(
+            console, "line %llu is not a request: expected {\"method\":...,\"params\":{...}}",
+            (unsigned long long)requests->line);
     }
     struct reply reply;
     enum client_exit end = console_call(console, method, &reply);
@@ -174,7 +175,7 @@ enum client_exit call_run(struct console *console)
     const char *path = args_value(&console->args, "--file", 0);
     console->json = true; /* there is no table for methods in general */
     if ((path != NULL) == (console->args.words_count > 0)) {
-        return console_usage(console, "METHOD or --file FILE, one of them");
+        return console_usage(console, "give either METHOD or --file FILE");
     }
     return path != NULL ? call_file(console, path) : call_one(console);
 }

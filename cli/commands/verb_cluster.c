@@ -51,8 +51,10 @@ static void clock_print(const struct console *console, const struct value *resul
     const int64_t ahead_ns = member_ns(result, "ahead_ms");
     if (ahead_ns > 0) {
         span_format(ahead_ns, span);
-        (void)fprintf(console->out, "the ledger's last time is %s ahead: it waits for the clock\n",
-                      span);
+        (void)fprintf(
+            console->out,
+            "the last ledger time is %s ahead: ledger time pauses until the clock catches up\n",
+            span);
     }
     struct table table;
     table_init(&table, "node|>its clock");
@@ -71,7 +73,7 @@ enum client_exit cluster_clock_run(struct console *console)
     const char *advance_to = args_value(&console->args, "--advance-to", 0);
     int64_t ignored_ns = 0;
     if (advance_to != NULL && set) {
-        return console_usage(console, "--set and --advance-to exclude each other");
+        return console_usage(console, "--set and --advance-to cannot be used together");
     }
     if (advance_to != NULL && !time_parse(text_of(advance_to), &ignored_ns)) {
         return console_usage(console,
@@ -99,10 +101,11 @@ enum client_exit cluster_clock_run(struct console *console)
     if (refused_ns != 0) {
         char span[SPAN_TEXT_BYTES];
         span_format(refused_ns, span);
-        (void)fprintf(console->errors,
-                      "a majority of the clocks is %s ahead of the ledger's: refused. If they are "
-                      "right: payledger cluster clock --set\n",
-                      span);
+        (void)fprintf(
+            console->errors,
+            "a quorum of the node clocks is %s ahead of ledger time, too far to follow "
+            "automatically. If the clocks are right, run: payledger cluster clock --set\n",
+            span);
     }
     return set && refused_ns != 0 ? CLIENT_REFUSED : CLIENT_DONE;
 }

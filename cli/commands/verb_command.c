@@ -322,8 +322,8 @@ enum client_exit command_run(struct console *console)
     case SHOWN_USER:
         user_print(console, reply.result);
         if (kind == COMMAND_KEY_END) {
-            (void)fprintf(console->errors, "note: what was sent with it and still waits for "
-                                           "approval can not be posted any more\n");
+            (void)fprintf(console->errors, "note: payments sent with it that are still pending "
+                                           "approval can no longer be posted\n");
         }
         break;
     case SHOWN_MANDATE:

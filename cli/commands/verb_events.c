@@ -63,7 +63,7 @@ static enum client_exit events_read(struct console *console, struct events *even
         (void)snprintf(events->cursor, sizeof(events->cursor), "%s", cursor);
     }
     if (events->follow && args_has(args, "--to")) {
-        return console_usage(console, "--follow excludes --to");
+        return console_usage(console, "--follow cannot be used with --to");
     }
     events->from_given = args_has(args, "--from") || events->cursor[0] != '\0';
     if (args_number(args, "--limit", events->from_given ? UINT64_MAX : LAST_EVENTS, 1, UINT32_MAX,
@@ -152,7 +152,9 @@ static enum client_exit events_go_on(struct console *console, struct events *eve
             end = member_boolean(reply.result, "end");
             page_print(console, events, reply.result);
         } else {
-            (void)fprintf(console->errors, "no node tells events; asking on\n%s\n",
+            (void)fprintf(console->errors,
+                          "no node is serving events; retrying\n"
+                          "%s\n",
                           caller_reason(console->caller));
         }
         if (fflush(console->out) != 0) {
@@ -191,7 +193,8 @@ static enum client_exit events_last(struct console *console, struct events *even
         cursor_take(events, reply.result);
     } while (events->cursor[0] != '\0' && events->left > 0 && !rows.failed && !sizes.failed);
     if (end == CLIENT_DONE && (rows.failed || sizes.failed)) {
-        end = console_fail(console, "the events are larger than %d bytes: --limit N gives fewer",
+        end = console_fail(console,
+                           "the events are larger than %d bytes: request fewer with --limit N",
                            CLIENT_TABLE_BYTES_MAX);
     }
     size_t row = rows.size;

@@ -40,7 +40,7 @@ static enum client_exit original_look(struct console *console, struct follow *fo
         return end;
     }
     if (!uuid_parse(member_text(reply.result, "id"), &follow->original)) {
-        return console_fail(console, "the node's answer has no id");
+        return console_fail(console, "the node's response has no id");
     }
     const bool captured =
         strcmp(console->verb->name, "refund") == 0 && payment_captured(reply.result);
@@ -48,8 +48,8 @@ static enum client_exit original_look(struct console *console, struct follow *fo
     const uint32_t legs_count = legs == NULL ? 0 : value_count(legs);
     if (follow->has_money && legs_count > 1) {
         return console_usage(console,
-                             "AMOUNT '%.80s': the payment has %u legs, and each has an amount of "
-                             "its own: leave it out, or give `amounts` to payment.create",
+                             "AMOUNT '%.80s': the payment has %u legs, each with its own amount: "
+                             "omit AMOUNT, or pass `amounts` to payment.create",
                              follow->money.text, legs_count);
     }
     for (const struct value *leg = legs_count == 0 ? NULL : value_first(legs); leg != NULL;
@@ -78,7 +78,7 @@ static enum client_exit follow_read(struct console *console, struct follow *foll
     if (id == NULL) {
         follow->id = identifier_fresh(clock_wall_ns(clock_system()));
     } else if (!uuid_parse(text_of(id), &follow->id)) {
-        return console_usage(console, "--id %.80s: must be a UUID", id);
+        return console_usage(console, "--id %.80s: must be a UUID. Omit --id to generate one", id);
     }
     follow->has_money = args->words_count > 1;
     const enum client_exit end =

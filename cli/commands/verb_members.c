@@ -18,8 +18,7 @@ static enum client_exit nodes_write(struct console *console, struct json_writer 
     for (uint32_t i = 0; i < console->args.words_count; i++) {
         uint64_t id = 0;
         if (!number_parse(console->args.words[i], NODE_ID_MAX, &id) || id == 0) {
-            return console_usage(console, "%.80s: must be the number of a node",
-                                 console->args.words[i]);
+            return console_usage(console, "%.80s: must be a node number", console->args.words[i]);
         }
         json_unsigned(writer, id);
     }
@@ -72,7 +71,8 @@ static enum client_exit members_run(struct console *console, const char *method,
                 members_print(console, reply.result);
             }
             if (!done) {
-                (void)fprintf(console->errors, "not now: the node did not take the lead\n");
+                (void)fprintf(console->errors, "not now: the node did not become the leader; check "
+                                               "payledger status and try again\n");
             }
             return done ? CLIENT_DONE : CLIENT_REFUSED;
         }
@@ -80,8 +80,9 @@ static enum client_exit members_run(struct console *console, const char *method,
         (void)nanosleep(&pause, NULL);
         waited_ms += MEMBERS_PAUSE_MS;
         if (waited_ms % MEMBERS_TELL_MS == 0) {
-            (void)fprintf(console->errors,
-                          "not done yet: the logs of the nodes say how far it is\n");
+            (void)fprintf(
+                console->errors,
+                "not done yet: the change is still in progress; the node logs show its state\n");
         }
     }
 }

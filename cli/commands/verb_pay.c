@@ -44,7 +44,10 @@ static enum client_exit pay_read(struct console *console, struct pay *pay)
     if (id == NULL) {
         pay->id = identifier_fresh(clock_wall_ns(clock_system()));
     } else if (!uuid_parse(text_of(id), &pay->id)) {
-        return console_usage(console, "--id %.80s: must be a UUID", id);
+        return console_usage(console,
+                             "--id %.80s: must be a UUID. Omit --id to generate one; your own "
+                             "order number goes in --reference",
+                             id);
     }
     for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
         const char *time = args_value(args, times[i].option, 0);
@@ -133,7 +136,7 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
                   (long long)member_integer(result, "seq"), (int)time.size, time.data);
     if (text_equal(status, TEXT("held"))) {
         const struct text ends = member_time(result, "ends_at");
-        (void)fprintf(console->out, "it ends by itself at %.*s UTC\n", (int)ends.size, ends.data);
+        (void)fprintf(console->out, "the hold expires at %.*s UTC\n", (int)ends.size, ends.data);
     }
     struct table table;
     table_init(&table, "account|>posted|>available|currency");

@@ -83,7 +83,7 @@ enum client_exit payment_capture(struct console *console, const struct uuid *hol
     const struct value *row = rows == NULL ? NULL : value_first(rows);
     return row != NULL && uuid_parse(member_text(row, "id"), capture)
                ? CLIENT_DONE
-               : console_fail(console, "the node's answer has no capture of %s", id);
+               : console_fail(console, "the node's response has no capture of %s", id);
 }
 
 /* ---- payment get --------------------------------------------------------------------------- */
@@ -190,7 +190,7 @@ enum client_exit payment_get_run(struct console *console)
         return end;
     }
     if (!uuid_parse(member_text(reply.result, "id"), &id)) {
-        return console_fail(console, "the node's answer has no id");
+        return console_fail(console, "the node's response has no id");
     }
     const bool captured = payment_captured(reply.result);
     payment_print(&shown, reply.result);
@@ -238,7 +238,7 @@ static enum client_exit due_run(struct console *console, bool waiting)
     char params[64 + ACCOUNT_ID_BYTES_MAX];
     const char *account = args_value(&console->args, "--account", 0);
     if (account != NULL && !account_id_valid(text_of(account))) {
-        return console_usage(console, "--account: '%s' is no account's id", account);
+        return console_usage(console, "--account: '%s' is not a valid account id", account);
     }
     const int size =
         snprintf(params, sizeof(params), "\"status\":\"%s\"", waiting ? "pending" : "held");
@@ -261,9 +261,8 @@ static enum client_exit due_run(struct console *console, bool waiting)
         table_print(&shown.table, console->out);
     }
     if (end == CLIENT_REFUSED && waiting && account != NULL) {
-        (void)fprintf(console->errors,
-                      "an approver may not see the accounts of what waits for him: "
-                      "without --account he is shown all of it\n");
+        (void)fprintf(console->errors, "an approver may lack read access to the account: omit "
+                                       "--account to list all payments that await your approval\n");
     }
     table_deinit(&shown.table);
     return end;

@@ -64,7 +64,7 @@ static enum client_exit hosts_of(struct console *console, const struct pki *pki,
             continue;
         }
         if (*count == PKI_HOSTS_MAX) {
-            return console_usage(console, "--host %.80s: more than %d names of node %llu", host,
+            return console_usage(console, "--host %.80s: more than %d names for node %llu", host,
                                  PKI_HOSTS_MAX, (unsigned long long)node);
         }
         hosts[*count] = name;
@@ -87,7 +87,7 @@ static enum client_exit pki_read(struct console *console, struct pki *pki)
     }
     if (pki->dir == NULL || pki->dir[0] == '\0' || pki->nodes_count == 0) {
         return console_usage(console,
-                             "--dir and --nodes are needed. To replace the CA in ./" PKI_CURRENT
+                             "--dir and --nodes are required. To replace the CA in ./" PKI_CURRENT
                              " for the same nodes and names, omit --nodes");
     }
     /* All arguments are checked before the first file is written. */
@@ -107,7 +107,7 @@ enum client_exit pki_add_run(struct console *console)
     struct pki pki = {.dir = args_value(&console->args, "--dir", 0), .nodes_count = NODE_ID_MAX};
     const char *nodes = args_value(&console->args, "--nodes", 0);
     if (pki.dir == NULL || pki.dir[0] == '\0' || nodes == NULL) {
-        return console_usage(console, "--dir and --nodes are needed");
+        return console_usage(console, "--dir and --nodes are required");
     }
     char text[8 * NODES_MAX];
     (void)snprintf(text, sizeof(text), "%s", nodes);
@@ -119,7 +119,8 @@ enum client_exit pki_add_run(struct console *console)
         uint32_t count = 0;
         char error[1024] = "";
         if (strlen(nodes) >= sizeof(text) || !number_parse(word, NODE_ID_MAX, &node) || node == 0) {
-            return console_usage(console, "--nodes %.80s: must be numbers of nodes: 4,5", nodes);
+            return console_usage(console, "--nodes %.80s: must be node numbers, such as 4,5",
+                                 nodes);
         }
         const enum client_exit end = hosts_of(console, &pki, node, hosts, &count);
         if (end != CLIENT_DONE) {
@@ -133,7 +134,7 @@ enum client_exit pki_add_run(struct console *console)
         (void)fprintf(console->out, "made %s/node%llu.pem\n", pki.dir, (unsigned long long)node);
         made++;
     }
-    return made > 0 ? CLIENT_DONE : console_usage(console, "--nodes: must be numbers of nodes");
+    return made > 0 ? CLIENT_DONE : console_usage(console, "--nodes: must be node numbers");
 }
 
 enum client_exit pki_init_run(struct console *console)
@@ -219,7 +220,7 @@ enum client_exit pki_renew_run(struct console *console)
     uint64_t node = 0;
     const char *dir = args_value(&console->args, "--dir", 0);
     if (dir == NULL || dir[0] == '\0') {
-        return console_usage(console, "--dir is needed");
+        return console_usage(console, "--dir is required");
     }
     if (args_has(&console->args, "--node")) {
         if (args_number(&console->args, "--node", 0, 1, NODE_ID_MAX, &node, error) != STATUS_OK) {
@@ -257,7 +258,7 @@ enum client_exit pki_revoke_run(struct console *console)
     uint64_t node = 0;
     const char *dir = args_value(&console->args, "--dir", 0);
     if (dir == NULL || dir[0] == '\0' || !args_has(&console->args, "--node")) {
-        return console_usage(console, "--dir and --node are needed");
+        return console_usage(console, "--dir and --node are required");
     }
     if (args_number(&console->args, "--node", 0, 1, NODE_ID_MAX, &node, error) != STATUS_OK) {
         return console_usage(console, "%s", error);
@@ -266,10 +267,10 @@ enum client_exit pki_revoke_run(struct console *console)
         (void)console_fail(console, "%s", error);
         return CLIENT_REFUSED;
     }
-    (void)fprintf(
-        console->out,
-        "the key is in %s/revoked: copy that beside ca.pem of all nodes, and send each a SIGHUP\n"
-        "a new key for the node: payledger pki add --dir %s --nodes %u\n",
-        dir, dir, (unsigned)node);
+    (void)fprintf(console->out,
+                  "the key is listed in %s/revoked: copy that file next to ca.pem on all nodes, "
+                  "and send each a SIGHUP\n"
+                  "to issue a new key for the node: payledger pki add --dir %s --nodes %u\n",
+                  dir, dir, (unsigned)node);
     return CLIENT_DONE;
 }

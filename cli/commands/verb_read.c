@@ -214,11 +214,10 @@ static void status_level(const struct console *console, const struct value *stat
     }
     /* An empty ledger takes the newest level with its first command. */
     if (version.data != NULL && used && known > member_integer(status, "level")) {
-        (void)fprintf(
-            console->out,
-            "all nodes run %.*s or newer: payledger cluster upgrade turns on what is new; "
-            "there is no way back\n",
-            (int)version.size, version.data);
+        (void)fprintf(console->out,
+                      "all nodes run %.*s or newer: payledger cluster upgrade enables the new "
+                      "features; this cannot be undone\n",
+                      (int)version.size, version.data);
     }
 }
 

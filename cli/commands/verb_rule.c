@@ -119,7 +119,7 @@ enum client_exit rule_list_run(struct console *console)
     struct rules rules;
     if (console->args.words_count > 0) {
         if (!account_id_valid(text_of(console->args.words[0]))) {
-            return console_usage(console, "HOLDER '%.80s': must be a user's id",
+            return console_usage(console, "HOLDER '%.80s': must be a user id",
                                  console->args.words[0]);
         }
         (void)snprintf(params, sizeof(params), "\"holder\":\"%s\"", console->args.words[0]);
@@ -150,10 +150,10 @@ static enum client_exit limit_read(struct console *console, struct limit *limit)
     uint8_t scale = 0;
     *limit = (struct limit){.currency = TEXT("")};
     if (!args_has(&console->args, "--debit")) {
-        return console_usage(console, "--debit is needed: from which accounts");
+        return console_usage(console, "--debit is required: the accounts to pay from");
     }
     if (max == NULL) {
-        return args_has(&console->args, "--per") ? console_usage(console, "--per needs --max")
+        return args_has(&console->args, "--per") ? console_usage(console, "--per requires --max")
                                                  : CLIENT_DONE;
     }
     if (!money_split(text_of(max), &number, &limit->currency)) {
@@ -196,7 +196,7 @@ static enum client_exit ended_refuse(struct console *console, const struct reply
     }
     (void)console_json(console, reply);
     (void)fprintf(console->errors,
-                  "refused: %.*s has ended, and an id is never used again: take a new one\n",
+                  "refused: %.*s has ended, and ids cannot be reused: choose a new id\n",
                   (int)id.size, id.data);
     return CLIENT_REFUSED;
 }
@@ -213,7 +213,7 @@ enum client_exit rule_create_run(struct console *console)
     struct limit limit;
     struct reply reply;
     if (!args_has(&console->args, "--max")) {
-        return console_usage(console, "--max is needed: how much may pass, as \"500.00 EUR\"");
+        return console_usage(console, "--max is required: the limit, such as \"500.00 EUR\"");
     }
     if (args_number(&console->args, "--need", 0, 1, APPROVERS_MAX, &need, error) != STATUS_OK) {
         return console_usage(console, "%s", error);
@@ -297,7 +297,7 @@ static enum client_exit giving_read(struct console *console, struct giving *givi
             console, "--until %.80s: must be like 2027-01-31T00:00:00Z, without --for", until);
     }
     if (until != NULL && until_ns <= clock_wall_ns(clock_system())) {
-        return console_usage(console, "--until %.80s: is past", until);
+        return console_usage(console, "--until %.80s: is in the past", until);
     }
     if (until != NULL || until_ns != 0) {
         time_format(until_ns, giving->until);
@@ -333,7 +333,7 @@ static enum client_exit holder_make(struct console *console, struct giving *givi
     } else if (end == CLIENT_REFUSED && text_equal(giving->reply.code, TEXT("not_allowed"))) {
         (void)fprintf(
             console->errors,
-            "there is no user %s, and you make users only under your own names: NAME:%s\n",
+            "there is no user %s, and you can create users only under your own name: NAME:%s\n",
             giving->holder, giving->holder);
     }
     return end;
@@ -358,7 +358,9 @@ static enum client_exit give(struct console *console, struct giving *giving)
     }
     end = end == CLIENT_DONE ? console_end(console, giving->sent, &giving->reply) : end;
     if (giving->sent == CALL_UNKNOWN) {
-        (void)fprintf(console->errors, "To make sure, say the same again with\n    --id %s%s%s\n",
+        (void)fprintf(console->errors,
+                      "To confirm the outcome, repeat the command with\n"
+                      "    --id %s%s%s\n",
                       giving->id, giving->until[0] != '\0' ? " --until " : "", giving->until);
     }
     return end;
@@ -413,7 +415,7 @@ static enum client_exit twin_refuse(struct console *console, const struct giving
             if (giving->id == giving->drawn && is_twin(console, giving, one)) {
                 return console_fail(
                     console,
-                    "%s has mandate %.*s for these accounts already, and a second one would not "
+                    "%s already has mandate %.*s for these accounts, and a second one would not "
                     "replace it: end it first (mandate end), or name the new one with --id",
                     giving->holder, (int)id.size, id.data);
             }
@@ -435,15 +437,15 @@ enum client_exit mandate_create_run(struct console *console)
     end = end == CLIENT_DONE ? ended_refuse(console, &giving.reply) : end;
     if (end != CLIENT_DONE) {
         if (giving.has_key) {
-            (void)fprintf(console->errors, "%s was made, with this key: %s\n", giving.holder,
+            (void)fprintf(console->errors, "%s was created, with this API key: %s\n", giving.holder,
                           giving.key.text);
         }
         return end;
     }
     if (others > 0) {
         (void)fprintf(console->errors,
-                      "%s has %u more, and a payment must fit each that covers it: payledger "
-                      "mandate list %s\n",
+                      "%s has %u more, and a payment must satisfy every mandate that covers it: "
+                      "payledger mandate list %s\n",
                       giving.holder, others, giving.holder);
     }
     if (!console->json) {
@@ -454,7 +456,7 @@ enum client_exit mandate_create_run(struct console *console)
                       giving.reply.result);
     } else if (!console_json(console, &giving.reply)) {
         (void)fprintf(console->errors,
-                      "%s pays with the keys that he has; a further one: payledger key create %s\n",
+                      "%s keeps its existing API keys; to add one: payledger key create %s\n",
                       giving.holder, giving.holder);
     }
     rule_accounts_note(console, giving.limit.currency);

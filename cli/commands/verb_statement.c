@@ -67,7 +67,7 @@ static enum client_exit span_write(struct console *console, struct json_writer *
         return end == CLIENT_DONE ? point_option(console, writer, "--to", "to") : end;
     }
     if (args_has(&console->args, "--from") || args_has(&console->args, "--to")) {
-        return console_usage(console, "--month excludes --from and --to");
+        return console_usage(console, "--month cannot be used with --from or --to");
     }
     return month_write(writer, month)
                ? CLIENT_DONE

@@ -35,7 +35,8 @@ enum client_exit new_key_make(struct console *console, struct new_key *key)
         const bool good = key_fingerprint(text_of(key->text), &fingerprint);
         assert(good);
     } else if (!digest_parse(text_of(given), &fingerprint)) {
-        return console_usage(console, "--fingerprint: must be the SHA-256 of a key, 64 digits");
+        return console_usage(
+            console, "--fingerprint: must be the SHA-256 of an API key, 64 hexadecimal digits");
     }
     digest_format(&fingerprint, key->fingerprint);
     return CLIENT_DONE;
@@ -56,8 +57,8 @@ void new_key_print(struct console *console, const struct new_key *key, struct te
                       source.data + 1);
         return;
     }
-    (void)fprintf(console->errors, "a new key of %.*s (%.*s), which is shown only here:\n",
-                  (int)id.size, id.data, (int)role.size, role.data);
+    (void)fprintf(console->errors, "new API key for %.*s (%.*s), shown only once:\n", (int)id.size,
+                  id.data, (int)role.size, role.data);
     (void)fprintf(console->out, "%s\n", key->text);
 }
 
@@ -65,7 +66,8 @@ void new_key_doubt(struct console *console, const struct new_key *key)
 {
     if (key->text[0] != '\0') {
         (void)fprintf(console->errors,
-                      "It may be good already: %s\nTo make sure, say the same again with\n"
+                      "This key may already be valid: %s\n"
+                      "To confirm the outcome, repeat the command with\n"
                       "    --fingerprint %s\n",
                       key->text, key->fingerprint);
     }
@@ -91,7 +93,8 @@ static enum client_exit new_key_end(struct console *console, const struct new_ke
         new_key_print(console, key, member_text(reply->result, "id"),
                       member_text(reply->result, "role"), reply->result);
         if (member_boolean(reply->result, "frozen")) {
-            (void)fprintf(console->errors, "note: the user is frozen: it does nothing so far\n");
+            (void)fprintf(console->errors,
+                          "note: the user is frozen, so the key does not work yet\n");
         }
     } else if (end == CLIENT_UNKNOWN) {
         new_key_doubt(console, key);

@@ -30,6 +30,9 @@ struct command_verb {
 /* The verb of a command: "account.open" is `account open ID CURRENCY`. It lives in `made`. */
 const struct verb *command_verb(struct command_verb *made, uint32_t kind);
 
+/* All verbs: the ledger's other commands, then the rows. NULL: no more. */
+const struct verb *verb_at(uint32_t i, struct command_verb *made);
+
 /* The options that every command takes. */
 const struct option *verb_options(void);
 
@@ -42,6 +45,8 @@ const struct verb *verb_find(char *const *words, int count, int *used, struct co
 /* Prints the help: of one verb, of all whose first word is `topic`, or the overview (NULL). False
  * where the topic is unknown. */
 bool verb_help(FILE *out, const char *topic);
+/* Reports that the words name no command, and suggests some. `second` may be NULL. */
+void verb_unknown(FILE *out, const char *first, const char *second);
 
 enum client_exit pki_init_run(struct console *console);
 enum client_exit pki_revoke_run(struct console *console);

@@ -58,11 +58,11 @@ const char *amount_error_text(enum amount_error error)
     case AMOUNT_OK:
         return "fine";
     case AMOUNT_SYNTAX:
-        return "an amount is digits with at most one point, like 19.99";
+        return "an amount must be digits with at most one decimal point, like 19.99";
     case AMOUNT_TOO_PRECISE:
         return "more decimals than the currency has";
     case AMOUNT_TOO_LARGE:
-        return "too large: an amount stays below 2^112 minor units";
+        return "too large: an amount must be below 2^112 minor units";
     }
     assert(false);
     return "";

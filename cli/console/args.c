@@ -2,6 +2,7 @@
 #include "cli/console/args.h"
 
 #include "base/check.h"
+#include "base/text/nearest.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -30,6 +31,18 @@ static const struct option *option_find(const char *argument, const struct optio
         }
     }
     return NULL;
+}
+
+static enum status option_unknown(const char *argument, const struct option *const *tables,
+                                  uint32_t tables_count, char error[ARGS_ERROR_BYTES])
+{
+    struct nearest nearest = {.given = {argument, strcspn(argument, "=")}};
+    for (uint32_t t = 0; t < tables_count; t++) {
+        for (const struct option *option = tables[t]; option->name != NULL; option++) {
+            nearest_offer(&nearest, option->name);
+        }
+    }
+    return fail(error, "unknown option '%.80s'%s", argument, nearest.hint);
 }
 
 /* Takes one option at argv[*at], and its value where that is the next argument. */
@@ -84,7 +97,7 @@ enum status args_parse(struct args *args, int count, char *const *argv,
         }
         const struct option *option = option_find(argument, tables, tables_count);
         if (option == NULL) {
-            return fail(error, "there is no option '%.80s' here", argument);
+            return option_unknown(argument, tables, tables_count, error);
         }
         enum status status = args_take_option(args, count, argv, &i, option, error);
         if (status != STATUS_OK) {

@@ -135,16 +135,19 @@ static enum client_exit login_tell(struct console *console)
     const struct own_key *key = &console->own_key;
     if (key->of_file && console_in_clear(console)) {
         (void)fprintf(console->errors,
-                      "refused: this needs a key (login_required). " KEY_WITHHELD "\n", key->path);
+                      "refused: an API key is required (login_required). " KEY_WITHHELD "\n",
+                      key->path);
     } else if (key->of_file) {
         (void)fprintf(console->errors,
-                      "refused: the cluster is closed, and does not know the key in %s "
+                      "refused: the cluster requires an API key, and does not know the key in %s "
                       "(login_required)\n",
                       key->path);
     } else {
-        (void)fprintf(console->errors,
-                      "refused: this needs a key, in PAYLEDGER_KEY or in %s (login_required)\n",
-                      key->path);
+        (void)fprintf(
+            console->errors,
+            "refused: an API key is required: set PAYLEDGER_KEY, or store the key in %s. An "
+            "administrator creates keys with `payledger user create` (login_required)\n",
+            key->path);
     }
     return CLIENT_REFUSED;
 }
@@ -191,8 +194,9 @@ enum client_exit console_end(struct console *console, enum call_end end, const s
             error_print_json(console, -32015, text_of(reason), TEXT("unknown"), NULL);
         } else {
             (void)fprintf(console->errors,
-                          "unknown: it was sent, and no node said what became of it. Send it again "
-                          "with the same id to learn it.\n%s\n",
+                          "unknown: the request was sent, but no node reported its outcome. Send "
+                          "it again with the same id to find out.\n"
+                          "%s\n",
                           reason);
         }
         return CLIENT_UNKNOWN;
@@ -205,7 +209,9 @@ enum client_exit console_end(struct console *console, enum call_end end, const s
                           (int)code.size, code.data, reason);
         } else {
             (void)fprintf(console->errors,
-                          "unreachable: no node could answer; nothing was executed.\n%s\n", reason);
+                          "unreachable: no node responded; nothing was executed.\n"
+                          "%s\n",
+                          reason);
         }
         return CLIENT_UNREACHABLE;
     }
@@ -321,7 +327,7 @@ enum client_exit console_read_mode(struct console *console, struct json_writer *
         return console_usage(console, "%s", error);
     }
     if (args_has(&console->args, "--stale") && args_has(&console->args, "--min-seq")) {
-        return console_usage(console, "--stale and --min-seq exclude each other");
+        return console_usage(console, "--stale and --min-seq cannot be used together");
     }
     if (args_has(&console->args, "--stale")) {
         json_field_boolean(writer, "stale", true);
@@ -401,6 +407,12 @@ enum client_exit console_money(struct console *console, uint32_t word, struct mo
     const bool two = args->words_count > word + 1;
     const int size = snprintf(money->text, sizeof(money->text), "%s%s%s", args->words[word],
                               two ? " " : "", two ? args->words[word + 1] : "");
+    if (money->text[0] == '-') {
+        return console_usage(console,
+                             "AMOUNT '%.80s': cannot be negative. To move money the other way, "
+                             "swap the accounts, or use payledger refund",
+                             money->text);
+    }
     struct text number;
     if (size < 0 || (size_t)size >= sizeof(money->text) ||
         !money_split(text_of(money->text), &number, &money->currency) ||
@@ -418,7 +430,7 @@ enum client_exit console_money(struct console *console, uint32_t word, struct mo
                              money->currency.data, (unsigned)money->scale);
     }
     if (money->minor == 0) {
-        return console_usage(console, "AMOUNT '%.80s': must be more than nothing", money->text);
+        return console_usage(console, "AMOUNT '%.80s': must be greater than zero", money->text);
     }
     return CLIENT_DONE;
 }
@@ -543,8 +555,8 @@ enum client_exit console_open(struct console *console, const struct verb *verb)
     console->options.ca_path = args_value(&console->args, "--ca", 0);
     console->options.tls = args_has(&console->args, "--tls") || console->options.ca_path != NULL;
     if (console->options.tls && console->options.ca_path == NULL) {
-        return console_usage(console, "--tls: needs --ca FILE, the certificate that signed those "
-                                      "of the nodes (pki/ca.pem): without it anybody could answer");
+        return console_usage(console, "--tls: needs --ca FILE, the CA certificate that signed the "
+                                      "node certificates (pki/ca.pem), to verify the nodes");
     }
     uint64_t timeout_ms = 0;
     if (args_number(&console->args, "--timeout", CLIENT_TIMEOUT_MS, 1, CLIENT_TIMEOUT_MS_MAX,

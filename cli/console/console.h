@@ -71,8 +71,8 @@ bool console_in_clear(const struct console *console);
 
 /* With the path of the key's file. */
 #define KEY_WITHHELD                                                                               \
-    "The key in %s goes to other addresses than loopback only with TLS: give --ca FILE, or put "   \
-    "it into PAYLEDGER_KEY"
+    "The key in %s is sent to non-loopback addresses only over TLS: pass --ca FILE, or set "       \
+    "PAYLEDGER_KEY"
 
 /*
  * Looks for the key of who runs this, once. CLIENT_USAGE where it can't be read, and why is told.
@@ -143,9 +143,9 @@ enum client_exit console_money(struct console *console, uint32_t word, struct mo
 enum client_exit console_read_mode(struct console *console, struct json_writer *writer);
 
 #define CONSOLE_READ_OPTIONS                                                                       \
-    {"--stale", NULL, false, "answer from this node's state at once"},                             \
+    {"--stale", NULL, false, "read this node's local state, which may be stale"},                  \
     {                                                                                              \
-        "--min-seq", "SEQ", false, "answer from a state that includes this seq"                    \
+        "--min-seq", "SEQ", false, "read a state that includes this seq"                           \
     }
 
 /* Small helpers over values; all accept NULL. */

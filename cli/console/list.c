@@ -127,12 +127,13 @@ static enum client_exit list_read(struct console *console, const struct list *li
         const struct text cursor = member_text(reply.result, "cursor");
         const bool again = cursor.size > 0 && text_equal(cursor, text_of(progress->cursor));
         if (cursor.size >= CURSOR_BYTES_MAX || (again && left == progress->left)) {
-            return console_fail(console, "the node's answer does not say where the list goes on");
+            return console_fail(console, "the node's response has no cursor to continue the list");
         }
         (void)snprintf(progress->cursor, CURSOR_BYTES_MAX, "%.*s", (int)cursor.size, cursor.data);
         if (progress->rows.failed) {
-            return console_fail(console, "the list is larger than %d bytes: --limit N gives fewer",
-                                CLIENT_TABLE_BYTES_MAX);
+            return console_fail(
+                console, "the list is larger than %d bytes: request fewer rows with --limit N",
+                CLIENT_TABLE_BYTES_MAX);
         }
     } while (progress->cursor[0] != '\0' && progress->left > 0);
     return CLIENT_DONE;
@@ -152,7 +153,7 @@ enum client_exit list_run(struct console *console, const struct list *list)
     if (end == CLIENT_DONE && console->json) {
         list_print_json(console->out, list, &progress);
     } else if (end == CLIENT_DONE && progress.cursor[0] != '\0') {
-        (void)fprintf(console->errors, "there are more than --limit %s\n",
+        (void)fprintf(console->errors, "more rows exist beyond --limit %s\n",
                       args_value(&console->args, "--limit", 0));
     }
     if (list->seq != NULL) {

@@ -148,6 +148,6 @@ void table_print(const struct table *table, FILE *out)
         (void)fputc('\n', out);
     }
     if (table->cells.failed) {
-        (void)fputs("(the table is too long to be shown whole)\n", out);
+        (void)fputs("(the table is too long and was truncated)\n", out);
     }
 }

@@ -92,11 +92,11 @@ static void caller_notice(struct caller *caller)
         const struct client_node *node = &caller->options.nodes[caller->node];
         address_format(node->host, node->port, address);
     }
-    (void)fprintf(out, "payledger: no answer yet: %s%s%s%s; trying for up to %u.%u s\n", reason,
+    (void)fprintf(out, "payledger: no response yet: %s%s%s%s; trying for up to %u.%u s\n", reason,
                   reason[0] != '\0' && address[0] != '\0' ? "; " : "", address,
                   address[0] == '\0'        ? ""
-                  : caller->connection_open ? " has the request"
-                                            : " is being connected to",
+                  : caller->connection_open ? " has received the request"
+                                            : " has not accepted the connection yet",
                   limit_ms / 1000, limit_ms % 1000 / 100);
     (void)fflush(out);
 }
@@ -137,7 +137,7 @@ static void on_message(struct connection *connection, void *data, struct text me
     struct reply reply;
     if (caller->answer.failed || message_parse(caller->reader, text, &root, &failure) != CODE_OK ||
         !answer_read(caller, root, &reply)) {
-        caller_note(caller, "the answer is not JSON-RPC");
+        caller_note(caller, "the response is not JSON-RPC");
         connection_close(connection);
         return;
     }
@@ -260,7 +260,7 @@ static bool caller_connect(struct caller *caller, uint64_t deadline_ms)
     }
     caller_wait(caller, WAIT_OPEN, earlier(deadline_ms, now_ms() + CLIENT_CONNECT_MS));
     if (!caller->connection_open && caller->connection != NULL) {
-        caller_note(caller, "no connection in time");
+        caller_note(caller, "the connection attempt timed out");
         caller_drop(caller);
     }
     return caller->connection_open;
@@ -285,7 +285,7 @@ static enum attempt attempt_judge(struct caller *caller)
 {
     if (!caller->answered) {
         if (caller->connection != NULL) {
-            caller_note(caller, "no answer in time");
+            caller_note(caller, "timed out waiting for a response");
             caller_drop(caller);
         }
         return ATTEMPT_UNKNOWN;

@@ -68,7 +68,7 @@ static void on_stream_open(struct stream *stream, void *data)
     (void)stream;
     websocket_request_write(&connection->out, connection->address, "/v1", connection->key);
     if (connection_flush(connection) != STATUS_OK) {
-        connection_fail(connection, "the handshake could not be sent");
+        connection_fail(connection, "cannot send the WebSocket handshake");
     }
 }
 
@@ -83,7 +83,8 @@ static void connection_refused(struct connection *connection, const struct http_
             said++;
         }
     }
-    (void)snprintf(reason, sizeof(reason), "no WebSocket there (HTTP status %u)%s%.*s",
+    (void)snprintf(reason, sizeof(reason),
+                   "the server did not accept a WebSocket (HTTP status %u)%s%.*s",
                    response != NULL ? (unsigned)response->status : 0U, said > 0 ? ": " : "", said,
                    said > 0 ? response->body.data : "");
     connection_fail(connection, reason);
@@ -113,8 +114,8 @@ static void login_read(struct connection *connection, struct text answer)
         connection->callbacks.on_open(connection, connection->data);
     } else {
         connection_fail(connection, connection->key_unknown
-                                        ? "nobody has this key, or it was ended"
-                                        : "it can't tell at present whose the key is");
+                                        ? "the API key is unknown, revoked or expired"
+                                        : "the node cannot verify the API key right now");
     }
 }
 
@@ -129,7 +130,7 @@ static bool handshake_feed(struct connection *connection, const uint8_t *bytes, 
     const struct http_message *response =
         status == STATUS_OK ? http_message(connection->http) : NULL;
     if (response == NULL && bytes[0] == TLS_ALERT) {
-        connection_fail(connection, "it speaks TLS: give --ca FILE");
+        connection_fail(connection, "the node uses TLS: pass --ca FILE");
         return false;
     }
     if (response == NULL || websocket_check_response(response, connection->key) != STATUS_OK) {
@@ -141,7 +142,7 @@ static bool handshake_feed(struct connection *connection, const uint8_t *bytes, 
     if (connection->login_key != NULL) {
         login_write(connection);
         if (connection_flush(connection) != STATUS_OK) {
-            connection_fail(connection, "the login could not be sent");
+            connection_fail(connection, "cannot send the login request");
         }
         return !stream_closing(connection->stream);
     }
@@ -205,10 +206,10 @@ static const char *protocol_hint(const struct connection *connection, enum statu
         return "";
     }
     if (connection->tls) {
-        return status == STATUS_TLS ? " (a node without TLS is asked without --ca)" : "";
+        return status == STATUS_TLS ? " (if the node does not use TLS, omit --ca)" : "";
     }
     const bool closed = status == STATUS_OK || status == STATUS_CLOSED;
-    return closed ? " (a node with TLS is asked with --ca FILE)" : "";
+    return closed ? " (if the node uses TLS, pass --ca FILE)" : "";
 }
 
 static void on_stream_close(struct stream *stream, void *data, enum status status)

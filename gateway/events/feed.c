@@ -514,7 +514,7 @@ bool feed_allows(struct session *session, struct call *call, struct failure *fai
     if (call->rpc.method == METHOD_EVENT_SUBSCRIBE && session->state != SESSION_WEBSOCKET &&
         session->stream_form == STREAM_NONE) {
         failure_set(failure, CODE_INVALID_REQUEST, "method",
-                    "events are pushed over a WebSocket; over HTTP see GET /v1/events");
+                    "subscriptions require a WebSocket; over HTTP, use GET /v1/events");
         return false;
     }
     if (call->rpc.method == METHOD_EVENT_UNSUBSCRIBE && !feed_stop(session, call)) {

@@ -236,23 +236,24 @@ static enum status frame_head_check(struct websocket *websocket, struct buffer *
     if (masked != (websocket->side == WEBSOCKET_SIDE_SERVER)) {
         return websocket_fail(
             websocket, WEBSOCKET_PROTOCOL_ERROR,
-            masked ? "frames of a server are not masked" : "frames of a client are masked", out);
+            masked ? "server frames must not be masked" : "client frames must be masked", out);
     }
     switch (opcode) {
     case WSLAY_TEXT_FRAME:
     case WSLAY_BINARY_FRAME:
         if (websocket->in_message) {
             return websocket_fail(websocket, WEBSOCKET_PROTOCOL_ERROR,
-                                  "a new message within a fragmented one", out);
+                                  "a new message began inside a fragmented one", out);
         }
         if (opcode == WSLAY_BINARY_FRAME) {
-            return websocket_fail(websocket, WEBSOCKET_UNSUPPORTED, "messages are text", out);
+            return websocket_fail(websocket, WEBSOCKET_UNSUPPORTED,
+                                  "only text messages are supported", out);
         }
         break;
     case WSLAY_CONTINUATION_FRAME:
         if (!websocket->in_message) {
             return websocket_fail(websocket, WEBSOCKET_PROTOCOL_ERROR,
-                                  "a continuation without a beginning", out);
+                                  "a continuation frame has no initial frame", out);
         }
         break;
     case WSLAY_CONNECTION_CLOSE:
@@ -277,13 +278,13 @@ static bool close_code_valid(uint16_t code)
 static enum status close_read(struct websocket *websocket, struct buffer *out)
 {
     if (websocket->control_size == 1) {
-        return websocket_fail(websocket, WEBSOCKET_PROTOCOL_ERROR, "half a close code", out);
+        return websocket_fail(websocket, WEBSOCKET_PROTOCOL_ERROR, "truncated close code", out);
     }
     uint16_t code = WEBSOCKET_NO_CODE;
     if (websocket->control_size >= 2) {
         code = (uint16_t)(websocket->control[0] << 8 | websocket->control[1]);
         if (!close_code_valid(code)) {
-            return websocket_fail(websocket, WEBSOCKET_PROTOCOL_ERROR, "not a close code", out);
+            return websocket_fail(websocket, WEBSOCKET_PROTOCOL_ERROR, "invalid close code", out);
         }
         const struct text reason = {.data = (const char *)websocket->control + 2,
                                     .size = websocket->control_size - 2U};

@@ -2,8 +2,10 @@
  * JSON-RPC 2.0 envelopes over values: requests and replies, and why a request was refused.
  */
 #include "base/check.h"
+#include "base/text/nearest.h"
 #include "gateway/json/message.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* ---- failures ------------------------------------------------------------------------------- */
@@ -54,7 +56,7 @@ enum code message_read(struct message_reader *reader, struct text text, struct m
     }
     uint32_t count = value_count(root);
     if (count == 0 || count > ENVELOPES_MAX) {
-        return fail(failure, CODE_INVALID_REQUEST, NULL, "an array has 1 to 64 requests");
+        return fail(failure, CODE_INVALID_REQUEST, NULL, "an array must have 1 to 64 requests");
     }
     *message = (struct message){.is_array = true, .count = count, .first = value_first(root)};
     return CODE_OK;
@@ -95,12 +97,23 @@ static bool params_given(const struct value *params)
            (value_kind(params) != VALUE_ARRAY || value_first(params) != NULL);
 }
 
+static enum code member_unknown(const char *name, struct failure *failure)
+{
+    /* The other members are present, or the request would have failed earlier. */
+    struct nearest nearest = {.given = text_of(name)};
+    nearest_offer(&nearest, "params");
+    char message[FAILURE_MESSAGE_BYTES_MAX];
+    (void)snprintf(message, sizeof(message), "unknown field%s",
+                   nearest.hint[0] != '\0' ? nearest.hint : "; a method's fields go in `params`");
+    return fail(failure, CODE_UNKNOWN_FIELD, name, message);
+}
+
 enum code envelope_read(const struct value *value, struct envelope *envelope,
                         struct failure *failure)
 {
     *envelope = (struct envelope){.id = {.kind = REQUEST_ID_NULL}};
     if (value_kind(value) != VALUE_OBJECT) {
-        return fail(failure, CODE_INVALID_REQUEST, NULL, "a request is an object");
+        return fail(failure, CODE_INVALID_REQUEST, NULL, "a request must be a JSON object");
     }
     const struct value *version = NULL, *id = NULL, *method = NULL, *unknown = NULL;
     for (const struct value *v = value_first(value); v != NULL; v = value_next(v)) {
@@ -119,7 +132,7 @@ enum code envelope_read(const struct value *value, struct envelope *envelope,
     }
     if (id != NULL && !request_id_read(id, &envelope->id)) {
         return fail(failure, CODE_INVALID_REQUEST, "id",
-                    "an id is a string of at most 64 bytes or an integer");
+                    "the request id must be a string of at most 64 bytes or an integer");
     }
     if (version == NULL || !text_equal(value_text(version), TEXT("2.0"))) {
         return fail(failure, CODE_INVALID_REQUEST, "jsonrpc", "jsonrpc must be \"2.0\"");
@@ -133,7 +146,7 @@ enum code envelope_read(const struct value *value, struct envelope *envelope,
         return CODE_OK;
     }
     if (unknown != NULL) {
-        return fail(failure, CODE_UNKNOWN_FIELD, value_name(unknown), NULL);
+        return member_unknown(value_name(unknown), failure);
     }
     return CODE_OK;
 }

@@ -69,14 +69,14 @@ static const char *string_fault(const char *at, const char *end)
         return "the message is not valid UTF-8";
     }
     if ((unsigned char)*at < 0x20) {
-        return "a control character in a string is written as an escape";
+        return "a control character in a string must be escaped";
     }
     if (end - at >= 6 && memcmp(at, "\\u0000", 6) == 0) {
         return "a string may not contain U+0000";
     }
     if (end - at >= 4 && at[1] == 'u' && (at[2] == 'd' || at[2] == 'D') &&
         memchr("89abcdefABCDEF", at[3], 14) != NULL) {
-        return "an escape stands for half a character (a lone surrogate)";
+        return "a \\u escape is a lone surrogate";
     }
     return NULL;
 }
@@ -188,11 +188,11 @@ static enum code number_scan(struct json_scan *scan)
     }
     if (size > JSON_NUMBER_BYTES_MAX) {
         scan->at = start;
-        return scan_fail_text(scan, "a number has at most 63 characters");
+        return scan_fail_text(scan, "a number must have at most 63 characters");
     }
     if (!exponent_fits) {
         scan->at = start;
-        return scan_fail_text(scan, "a number's exponent has at most 17 digits");
+        return scan_fail_text(scan, "a number's exponent must have at most 17 digits");
     }
     return span_push(
         scan, (struct json_span){.offset = (uint32_t)(start - scan->text), .size = (uint32_t)size});

@@ -33,20 +33,20 @@ const char *plain_text_fault(struct text text)
     for (const char *at = first; at < end; at += size) {
         const uint32_t character = json_utf8_character(at, end, &size);
         if (json_is_control(character)) {
-            return "has a control character, or one that changes the direction of writing";
+            return "has a control character, or one that changes the text direction";
         }
         if (plain_form_is_hidden(character)) {
-            return "has an invisible character, such as a soft hyphen, a zero-width space or a "
-                   "joiner of emoji";
+            return "has an invisible character, such as a soft hyphen, a zero-width space or an "
+                   "emoji joiner";
         }
         if (plain_form_is_blank(character)) {
-            return "has another blank than the plain one, such as a no-break space";
+            return "has a space other than U+0020, such as a no-break space";
         }
     }
     if (first < end && !normal_form_is(text)) {
-        return "is not in Unicode's form NFC, in which texts that look the same are the same: "
-               "write it so, as text.normalize(\"NFC\") does";
+        return "is not in Unicode normalization form NFC: normalize it, for example with "
+               "text.normalize(\"NFC\")";
     }
     const bool bare = text.size == 0 || (text.data[0] != ' ' && end[-1] != ' ');
-    return bare ? NULL : "has a blank at its begin or end";
+    return bare ? NULL : "has a leading or trailing space";
 }

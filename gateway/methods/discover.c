@@ -86,8 +86,8 @@ void discover_write(struct json_writer *writer)
     json_field_string(writer, "version", PAYLEDGER_VERSION);
     json_field_unsigned(writer, "x-level", LEVEL_NEWEST);
     json_field_string(writer, "description",
-                      "JSON-RPC 2.0 over WebSocket or POST at /v1. A closed cluster wants a key: "
-                      "`Authorization: Bearer KEY`, or session.login");
+                      "JSON-RPC 2.0 over WebSocket or POST at /v1. If the cluster requires "
+                      "authentication, send `Authorization: Bearer KEY` or call session.login");
     json_object_close(writer);
     json_key(writer, "methods");
     json_array_open(writer);

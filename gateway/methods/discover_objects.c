@@ -112,12 +112,12 @@ static const struct field_spec node_status[] = {
     {"index", TYPE_INTEGER, true, "the last Raft index that it has applied"},
     {"digest", TYPE_DIGEST, true, "digest of its state at seq"},
     {"votes", TYPE_BOOLEAN, true, "it is a voting member"},
-    {"reachable", TYPE_BOOLEAN, true, "the asked node hears from it"},
+    {"reachable", TYPE_BOOLEAN, true, "the responding node can reach it"},
     {"clock_offset_ns", TYPE_INTEGER, true, "its clock minus the ledger's", .schema = "Offset"},
     {"client", TYPE_STRING, true, "the address that it advertises to clients"},
     {"version", TYPE_STRING, true, "version of its program"},
     {"level_known", TYPE_INTEGER, true, "the highest feature level that its program supports"},
-    {"heard", TYPE_TIME_NULL, true, "when the asked node last heard from it"},
+    {"heard", TYPE_TIME_NULL, true, "when the responding node last heard from it"},
     {"behind_seconds", TYPE_INTEGER, true, "its replication lag"},
     {"disk_free_bytes", TYPE_INTEGER, true, "free space for its data directory"},
     {"memory_bytes", TYPE_INTEGER, true, "memory that it uses"},
@@ -129,7 +129,7 @@ static const struct field_spec node_status[] = {
 
 static const struct field_spec node_clock[] = {
     {"id", TYPE_INTEGER, true, "number of the node"},
-    {"reachable", TYPE_BOOLEAN, true, "the asked node hears from it"},
+    {"reachable", TYPE_BOOLEAN, true, "the responding node can reach it"},
     {"offset_ms", TYPE_INTEGER, true, "its clock minus the ledger's", .schema = "Offset"},
 };
 

@@ -57,7 +57,7 @@ static void overdraft_fill(struct fields *fields, uint32_t index, void *value)
     if (code != CODE_OK && code != CODE_AMOUNT_ZERO) {
         fields_amount_fail(fields, index, code,
                            code == CODE_AMOUNT_INVALID
-                               ? "an overdraft is \"0\", an amount, or \"unlimited\""
+                               ? "an overdraft must be \"0\", an amount, or \"unlimited\""
                                : NULL);
     }
 }
@@ -122,14 +122,14 @@ static void patterns_fill(struct fields *fields, uint32_t index, void *value)
 {
     if (!patterns_take(fields->values[index], value)) {
         fields_fail(fields, index, CODE_FIELD_INVALID,
-                    "must be 1 to 8 account ids or beginnings: [\"shop\",\"customer:*\"]");
+                    "must be 1 to 8 account ids or patterns: [\"shop\",\"customer:*\"]");
     }
 }
 
 static void users_fill(struct fields *fields, uint32_t index, void *value)
 {
     if (!patterns_take(fields->values[index], value) || !patterns_are_ids(value)) {
-        fields_fail(fields, index, CODE_FIELD_INVALID, "must be 1 to 8 ids of users, each once");
+        fields_fail(fields, index, CODE_FIELD_INVALID, "must be 1 to 8 distinct user ids");
     }
 }
 
@@ -138,9 +138,8 @@ static void pattern_fill(struct fields *fields, uint32_t index, void *value)
     struct text *pattern = value;
     *pattern = value_text(fields->values[index]);
     if (!pattern_valid(*pattern)) {
-        fields_fail(
-            fields, index, CODE_FIELD_INVALID,
-            "must be one account id, or a beginning with * after one of : . _ - (customer:*)");
+        fields_fail(fields, index, CODE_FIELD_INVALID,
+                    "must be one account id, or a prefix with * after one of : . _ - (customer:*)");
     }
 }
 
@@ -155,7 +154,7 @@ static void max_fill(struct fields *fields, uint32_t index, void *value)
 static void digest_fill(struct fields *fields, uint32_t index, void *value)
 {
     if (!digest_parse(value_text(fields->values[index]), value)) {
-        fields_fail(fields, index, CODE_FIELD_INVALID, "must be 64 digits of 0-9 a-f: a SHA-256");
+        fields_fail(fields, index, CODE_FIELD_INVALID, "must be a SHA-256 as 64 digits of 0-9 a-f");
     }
 }
 
@@ -309,9 +308,9 @@ const struct field_json field_json[TYPE_COUNT] = {
                              "{\"$ref\":\"#/components/schemas/Time\"}],"
                              "\"description\":\"just after a seq, or just before a time\"}"},
     [TYPE_EVENT_ACCOUNTS] =
-        {"EventAccounts", "{\"type\":\"array\",\"minItems\":1,\"maxItems\":64,"
-                          "\"items\":{\"type\":\"string\",\"maxLength\":64},"
-                          "\"description\":\"ids of accounts, or as customer:* how they begin\"}"},
+        {"EventAccounts",
+         "{\"type\":\"array\",\"minItems\":1,\"maxItems\":64,\"items\":{\"type\":\"string\","
+         "\"maxLength\":64},\"description\":\"account ids, or patterns such as customer:*\"}"},
     [TYPE_EVENT_TYPES] = {"EventTypes", "{\"type\":\"array\",\"minItems\":1,\"maxItems\":32,"
                                         "\"items\":{\"$ref\":\"#/components/schemas/EventType\"}}"},
     [TYPE_REFERENCE] = {"Reference", "{\"type\":\"string\",\"minLength\":1,\"maxLength\":128}",

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/system/clock.h"
+#include "base/text/nearest.h"
 #include "gateway/json/json.h"
 #include "gateway/json/plain_text.h"
 #include "gateway/methods/field_json.h"
@@ -42,6 +43,17 @@ static void fail_at(struct fields *fields, const char *name, enum code code, con
     failure_set(fields->failure, code, path, message);
 }
 
+static void fail_unknown(struct fields *fields, const char *name)
+{
+    struct nearest nearest = {.given = text_of(name)};
+    for (uint32_t i = 0; i < fields->count; i++) {
+        nearest_offer(&nearest, fields->specs[i].name);
+    }
+    char message[FAILURE_MESSAGE_BYTES_MAX];
+    (void)snprintf(message, sizeof message, "unknown field%s", nearest.hint);
+    fail_at(fields, name, CODE_UNKNOWN_FIELD, message);
+}
+
 void fields_fail(struct fields *fields, uint32_t index, enum code code, const char *message)
 {
     assert(index < fields->count);
@@ -66,7 +78,7 @@ struct fields fields_read(const struct value *object, const struct field_spec *s
             index++;
         }
         if (index == count) {
-            fail_at(&fields, name, CODE_UNKNOWN_FIELD, NULL);
+            fail_unknown(&fields, name);
             return fields;
         }
         if (specs[index].required || value_kind(member) != VALUE_NULL) {
@@ -98,7 +110,10 @@ void fields_uuid(struct fields *fields, uint32_t index, struct uuid *uuid)
 {
     const struct value *value = value_at(fields, index);
     if (value != NULL && !uuid_parse(value_text(value), uuid)) {
-        fields_fail(fields, index, CODE_ID_INVALID, "must be a UUID");
+        fields_fail(
+            fields, index, CODE_ID_INVALID,
+            "must be a UUID, such as 0198d2c4-a0f0-7c3e-9b1f-5a1122334455. Generate one for each "
+            "payment and reuse it for retries; your own order number goes in `reference`");
     }
 }
 
@@ -111,7 +126,7 @@ void fields_account_id(struct fields *fields, uint32_t index, struct text *id)
     struct text text = value_text(value);
     if (!account_id_valid(text)) {
         fields_fail(fields, index, CODE_ID_INVALID,
-                    "an account id is 1 to 64 characters of A-Z a-z 0-9 : . _ -");
+                    "an account id must be 1 to 64 characters of A-Z a-z 0-9 : . _ -");
         return;
     }
     *id = text;
@@ -126,7 +141,7 @@ void fields_currency_code(struct fields *fields, uint32_t index, struct text *co
     struct text text = value_text(value);
     if (!currency_code_valid(text)) {
         fields_fail(fields, index, CODE_ID_INVALID,
-                    "a currency is 2 to 12 characters of A-Z 0-9 and starts with a letter");
+                    "a currency must be 2 to 12 characters of A-Z 0-9 and start with a letter");
         return;
     }
     *code = text;
@@ -187,6 +202,13 @@ void fields_amount_fail(struct fields *fields, uint32_t index, enum code code,
     const struct text text = is_number ? value_source(value) : value_text(value);
     char message[160];
     bool has_point = false;
+    if (text.size > 1 && text.data[0] == '-' && json_is_digit(text.data[1])) {
+        fields_fail(fields, index, code,
+                    otherwise != NULL ? otherwise
+                                      : "an amount cannot be negative: swap debit and credit, or "
+                                        "use `refund` to return a payment");
+        return;
+    }
     if (!is_decimal(text, &has_point) || (!has_point && !is_number)) {
         fields_fail(fields, index, code, otherwise);
         return;
@@ -324,7 +346,7 @@ void fields_point(struct fields *fields, uint32_t index, struct point *point)
         read = (struct point){.kind = POINT_SEQ, .seq = (uint64_t)seq};
     } else if (!time_parse(value_text(value), &read.time_ns)) {
         fields_fail(fields, index, CODE_TIMESTAMP_INVALID,
-                    "must be a seq, as 120, or a time in UTC, as \"2026-12-01T00:00:00Z\"");
+                    "must be a seq such as 120, or a UTC time such as \"2026-12-01T00:00:00Z\"");
         return;
     }
     *point = read;

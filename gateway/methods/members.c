@@ -106,23 +106,25 @@ static enum code judge(const struct cluster_status *status, const struct members
     const uint32_t after = votes_after(status, wish);
     if (wish->want != MEMBERS_LEAD && (after % 2 == 0 || after > VOTERS_MAX)) {
         failure_set(failure, CODE_FIELD_INVALID, "nodes",
-                    "a cluster has 1, 3 or 5 votes: name as many nodes as it takes");
+                    "a cluster must have 1, 3 or 5 voting nodes: add or remove enough nodes in one "
+                    "request");
         return CODE_FIELD_INVALID;
     }
     if (wish->want == MEMBERS_REMOVE) {
         return others_are_up(status, wish, text, sizeof(text))
                    ? CODE_OK
-                   : refuse_now(failure, text,
-                                "must be up first, and not be behind: too few would stay");
+                   : refuse_now(
+                         failure, text,
+                         "must be up and caught up first: too few healthy nodes would remain");
     }
     for (uint32_t i = 0; i < wish->count; i++) {
         const struct cluster_node *node = node_of(status, wish->nodes[i]);
         (void)snprintf(text, sizeof(text), "%u", wish->nodes[i]);
         if (node == NULL || !node->reachable) {
-            return refuse_now(failure, text, "is not heard: start it");
+            return refuse_now(failure, text, "is unreachable: start it");
         }
         if (wish->want == MEMBERS_LEAD && (!node->votes || !is_up(status, node))) {
-            return refuse_now(failure, text, "has no vote, or is behind");
+            return refuse_now(failure, text, "is not a voting member, or is behind the leader");
         }
     }
     return CODE_OK;
@@ -137,7 +139,7 @@ enum code members_prepare(const struct gateway_backend *backend, const struct ca
     /* To a node that has just joined everybody would seem removed. */
     if (votes_after(&status, &(struct members_wish){.want = MEMBERS_AS_THEY_ARE}) == 0) {
         failure_set(failure, CODE_NOT_NOW, NULL,
-                    "this node does not know the members yet: ask another one");
+                    "this node does not know the membership yet: try another node");
         return CODE_NOT_NOW;
     }
     /* A node that is cut off knows the members of some time ago. */

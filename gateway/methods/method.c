@@ -4,9 +4,11 @@
 #include "gateway/methods/method.h"
 
 #include "base/check.h"
+#include "base/text/nearest.h"
 #include "gateway/methods/method_table.h"
 #include "ledger/model/codec.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -64,6 +66,17 @@ bool method_find(struct text name, enum method_kind *method)
         }
     }
     return false;
+}
+
+static void method_unknown(struct text name, struct failure *failure)
+{
+    struct nearest nearest = {.given = name};
+    for (uint32_t i = METHOD_FIRST; i < METHOD_COUNT; i++) {
+        nearest_offer(&nearest, method_name((enum method_kind)i));
+    }
+    char message[FAILURE_MESSAGE_BYTES_MAX];
+    (void)snprintf(message, sizeof(message), "unknown method%s", nearest.hint);
+    failure_set(failure, CODE_METHOD_NOT_FOUND, NULL, nearest.hint[0] != '\0' ? message : NULL);
 }
 
 enum right method_right(const struct rpc_request *request)
@@ -125,12 +138,13 @@ enum prepared method_prepare(const struct value *value, struct call *call, struc
         return PREPARED_NOTIFICATION;
     }
     if (!method_find(envelope.method, &request->method)) {
-        failure_set(failure, CODE_METHOD_NOT_FOUND, NULL, NULL);
+        method_unknown(envelope.method, failure);
         return PREPARED_FAILURE;
     }
     request->has_method = true;
     if (envelope.params != NULL && value_kind(envelope.params) != VALUE_OBJECT) {
-        failure_set(failure, CODE_FIELD_INVALID, "params", "params is an object of named fields");
+        failure_set(failure, CODE_FIELD_INVALID, "params",
+                    "params must be an object of named fields");
         return PREPARED_FAILURE;
     }
     buffer_clear(&call->request);
@@ -157,7 +171,7 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call)
     const uint32_t stale_index = index + 1;
     if (fields_has(fields, index) && fields_has(fields, stale_index)) {
         fields_fail(fields, stale_index, CODE_FIELDS_EXCLUSIVE,
-                    "min_seq and stale exclude each other");
+                    "min_seq and stale cannot be used together");
         return;
     }
     int64_t min_seq = 0;

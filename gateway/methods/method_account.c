@@ -18,7 +18,7 @@ enum { GET_ID, GET_AT, GET_MIN_SEQ };
 
 static const struct field_spec get_specs[] = {
     {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
-    {"at", TYPE_POINT, false, "as it was then; default: as it is"},
+    {"at", TYPE_POINT, false, "read the state at this point; default: now"},
     FIELDS_READ_MODE,
 };
 
@@ -43,7 +43,7 @@ static enum code get_parse(const struct value *params, struct call *call, bool *
 const struct method method_account_get = {
     .name = "account.get",
     .right = RIGHT_USER,
-    .summary = "One account with its balances",
+    .summary = "Returns one account with its balances",
     .parse = get_parse,
     .params = get_specs,
     .params_count = ARRAY_COUNT(get_specs),
@@ -56,8 +56,8 @@ const struct method method_account_get = {
 enum { LIST_LIMIT, LIST_CURSOR, LIST_MIN_SEQ };
 
 static const struct field_spec list_specs[] = {
-    {"limit", TYPE_LIMIT, false, "rows of one answer; default 100"},
-    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    {"limit", TYPE_LIMIT, false, "rows per page; default 100"},
+    {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
 };
 
@@ -80,10 +80,10 @@ static enum code list_parse(const struct value *params, enum query_kind kind, st
 enum { ACCOUNTS_PREFIX, ACCOUNTS_AT, ACCOUNTS_LIMIT, ACCOUNTS_CURSOR, ACCOUNTS_MIN_SEQ };
 
 static const struct field_spec account_list_specs[] = {
-    {"prefix", TYPE_ACCOUNT_ID, false, "only accounts whose ids begin so, in the order of ids"},
-    {"at", TYPE_POINT, false, "as they were then; default: as they are"},
-    {"limit", TYPE_LIMIT, false, "rows of one answer; default 100"},
-    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    {"prefix", TYPE_ACCOUNT_ID, false, "list only accounts with this id prefix, sorted by id"},
+    {"at", TYPE_POINT, false, "read the state at this point; default: now"},
+    {"limit", TYPE_LIMIT, false, "rows per page; default 100"},
+    {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
 };
 
@@ -99,7 +99,7 @@ static enum code account_list_parse(const struct value *params, struct call *cal
     if (fields_has(&fields, ACCOUNTS_PREFIX) &&
         !account_id_valid(value_text(fields.values[ACCOUNTS_PREFIX]))) {
         fields_fail(&fields, ACCOUNTS_PREFIX, CODE_ID_INVALID,
-                    "must be how ids begin, without *: 1 to 64 characters of A-Z a-z 0-9 : . _ -");
+                    "must be an id prefix without *: 1 to 64 characters of A-Z a-z 0-9 : . _ -");
     }
     fields_account_id(&fields, ACCOUNTS_PREFIX, &prefix);
     fields_point(&fields, ACCOUNTS_AT, &call->query.to);
@@ -112,16 +112,16 @@ static enum code account_list_parse(const struct value *params, struct call *cal
 }
 
 static const struct field_spec account_list_results[] = {
-    {"accounts", TYPE_ARRAY, true, "accounts as account.get shows them, in order of opening",
+    {"accounts", TYPE_ARRAY, true, "accounts as returned by account.get, in order of opening",
      .schema = "Account"},
-    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
 };
 
 const struct method method_account_list = {
     .name = "account.list",
     .right = RIGHT_USER,
-    .summary = "All accounts, page by page",
+    .summary = "Lists accounts, page by page",
     .parse = account_list_parse,
     .params = account_list_specs,
     .params_count = ARRAY_COUNT(account_list_specs),
@@ -139,14 +139,14 @@ static enum code currency_list_parse(const struct value *params, struct call *ca
 static const struct field_spec currency_list_results[] = {
     {"currencies", TYPE_ARRAY, true,
      "currencies with code, scale, accounts, created_seq, created_at", .schema = "Currency"},
-    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
 };
 
 const struct method method_currency_list = {
     .name = "currency.list",
     .right = RIGHT_USER,
-    .summary = "All currencies, page by page",
+    .summary = "Lists currencies, page by page",
     .parse = currency_list_parse,
     .params = list_specs,
     .params_count = ARRAY_COUNT(list_specs),
@@ -162,16 +162,16 @@ static enum code user_list_parse(const struct value *params, struct call *call, 
 }
 
 static const struct field_spec user_list_results[] = {
-    {"users", TYPE_ARRAY, true, "users as user.create shows them, in the order of their making",
+    {"users", TYPE_ARRAY, true, "users as returned by user.create, in order of creation",
      .schema = "User"},
-    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
 };
 
 const struct method method_user_list = {
     .name = "user.list",
     .right = RIGHT_OPERATE,
-    .summary = "All users with their keys, page by page",
+    .summary = "Lists users with their API keys, page by page",
     .parse = user_list_parse,
     .params = list_specs,
     .params_count = ARRAY_COUNT(list_specs),
@@ -182,9 +182,9 @@ const struct method method_user_list = {
 enum { MANDATES_HOLDER, MANDATES_LIMIT, MANDATES_CURSOR, MANDATES_MIN_SEQ };
 
 static const struct field_spec mandate_list_specs[] = {
-    {"holder", TYPE_USER, false, "only those that this user may pay by"},
-    {"limit", TYPE_LIMIT, false, "rows of one answer; default 100"},
-    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    {"holder", TYPE_USER, false, "list only the mandates that this user holds"},
+    {"limit", TYPE_LIMIT, false, "rows per page; default 100"},
+    {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
 };
 
@@ -207,16 +207,16 @@ static enum code mandate_list_parse(const struct value *params, struct call *cal
 }
 
 static const struct field_spec mandate_list_results[] = {
-    {"mandates", TYPE_ARRAY, true, "as mandate.create shows them, oldest first",
+    {"mandates", TYPE_ARRAY, true, "mandates as returned by mandate.create, oldest first",
      .schema = "Mandate"},
-    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
 };
 
 const struct method method_mandate_list = {
     .name = "mandate.list",
     .right = RIGHT_USER,
-    .summary = "The mandates that have not ended, with what is left of each",
+    .summary = "Lists active mandates with their remaining limits",
     .parse = mandate_list_parse,
     .params = mandate_list_specs,
     .params_count = ARRAY_COUNT(mandate_list_specs),
@@ -232,15 +232,15 @@ static enum code rule_list_parse(const struct value *params, struct call *call, 
 }
 
 static const struct field_spec rule_list_results[] = {
-    {"rules", TYPE_ARRAY, true, "as rule.create shows them, oldest first", .schema = "Rule"},
-    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    {"rules", TYPE_ARRAY, true, "rules as returned by rule.create, oldest first", .schema = "Rule"},
+    {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
 };
 
 const struct method method_rule_list = {
     .name = "rule.list",
     .right = RIGHT_USER,
-    .summary = "The rules that have not ended",
+    .summary = "Lists active rules",
     .parse = rule_list_parse,
     .params = list_specs,
     .params_count = ARRAY_COUNT(list_specs),
@@ -260,15 +260,15 @@ static const struct field_spec totals_results[] = {
      "per currency: currency, scale, debits_posted, credits_posted, debits_held, credits_held, "
      "accounts",
      .schema = "Total"},
-    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
 };
 
 const struct method method_ledger_totals = {
     .name = "ledger.totals",
     .right = RIGHT_OVERSEE,
-    .summary = "Sums over all accounts of each currency, all of them unless limit or cursor is "
-               "given; debits equal credits",
+    .summary = "Returns the sums over all accounts for each currency, paged only if limit or "
+               "cursor is given; debits equal credits",
     .parse = totals_parse,
     .params = list_specs,
     .params_count = ARRAY_COUNT(list_specs),

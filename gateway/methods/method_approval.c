@@ -5,7 +5,7 @@
 #include "gateway/methods/method_table.h"
 
 static const struct field_spec step_specs[] = {
-    {"id", TYPE_UUID, true, "id of the payment that waits"},
+    {"id", TYPE_UUID, true, "id of the pending payment"},
 };
 
 static enum code step_parse(const struct value *params, struct call *call, bool *immediate,
@@ -33,11 +33,11 @@ static enum code step_parse(const struct value *params, struct call *call, bool 
 static const struct field_spec approve_results[] = {
     {"id", TYPE_UUID, true, "id of the payment"},
     FIELDS_KIND,
-    {"status", TYPE_STRING, true, "posted; pending where it needs further approvals",
+    {"status", TYPE_STRING, true, "posted, or pending if more approvals are required",
      .schema = "PaymentStatus"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "this request changed nothing"},
-    {"balances", TYPE_ARRAY, true, "as of payment.create", .schema = "AccountBalance"},
+    {"balances", TYPE_ARRAY, true, "as returned by payment.create", .schema = "AccountBalance"},
     {"legs", TYPE_ARRAY, false, "refund: per leg: debit, credit, amount, currency",
      .schema = "LegResult"},
 };
@@ -45,7 +45,7 @@ static const struct field_spec approve_results[] = {
 const struct method method_payment_approve = {
     .name = "payment.approve",
     .right = RIGHT_USER,
-    .summary = "Approves a payment that waits; the last approval that it needs posts it",
+    .summary = "Approves a pending payment; the last required approval posts it",
     .parse = step_parse,
     .params = step_specs,
     .params_count = ARRAY_COUNT(step_specs),
@@ -57,14 +57,15 @@ static const struct field_spec reject_results[] = {
     {"id", TYPE_UUID, true, "id of the payment"},
     {"status", TYPE_STRING, true, "refused", .schema = "PaymentStatus"},
     FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "it was refused before"},
-    {"error", TYPE_OBJECT, true, "what its sender is told from now on", .schema = "RpcError"},
+    {"replayed", TYPE_BOOLEAN, true, "the payment was already refused"},
+    {"error", TYPE_OBJECT, true, "the error that a retry of the payment now returns",
+     .schema = "RpcError"},
 };
 
 const struct method method_payment_reject = {
     .name = "payment.reject",
     .right = RIGHT_USER,
-    .summary = "Refuses a payment that waits, and frees its money",
+    .summary = "Rejects a pending payment and frees its money",
     .parse = step_parse,
     .params = step_specs,
     .params_count = ARRAY_COUNT(step_specs),

@@ -15,7 +15,8 @@ static const char *const modes[] = {"independent", "atomic", NULL};
 static const char *const result_modes[] = {"all", "refused", NULL};
 
 static const struct field_spec batch_specs[] = {
-    [BATCH_MODE] = {"mode", TYPE_CHOICE, true, "independent: each item alone; atomic: all or none",
+    [BATCH_MODE] = {"mode", TYPE_CHOICE, true,
+                    "independent: each item succeeds or fails alone; atomic: all or none",
                     .choices = modes},
     [BATCH_ITEMS] = {"items", TYPE_ITEMS, true, "1 to 8192 payments"},
     [BATCH_RESULTS] = {"results", TYPE_CHOICE, false,
@@ -24,17 +25,20 @@ static const struct field_spec batch_specs[] = {
 };
 
 static const struct field_spec batch_results[] = {
-    {"results", TYPE_ARRAY, false, "per item, in order: {result} as of payment.create, or {error}",
+    {"results", TYPE_ARRAY, false,
+     "per item, in order: {result} as returned by payment.create, or {error}",
      .schema = "BatchOutcome"},
-    {"refused", TYPE_ARRAY, false, "results refused: {index, error} of each item refused",
+    {"refused", TYPE_ARRAY, false, "with results=refused: {index, error} of each refused item",
      .schema = "BatchRefusal"},
     {"pending", TYPE_ARRAY, false,
-     "results refused: indexes of the items that wait for approval, if any", .schema = "Integer"},
-    {"posted", TYPE_INTEGER, false, "results refused: how many items were posted"},
-    {"replayed", TYPE_INTEGER, false, "results refused: how many of these were posted before"},
-    {"seq", TYPE_INTEGER, false, "of the state after the batch"},
-    {"term", TYPE_INTEGER, false, "raft term"},
-    {"time", TYPE_TIME, false, "log time"},
+     "with results=refused: indexes of the items that are pending approval, if any",
+     .schema = "Integer"},
+    {"posted", TYPE_INTEGER, false, "with results=refused: number of posted items"},
+    {"replayed", TYPE_INTEGER, false,
+     "with results=refused: number of posted items that were idempotent replays"},
+    {"seq", TYPE_INTEGER, false, "seq of the state after the batch"},
+    {"term", TYPE_INTEGER, false, "Raft term"},
+    {"time", TYPE_TIME, false, "ledger time"},
 };
 
 enum request_mode batch_mode(bool atomic, bool brief)

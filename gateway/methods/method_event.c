@@ -26,16 +26,15 @@ enum {
 static const char *const orders[] = {"oldest", "newest", NULL};
 
 static const struct field_spec list_specs[] = {
-    {"accounts", TYPE_EVENT_ACCOUNTS, false,
-     "only events of these; a payment's are all that it names"},
+    {"accounts", TYPE_EVENT_ACCOUNTS, false, "only events that involve these accounts"},
     {"types", TYPE_EVENT_TYPES, false, "only events of these types"},
-    {"user", TYPE_USER, false, "only what this user has sent"},
-    {"from", TYPE_POINT, false, "what came after it; default: from the beginning on"},
-    {"to", TYPE_POINT, false, "up to there; default: now"},
-    {"order", TYPE_CHOICE, false, "which come first; default oldest", .choices = orders},
-    {"wait", TYPE_BOOLEAN, false, "true: answer once there is an event, or after a few seconds"},
-    {"limit", TYPE_LIMIT, false, "events of one answer; default 100"},
-    {"cursor", TYPE_CURSOR, false, "of an earlier answer or an event: what came after it"},
+    {"user", TYPE_USER, false, "only events of requests sent by this user"},
+    {"from", TYPE_POINT, false, "start after this point; default: the beginning"},
+    {"to", TYPE_POINT, false, "end at this point; default: now"},
+    {"order", TYPE_CHOICE, false, "sort order; default oldest first", .choices = orders},
+    {"wait", TYPE_BOOLEAN, false, "true: long poll, which waits a few seconds for an event"},
+    {"limit", TYPE_LIMIT, false, "events per page; default 100"},
+    {"cursor", TYPE_CURSOR, false, "continue after this cursor, from an earlier page or an event"},
     FIELDS_READ_MODE,
 };
 
@@ -48,8 +47,8 @@ static void accounts_read(struct fields *fields, uint32_t index, struct event_fi
         const struct text pattern = value_text(one);
         if (value_kind(one) != VALUE_STRING || !pattern_valid(pattern)) {
             fields_fail(fields, index, CODE_ID_INVALID,
-                        "each is an account's id, or how many begin: \"customer:*\", with the * "
-                        "alone or after one of : . _ -");
+                        "each must be an account id or a pattern such as \"customer:*\", with the "
+                        "* alone or after one of : . _ -");
             return;
         }
         struct event_accounts *accounts = &filter->accounts[filter->accounts_count++];
@@ -68,7 +67,7 @@ static void types_read(struct fields *fields, uint32_t index, struct event_filte
             char message[FAILURE_MESSAGE_BYTES_MAX];
             const struct text name = value_text(one);
             (void)snprintf(message, sizeof message,
-                           "there are no such events: %.*s; types are like payment.posted, "
+                           "unknown event type: %.*s; examples are payment.posted, "
                            "payment.refused, account.opened",
                            (int)(name.size < 48 ? name.size : 48), name.data);
             fields_fail(fields, index, CODE_FIELD_INVALID, message);
@@ -141,7 +140,7 @@ static void wait_read(struct fields *fields, struct call *call)
     fields_boolean(fields, LIST_WAIT, &call->rpc.waits);
     if (call->rpc.waits && (!call->query.oldest_first || call->query.to.kind != POINT_NOW)) {
         fields_fail(fields, LIST_WAIT, CODE_FIELDS_EXCLUSIVE,
-                    "wait excludes to, and the newest first");
+                    "wait cannot be used with to, or with newest-first order");
     }
     call->query.live = call->rpc.waits;
     call->query.until_seq = SEQ_MAX;
@@ -188,17 +187,17 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
 }
 
 static const struct field_spec list_results[] = {
-    {"events", TYPE_ARRAY, true, "per event: cursor, type, seq, term, time, and what it is about",
-     .schema = "Event"},
+    {"events", TYPE_ARRAY, true,
+     "per event: cursor, type, seq, term, time, and the affected object", .schema = "Event"},
     {"cursor", TYPE_CURSOR, true,
-     "where the next answer goes on; null: the newest first, and done"},
-    {"end", TYPE_BOOLEAN, true, "true: that was all so far"},
+     "cursor of the next page; null on the last page in newest-first order"},
+    {"end", TYPE_BOOLEAN, true, "true: there are no more events yet"},
     FIELDS_POSITION,
 };
 
 const struct method method_event_list = {
     .name = "event.list",
-    .summary = "What happened, one event for each seq",
+    .summary = "Lists events, one for each seq",
     .right = RIGHT_USER,
     .parse = list_parse,
     .params = list_specs,
@@ -212,11 +211,11 @@ const struct method method_event_list = {
 enum { FOLLOW_ACCOUNTS, FOLLOW_TYPES, FOLLOW_USER, FOLLOW_FROM, FOLLOW_CURSOR };
 
 static const struct field_spec follow_specs[] = {
-    {"accounts", TYPE_EVENT_ACCOUNTS, false, "as event.list has it"},
+    {"accounts", TYPE_EVENT_ACCOUNTS, false, "as in event.list"},
     {"types", TYPE_EVENT_TYPES, false, "only events of these types"},
-    {"user", TYPE_USER, false, "only what this user has sent"},
-    {"from", TYPE_POINT, false, "what came after it; default: what comes from now on"},
-    {"cursor", TYPE_CURSOR, false, "of the last event that you have; goes before from"},
+    {"user", TYPE_USER, false, "only events of requests sent by this user"},
+    {"from", TYPE_POINT, false, "start after this point; default: now"},
+    {"cursor", TYPE_CURSOR, false, "resume after this event; overrides from"},
 };
 
 static enum code subscribe_parse(const struct value *params, struct call *call, bool *immediate,
@@ -237,13 +236,13 @@ static enum code subscribe_parse(const struct value *params, struct call *call, 
 }
 
 static const struct field_spec subscribe_results[] = {
-    {"subscription", TYPE_INTEGER, true, "its number, in each of its notifications"},
-    {"cursor", TYPE_CURSOR, true, "behind which it begins"},
+    {"subscription", TYPE_INTEGER, true, "subscription number, included in each notification"},
+    {"cursor", TYPE_CURSOR, true, "the position after which the subscription starts"},
 };
 
 const struct method method_event_subscribe = {
     .name = "event.subscribe",
-    .summary = "Events as they come, as notifications; over a WebSocket",
+    .summary = "Subscribes to events, which are pushed as notifications; requires a WebSocket",
     .right = RIGHT_USER,
     .parse = subscribe_parse,
     .params = follow_specs,
@@ -253,7 +252,7 @@ const struct method method_event_subscribe = {
 };
 
 static const struct field_spec unsubscribe_specs[] = {
-    {"subscription", TYPE_INTEGER, true, "the number that event.subscribe gave"},
+    {"subscription", TYPE_INTEGER, true, "the number that event.subscribe returned"},
 };
 
 static enum code unsubscribe_parse(const struct value *params, struct call *call, bool *immediate,
@@ -269,13 +268,13 @@ static enum code unsubscribe_parse(const struct value *params, struct call *call
 }
 
 static const struct field_spec unsubscribe_results[] = {
-    {"subscription", TYPE_INTEGER, true, "which one has ended"},
-    {"cursor", TYPE_CURSOR, true, "how far it came"},
+    {"subscription", TYPE_INTEGER, true, "number of the canceled subscription"},
+    {"cursor", TYPE_CURSOR, true, "the position that the subscription reached"},
 };
 
 const struct method method_event_unsubscribe = {
     .name = "event.unsubscribe",
-    .summary = "Ends a subscription of this connection",
+    .summary = "Cancels a subscription of this connection",
     .right = RIGHT_USER,
     .parse = unsubscribe_parse,
     .params = unsubscribe_specs,

@@ -37,7 +37,7 @@ static const struct field_spec info_results[] = {
 const struct method method_ledger_info = {
     .name = "ledger.info",
     .right = RIGHT_OVERSEE,
-    .summary = "Counts of what the ledger holds",
+    .summary = "Returns the numbers of accounts, payments and currencies",
     .parse = info_parse,
     .params = read_specs,
     .params_count = ARRAY_COUNT(read_specs),
@@ -53,14 +53,14 @@ static enum code digest_ask_parse(const struct value *params, struct call *call,
 }
 
 static const struct field_spec digest_results[] = {
-    {"digest", TYPE_DIGEST, true, "the asked node's own digest of the state at seq"},
+    {"digest", TYPE_DIGEST, true, "the responding node's own digest of the state at seq"},
     FIELDS_POSITION,
 };
 
 const struct method method_ledger_digest = {
     .name = "ledger.digest",
     .right = RIGHT_OVERSEE,
-    .summary = "The asked node's digest; equal on all nodes at the same seq",
+    .summary = "Returns the responding node's digest, which is equal on all nodes at the same seq",
     .parse = digest_ask_parse,
     .params = read_specs,
     .params_count = ARRAY_COUNT(read_specs),
@@ -82,20 +82,22 @@ static enum code nothing_parse(const struct value *params, struct call *call, bo
 static const struct field_spec status_results[] = {
     {"cluster", TYPE_STRING, true, "name of the cluster"},
     {"cluster_id", TYPE_DIGEST, true, "id of the cluster"},
-    {"version", TYPE_STRING, true, "of the asked node's program"},
-    {"level", TYPE_INTEGER, true, "of the ledger: which rules and methods it has"},
-    {"level_known", TYPE_INTEGER, true, "the highest level that the asked node's program runs"},
-    {"node", TYPE_INTEGER, true, "the asked node"},
-    {"leader", TYPE_INTEGER_NULL, true, "the leader it knows; null: none"},
+    {"version", TYPE_STRING, true, "software version of the responding node"},
+    {"level", TYPE_INTEGER, true, "feature level of the ledger"},
+    {"level_known", TYPE_INTEGER, true,
+     "the highest feature level that the responding node supports"},
+    {"node", TYPE_INTEGER, true, "the responding node"},
+    {"leader", TYPE_INTEGER_NULL, true, "the current leader; null: none is known"},
     {"term", TYPE_INTEGER, true, "the term of that leader"},
-    {"ready", TYPE_BOOLEAN, true, "the asked node can serve"},
-    {"reason", TYPE_STRING, true, "why it is not ready; empty where it is"},
-    {"summary", TYPE_STRING, true, "do payments go on, and how many nodes may fail"},
-    {"payments_accepted", TYPE_BOOLEAN, true, "the cluster takes payments"},
-    {"members", TYPE_INTEGER, true, "nodes that vote"},
-    {"up", TYPE_INTEGER, true, "of them those that do"},
-    {"spare", TYPE_INTEGER, true, "so many may fail, and payments go on"},
-    {"closed", TYPE_BOOLEAN, true, "nobody may do anything without a key"},
+    {"ready", TYPE_BOOLEAN, true, "the responding node can serve requests"},
+    {"reason", TYPE_STRING, true, "why the node is not ready; empty if it is ready"},
+    {"summary", TYPE_STRING, true,
+     "one sentence: whether payments are running, and how many nodes may fail"},
+    {"payments_accepted", TYPE_BOOLEAN, true, "the cluster accepts payments"},
+    {"members", TYPE_INTEGER, true, "number of voting nodes"},
+    {"up", TYPE_INTEGER, true, "number of voting nodes that are up"},
+    {"spare", TYPE_INTEGER, true, "number of nodes that can fail without stopping payments"},
+    {"closed", TYPE_BOOLEAN, true, "true: every request requires an API key"},
     {"problems", TYPE_ARRAY, true, "each: code, node, severity, since, over, text, help",
      .schema = "Problem"},
     {"errors_last_minute", TYPE_OBJECT, true, "requests not served: all, overloaded, unknown",
@@ -106,13 +108,13 @@ static const struct field_spec status_results[] = {
      "memory_limit_bytes, "
      "certificate_ends, started, counters",
      .schema = "NodeStatus"},
-    {"counters", TYPE_OBJECT, true, "counters of the asked node", .schema = "Counters"},
+    {"counters", TYPE_OBJECT, true, "counters of the responding node", .schema = "Counters"},
 };
 
 const struct method method_cluster_status = {
     .name = "cluster.status",
     .right = RIGHT_OVERSEE,
-    .summary = "The cluster as the asked node sees it",
+    .summary = "Returns cluster health as seen by the responding node",
     .parse = nothing_parse,
     .results = status_results,
     .results_count = ARRAY_COUNT(status_results),
@@ -124,7 +126,7 @@ enum { CLOCK_SET, CLOCK_ADVANCE_TO };
 #define ADVANCE_TO_NS_MAX INT64_C(7258118400000000000)
 
 static const struct field_spec clock_specs[] = {
-    {"set", TYPE_BOOLEAN, false, "true: the ledger's clock may jump to that of a majority"},
+    {"set", TYPE_BOOLEAN, false, "true: let ledger time jump forward to the clocks of a quorum"},
     {"advance_to", TYPE_TIME, false,
      "payledgerd dev only: move the ledger's clock forward to this time"},
 };
@@ -141,7 +143,7 @@ static enum code clock_parse(const struct value *params, struct call *call, bool
     }
     if (call->rpc.clock_set) {
         fields_fail(&fields, CLOCK_ADVANCE_TO, CODE_FIELDS_EXCLUSIVE,
-                    "set and advance_to exclude each other");
+                    "set and advance_to cannot be used together");
     }
     fields_time(&fields, CLOCK_ADVANCE_TO, &call->rpc.advance_to_ns);
     if (fields.code == CODE_OK && call->rpc.advance_to_ns > ADVANCE_TO_NS_MAX) {
@@ -157,17 +159,18 @@ static enum code clock_parse(const struct value *params, struct call *call, bool
 
 static const struct field_spec clock_results[] = {
     {"state", TYPE_STRING, true, "none, sure, held or guess", .schema = "ClockState"},
-    {"time", TYPE_TIME_NULL, true, "what the ledger's clock shows; null: there is none yet"},
-    {"ahead_ms", TYPE_INTEGER, true, "by how much the ledger's last time is later than that"},
-    {"refused_ms", TYPE_INTEGER, true, "a majority's clocks are that much later, and refused"},
-    {"nodes", TYPE_ARRAY, true, "per node: id, reachable, offset_ms: its clock less the ledger's",
+    {"time", TYPE_TIME_NULL, true, "the current ledger time; null: not established yet"},
+    {"ahead_ms", TYPE_INTEGER, true, "how far the last recorded ledger time is ahead of the clock"},
+    {"refused_ms", TYPE_INTEGER, true,
+     "how far a quorum of clocks is ahead, if too far to follow automatically"},
+    {"nodes", TYPE_ARRAY, true, "per node: id, reachable, offset_ms (its clock minus ledger time)",
      .schema = "NodeClock"},
 };
 
 const struct method method_cluster_clock = {
     .name = "cluster.clock",
     .right = RIGHT_OPERATE,
-    .summary = "The ledger's clock, and how far each node's is from it",
+    .summary = "Returns ledger time and each node's clock offset",
     .parse = clock_parse,
     .params = clock_specs,
     .params_count = ARRAY_COUNT(clock_specs),
@@ -185,7 +188,7 @@ static const struct field_spec discover_results[] = {
 const struct method method_rpc_discover = {
     .name = "rpc.discover",
     .right = RIGHT_ANYBODY,
-    .summary = "This document",
+    .summary = "Returns this OpenRPC document",
     .parse = nothing_parse,
     .results = discover_results,
     .results_count = ARRAY_COUNT(discover_results),

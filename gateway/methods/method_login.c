@@ -9,7 +9,7 @@
 enum { LOGIN_KEY };
 
 static const struct field_spec login_specs[] = {
-    {"key", TYPE_STRING, true, "a key, as it was printed when it was made"},
+    {"key", TYPE_STRING, true, "the API key, as printed when it was created"},
 };
 
 static enum code login_parse(const struct value *params, struct call *call, bool *immediate,
@@ -20,22 +20,24 @@ static enum code login_parse(const struct value *params, struct call *call, bool
     struct text key = TEXT("");
     fields_string(&fields, LOGIN_KEY, LOGIN_KEY_BYTES, &key);
     if (fields.code == CODE_OK && !key_fingerprint(key, &call->rpc.fingerprint)) {
-        fields_fail(&fields, LOGIN_KEY, CODE_KEY_UNKNOWN, "a key is plk1_ and 43 characters");
+        fields_fail(&fields, LOGIN_KEY, CODE_KEY_UNKNOWN,
+                    "an API key must be plk1_ followed by 43 characters");
     }
     *immediate = true;
     return fields.code;
 }
 
 static const struct field_spec login_results[] = {
-    {"user", TYPE_STRING, true, "whose key it is"},
+    {"user", TYPE_STRING, true, "the user that the API key belongs to"},
     {"role", TYPE_CHOICE, true, "read, pay, operate or admin", .choices = role_names},
-    {"key_number", TYPE_INTEGER, false, "for key.end; the configuration's key has none"},
+    {"key_number", TYPE_INTEGER, false,
+     "key number for key.end; the key from the configuration has none"},
 };
 
 const struct method method_session_login = {
     .name = "session.login",
     .right = RIGHT_ANYBODY,
-    .summary = "Who asks on this WebSocket from now on",
+    .summary = "Authenticates this WebSocket connection",
     .parse = login_parse,
     .params = login_specs,
     .params_count = ARRAY_COUNT(login_specs),

@@ -5,7 +5,7 @@
 #include "gateway/methods/method_table.h"
 
 static const struct field_spec nodes_specs[] = {
-    {"nodes", TYPE_ARRAY, true, "numbers of the nodes", .schema = "Integer"},
+    {"nodes", TYPE_ARRAY, true, "node numbers", .schema = "Integer"},
 };
 
 static const struct field_spec node_specs[] = {
@@ -13,9 +13,9 @@ static const struct field_spec node_specs[] = {
 };
 
 static const struct field_spec members_results[] = {
-    {"members", TYPE_ARRAY, true, "numbers of the nodes that vote", .schema = "Integer"},
-    {"leader", TYPE_INTEGER_NULL, true, "the leader that the asked node knows; null: none"},
-    {"changed", TYPE_BOOLEAN, true, "it is under way: ask again. false: it is done"},
+    {"members", TYPE_ARRAY, true, "numbers of the voting nodes", .schema = "Integer"},
+    {"leader", TYPE_INTEGER_NULL, true, "the leader known to the responding node; null: none"},
+    {"changed", TYPE_BOOLEAN, true, "true: in progress, so call again; false: complete"},
 };
 
 static void nodes_read(struct fields *fields, struct members_wish *wish)
@@ -35,7 +35,7 @@ static void nodes_read(struct fields *fields, struct members_wish *wish)
         }
     }
     if (!right) {
-        fields_fail(fields, 0, CODE_FIELD_INVALID, "must be different numbers of nodes: [4, 5]");
+        fields_fail(fields, 0, CODE_FIELD_INVALID, "must be distinct node numbers, such as [4, 5]");
     }
 }
 
@@ -68,7 +68,7 @@ static enum code node_parse(const struct value *params, struct call *call, bool 
 
 const struct method method_cluster_add = {
     .name = "cluster.add",
-    .summary = "Takes nodes in, which run and were made by payledgerd join",
+    .summary = "Adds running nodes that were prepared with payledgerd join",
     .right = RIGHT_OPERATE,
     .parse = nodes_parse,
     .params = nodes_specs,
@@ -79,7 +79,7 @@ const struct method method_cluster_add = {
 
 const struct method method_cluster_remove = {
     .name = "cluster.remove",
-    .summary = "Lets nodes go",
+    .summary = "Removes nodes from the cluster",
     .right = RIGHT_OPERATE,
     .parse = nodes_parse,
     .params = nodes_specs,
@@ -90,7 +90,7 @@ const struct method method_cluster_remove = {
 
 const struct method method_cluster_lead = {
     .name = "cluster.lead",
-    .summary = "Hands the leadership to a node",
+    .summary = "Transfers leadership to a node",
     .right = RIGHT_OPERATE,
     .parse = node_parse,
     .params = node_specs,

@@ -35,25 +35,27 @@ static void follower_check(struct fields *fields)
         given += fields_has(fields, kinds[i]) ? 1 : 0;
         if (fields_has(fields, kinds[i]) && value_kind(fields->values[kinds[i]]) == VALUE_BOOLEAN) {
             fields_fail(fields, kinds[i], CODE_ID_INVALID,
-                        "must be the id of an earlier payment; a hold is made with hold_seconds");
+                        "must be the id of an earlier payment; to create a hold, use hold_seconds");
         }
         if (given > 1) {
             fields_fail(fields, kinds[i], CODE_FIELDS_EXCLUSIVE,
-                        "refund, capture and release exclude each other");
+                        "refund, capture and release cannot be used together");
         }
     }
     for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
         if (fields_has(fields, others[i])) {
             fields_fail(fields, others[i], CODE_FIELDS_EXCLUSIVE,
-                        "it goes between the accounts of its original");
+                        "not allowed here: the accounts are those of the original payment");
         }
     }
     if (fields_has(fields, PAYMENT_AMOUNT) && fields_has(fields, PAYMENT_AMOUNTS)) {
-        fields_fail(fields, PAYMENT_AMOUNTS, CODE_FIELDS_EXCLUSIVE, "amounts exclude amount");
+        fields_fail(fields, PAYMENT_AMOUNTS, CODE_FIELDS_EXCLUSIVE,
+                    "amounts and amount cannot be used together");
     }
     if (fields_has(fields, PAYMENT_RELEASE) &&
         (fields_has(fields, PAYMENT_AMOUNT) || fields_has(fields, PAYMENT_AMOUNTS))) {
-        fields_fail(fields, PAYMENT_RELEASE, CODE_FIELDS_EXCLUSIVE, "a release gives all back");
+        fields_fail(fields, PAYMENT_RELEASE, CODE_FIELDS_EXCLUSIVE,
+                    "a release takes no amount: it frees the whole hold");
     }
 }
 
@@ -77,7 +79,7 @@ static void form_check(struct fields *fields)
         return;
     }
     if (fields_has(fields, PAYMENT_FORCE) && !fields_has(fields, PAYMENT_REFUND)) {
-        fields_fail(fields, PAYMENT_FORCE, CODE_FIELDS_EXCLUSIVE, "force comes with refund");
+        fields_fail(fields, PAYMENT_FORCE, CODE_FIELDS_EXCLUSIVE, "force requires refund");
     }
     if (fields_has(fields, PAYMENT_REFUND) || fields_has(fields, PAYMENT_CAPTURE) ||
         fields_has(fields, PAYMENT_RELEASE)) {
@@ -86,7 +88,7 @@ static void form_check(struct fields *fields)
     }
     if (fields_has(fields, PAYMENT_AMOUNTS)) {
         fields_fail(fields, PAYMENT_AMOUNTS, CODE_FIELDS_EXCLUSIVE,
-                    "amounts come with refund or capture");
+                    "amounts requires refund or capture");
         return;
     }
     if (!fields_has(fields, PAYMENT_LEGS)) {
@@ -100,12 +102,12 @@ static void form_check(struct fields *fields)
     for (size_t i = 0; i < ARRAY_COUNT(shorts); i++) {
         if (fields_has(fields, shorts[i])) {
             fields_fail(fields, PAYMENT_LEGS, CODE_FIELDS_EXCLUSIVE,
-                        "legs exclude debit, credit and amount");
+                        "legs cannot be used with debit, credit or amount");
         }
     }
     if (fields_has(fields, PAYMENT_CURRENCY)) {
         fields_fail(fields, PAYMENT_CURRENCY, CODE_FIELDS_EXCLUSIVE,
-                    "with legs the currency stands in each leg");
+                    "with legs, give the currency in each leg");
     }
 }
 
@@ -175,7 +177,8 @@ static void amounts_parse(struct fields *fields, struct payment *payment)
         payment->legs_count++;
     }
     if (any == 0) {
-        fields_fail(fields, PAYMENT_AMOUNTS, CODE_AMOUNT_ZERO, "not all amounts may be zero");
+        fields_fail(fields, PAYMENT_AMOUNTS, CODE_AMOUNT_ZERO,
+                    "at least one amount must be greater than zero");
     }
 }
 
@@ -215,7 +218,8 @@ enum { GET_ID, GET_REFERENCE, GET_MIN_SEQ };
 
 static const struct field_spec get_specs[] = {
     {"id", TYPE_UUID, false, "id of the payment"},
-    {"reference", TYPE_REFERENCE, false, "instead of the id: of the posted payment that has it"},
+    {"reference", TYPE_REFERENCE, false,
+     "look up a posted payment by its reference instead of its id"},
     FIELDS_READ_MODE,
 };
 
@@ -223,23 +227,24 @@ static const struct field_spec get_results[] = {
     {"id", TYPE_UUID, true, "id of the payment"},
     FIELDS_KIND,
     {"original_reference", TYPE_REFERENCE, false,
-     "that of the original; of a capture's, the hold's"},
+     "reference of the original payment; for a refund of a capture, that of the hold"},
     {"status", TYPE_STRING, true,
-     "posted, refused or pending; of a hold: held, captured, released, expired",
+     "posted, refused or pending; for a hold: held, captured, released, expired",
      .schema = "PaymentStatus"},
     FIELDS_POSITION,
     {"legs", TYPE_ARRAY, true,
-     "per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, "
-     "debit_entry, credit_entry; where there is any: refunded, or captured of a hold",
+     "per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance, "
+     "debit_entry, credit_entry; if not zero: refunded, or captured for a hold",
      .schema = "LegResult"},
-    {"by", TYPE_USER, false, "who sent it; told to him and to who sees all"},
+    {"by", TYPE_USER, false,
+     "the sender; shown to the sender and to users who can read all accounts"},
     {"balances", TYPE_ARRAY, false, "posted: per account: account, posted",
      .schema = "AccountBalance"},
     {"error", TYPE_OBJECT, false, "refused: the recorded error", .schema = "RpcError"},
-    {"valid_until", TYPE_TIME, false, "as given"},
-    {"effective_at", TYPE_TIME, false, "as given"},
-    {"reference", TYPE_REFERENCE, false, "as given"},
-    {"metadata", TYPE_METADATA, false, "as given"},
+    {"valid_until", TYPE_TIME, false, "as given in the request"},
+    {"effective_at", TYPE_TIME, false, "as given in the request"},
+    {"reference", TYPE_REFERENCE, false, "as given in the request"},
+    {"metadata", TYPE_METADATA, false, "as given in the request"},
 };
 
 static enum code get_parse(const struct value *params, struct call *call, bool *immediate,
@@ -254,7 +259,7 @@ static enum code get_parse(const struct value *params, struct call *call, bool *
         const bool both = fields_has(&fields, GET_ID);
         fields_fail(&fields, both ? GET_REFERENCE : GET_ID,
                     both ? CODE_FIELDS_EXCLUSIVE : CODE_MISSING_FIELD,
-                    both ? "id and reference exclude each other" : NULL);
+                    both ? "id and reference cannot be used together" : NULL);
     }
     fields_uuid(&fields, GET_ID, &call->query.id);
     fields_any_string(&fields, GET_REFERENCE, REFERENCE_BYTES_MAX, &reference);
@@ -267,7 +272,7 @@ static enum code get_parse(const struct value *params, struct call *call, bool *
 const struct method method_payment_get = {
     .name = "payment.get",
     .right = RIGHT_USER,
-    .summary = "One payment, posted or refused",
+    .summary = "Returns one payment, posted or refused",
     .parse = get_parse,
     .params = get_specs,
     .params_count = ARRAY_COUNT(get_specs),
@@ -295,17 +300,19 @@ static const char *const orders[] = {"newest", "oldest", NULL};
 static const char *const statuses[] = {"held", "pending", NULL};
 
 static const struct field_spec list_specs[] = {
-    {"account", TYPE_ACCOUNT_ID, false, "whose history; or original, status, prefix"},
-    {"original", TYPE_UUID, false, "what followed this payment, newest first"},
-    {"status", TYPE_CHOICE, false,
-     "open holds, or what waits for approval; what ends next comes first", .choices = statuses},
-    {"prefix", TYPE_STRING, false, "all whose ids begin so, in the order of ids"},
-    {"from", TYPE_POINT, false, "what came after it; default: from the opening on"},
-    {"to", TYPE_POINT, false, "up to there; default: now"},
-    {"order", TYPE_CHOICE, false, "which come first; default newest", .choices = orders},
-    {"party", TYPE_ACCOUNT_ID, false, "with status: only those from or to this account"},
-    {"limit", TYPE_LIMIT, false, "payments of one answer; default 100"},
-    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    {"account", TYPE_ACCOUNT_ID, false,
+     "list this account's history; alternatives: original, status, prefix"},
+    {"original", TYPE_UUID, false,
+     "list the refunds, capture or release of this payment, newest first"},
+    {"status", TYPE_CHOICE, false, "list open holds or pending payments, next to expire first",
+     .choices = statuses},
+    {"prefix", TYPE_STRING, false, "list only ids with this prefix, sorted by id"},
+    {"from", TYPE_POINT, false, "start after this point; default: the account's opening"},
+    {"to", TYPE_POINT, false, "end at this point; default: now"},
+    {"order", TYPE_CHOICE, false, "sort order; default newest first", .choices = orders},
+    {"party", TYPE_ACCOUNT_ID, false, "with status: only payments from or to this account"},
+    {"limit", TYPE_LIMIT, false, "payments per page; default 100"},
+    {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
 };
 
@@ -321,24 +328,24 @@ static enum query_kind list_kind(struct fields *fields)
         if (fields_has(fields, i) && which != LIST_FROM) {
             fields_fail(fields, i, CODE_FIELDS_EXCLUSIVE,
                         i == LIST_STATUS && which == LIST_ACCOUNT
-                            ? "goes with party, not with account"
-                            : "account, original, status and prefix exclude each other");
+                            ? "use party with this field, not account"
+                            : "account, original, status and prefix cannot be used together");
         } else if (fields_has(fields, i)) {
             which = i;
         }
     }
     if (which == LIST_FROM) {
         fields_fail(fields, LIST_ACCOUNT, CODE_MISSING_FIELD,
-                    "account, original, status or prefix is missing");
+                    "one of account, original, status or prefix is required");
         return QUERY_PAYMENT_LIST;
     }
     for (uint32_t i = LIST_FROM; i <= LIST_ORDER && which != LIST_ACCOUNT; i++) {
         if (fields_has(fields, i)) {
-            fields_fail(fields, i, CODE_FIELDS_EXCLUSIVE, "from, to and order go with account");
+            fields_fail(fields, i, CODE_FIELDS_EXCLUSIVE, "from, to and order require account");
         }
     }
     if (fields_has(fields, LIST_PARTY) && which != LIST_STATUS) {
-        fields_fail(fields, LIST_PARTY, CODE_FIELDS_EXCLUSIVE, "party goes with status");
+        fields_fail(fields, LIST_PARTY, CODE_FIELDS_EXCLUSIVE, "party requires status");
     }
     return kinds[which];
 }
@@ -349,7 +356,7 @@ static void prefix_read(struct fields *fields, struct query *query)
     struct text prefix = TEXT("");
     fields_string(fields, LIST_PREFIX, UUID_TEXT_BYTES - 1, &prefix);
     if (prefix.size > 0 && !uuid_span(prefix, &query->id, &query->id_last)) {
-        fields_fail(fields, LIST_PREFIX, CODE_ID_INVALID, "no UUID begins so");
+        fields_fail(fields, LIST_PREFIX, CODE_ID_INVALID, "must be a prefix of a UUID");
     }
 }
 
@@ -392,16 +399,15 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
 }
 
 static const struct field_spec list_results[] = {
-    {"payments", TYPE_ARRAY, true, "payments as payment.get shows them", .schema = "Payment"},
-    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    {"payments", TYPE_ARRAY, true, "payments as returned by payment.get", .schema = "Payment"},
+    {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
 };
 
 const struct method method_payment_list = {
     .name = "payment.list",
     .right = RIGHT_USER,
-    .summary =
-        "An account's history, what followed a payment, open holds, or a span of ids, by pages",
+    .summary = "Lists payments by account, original payment, status or id prefix, page by page",
     .parse = list_parse,
     .params = list_specs,
     .params_count = ARRAY_COUNT(list_specs),

@@ -10,10 +10,10 @@ enum { SPAN_ID, SPAN_FROM, SPAN_TO, SPAN_LIMIT, SPAN_CURSOR, SPAN_MIN_SEQ };
 
 static const struct field_spec specs[] = {
     {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
-    {"from", TYPE_POINT, false, "what came after it; default: from the opening on"},
-    {"to", TYPE_POINT, false, "up to there; default: now"},
-    {"limit", TYPE_LIMIT, false, "lines of one answer; default 100"},
-    {"cursor", TYPE_CURSOR, false, "where an earlier answer ended; null: from the start"},
+    {"from", TYPE_POINT, false, "start after this point; default: the account's opening"},
+    {"to", TYPE_POINT, false, "end at this point; default: now"},
+    {"limit", TYPE_LIMIT, false, "lines per page; default 100"},
+    {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
 };
 
@@ -82,20 +82,21 @@ static const struct field_spec results[] = {
     {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
     {"currency", TYPE_CURRENCY_CODE, true, "its currency"},
     {"scale", TYPE_SCALE, true, "decimals of the currency"},
-    {"opening", TYPE_BALANCE, true, "balance at the beginning of the whole span"},
-    {"closing", TYPE_BALANCE, true, "balance at its end"},
+    {"opening", TYPE_BALANCE, true, "balance at the start of the whole period"},
+    {"closing", TYPE_BALANCE, true, "balance at the end of the whole period"},
     {"lines", TYPE_ARRAY, true,
      "per payment: seq, time, payment, kind, original, original_reference, reference, "
      "debits, credits, posted, counterpart",
      .schema = "StatementLine"},
-    {"cursor", TYPE_CURSOR, true, "where the next answer goes on; null at the end"},
+    {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
 };
 
 const struct method method_account_statement = {
     .name = "account.statement",
     .right = RIGHT_USER,
-    .summary = "An account's payments within a span, oldest first, with the balance after each",
+    .summary =
+        "Returns an account's payments in a period, oldest first, with the balance after each",
     .parse = parse,
     .params = specs,
     .params_count = ARRAY_COUNT(specs),

@@ -72,31 +72,31 @@ void batch_head_write(struct buffer *form, size_t head_size, enum request_mode m
 
 /* Every read takes these two fields, one after the other; `index` is that of the first. */
 #define FIELDS_READ_MODE                                                                           \
-    {"min_seq", TYPE_INTEGER, false, "the state must include this seq"},                           \
+    {"min_seq", TYPE_INTEGER, false, "read a state that includes this seq"},                       \
     {                                                                                              \
-        "stale", TYPE_BOOLEAN, false, "read this node's state at once"                             \
+        "stale", TYPE_BOOLEAN, false, "read this node's local state, which may be stale"           \
     }
 void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
 
 /* Fields of the state that was read, or of an outcome's entry. */
 #define FIELDS_POSITION                                                                            \
-    {"seq", TYPE_INTEGER, true, "sequence number"}, {"term", TYPE_INTEGER, true, "raft term"},     \
+    {"seq", TYPE_INTEGER, true, "sequence number"}, {"term", TYPE_INTEGER, true, "Raft term"},     \
     {                                                                                              \
-        "time", TYPE_TIME, true, "log time"                                                        \
+        "time", TYPE_TIME, true, "ledger time"                                                     \
     }
 
 /* Of a payment that is not a plain one. */
 #define FIELDS_KIND                                                                                \
-    {"kind", TYPE_STRING, false, "hold, capture, release or refund; left out: a plain payment",    \
+    {"kind", TYPE_STRING, false, "hold, capture, release or refund; omitted for a plain payment",  \
      .schema = "PaymentKind"},                                                                     \
-        {"original", TYPE_UUID, false, "capture, release, refund: the payment that it follows"},   \
+        {"original", TYPE_UUID, false, "capture, release, refund: id of the original payment"},    \
         {"force", TYPE_BOOLEAN, false,                                                             \
-         "true: a refund that no freeze and no limit of funds stops"},                             \
-        {"pending_seq", TYPE_INTEGER, false, "where it began to wait for approval"},               \
-        {"approvals", TYPE_ARRAY, false, "per rule that it waits or waited for: rule, need, by",   \
+         "true: a forced refund, which ignores freezes and overdraft limits"},                     \
+        {"pending_seq", TYPE_INTEGER, false, "seq at which the payment became pending approval"},  \
+        {"approvals", TYPE_ARRAY, false, "per rule that required approval: rule, need, by",        \
          .schema = "Approval"},                                                                    \
     {                                                                                              \
-        "ends_at", TYPE_TIME, false, "hold, wait for approval: when it ends by itself"             \
+        "ends_at", TYPE_TIME, false, "hold or pending payment: when it expires"                    \
     }
 
 /* Fields of an account as account.get shows it; `now`: not as it was at a point. */
@@ -104,7 +104,7 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
     {"id", TYPE_ACCOUNT_ID, true, "id of the account"},                                            \
         {"currency", TYPE_CURRENCY_CODE, true, "its currency"},                                    \
         {"scale", TYPE_SCALE, true, "decimals of the currency"},                                   \
-        {"normal", TYPE_CHOICE, true, "the side on which it grows",                                \
+        {"normal", TYPE_CHOICE, true, "normal side: the side that increases the balance",          \
          .choices = account_normal_names},                                                         \
         {"state", TYPE_CHOICE, now, "open, frozen or closed", .choices = account_state_names},     \
         {"overdraft", TYPE_OVERDRAFT, now, "overdraft limit"},                                     \
@@ -115,11 +115,11 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
         {"credits_posted", TYPE_TURNOVER, now, "sum of all credits"},                              \
         {"debits_held", TYPE_BALANCE, now, "debits on hold"},                                      \
         {"credits_held", TYPE_BALANCE, now, "credits on hold"},                                    \
-        {"entries", TYPE_INTEGER, true, "entries of its history"},                                 \
-        {"changed_seq", TYPE_INTEGER, now, "seq of the newest change of its state or overdraft"},  \
+        {"entries", TYPE_INTEGER, true, "number of entries in the account's history"},             \
+        {"changed_seq", TYPE_INTEGER, now, "seq of the latest change to its state or overdraft"},  \
         {"opened_seq", TYPE_INTEGER, true, "seq of its opening"},                                  \
     {                                                                                              \
-        "opened_at", TYPE_TIME, true, "log time of its opening"                                    \
+        "opened_at", TYPE_TIME, true, "ledger time of its opening"                                 \
     }
 
 /* Gives the call a query of this kind. */

@@ -43,9 +43,9 @@ static bool missing_write(const struct cluster_status *status, uint64_t to, stru
         missing = missing || (!node->reachable && !MUTANT("raised-without-all")) ||
                   node->level_known < to;
         if (!node->reachable) {
-            write_format(out, "%snode %u is not heard", and, node->id);
+            write_format(out, "%snode %u is unreachable", and, node->id);
         } else if (node->level_known < to) {
-            write_format(out, "%snode %u runs %s, which knows level %u", and, node->id,
+            write_format(out, "%snode %u runs %s, which supports level %u", and, node->id,
                          node->version, node->level_known);
         }
     }

@@ -8,7 +8,7 @@ let key = "";
 
 const SILENCE_MS = 3000; /* then the page no longer vouches for what it shows */
 const PATIENCE_MS = 15000; /* and then a request is given up */
-const SILENT = "It is silent; ask another node.";
+const SILENT = "This node does not respond; try another node.";
 
 /* The answer and its text. A machine that freezes or loses its cable closes no connection. */
 async function get(path, options) {
@@ -30,8 +30,8 @@ async function ask(...calls) {
       ({ jsonrpc: "2.0", id, method, params }))) });
   byId("login").hidden = response.status !== 401;
   if (response.status === 401) {
-    throw Object.assign(new Error(key ? "This key is not accepted: log in with another."
-      : "Log in with your key to see this cluster."), { needsKey: true });
+    throw Object.assign(new Error(key ? "This API key was rejected: log in with another."
+      : "Log in with your API key to see this cluster."), { needsKey: true });
   }
   if (!(response.headers.get("Content-Type") || "").startsWith("application/json")) {
     throw new Error(text.trim() || "HTTP status " + response.status);
@@ -101,8 +101,8 @@ function size(bytes) {
 /* What a refusal says, its amounts as people write them. */
 function reason(error) {
   const data = error.data || {};
-  const what = { insufficient_funds: "not enough available",
-    exceeds_original: "more than is left" }[data.code];
+  const what = { insufficient_funds: "insufficient funds",
+    exceeds_original: "exceeds the original payment" }[data.code];
   return what === undefined || data.available === undefined ? error.message
     : what + ": " + money(data.available, data.currency) + " of "
       + money(data.needed, data.currency);
@@ -162,7 +162,7 @@ function nodeRow(node, status) {
   const mark = (text, code) => has(code) ? [text + " !", "warn"] : text;
   const name = node.id + (node.id === status.node ? " (this)" : "");
   if (!node.reachable) {
-    return [name, ["not heard since " + moment(node.heard), "bad"], "-", "-", "-", "-", "-", "-",
+    return [name, ["unreachable since " + moment(node.heard), "bad"], "-", "-", "-", "-", "-", "-",
       node.version || "-", "-"];
   }
   const now = Date.parse(status.nodes.find((one) => one.id === status.node).heard);
@@ -215,7 +215,7 @@ function showRates(status) {
   const rate = (name) => now.at > first.at
     ? ((now[name] - first[name]) / (now.at - first.at)).toFixed(1) : "-";
   const { all, overloaded, unknown } = status.errors_last_minute;
-  byId("rates").textContent = "Payments a second: " + rate("posted") + ". Refused: "
+  byId("rates").textContent = "Payments per second: " + rate("posted") + ". Refused: "
     + rate("refused") + ". Errors in the last minute: overloaded " + overloaded
     + ", unknown " + unknown + ", others " + Math.max(all - overloaded - unknown, 0) + ".";
 }
@@ -272,7 +272,7 @@ async function showOwn() {
 
 function showFailure(error) {
   byId("summary").className = error.needsKey ? "" : "bad";
-  show("summary", (error.needsKey ? "" : "No answer from this node: ") + error.message,
+  show("summary", (error.needsKey ? "" : "No response from this node: ") + error.message,
     (text) => [text]);
   if (error.needsKey) { byId("about").textContent = ""; }
   document.title = (error.needsKey ? "" : "! ") + document.title.replace(/^! /, "");
@@ -296,7 +296,7 @@ async function refresh() {
       showRates(status);
     }
     if (totals instanceof Error) {
-      show("money", totals.message, (text) => [make("p", {}, "Not known: " + text + ".")]);
+      show("money", totals.message, (text) => [make("p", {}, "Not available: " + text + ".")]);
     } else {
       showMoney(totals);
     }
@@ -335,19 +335,19 @@ async function followers(id, page) {
   const pages = [...(capture ? [await need("payment.list", { original: capture.id, stale: true })]
     : []), page];
   const rows = pages.flatMap((one) => one.payments).flatMap(followerRows);
-  return rows.length === 0 ? [] : [make("h3", {}, "What followed, newest first"),
+  return rows.length === 0 ? [] : [make("h3", {}, "Linked payments, newest first"),
     table(["time", "kind", "status", "from", "to", ">amount", "payment"], rows),
     ...(pages.some((one) => one.cursor !== null) ? [make("p", {}, "These are the newest; ",
-      make("code", {}, "payledger payment get " + id), " has all.")] : [])];
+      make("code", {}, "payledger payment get " + id), " lists all.")] : [])];
 }
 
 function paymentSentence(payment) {
   const at = " at " + moment(payment.time);
-  const end = payment.ends_at ? " It ends at " + moment(payment.ends_at) + "." : "";
+  const end = payment.ends_at ? " It expires at " + moment(payment.ends_at) + "." : "";
   if (payment.status === "pending") {
-    return "Not paid yet: it waits for approval since " + moment(payment.time) + " ("
+    return "Not paid yet: pending approval since " + moment(payment.time) + " ("
       + payment.approvals.map((one) => one.rule + ": " + one.by.length + " of " + one.need)
-        .join(", ") + "). Without that it is refused at " + moment(payment.ends_at) + ".";
+        .join(", ") + "). If not approved, it is refused at " + moment(payment.ends_at) + ".";
   }
   return payment.status === "refused" ? "Refused" + at + ": " + reason(payment.error) + "."
     : payment.status === "held" ? "Held" + at + "." + end
@@ -366,10 +366,10 @@ async function showPayment(id) {
     ["metadata", payment.metadata && JSON.stringify(payment.metadata)], ["seq", payment.seq],
     ["sent by", payment.by]];
   const followed = after instanceof Error ? [] : await followers(id, after).catch((error) =>
-    [make("p", { className: "warn" }, "What followed could not be read: " + error.message)]);
+    [make("p", { className: "warn" }, "Cannot read the linked payments: " + error.message)]);
   return [make("p", { className: payment.status === "refused" ? "bad" : "" },
     paymentSentence(payment)),
-  ...(payment.original ? [make("p", {}, "It follows ", link("payment", payment.original))] : []),
+  ...(payment.original ? [make("p", {}, "Original: ", link("payment", payment.original))] : []),
   legsTable(legs),
   ...notes.filter(([, value]) => value !== undefined).map(([name, value]) =>
     make("p", {}, make("span", { className: "soft" }, name + ": "), String(value))),
@@ -493,7 +493,7 @@ async function refusalOf(reference) {
     cursor = page.cursor;
     if (refusal || cursor === null) { return refusal || ""; }
     if (performance.now() > end || !byId("own").hidden) { /* such a user may have a rate */
-      return "Of refused payments only the newest were looked at: find the payer\u2019s account. ";
+      return "Only recent refusals were searched: try the payer\u2019s account. ";
     }
   }
 }
@@ -507,7 +507,7 @@ async function find(text) {
   if (!(account instanceof Error)) { return "#account/" + encodeURIComponent(text); }
   if (!(payment instanceof Error)) { return "#payment/" + payment.id; }
   const unsure = [account, payment].find((error) => (error.data || {}).retryable);
-  if (unsure) { throw new Error("This node can not look it up now: " + unsure.message + "."); }
+  if (unsure) { throw new Error("This node cannot search right now: " + unsure.message + "."); }
   const refusal = await refusalOf(text);
   if (refusal.id) { return "#payment/" + refusal.id; }
   throw new Error("No payment, account or reference \u201c" + text + "\u201d was found. " + refusal

@@ -477,7 +477,9 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
         if (head.code == CODE_NOT_FOUND) {
             absent_message(&call->query, &message);
         } else if (head.code == CODE_NOT_ALLOWED && call->query.kind == QUERY_ID_LIST) {
-            write_format(&message, "too many payments of others begin so: give more digits");
+            write_format(
+                &message,
+                "too many payments of other users match this prefix: give a longer prefix");
         }
         if (!message.failed) {
             error.message = (struct text){(const char *)message.data, message.size};

@@ -58,13 +58,14 @@ bool step_write(struct json_writer *writer, const struct call *call, struct told
     if (outcome.code == CODE_NOT_ALLOWED) {
         error.method = method_name(call->rpc.method);
         error.message =
-            rejects ? TEXT("only its approvers, its sender and administrators may reject a payment")
-                    : TEXT("the payment does not wait for this user: he must log in as an approver "
-                           "of its rule, and must not have sent it, by himself or through another");
+            rejects
+                ? TEXT("only its approvers, its sender and administrators may reject a payment")
+                : TEXT("this user cannot approve the payment: it must be an approver of the rule, "
+                       "and must not have sent the payment, directly or through another user");
     } else if (rejects && outcome.code == CODE_OK) {
         error.code = CODE_ORIGINAL_DIFFERS;
         error.message =
-            TEXT("the payment does not wait for approval: what is posted can only be refunded");
+            TEXT("the payment is not pending approval; a posted payment can only be refunded");
         error.status = payment_status_text(outcome.status);
     } else if (rejects && outcome.seq != 0) {
         rejected_write(writer, &outcome);

@@ -354,7 +354,7 @@ static void request_begin(struct exchange *exchange, struct call *call, const st
     if (exchange->items > ARRAY_ITEMS_MAX) {
         prepared = PREPARED_FAILURE;
         failure_set(&failure, CODE_TOO_MANY_ITEMS, "items",
-                    "all batches of one message have at most 65536 items together");
+                    "the batches of one message can have at most 65536 items in total");
     }
     switch (prepared) {
     case PREPARED_CALL:

@@ -72,7 +72,7 @@ static const char *right_lacking(const struct session *session, enum right right
                    : "only an operator or administrator may do this";
     case RIGHT_OVERSEE:
         return login_viewer(session) == NULL ? NULL
-                                             : "only a user who sees all accounts may ask this";
+                                             : "only a user who can read all accounts may do this";
     case RIGHT_USER:
     case RIGHT_ANYBODY:
         break;
@@ -100,7 +100,7 @@ static enum code rate_admit(const struct session *session, uint32_t items_count,
     char message[FAILURE_MESSAGE_BYTES_MAX];
     (void)snprintf(
         message, sizeof message,
-        "%s has a rate of %llu requests or batch items a second, and %llu at once: send fewer",
+        "%s is limited to %llu requests or batch items per second, with bursts of %llu: send fewer",
         user->id, (unsigned long long)user->rate, (unsigned long long)user->rate * RATE_BURST_S);
     /* No waiting helps a batch that is larger than the burst. */
     const enum code code =
@@ -160,7 +160,7 @@ enum code login_admit_bytes(struct session *session, size_t size, struct failure
         return CODE_OK;
     }
     failure_set(failure, CODE_OVERLOADED, NULL,
-                "these are more bytes than the user's rate allows: send fewer");
+                "the requests exceed the user's rate limit in bytes: send less");
     return CODE_OVERLOADED;
 }
 
@@ -180,7 +180,9 @@ static enum code discover_admit(struct session *session, struct failure *failure
     if (session_guest_discovers(session)) {
         return CODE_OK;
     }
-    failure_set(failure, CODE_OVERLOADED, NULL, "too many ask this without a key");
+    failure_set(
+        failure, CODE_OVERLOADED, NULL,
+        "too many unauthenticated requests for this method: retry later, or send an API key");
     return CODE_OVERLOADED;
 }
 
@@ -191,11 +193,13 @@ enum code login_admit(struct session *session, const struct call *call, bool alo
     const enum right right = method_right(&call->rpc);
     if (call->rpc.method == METHOD_SESSION_LOGIN && session->state != SESSION_WEBSOCKET) {
         failure_set(failure, CODE_INVALID_REQUEST, NULL,
-                    "over HTTP each request brings its key: Authorization: Bearer KEY");
+                    "session.login is for WebSockets; over HTTP, send Authorization: Bearer KEY "
+                    "with each request");
         return CODE_INVALID_REQUEST;
     }
     if (call->rpc.method == METHOD_SESSION_LOGIN && !alone) {
-        failure_set(failure, CODE_INVALID_REQUEST, NULL, "session.login stands in no array");
+        failure_set(failure, CODE_INVALID_REQUEST, NULL,
+                    "session.login cannot be sent in an array");
         return CODE_INVALID_REQUEST;
     }
     if (right == RIGHT_ANYBODY) {

@@ -46,7 +46,7 @@ static bool origin_allowed(const struct session *session, const struct http_mess
 static enum route_action refuse_origin(struct session *session)
 {
     return answer(session, 403,
-                  "pages of this origin may not ask: see `origins` in cluster.conf\n");
+                  "this origin is not allowed: add it to `origins` in cluster.conf\n");
 }
 
 static enum route_action refuse_login(struct session *session)
@@ -54,8 +54,9 @@ static enum route_action refuse_login(struct session *session)
     const enum code code = session->login.refusal;
     if (code == CODE_LOGIN_REQUIRED || code == CODE_KEY_UNKNOWN) {
         return answer(session, 401,
-                      code == CODE_KEY_UNKNOWN ? "nobody has this key, or it was ended\n"
-                                               : "this needs a key: Authorization: Bearer KEY\n");
+                      code == CODE_KEY_UNKNOWN
+                          ? "the API key is unknown, revoked or expired\n"
+                          : "an API key is required: send the header Authorization: Bearer KEY\n");
     }
     struct http_response response = {.status = 503, .retry_after_s = 1};
     session_respond(session, &response);
@@ -70,7 +71,8 @@ static enum route_action route_upgrade(struct session *session, const struct htt
     const uint16_t status = websocket_check_request(request);
     if (status != 101) {
         return answer(session, status,
-                      "this is a WebSocket, version 13, for payledger.v1; or POST a request\n");
+                      "POST a JSON-RPC request here, or open a WebSocket (version 13, protocol "
+                      "payledger.v1)\n");
     }
     if (atomic_load(&session->worker->draining)) {
         return answer(session, 503, "the node is stopping\n");
@@ -140,7 +142,7 @@ static void render_currencies(struct ledger *ledger, struct buffer *out)
     const enum status status = ledger_scan(ledger, &query, &answer);
     struct reader reader = reader_of(answer.data, answer.size);
     if (status != STATUS_OK || answer_head_read(&reader, &head) != STATUS_OK) {
-        log_warn("gateway", "metrics without currencies status=%s", status_name(status));
+        log_warn("gateway", "cannot read the currency metrics status=%s", status_name(status));
         buffer_deinit(&answer);
         return;
     }
@@ -164,8 +166,9 @@ static void render_currencies(struct ledger *ledger, struct buffer *out)
                      (int)view.code.size, view.code.data, (unsigned long long)view.accounts_count);
     }
     write_format(out,
-                 "# HELP payledger_books_balanced 1 while all currencies are\n"
-                 "# TYPE payledger_books_balanced gauge\npayledger_books_balanced %d\n",
+                 "# HELP payledger_books_balanced 1 while all currencies are balanced\n"
+                 "# TYPE payledger_books_balanced gauge\n"
+                 "payledger_books_balanced %d\n",
                  books_balanced ? 1 : 0);
     buffer_deinit(&answer);
 }
@@ -175,7 +178,7 @@ static void render_clocks(const struct gateway_backend *backend, struct buffer *
 {
     struct cluster_status status = {0};
     backend->status(backend->data, &status);
-    write_format(out, "# HELP payledger_clock_offset_seconds A node's clock less the ledger's\n"
+    write_format(out, "# HELP payledger_clock_offset_seconds A node's clock minus ledger time\n"
                       "# TYPE payledger_clock_offset_seconds gauge\n");
     for (uint32_t i = 0; i < status.nodes_count; i++) {
         const struct cluster_node *node = &status.nodes[i];
@@ -211,7 +214,7 @@ static enum route_action route_metrics(struct session *session, const struct htt
         return refuse_login(session);
     }
     if (is_from_afar(session, request) && login_viewer(session) != NULL) {
-        return answer(session, 403, "metrics are for users who see all accounts\n");
+        return answer(session, 403, "metrics require a user who can read all accounts\n");
     }
     struct buffer text;
     buffer_init(&text, METRICS_BYTES_MAX);
@@ -276,7 +279,7 @@ static enum route_action not_allowed(struct session *session, const char *allow)
         .status = 405,
         .content_type = TEXT_PLAIN,
         .allow = allow,
-        .body = TEXT("this path does not know the method\n"),
+        .body = TEXT("this HTTP method is not allowed for this path\n"),
     };
     session_respond(session, &response);
     return ROUTE_ANSWERED;
@@ -309,10 +312,9 @@ enum route_action route(struct session *session, const struct http_message *requ
     const bool pulse =
         look && (text_equal(path, TEXT("/livez")) || text_equal(path, TEXT("/readyz")));
     if (!pulse && !route_host_allowed(session->worker->options, request->host)) {
-        return answer(
-            session, 421,
-            "this node does not answer to that Host: use its address, or see `origins` in "
-            "cluster.conf\n");
+        return answer(session, 421,
+                      "this Host header is not allowed: use the node's address, or add the host to "
+                      "`origins` in cluster.conf\n");
     }
     if (options && (text_equal(path, TEXT("/v1")) || text_equal(path, TEXT("*")))) {
         return route_options(session, request, V1_METHODS);
@@ -334,7 +336,7 @@ enum route_action route(struct session *session, const struct http_message *requ
     /* Someone who means to pay must not take the page for an answer. */
     if (http_list_has(request->upgrade, "websocket") &&
         http_list_has(request->connection, "upgrade")) {
-        return answer(session, 404, "there is no WebSocket here: it is at /v1\n");
+        return answer(session, 404, "there is no WebSocket here: connect to /v1\n");
     }
     if (text_equal(path, TEXT("/metrics"))) {
         return look ? route_metrics(session, request) : not_allowed(session, "GET, HEAD");
@@ -348,5 +350,9 @@ enum route_action route(struct session *session, const struct http_message *requ
     if (text_equal(path, TEXT("/"))) {
         return look ? route_page(session) : not_allowed(session, "GET, HEAD");
     }
-    return answer(session, 404, "there is no such path\n");
+    return answer(
+        session, 404,
+        "there is no such path. The API is JSON-RPC 2.0, not REST: POST to /v1, for example\n"
+        "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"account.get\",\"params\":{\"id\":\"shop\"}}\n"
+        "The method rpc.discover lists all methods.\n");
 }

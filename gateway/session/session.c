@@ -301,8 +301,8 @@ static size_t http_read(struct session *session, const uint8_t *data, size_t siz
         static_assert(MESSAGE_BYTES_MAX == 4 << 20, "as said below");
         const uint16_t code = http_error_status(session->http);
         session_refuse(session, code,
-                       code == 413 ? "the body is more than 4 MiB\n"
-                                   : "the request can't be read\n");
+                       code == 413 ? "the body is larger than 4 MiB\n"
+                                   : "malformed HTTP request\n");
     } else if (http_wants_continue(session->http)) {
         write_format(&session->output, "HTTP/1.1 100 Continue\r\n\r\n");
         session_dirty(session);

@@ -8,7 +8,7 @@
 #include "gateway/session/login.h"
 #include "gateway/session/session.h"
 
-static const char REASON[] = "all connections are taken, and this one asked for nothing";
+static const char REASON[] = "the connection limit is reached, and this connection was idle";
 
 void session_asks(struct session *session)
 {

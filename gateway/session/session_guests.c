@@ -32,7 +32,7 @@ static void guests_bound(struct gateway_worker *worker)
     while (worker->guests_count > worker->sessions_max / GUESTS_PART + 1) {
         struct session *session = CONTAINER_OF(worker->guests.next, struct session, guest);
         session_guest_end(session);
-        session_end(session, WEBSOCKET_POLICY, "too many connections must log in first");
+        session_end(session, WEBSOCKET_POLICY, "too many unauthenticated connections");
     }
 }
 

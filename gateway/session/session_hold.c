@@ -36,7 +36,7 @@ static void session_count(struct session *session)
 static void session_shed(struct session *session)
 {
     session->shed = true;
-    session_end(session, WEBSOCKET_TRY_LATER, "too much is being received");
+    session_end(session, WEBSOCKET_TRY_LATER, "too much request data is buffered; retry later");
     if (session->state == SESSION_CLOSING) {
         websocket_forget(session->websocket);
     } else if (session->state == SESSION_HTTP) {

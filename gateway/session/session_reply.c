@@ -11,7 +11,7 @@ static void session_reply_nothing(struct session *session)
     struct buffer *reply = &session->worker->reply;
     struct failure failure;
     failure_set(&failure, CODE_INVALID_REQUEST, "id",
-                "without an id a request is not executed, and here none had one");
+                "nothing was executed: every request needs a JSON-RPC id");
     buffer_clear(reply);
     render_failure(NULL, &failure, reply);
     if (reply->failed) {

@@ -28,7 +28,7 @@ static bool guest_sweep(struct session *session)
         return false;
     }
     session_end(session, WEBSOCKET_POLICY,
-                session->state == SESSION_HTTP ? "a connection without a key is not kept"
+                session->state == SESSION_HTTP ? "unauthenticated connections are not kept open"
                                                : "log in first: session.login");
     return true;
 }
@@ -52,7 +52,7 @@ static void http_sweep(struct session *session)
         return;
     }
     if (age_ms >= (http_in_body(session->http) ? times->body_ms : times->open_ms)) {
-        session_refuse(session, 408, "the request took too long\n");
+        session_refuse(session, 408, "timed out reading the request\n");
     }
 }
 
@@ -68,7 +68,7 @@ static void websocket_sweep(struct session *session)
         return; /* its bytes wait for us */
     }
     if (now_ms - session->received_ms >= times->dead_ms) {
-        session_end(session, WEBSOCKET_POLICY, "no pong came");
+        session_end(session, WEBSOCKET_POLICY, "no pong received");
         return;
     }
     if (now_ms - session->received_ms >= times->ping_ms &&
@@ -107,7 +107,7 @@ void session_sweep(struct session *session)
         return;
     }
     if (session_stalled(session)) {
-        session_end(session, WEBSOCKET_POLICY, "the reader is stalled");
+        session_end(session, WEBSOCKET_POLICY, "the client is not reading responses");
     } else if (session->state == SESSION_HTTP) {
         http_sweep(session);
     } else {

@@ -76,17 +76,19 @@ void tally_render(const struct tally *const *tallies, uint32_t count, struct buf
     assert(count > 0);
     const struct tally *first = tallies[0];
     codes_render(tallies, count, first->answers, "payledger_answers_total",
-                 "Answers to requests, by code", out);
+                 "Responses to requests, by code", out);
     codes_render(tallies, count, first->items, "payledger_batch_items_total",
                  "Items in the results of payment.batch, by code", out);
-    write_format(out, "# HELP payledger_request_seconds From a request's reading to its answer\n"
-                      "# TYPE payledger_request_seconds histogram\n");
+    write_format(out,
+                 "# HELP payledger_request_seconds Time from reading a request to its response\n"
+                 "# TYPE payledger_request_seconds histogram\n");
     for (uint32_t class = 0; class < CLASS_COUNT; class ++) {
         times_render(tallies, count, (enum request_class) class, out);
     }
     write_format(out,
-                 "# HELP payledger_requests_unlogged_total Requests for whose lines the log had no "
-                 "room (log_requests)\n# TYPE payledger_requests_unlogged_total counter\n"
+                 "# HELP payledger_requests_unlogged_total Requests not logged because the log "
+                 "buffer was full (log_requests)\n"
+                 "# TYPE payledger_requests_unlogged_total counter\n"
                  "payledger_requests_unlogged_total %" PRIu64 "\n",
                  sum_of(tallies, count, &first->unlogged));
 }

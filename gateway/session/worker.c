@@ -83,7 +83,7 @@ static void refused_log(struct gateway_worker *worker, const char *why)
     if (worker->refused_logged_ms == 0 ||
         worker->now_ms - worker->refused_logged_ms >= REFUSED_LOG_MS) {
         worker->refused_logged_ms = worker->now_ms;
-        log_warn("gateway", "a connection was refused reason=\"%s\" sessions=%u", why,
+        log_warn("gateway", "rejected a client connection reason=\"%s\" sessions=%u", why,
                  (unsigned)worker->sessions_count);
     }
 }

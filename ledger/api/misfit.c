@@ -28,13 +28,15 @@ bool misfit_read(struct reader *reader, struct misfit *misfit)
 static void ended_message(const struct outcome *outcome, struct buffer *out)
 {
     if (outcome->status == PAYMENT_HELD) {
-        write_format(out, "an earlier item of its batch would have ended the hold; none happened");
+        write_format(
+            out,
+            "an earlier item of the same batch would have ended the hold; no item was executed");
         return;
     }
     write_format(out, "the hold %s",
-                 outcome->status == PAYMENT_CAPTURED   ? "was captured before"
-                 : outcome->status == PAYMENT_RELEASED ? "was released before"
-                 : outcome->status == PAYMENT_EXPIRED  ? "ran out before"
+                 outcome->status == PAYMENT_CAPTURED   ? "was already captured"
+                 : outcome->status == PAYMENT_RELEASED ? "was already released"
+                 : outcome->status == PAYMENT_EXPIRED  ? "has expired"
                                                        : "has ended");
     if (outcome->misfit.ended_ns != 0) {
         char time[TIME_TEXT_BYTES];
@@ -53,7 +55,7 @@ void misfit_message(const struct outcome *outcome, struct buffer *out)
     } else if (uuid_valid(&outcome->payment)) {
         char payment[UUID_TEXT_BYTES];
         uuid_format(&outcome->payment, payment);
-        write_format(out, "it is a hold, captured by %s: refund that one", payment);
+        write_format(out, "it is a hold, captured by %s: refund that capture", payment);
     } else if (misfit->status == MISFIT_UNKNOWN) {
         write_format(out, "%s", code_info(outcome->code)->text);
     } else if (misfit->status == MISFIT_REFUSED) {
@@ -62,12 +64,12 @@ void misfit_message(const struct outcome *outcome, struct buffer *out)
         write_format(out, "that %s has %u leg%s: give one amount for each in `amounts`, or none",
                      kind, misfit->legs_count, misfit->legs_count == 1 ? "" : "s");
     } else if (outcome->field != FIELD_REFUND) {
-        write_format(out, "it is a %s: only a hold is captured or released", kind);
+        write_format(out, "it is a %s: only a hold can be captured or released", kind);
     } else if (misfit->kind == KIND_HOLD) {
         write_format(out, "it is a hold, which posts nothing: release it, or refund its capture");
     } else if (misfit->kind == KIND_PLAIN) {
         write_format(out, "that payment has not been approved: it moved no money");
     } else {
-        write_format(out, "it is a %s: only a payment or a capture is refunded", kind);
+        write_format(out, "it is a %s: only a payment or a capture can be refunded", kind);
     }
 }

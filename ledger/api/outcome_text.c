@@ -35,9 +35,9 @@ static const struct {
     enum field field;
     const char *text;
 } rule_texts[] = {
-    {CODE_MISSING_FIELD, FIELD_CURRENCY, "is needed with max"},
-    {CODE_MISSING_FIELD, FIELD_MAX, "is needed with per"},
-    {CODE_MISSING_FIELD, FIELD_APPROVERS, "are needed with need and within_seconds"},
+    {CODE_MISSING_FIELD, FIELD_CURRENCY, "is required with max"},
+    {CODE_MISSING_FIELD, FIELD_MAX, "is required with per"},
+    {CODE_MISSING_FIELD, FIELD_APPROVERS, "are required with need and within_seconds"},
     {CODE_FIELD_INVALID, FIELD_NEED, "must be 1 to the number of approvers"},
     {CODE_FIELD_INVALID, FIELD_WITHIN_SECONDS, "must be 1 to 34560000 (400 days)"},
     {CODE_TOO_MANY, FIELD_HOLDER,
@@ -66,10 +66,10 @@ static bool rule_message(const struct outcome *outcome, struct buffer *out)
     }
     if (outcome->code == CODE_NOT_ALLOWED && shown == SHOWN_MANDATE) {
         write_format(out,
-                     "a mandate is given and ended by an administrator, or by who pays from "
-                     "all of `debit`, with an id under his own names (NAME:...)%s",
+                     "only an administrator, or a user who can pay from all of `debit` and uses an "
+                     "id under its own name (NAME:...), can create or end a mandate%s",
                      outcome->kind == COMMAND_MANDATE_END
-                         ? "; not by him where its end might let more pass than he may pay"
+                         ? "; that user cannot end it if this could raise the holder's limit"
                          : "");
         return true;
     }
@@ -84,18 +84,18 @@ static bool rule_message(const struct outcome *outcome, struct buffer *out)
 
 /* Who may, where a role allows a part of a command. */
 static const char *const allowed_texts[COMMAND_KINDS] = {
-    [COMMAND_ACCOUNT_OPEN] = "who pays opens only accounts of his own, credit-normal and without "
-                             "an overdraft; others an administrator",
-    [COMMAND_ACCOUNT_UPDATE] =
-        "an operator may freeze an account that is not closed; all else needs an administrator",
+    [COMMAND_ACCOUNT_OPEN] = "the role pay can open only its own accounts, credit-normal and "
+                             "without an overdraft; other accounts require an administrator",
+    [COMMAND_ACCOUNT_UPDATE] = "an operator can only freeze an account that is not closed; other "
+                               "changes require an administrator",
     [COMMAND_USER_CREATE] =
-        "who pays makes only users with role read, an id under his own names (NAME:...), accounts "
-        "among his own and no other rate; others an administrator",
-    [COMMAND_USER_UPDATE] =
-        "an operator may freeze a user who is no administrator; all else needs an administrator",
-    [COMMAND_KEY_CREATE] = "a key is made by an administrator, or by who made its user",
-    [COMMAND_KEY_END] = "a key is ended by an administrator, or by who made its user",
-    [COMMAND_ACCESS_SET] = "only an administrator who has logged in by a key may do this",
+        "the role pay can create only users with role read, an id under its own name (NAME:...), "
+        "its own accounts and its own rate; other users require an administrator",
+    [COMMAND_USER_UPDATE] = "an operator can only freeze a user who is not an administrator; other "
+                            "changes require an administrator",
+    [COMMAND_KEY_CREATE] = "only an administrator or the user's parent user can create an API key",
+    [COMMAND_KEY_END] = "only an administrator or the user's parent user can revoke an API key",
+    [COMMAND_ACCESS_SET] = "only an administrator who is authenticated with an API key may do this",
 };
 
 /* False: it is not about what a user may or sees. */
@@ -104,41 +104,43 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
     const char *text = outcome->code == CODE_NOT_ALLOWED ? allowed_texts[outcome->kind] : NULL;
     if (outcome->code == CODE_IDEMPOTENCY_MISMATCH && outcome->field == FIELD_NONE) {
         /* "Other fields" would send who has changed his user to pay again under a new id. */
-        text = "the id is taken by a payment that this user does not see: it may be the same one";
+        text =
+            "the id belongs to a payment that this user cannot read, which may be the same payment";
     }
     if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
         outcome->field == FIELD_NONE) {
-        text = "a payment needs the role pay or a mandate; one with force an administrator";
+        text = "a payment requires the role pay or a mandate; force requires an administrator";
     }
     if (outcome->code == CODE_NOT_ALLOWED &&
         (outcome->field == FIELD_CAPTURE || outcome->field == FIELD_RELEASE)) {
-        text = outcome->field == FIELD_RELEASE
-                   ? "a hold is released only by who has all its credit accounts, by no mandate"
-                   : "a hold is captured in part by who has all its credit accounts, or by their "
-                     "till; who may pay its legs may capture it in full";
+        text =
+            outcome->field == FIELD_RELEASE
+                ? "only a user who owns all credit accounts of a hold can release it; a mandate is "
+                  "not enough"
+                : "a partial capture requires all credit accounts of the hold, or a point-of-sale "
+                  "mandate for them; a user who may pay its legs can capture it in full";
     }
     if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
         outcome->subject.size > 0 &&
         (outcome->field == FIELD_DEBIT || outcome->field == FIELD_CREDIT)) {
-        write_format(
-            out,
-            outcome->field == FIELD_DEBIT
-                ? "the user may not pay from %.*s: that needs the role pay and the "
-                  "account, or a live mandate in its currency (mandate.list)"
-                : "the user may not pay into %.*s: no mandate of his takes it as `credit`, "
-                  "or it is debit-normal, and must be his or named there",
-            (int)outcome->subject.size, outcome->subject.data);
+        write_format(out,
+                     outcome->field == FIELD_DEBIT
+                         ? "the user may not pay from %.*s: that requires the role pay and the "
+                           "account, or an active mandate in its currency (mandate.list)"
+                         : "the user may not pay into %.*s: no mandate covers it as `credit`, or "
+                           "it is debit-normal and must be owned by the user or named in a mandate",
+                     (int)outcome->subject.size, outcome->subject.data);
         return true;
     }
     if (outcome->code == CODE_ALREADY_EXISTS && outcome->field == FIELD_FINGERPRINT) {
         text = outcome->kind == COMMAND_USER_CREATE
-                   ? "this key is another user's, or the user is there with another key "
-                     "(key.create gives him one more)"
-                   : "this key was given before: draw a new one";
+                   ? "this API key belongs to another user, or the user exists with a different "
+                     "key (add one with key.create)"
+                   : "this API key was used before: generate a new one";
     }
     if (outcome->code == CODE_NOT_APPROVED && outcome->subject.size == 0 && outcome->seq != 0) {
-        text = "the payment was rejected without a user's key, or its sender could not send it any "
-               "more: he is frozen, or the key or mandate that he sent it by has ended";
+        text = "the payment was rejected by an unauthenticated client, or its sender is no longer "
+               "authorized: the user is frozen, or the API key or mandate has ended";
     }
     if (text != NULL) {
         write_format(out, "%s", text);
@@ -181,8 +183,9 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
     if (outcome->code == CODE_NOT_FOUND && command_row(outcome->kind)->shown == SHOWN_ACCOUNT) {
         write_format(out, "there is no such account");
     } else if (outcome->code == CODE_NOT_FOUND && command_row(outcome->kind)->shown == SHOWN_USER) {
-        write_format(out, outcome->field == FIELD_NUMBER ? "the user has never had such a key"
-                                                         : "there is no such user");
+        write_format(out, outcome->field == FIELD_NUMBER
+                              ? "the user has no API key with this number"
+                              : "there is no such user");
     } else if (outcome->code == CODE_REFERENCE_CONFLICT && uuid_valid(&outcome->payment)) {
         /* "Another payment" would send people to look for one that is an item of their batch. */
         char payment[UUID_TEXT_BYTES];

@@ -31,6 +31,8 @@ if "PAYLEDGER_TEST_JOB" in os.environ:
 
 # What must never stand in a node's log.
 REBUILT_BYTES_MAX = 16 << 20
+DATA_STATUS = 65
+SURPLUS_ROWS = "other rows than the records"
 BAD_LINE = re.compile(r"^.*(assertion|sanitizer|runtime error:).*$", re.MULTILINE | re.IGNORECASE)
 
 _clusters = []
@@ -275,12 +277,21 @@ class Cluster:
                 continue
             if node.alive():
                 self.kill(node.number)
-            done = self.daemon("check", "--full", "--config", self.config, "--node",
-                               str(node.number))
-            if re.search("records make|done again", done.stderr):
-                raise AssertionError(f"node {node.number}: {done.stderr}")
+            which = ("--config", self.config, "--node", str(node.number))
+            done = self.daemon("check", "--full", *which)
             if done.returncode == 0:
                 return
+            # --full adds only the rebuild, so the rebuild is at fault if a plain check passes.
+            if done.returncode == DATA_STATUS and (
+                    self.daemon("check", *which).returncode == 0 or
+                    self.has_surplus_rows(done.stderr)):
+                raise AssertionError(f"node {node.number}: {done.stderr}")
+
+    def has_surplus_rows(self, report):
+        """The scrub finds these before the rebuild can. Fails if the message is reworded."""
+        with open(os.path.join(self.build, "payledgerd"), "rb") as program:
+            assert SURPLUS_ROWS.encode() in program.read(), "update SURPLUS_ROWS"
+        return SURPLUS_ROWS in report
 
     def log_text(self, number):
         with open(self.nodes[number].log_path, encoding="utf-8", errors="replace") as log:

@@ -90,9 +90,9 @@ async def the_key_of_the_file_crosses_no_network_in_clear(run):
     # For the command line this is not loopback; the kernel takes it for this machine.
     elsewhere = ("--node", f"0.0.0.0:{cluster.nodes[1].client_port}")
     said = pay_tool(cluster, "currency", "list", *elsewhere, status=REFUSED).stderr
-    assert "login_required" in said and "only with TLS" in said, said
+    assert "login_required" in said and "only over TLS" in said, said
     said = pay_tool(cluster, "access", "close", *elsewhere, status=USAGE).stderr
-    assert "only with TLS" in said, said
+    assert "only over TLS" in said, said
     pay_tool(cluster, "currency", "list", *elsewhere, env={"PAYLEDGER_KEY": cluster.key})
 
 
@@ -103,7 +103,7 @@ async def a_key_that_others_may_read_is_not_used(run):
     path = os.path.join(cluster.dir, KEY_FILE)
     os.chmod(path, 0o640)
     done = cluster.tool("status", check=False)
-    assert done.returncode == 2 and "others may read it" in done.stderr, done.stderr
+    assert done.returncode == 2 and "other users can read" in done.stderr, done.stderr
     assert cluster.key not in done.stderr
 
 
@@ -339,13 +339,13 @@ async def alone_a_closed_node_soon_says_nothing(run):
 async def who_has_a_key_is_told_what_it_is(run):
     cluster = await run.started(nodes=1)
     path = os.path.join(cluster.dir, KEY_FILE)
-    assert "there is no key" in pay_tool(cluster, "whoami", status=REFUSED).stderr
+    assert "there is no API key" in pay_tool(cluster, "whoami", status=REFUSED).stderr
     # The file has a key from elsewhere.
     os.makedirs(os.path.dirname(path))
     with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
         file.write("plk1_" + "A" * 43)
     assert "key_unknown" in pay_tool(cluster, "whoami", status=REFUSED).stderr
-    assert "no key was drawn" in pay_tool(cluster, "access", "close").stderr
+    assert "no new API key" in pay_tool(cluster, "access", "close").stderr
     assert pay_tool(cluster, "whoami").stdout == f"admin (admin), by key 1, in {path}\n"
     new_user(cluster, "app")
     app = {"PAYLEDGER_KEY": pay_tool(cluster, "key", "create", "app", "--for", "1h").stdout.strip()}
@@ -356,4 +356,4 @@ async def who_has_a_key_is_told_what_it_is(run):
     # Who comes too late to close keeps no key that nobody knows.
     home = os.path.join(cluster.dir, "other")
     done = pay_tool(cluster, "access", "close", env={"HOME": home}, status=REFUSED)
-    assert "needs a key" in done.stderr and not os.path.exists(os.path.join(home, KEY_FILE)), done
+    assert "is required" in done.stderr and not os.path.exists(os.path.join(home, KEY_FILE)), done

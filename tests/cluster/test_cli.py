@@ -212,7 +212,7 @@ async def tls_where_there_is_none_is_explained(run):
     cluster = await run.common()
     ca = os.path.join(cluster.pki, "ca.pem")
     done = pay_tool(cluster, "status", "--ca", ca, "--timeout", "500", node=1, status=UNREACHABLE)
-    assert "without --ca" in done.stderr, done.stderr
+    assert "omit --ca" in done.stderr, done.stderr
 
 
 @case(limit_s=40)
@@ -222,7 +222,7 @@ async def nobody_there_is_said_and_given_up(run):
     done = pay_tool(cluster, "account", "get", "alice", status=UNREACHABLE)
     assert time.monotonic() - begin < slow(6), time.monotonic() - begin
     notice, end, tried = done.stderr.splitlines()
-    assert "no answer yet" in notice and "unreachable" in end, done.stderr
+    assert "no response yet" in notice and "unreachable" in end, done.stderr
     for node in cluster.nodes.values():
         for line in (notice, tried):
             assert f"127.0.0.1:{node.client_port}: connection refused" in line, done.stderr

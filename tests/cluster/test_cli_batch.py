@@ -172,7 +172,7 @@ async def what_was_paid_back_keeps_its_reference(run):
     batch.run("refund", reference)
     batch.write(batch.row("5.50", tail="," + reference), head=head)
     advice = batch.run("batch", batch.path, "--name", batch.name, status=REFUSED).stderr
-    assert "needs another one" in advice and "--again" not in advice, advice
+    assert "needs a different one" in advice and "--again" not in advice, advice
     batch.write(batch.row("5.50", tail=f",{reference} b"), head=head)
     assert batch.send() == (1, 0, 0, 0)
     assert batch.posted(batch.alice) == 550
@@ -260,7 +260,7 @@ async def an_atomic_file_posts_without_its_refused_line(run):
     assert batch.send("--atomic", status=REFUSED) == (0, 0, 3, 0)
     told = batch.run("batch", batch.path, "--name", batch.name, "--atomic", status=REFUSED).stdout
     assert told.count("account_not_found") == 1 and "batch_aborted" not in told, told
-    assert "2 other lines were held up by that" in told, told
+    assert "2 other lines were aborted as a result" in told, told
     batch.write(batch.row("1.00"), batch.row("3.00"))
     assert batch.send("--atomic") == (2, 0, 0, 0)
     assert batch.posted(batch.alice) == 400
@@ -347,7 +347,7 @@ async def killed_and_doubled_runs_pay_once(run):
     assert len(batch.run("history", batch.bank).stdout.splitlines()) == count + 1
     assert len(batch.json("history", batch.bank)["payments"]) == count
     done = batch.run("history", batch.bank, "--limit", "7")
-    assert len(done.stdout.splitlines()) == 8 and "there are more" in done.stderr, done
+    assert len(done.stdout.splitlines()) == 8 and "more rows exist" in done.stderr, done
 
 
 @case()
@@ -373,7 +373,7 @@ async def a_file_that_was_cut_off_pays_nothing(run):
         with open(batch.path, "w", encoding="utf-8") as file:
             file.write(whole[:size])
         done = batch.run("batch", batch.path, "--name", batch.name, status=USAGE)
-        assert "was the file cut off?" in done.stderr, done.stderr
+        assert "may be truncated" in done.stderr, done.stderr
     assert batch.posted(batch.alice) == 0
 
 

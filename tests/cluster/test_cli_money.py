@@ -187,7 +187,7 @@ async def a_refusal_says_what_to_mend(run):
         params = payment(cli.bank, cli.alice, 1, **more)
         return cluster.post(1, "payment.create", params)["error"]["message"]
     assert "from 1 to 34560000" in sent(hold_seconds="60")
-    assert "a hold is made with hold_seconds" in sent(capture=False)
+    assert "to create a hold, use hold_seconds" in sent(capture=False)
     assert "at that point" in said("account", "get", cli.alice, "--at", "2020-01-01")
     assert "without *" in said("account", "list", "--prefix", "shop:*")
     assert "payment.posted" in said("events", "--type", "paid")
@@ -195,4 +195,4 @@ async def a_refusal_says_what_to_mend(run):
     key = cli.run("user", "create", fresh("u"), "--accounts", cli.alice).stdout.strip()
     done = pay_tool(cluster, "refund", paid, "--force", node=1, status=REFUSED,
                     env={"PAYLEDGER_KEY": key})
-    assert "with force an administrator" in done.stderr, done
+    assert "force requires an administrator" in done.stderr, done

@@ -200,7 +200,7 @@ async def a_follower_says_that_no_node_answers(run):
         try:
             assert follower.stdout.readline()
             cluster.kill(1)
-            assert b"no node tells events" in follower.stderr.readline()
+            assert b"no node is serving events" in follower.stderr.readline()
             assert follower.poll() is None
         finally:
             follower.kill()

@@ -177,7 +177,7 @@ async def at_the_command_line(run):
     assert followed[0][3:6] == ["2.50", eur, refund], out
     cli.run("pay", cli.alice, cli.bank, f"2.50 {eur}")
     done = cli.run("release", order, status=REFUSED)
-    assert "the hold was captured before" in done.stderr, done.stderr
+    assert "the hold was already captured" in done.stderr, done.stderr
     hold = cli.json("hold", cli.alice, cli.bank, f"1.00 {eur}", "--for", "30s")["id"]
     cli.run("release", hold)
     assert cli.json("account", "get", cli.alice)["available"] == "5750"

@@ -211,7 +211,7 @@ async def a_second_clerk_does_not_pay_a_file_again(run):
     assert "may be paid already" in said and "--again" not in said, said
     path.write_text(path.read_text().replace("5.00", "5.50"))
     assert "another user" in tool_as(cluster, second, *batch, status=USAGE).stderr
-    assert "not in the file" in tool_as(cluster, first, *batch, status=USAGE).stderr
+    assert "no longer in the" in tool_as(cluster, first, *batch, status=USAGE).stderr
     # Nor where his own payments stand among the other's.
     path.write_text(path.read_text() + 20 * "carol,shop:1,0.01,EUR\n")
     tool_as(cluster, second, *batch, "--as-new")
@@ -247,7 +247,7 @@ async def what_binds_nothing_is_not_called_done(run):
         assert "note" not in pay_tool(cluster, *words).stderr
         pay_tool(cluster, *words)
         pay_tool(cluster, words[0], "end", name)
-        assert "take a new one" in pay_tool(cluster, *words, status=1).stderr
+        assert "choose a new id" in pay_tool(cluster, *words, status=1).stderr
     pay_tool(cluster, "mandate", "create", "bot", *DAILY, "--until", "2020-01-01T00:00:00Z",
              status=2)
     pay_tool(cluster, "user", "create", "app", "--accounts", "customer:*")
@@ -255,12 +255,12 @@ async def what_binds_nothing_is_not_called_done(run):
     for words, note in (
             (("rule", "create", "a", "--debit", "customer", *limit), "'customer' takes no account"),
             (("rule", "create", "b", "--debit", "carol", "--credit", "shops:*", *limit),
-             "--credit 'shops:*' takes no account"),
+             "'shops:*' currently matches no account"),
             (("rule", "create", "c", "--debit", "carol", "--max", "5.00 USD"), "no account in USD"),
             (("rule", "create", "d", "--debit", "customer:7", *limit, "--approvers", "olga,app"),
-             "note: app pays from these accounts too"),
-            (("mandate", "create", "app", "--debit", "customer:7", *limit), "by his own right"),
-            (("mandate", "create", "olga", *DAILY), "never pays")):
+             "note: app also pays from these accounts"),
+            (("mandate", "create", "app", "--debit", "customer:7", *limit), "can already pay"),
+            (("mandate", "create", "olga", *DAILY), "cannot pay")):
         said = pay_tool(cluster, *words).stderr
         assert note in said and said.count("note:") == 1, (words, said)
     assert "note" not in pay_tool(cluster, "mandate", "create", "app", *DAILY).stderr

@@ -110,7 +110,7 @@ async def from_three_nodes_to_five_and_back(run):
         join(cluster, number)
     ask = ["--node", f"127.0.0.1:{cluster.nodes[2].client_port}"]
     done = cluster.tool("cluster", "add", "4", *ask, check=False)
-    assert done.returncode != 0 and "1, 3 or 5 votes" in done.stderr, done.stderr
+    assert done.returncode != 0 and "1, 3 or 5 voting" in done.stderr, done.stderr
 
     async def heard():
         status = await cluster.status(2)

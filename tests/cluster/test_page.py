@@ -107,7 +107,7 @@ async def it_finds_by_keyboard_alone(run):
         assert await show("document.activeElement.tagName") == "H2"
         await show.until(f"{TEXT.format('refusals')}.includes('{bob}')")
         await show(f"location.hash = '#account/{alice}'")
-        await show.until(f"{TEXT.format('found')}.includes('not enough available: 123')")
+        await show.until(f"{TEXT.format('found')}.includes('insufficient funds: 123')")
         assert "out of date" not in await show("document.body.innerText")
         assert await show("document.querySelectorAll('#found tbody tr').length") == 2, \
             "one payment, one refusal"
@@ -115,10 +115,10 @@ async def it_finds_by_keyboard_alone(run):
         await show.until(f"{TEXT.format('found')}.includes('No limit')")
         await show(f"location.hash = '#payment/{refused['id']}'")
         await show.until(f"{TEXT.format('found')}.includes('Refused at')")
-        assert "not enough available" in await show(TEXT.format("found"))
+        assert "insufficient funds" in await show(TEXT.format("found"))
         await show("location.hash = document.querySelector('#refusals a').hash")
         await show.until(f"{TEXT.format('found')}.includes('Refused, newest first')")
-        assert "not enough available: 50.00" in await show(TEXT.format("found"))
+        assert "insufficient funds: 50.00" in await show(TEXT.format("found"))
         await show("location.hash = '#payment/nothing'")
         await show.until("document.querySelector('#found .bad') !== null")
         assert await show("try { document.body.innerHTML = '' } catch (error) { error.name }") \
@@ -194,7 +194,7 @@ async def it_says_what_is_at_risk(run):
         assert await show(f"/[0-9a-f]{{8}} at [0-9]/.test({TEXT.format('nodes')})")
         cluster.kill(others[0])
         await show.until(f"{TEXT.format('summary')}.startsWith('One more failure and payments ')")
-        await show.until(f"{TEXT.format('nodes')}.includes('not heard since')")
+        await show.until(f"{TEXT.format('nodes')}.includes('unreachable since')")
         cluster.kill(others[1])
         await show.until(f"{TEXT.format('summary')}.startsWith('Payments have stopped.')")
         assert (await show("document.title")).startswith("! ")
@@ -204,12 +204,12 @@ async def it_says_what_is_at_risk(run):
         await show.until(f"{TEXT.format('found')}.includes('may be out of date')")
         await show.until(f"/unknown 0, others [1-9]/.test({TEXT.format('rates')})")
         cluster.pause(first)  # as a machine that is gone: its connections stay
-        await show.until(f"{TEXT.format('summary')}.startsWith('No answer from this node')")
+        await show.until(f"{TEXT.format('summary')}.startsWith('No response from this node')")
         assert await show("document.body.className") == "old"
         cluster.resume(first)
         await show.until(f"{TEXT.format('summary')}.startsWith('Payments have stopped.')")
         cluster.kill(first)
-        await show.until(f"{TEXT.format('summary')}.startsWith('No answer from this node')")
+        await show.until(f"{TEXT.format('summary')}.startsWith('No response from this node')")
 
 
 @case(120)

@@ -243,7 +243,7 @@ async def the_command_line_and_the_page_serve_her(run):
                       ["payment", "get", uid(2)], ["refund", uid(1), "0.98 EUR"], ["events"],
                       ["user", "create", "carol:page", "--role", "read", "--for", "1h"]):
         tool_as(cluster, "carol", *arguments)
-    assert "sees all accounts" in tool_as(cluster, "carol", "status", status=REFUSED)
+    assert "read all accounts" in tool_as(cluster, "carol", "status", status=REFUSED)
     lines = tool_as(cluster, "ann", "events", "--user", "carol").splitlines()
     assert [json.loads(line)["type"] for line in lines] == 4 * ["payment.posted"] + [
         "user.created", "key.created"], lines
@@ -253,7 +253,7 @@ async def the_command_line_and_the_page_serve_her(run):
     tool_as(cluster, "carol", "key", "create", "carol:page")
     ended = tool_as(cluster, "carol", "key", "end", "carol:page", "1")
     assert ended.splitlines()[2].split()[-3:] == ["1/s", "2", "carol"], ended
-    assert "still waits for approval" in ended, ended
+    assert "still pending approval" in ended, ended
     async with page(cluster, 1, "#account/carol") as look:
         await look.until("document.getElementById('login')?.hidden === false")
         await look("document.getElementById('key').focus()")

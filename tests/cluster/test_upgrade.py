@@ -87,7 +87,7 @@ async def there_and_back(run, cluster, book, stream, new):
                          "not_supported_yet")
     error = await client.refused("cluster.upgrade", {}, "not_now", retryable=True)
     others = [number for number in cluster.nodes if number != odd]
-    assert re.findall(rf"node (\d+) runs \S+, which knows level {LEVEL}", str(error)) == \
+    assert re.findall(rf"node (\d+) runs \S+, which supports level {LEVEL}", str(error)) == \
         [str(number) for number in others], error
     await replace(cluster, stream, new)
 
@@ -97,7 +97,7 @@ async def there_and_back(run, cluster, book, stream, new):
     gone = await cluster.follower()
     cluster.kill(gone)
     done = pay_tool(cluster, "cluster", "upgrade", "--timeout", "1500", status=UNREACHABLE)
-    assert f"node {gone} is not heard" in done.stderr and "(not_now)" in done.stderr, done.stderr
+    assert f"node {gone} is unreachable" in done.stderr and "(not_now)" in done.stderr, done.stderr
     cluster.start(gone, build=new)
     await cluster.wait_leader()
     assert "done" in pay_tool(cluster, "cluster", "upgrade").stdout

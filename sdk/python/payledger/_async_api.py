@@ -19,11 +19,10 @@ class AccessMethods:
         closed: bool,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.AccessSetResult]:
-        """Closes the ledger to all without a key, or opens it again; what is so already takes no
-        seq.
+        """Makes authentication required or optional; safe to retry.
 
         Args:
-            closed: true: nobody may do anything without a key
+            closed: true: require an API key for every request
         """
         fields = present(
             ["closed"],
@@ -45,13 +44,13 @@ class AccountMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.AccountGetResult]:
-        """One account with its balances.
+        """Returns one account with its balances.
 
         Args:
             id: id of the account
-            at: as it was then; default: as it is
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            at: read the state at this point; default: now
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             ["id"],
@@ -70,15 +69,15 @@ class AccountMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.Account, t.AccountListResult]:
-        """All accounts, page by page.
+        """Lists accounts, page by page.
 
         Args:
-            prefix: only accounts whose ids begin so, in the order of ids
-            at: as they were then; default: as they are
+            prefix: list only accounts with this id prefix, sorted by id
+            at: read the state at this point; default: now
             limit: rows in each page; default 1,000
-            cursor: where an earlier answer ended; null: from the start
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: cursor from the previous page; null: first page
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -96,13 +95,13 @@ class AccountMethods:
         overdraft: int | Literal["unlimited"] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.AccountOpenResult]:
-        """Opens an account; the same fields again give the same answer.
+        """Opens an account; safe to retry.
 
         Args:
             id: id of the new account
-            currency: its one currency
-            normal: the side on which it grows; default credit
-            overdraft: how far available may reach below zero; default "0"
+            currency: the account's currency
+            normal: normal side: the side that increases the balance; default credit
+            overdraft: how far the balance may fall below zero; default "0"
         """
         fields = present(
             ["id", "currency"],
@@ -122,16 +121,16 @@ class AccountMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.StatementLine, t.AccountStatementResult]:
-        """An account's payments within a span, oldest first, with the balance after each.
+        """Returns an account's payments in a period, oldest first, with the balance after each.
 
         Args:
             id: id of the account
-            from_: what came after it; default: from the opening on
-            to: up to there; default: now
+            from_: start after this point; default: the account's opening
+            to: end at this point; default: now
             limit: rows in each page; default 1,000
-            cursor: where an earlier answer ended; null: from the start
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: cursor from the previous page; null: first page
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             ["id"],
@@ -149,13 +148,13 @@ class AccountMethods:
         if_seq: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.AccountUpdateResult]:
-        """Changes an account's state or overdraft; what is so already takes no seq.
+        """Changes an account's state or overdraft limit; safe to retry.
 
         Args:
             id: id of the account
-            state: open; frozen: it pays nothing; closed: nor is it paid
-            overdraft: how far available may reach below zero
-            if_seq: only if nobody has changed it after this seq
+            state: open, frozen (cannot send) or closed (cannot send or receive)
+            overdraft: how far the balance may fall below zero
+            if_seq: update only if the account has not changed since this seq
         """
         fields = present(
             ["id"],
@@ -174,10 +173,10 @@ class ClusterMethods:
         nodes: Sequence[int],
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.ClusterAddResult]:
-        """Takes nodes in, which run and were made by payledgerd join.
+        """Adds running nodes that were prepared with payledgerd join.
 
         Args:
-            nodes: numbers of the nodes
+            nodes: node numbers
         """
         fields = present(
             ["nodes"],
@@ -192,10 +191,10 @@ class ClusterMethods:
         advance_to: str | datetime | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.ClusterClockResult]:
-        """The ledger's clock, and how far each node's is from it.
+        """Returns ledger time and each node's clock offset.
 
         Args:
-            set: true: the ledger's clock may jump to that of a majority
+            set: true: let ledger time jump forward to the clocks of a quorum
             advance_to: payledgerd dev only: move the ledger's clock forward to this time
         """
         fields = present(
@@ -210,7 +209,7 @@ class ClusterMethods:
         node: int,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.ClusterLeadResult]:
-        """Hands the leadership to a node.
+        """Transfers leadership to a node.
 
         Args:
             node: number of the node
@@ -227,10 +226,10 @@ class ClusterMethods:
         nodes: Sequence[int],
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.ClusterRemoveResult]:
-        """Lets nodes go.
+        """Removes nodes from the cluster.
 
         Args:
-            nodes: numbers of the nodes
+            nodes: node numbers
         """
         fields = present(
             ["nodes"],
@@ -243,7 +242,7 @@ class ClusterMethods:
         self, *,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.ClusterStatusResult]:
-        """The cluster as the asked node sees it.
+        """Returns cluster health as seen by the responding node.
         """
         fields = present(
             [],
@@ -257,10 +256,10 @@ class ClusterMethods:
         to: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.ClusterUpgradeResult]:
-        """Turns on what is new, once all nodes know it; there is no way back.
+        """Raises the feature level once all nodes support it; cannot be undone.
 
         Args:
-            to: the level; default: the newest that a node runs
+            to: the target feature level; default: the highest that a node supports
         """
         fields = present(
             [],
@@ -280,7 +279,7 @@ class CurrencyMethods:
         scale: int,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.CurrencyCreateResult]:
-        """Creates a currency; the same fields again give the same answer.
+        """Creates a currency; safe to retry.
 
         Args:
             code: code of the currency
@@ -301,13 +300,13 @@ class CurrencyMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.Currency, t.CurrencyListResult]:
-        """All currencies, page by page.
+        """Lists currencies, page by page.
 
         Args:
             limit: rows in each page; default 1,000
-            cursor: where an earlier answer ended; null: from the start
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: cursor from the previous page; null: first page
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -336,20 +335,20 @@ class EventMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.Event, t.EventListResult]:
-        """What happened, one event for each seq.
+        """Lists events, one for each seq.
 
         Args:
-            accounts: only events of these; a payment's are all that it names
+            accounts: only events that involve these accounts
             types: only events of these types
-            user: only what this user has sent
-            from_: what came after it; default: from the beginning on
-            to: up to there; default: now
-            order: which come first; default oldest
-            wait: true: answer once there is an event, or after a few seconds
+            user: only events of requests sent by this user
+            from_: start after this point; default: the beginning
+            to: end at this point; default: now
+            order: sort order; default oldest first
+            wait: true: long poll, which waits a few seconds for an event
             limit: rows in each page; default 1,000
-            cursor: of an earlier answer or an event: what came after it
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: continue after this cursor, from an earlier page or an event
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -372,12 +371,12 @@ class KeyMethods:
         until: str | datetime | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.KeyCreateResult]:
-        """Gives a user a further key; the same key again changes nothing.
+        """Adds an API key to a user; safe to retry.
 
         Args:
-            user: whose key it is
-            fingerprint: SHA-256 of the key's text
-            until: it lets nobody in from then on
+            user: the user that the API key belongs to
+            fingerprint: SHA-256 of the API key
+            until: when the API key expires
         """
         fields = present(
             ["user", "fingerprint"],
@@ -392,11 +391,11 @@ class KeyMethods:
         number: int,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.KeyEndResult]:
-        """Ends a key, for ever; one that has ended stays so.
+        """Revokes an API key permanently; safe to retry.
 
         Args:
-            user: whose key it is
-            number: number of the key
+            user: the user that the API key belongs to
+            number: number of the API key
         """
         fields = present(
             ["user", "number"],
@@ -416,11 +415,11 @@ class LedgerMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.LedgerDigestResult]:
-        """The asked node's digest; equal on all nodes at the same seq.
+        """Returns the responding node's digest, which is equal on all nodes at the same seq.
 
         Args:
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -435,11 +434,11 @@ class LedgerMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.LedgerInfoResult]:
-        """Counts of what the ledger holds.
+        """Returns the numbers of accounts, payments and currencies.
 
         Args:
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -456,14 +455,14 @@ class LedgerMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.Total, t.LedgerTotalsResult]:
-        """Sums over all accounts of each currency, all of them unless limit or cursor is given;
-        debits equal credits.
+        """Returns the sums over all accounts for each currency, paged only if limit or cursor is
+        given; debits equal credits.
 
         Args:
             limit: rows in each page; default 1,000
-            cursor: where an earlier answer ended; null: from the start
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: cursor from the previous page; null: first page
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -489,18 +488,17 @@ class MandateMethods:
         until: str | datetime | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.MandateCreateResult]:
-        """Lets a user pay from accounts that are not his; the same fields again give the same
-        answer.
+        """Lets a user pay from accounts that it does not own; safe to retry.
 
         Args:
             id: id of the new mandate
-            holder: who may pay by it
-            debit: from which accounts: an id, or as customer:* how they begin
-            credit: to which; default: all that are credit-normal
-            currency: only in this one
-            max: at most so much, with currency; default: no limit
-            per: what max is for; days and months in UTC; default payment
-            until: it allows nothing from then on
+            holder: the user who can pay with the mandate
+            debit: accounts to pay from: an id, or a pattern such as customer:*
+            credit: accounts to pay to; default: all credit-normal accounts
+            currency: allow only this currency
+            max: spending limit; requires currency; default: no limit
+            per: the period that max applies to; days and months are in UTC; default payment
+            until: when the mandate expires
         """
         fields = present(
             ["id", "holder", "debit"],
@@ -515,10 +513,10 @@ class MandateMethods:
         id: str,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.MandateEndResult]:
-        """Ends a mandate, for ever; one that has ended stays so.
+        """Ends a mandate permanently; safe to retry.
 
         Args:
-            id: the id that it was made with
+            id: the id that it was created with
         """
         fields = present(
             ["id"],
@@ -536,14 +534,14 @@ class MandateMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.Mandate, t.MandateListResult]:
-        """The mandates that have not ended, with what is left of each.
+        """Lists active mandates with their remaining limits.
 
         Args:
-            holder: only those that this user may pay by
+            holder: list only the mandates that this user holds
             limit: rows in each page; default 1,000
-            cursor: where an earlier answer ended; null: from the start
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: cursor from the previous page; null: first page
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -563,10 +561,10 @@ class PaymentMethods:
         id: str | UUID,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentApproveResult]:
-        """Approves a payment that waits; the last approval that it needs posts it.
+        """Approves a pending payment; the last required approval posts it.
 
         Args:
-            id: id of the payment that waits
+            id: id of the pending payment
         """
         fields = present(
             ["id"],
@@ -585,7 +583,7 @@ class PaymentMethods:
         """Posts many payments in one request.
 
         Args:
-            mode: independent: each item alone; atomic: all or none
+            mode: independent: each item succeeds or fails alone; atomic: all or none
             items: 1 to 8192 payments
             results: all (default), or refused: posted payments are only counted
         """
@@ -625,16 +623,16 @@ class PaymentMethods:
             amount: short form: minor units
             currency: short form: must be the currency of both accounts
             legs: 1 to 64 legs instead of the short form
-            valid_until: refused once log time is past it
-            effective_at: business time, only kept
-            reference: unique in the cluster when given
-            metadata: any object, kept as given
-            refund: id of a posted payment: gives its money back, all that is left
-            amounts: with refund or capture: for each leg of the original, "0" allowed
-            hold_seconds: hold the money for so long, and post nothing yet
-            capture: id of a hold: posts it; what is not taken is given back
-            release: id of a hold: all is given back
-            force: with refund: also from a frozen account, or below its limit; administrators only
+            valid_until: the payment is refused if ledger time is past this time
+            effective_at: business time; stored, but has no effect on execution
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            refund: id of a posted payment to refund; default amount: all that is not yet refunded
+            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            hold_seconds: create a hold that expires after this many seconds
+            capture: id of a hold to capture; the remainder is released
+            release: id of a hold to release
+            force: with refund: ignore freezes and overdraft limits; administrators only
         """
         fields = present(
             ["id"],
@@ -654,13 +652,13 @@ class PaymentMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentGetResult]:
-        """One payment, posted or refused.
+        """Returns one payment, posted or refused.
 
         Args:
             id: id of the payment
-            reference: instead of the id: of the posted payment that has it
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            reference: look up a posted payment by its reference instead of its id
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -685,21 +683,21 @@ class PaymentMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.Payment, t.PaymentListResult]:
-        """An account's history, what followed a payment, open holds, or a span of ids, by pages.
+        """Lists payments by account, original payment, status or id prefix, page by page.
 
         Args:
-            account: whose history; or original, status, prefix
-            original: what followed this payment, newest first
-            status: open holds, or what waits for approval; what ends next comes first
-            prefix: all whose ids begin so, in the order of ids
-            from_: what came after it; default: from the opening on
-            to: up to there; default: now
-            order: which come first; default newest
-            party: with status: only those from or to this account
+            account: list this account's history; alternatives: original, status, prefix
+            original: list the refunds, capture or release of this payment, newest first
+            status: list open holds or pending payments, next to expire first
+            prefix: list only ids with this prefix, sorted by id
+            from_: start after this point; default: the account's opening
+            to: end at this point; default: now
+            order: sort order; default newest first
+            party: with status: only payments from or to this account
             limit: rows in each page; default 1,000
-            cursor: where an earlier answer ended; null: from the start
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: cursor from the previous page; null: first page
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -715,10 +713,10 @@ class PaymentMethods:
         id: str | UUID,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentRejectResult]:
-        """Refuses a payment that waits, and frees its money.
+        """Rejects a pending payment and frees its money.
 
         Args:
-            id: id of the payment that waits
+            id: id of the pending payment
         """
         fields = present(
             ["id"],
@@ -736,7 +734,7 @@ class RpcMethods:
         self, *,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.RpcDiscoverResult]:
-        """This document.
+        """Returns this OpenRPC document.
         """
         fields = present(
             [],
@@ -763,19 +761,18 @@ class RuleMethods:
         within_seconds: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.RuleCreateResult]:
-        """Limits what anybody may pay from some accounts; the same fields again give the same
-        answer.
+        """Sets a spending limit or approval requirement on accounts; safe to retry.
 
         Args:
             id: id of the new rule
-            debit: the accounts that it binds, each alone
-            currency: it binds only payments in this one
-            max: at most so much
-            credit: only what they pay to these; default: to all
-            per: what max is for; days and months in UTC; default payment
-            approvers: what is beyond max waits for them, and is not refused
-            need: how many of them must agree; default 1
-            within_seconds: how long it waits; default 86400
+            debit: accounts to limit, each counted separately
+            currency: limit only payments in this currency
+            max: the spending limit
+            credit: limit only payments to these accounts; default: all
+            per: the period that max applies to; days and months are in UTC; default payment
+            approvers: users who can approve payments above max, which are otherwise refused
+            need: number of approvals required; default 1
+            within_seconds: seconds allowed for approval; default 86400
         """
         fields = present(
             ["id", "debit", "currency", "max"],
@@ -790,10 +787,10 @@ class RuleMethods:
         id: str,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.RuleEndResult]:
-        """Ends a rule, for ever; one that has ended stays so.
+        """Ends a rule permanently; safe to retry.
 
         Args:
-            id: the id that it was made with
+            id: the id that it was created with
         """
         fields = present(
             ["id"],
@@ -810,13 +807,13 @@ class RuleMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.Rule, t.RuleListResult]:
-        """The rules that have not ended.
+        """Lists active rules.
 
         Args:
             limit: rows in each page; default 1,000
-            cursor: where an earlier answer ended; null: from the start
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: cursor from the previous page; null: first page
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -839,14 +836,15 @@ class UserMethods:
         rate: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserCreateResult]:
-        """Makes a user; the same fields again give the same answer.
+        """Creates a user; safe to retry.
 
         Args:
             id: id of the new user
             role: read, pay, operate or admin; default pay
-            accounts: accounts that he pays from: ids, "customer:*", "*"; default ID and ID:*
-            fingerprint: SHA-256 of his first key's text
-            rate: requests a second at each node; 0: any number
+            accounts: accounts that the user can pay from: ids, "customer:*", "*"; default ID and
+                ID:*
+            fingerprint: SHA-256 of the user's first API key
+            rate: requests per second at each node; 0: no limit
         """
         fields = present(
             ["id"],
@@ -864,13 +862,13 @@ class UserMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.User, t.UserListResult]:
-        """All users with their keys, page by page.
+        """Lists users with their API keys, page by page.
 
         Args:
             limit: rows in each page; default 1,000
-            cursor: where an earlier answer ended; null: from the start
-            min_seq: the state must include this seq
-            stale: read this node's state at once
+            cursor: cursor from the previous page; null: first page
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
         """
         fields = present(
             [],
@@ -889,15 +887,15 @@ class UserMethods:
         rate: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserUpdateResult]:
-        """Changes what a user may, or freezes him; what is so already takes no seq.
+        """Changes a user's permissions, or freezes the user; safe to retry.
 
         Args:
             id: id of the user
             role: read, pay, operate or admin
-            accounts: accounts that he pays from, instead of those before
-            frozen: true: his keys let nobody in
-            if_seq: only if nobody has changed him after this seq
-            rate: requests a second at each node; 0: any number
+            accounts: replaces the accounts that the user can pay from
+            frozen: true: disable the user's API keys
+            if_seq: update only if the user has not changed since this seq
+            rate: requests per second at each node; 0: no limit
         """
         fields = present(
             ["id"],
@@ -955,10 +953,10 @@ class Api:
             amount: short form: minor units
             currency: short form: must be the currency of both accounts
             legs: 1 to 64 legs instead of the short form
-            reference: unique in the cluster when given
-            metadata: any object, kept as given
-            effective_at: business time, only kept
-            valid_until: refused once log time is past it
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: business time; stored, but has no effect on execution
+            valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
             ["id"],
@@ -986,14 +984,14 @@ class Api:
 
         Args:
             id: id of the payment and its idempotency key
-            refund: id of a posted payment: gives its money back, all that is left
+            refund: id of a posted payment to refund; default amount: all that is not yet refunded
             amount: short form: minor units
-            amounts: with refund or capture: for each leg of the original, "0" allowed
-            force: with refund: also from a frozen account, or below its limit; administrators only
-            reference: unique in the cluster when given
-            metadata: any object, kept as given
-            effective_at: business time, only kept
-            valid_until: refused once log time is past it
+            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            force: with refund: ignore freezes and overdraft limits; administrators only
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: business time; stored, but has no effect on execution
+            valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
             ["id", "refund"],
@@ -1023,16 +1021,16 @@ class Api:
 
         Args:
             id: id of the payment and its idempotency key
-            hold_seconds: hold the money for so long, and post nothing yet
+            hold_seconds: create a hold that expires after this many seconds
             debit: short form: account to debit
             credit: short form: account to credit
             amount: short form: minor units
             currency: short form: must be the currency of both accounts
             legs: 1 to 64 legs instead of the short form
-            reference: unique in the cluster when given
-            metadata: any object, kept as given
-            effective_at: business time, only kept
-            valid_until: refused once log time is past it
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: business time; stored, but has no effect on execution
+            valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
             ["id", "hold_seconds"],
@@ -1059,13 +1057,13 @@ class Api:
 
         Args:
             id: id of the payment and its idempotency key
-            capture: id of a hold: posts it; what is not taken is given back
+            capture: id of a hold to capture; the remainder is released
             amount: short form: minor units
-            amounts: with refund or capture: for each leg of the original, "0" allowed
-            reference: unique in the cluster when given
-            metadata: any object, kept as given
-            effective_at: business time, only kept
-            valid_until: refused once log time is past it
+            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: business time; stored, but has no effect on execution
+            valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
             ["id", "capture"],
@@ -1090,11 +1088,11 @@ class Api:
 
         Args:
             id: id of the payment and its idempotency key
-            release: id of a hold: all is given back
-            reference: unique in the cluster when given
-            metadata: any object, kept as given
-            effective_at: business time, only kept
-            valid_until: refused once log time is past it
+            release: id of a hold to release
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: business time; stored, but has no effect on execution
+            valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
             ["id", "release"],

@@ -62,25 +62,25 @@ class BatchItem(_BatchItem, total=False):
     currency: str
     #: 1 to 64 legs instead of the short form
     legs: Sequence[Leg]
-    #: refused once log time is past it
+    #: the payment is refused if ledger time is past this time
     valid_until: str | datetime
-    #: business time, only kept
+    #: business time; stored, but has no effect on execution
     effective_at: str | datetime
-    #: unique in the cluster when given
+    #: your own identifier, unique among payments
     reference: str
-    #: any object, kept as given
+    #: any JSON object, stored as given
     metadata: Mapping[str, Any]
-    #: id of a posted payment: gives its money back, all that is left
+    #: id of a posted payment to refund; default amount: all that is not yet refunded
     refund: str | UUID
-    #: with refund or capture: for each leg of the original, "0" allowed
+    #: with refund or capture: an amount for each leg of the original, "0" allowed
     amounts: Sequence[int]
-    #: hold the money for so long, and post nothing yet
+    #: create a hold that expires after this many seconds
     hold_seconds: int
-    #: id of a hold: posts it; what is not taken is given back
+    #: id of a hold to capture; the remainder is released
     capture: str | UUID
-    #: id of a hold: all is given back
+    #: id of a hold to release
     release: str | UUID
-    #: with refund: also from a frozen account, or below its limit; administrators only
+    #: with refund: ignore freezes and overdraft limits; administrators only
     force: bool
 
 
@@ -260,7 +260,7 @@ class NodeStatus(TypedDict):
     digest: str
     #: it is a voting member
     votes: bool
-    #: the asked node hears from it
+    #: the responding node can reach it
     reachable: bool
     #: its clock minus the ledger's
     clock_offset_ns: int
@@ -270,7 +270,7 @@ class NodeStatus(TypedDict):
     version: str
     #: the highest feature level that its program supports
     level_known: int
-    #: when the asked node last heard from it
+    #: when the responding node last heard from it
     heard: str | None
     #: its replication lag
     behind_seconds: int
@@ -291,7 +291,7 @@ class NodeStatus(TypedDict):
 class NodeClock(TypedDict):
     #: number of the node
     id: int
-    #: the asked node hears from it
+    #: the responding node can reach it
     reachable: bool
     #: its clock minus the ledger's
     offset_ms: int
@@ -378,17 +378,17 @@ class _Account(TypedDict):
     currency: str
     #: decimals of the currency
     scale: int
-    #: the side on which it grows
+    #: normal side: the side that increases the balance
     normal: Literal["credit", "debit"]
     #: balance on the normal side
     posted: int
     #: outgoing holds
     held: int
-    #: entries of its history
+    #: number of entries in the account's history
     entries: int
     #: seq of its opening
     opened_seq: int
-    #: log time of its opening
+    #: ledger time of its opening
     opened_at: str
 
 
@@ -407,166 +407,166 @@ class Account(_Account, total=False):
     debits_held: int
     #: credits on hold
     credits_held: int
-    #: seq of the newest change of its state or overdraft
+    #: seq of the latest change to its state or overdraft
     changed_seq: int
 
 
 class _User(TypedDict):
     #: id of the user
     id: str
-    #: what he may
+    #: the user's role
     role: Literal["read", "pay", "operate", "admin"]
-    #: from which accounts
+    #: accounts to pay from
     accounts: List[str]
-    #: his keys let nobody in
+    #: true: the user's API keys are disabled
     frozen: bool
-    #: requests a second at each node; 0: any number
+    #: requests per second at each node; 0: no limit
     rate: int
-    #: keys that were not ended: number, until (null: without an end)
+    #: API keys that are not revoked: number, until (null: never expires)
     keys: List[Key]
-    #: seq of the newest change of the user or his keys
+    #: seq of the latest change to the user or its API keys
     changed_seq: int
 
 
 class User(_User, total=False):
-    #: the payer who made him, and may have his keys
+    #: the parent user, who created this user and may hold its API keys
     maker: str
 
 
 class _Mandate(TypedDict):
     #: id of the mandate
     id: str
-    #: who may pay by it
+    #: the user who can pay with the mandate
     holder: str
-    #: from which accounts
+    #: accounts to pay from
     debit: str
-    #: to which
+    #: accounts to pay to
     credit: str
-    #: its end; null: none
+    #: when it expires; null: never
     until: str | None
-    #: what its limit has left; null: it has none
+    #: the remaining limit; null: no limit
     available: int | None
-    #: when all of max is there again; null: never
+    #: when the limit resets; null: never
     resets_at: str | None
-    #: it has ended
+    #: true: it is no longer active
     ended: bool
-    #: seq of its making
+    #: seq of its creation
     created_seq: int
 
 
 class Mandate(_Mandate, total=False):
-    #: in which currency
+    #: the currency that it applies to
     currency: str
-    #: at most so much
+    #: the spending limit
     max: int
-    #: what max is for
+    #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
-    #: whose right it lends; left out: an administrator gave it
+    #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
 
 class _Rule(TypedDict):
     #: id of the rule
     id: str
-    #: from which accounts
+    #: accounts to pay from
     debit: str
-    #: to which
+    #: accounts to pay to
     credit: str
-    #: in which currency
+    #: the currency that it applies to
     currency: str
-    #: at most so much
+    #: the spending limit
     max: int
-    #: what max is for
+    #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
-    #: it has ended
+    #: true: it is no longer active
     ended: bool
-    #: seq of its making
+    #: seq of its creation
     created_seq: int
 
 
 class Rule(_Rule, total=False):
-    #: what is beyond max waits for them
+    #: users who can approve payments above max
     approvers: List[str]
-    #: how many of them must agree
+    #: number of approvals required
     need: int
-    #: how long it waits
+    #: seconds allowed for approval
     within_seconds: int
 
 
 class _Payment(TypedDict):
     #: id of the payment
     id: str
-    #: posted, refused or pending; of a hold: held, captured, released, expired
+    #: posted, refused or pending; for a hold: held, captured, released, expired
     status: PaymentStatus
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
-    #: per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, debit_entry,
-    #: credit_entry; where there is any: refunded, or captured of a hold
+    #: per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+    #: debit_entry, credit_entry; if not zero: refunded, or captured for a hold
     legs: List[LegResult]
 
 
 class Payment(_Payment, total=False):
-    #: hold, capture, release or refund; left out: a plain payment
+    #: hold, capture, release or refund; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: the payment that it follows
+    #: capture, release, refund: id of the original payment
     original: str
-    #: true: a refund that no freeze and no limit of funds stops
+    #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
-    #: where it began to wait for approval
+    #: seq at which the payment became pending approval
     pending_seq: int
-    #: per rule that it waits or waited for: rule, need, by
+    #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold, wait for approval: when it ends by itself
+    #: hold or pending payment: when it expires
     ends_at: str
-    #: that of the original; of a capture's, the hold's
+    #: reference of the original payment; for a refund of a capture, that of the hold
     original_reference: str
-    #: who sent it; told to him and to who sees all
+    #: the sender; shown to the sender and to users who can read all accounts
     by: str
     #: posted: per account: account, posted
     balances: List[AccountBalance]
     #: refused: the recorded error
     error: RpcError
-    #: as given
+    #: as given in the request
     valid_until: str
-    #: as given
+    #: as given in the request
     effective_at: str
-    #: as given
+    #: as given in the request
     reference: str
-    #: as given
+    #: as given in the request
     metadata: Dict[str, Any]
 
 
 class _BatchResult(TypedDict):
     #: id of the payment
     id: str
-    #: posted, or pending; of a hold: held, captured, released or expired
+    #: posted or pending; for a hold: held, captured, released or expired
     status: PaymentStatus
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
-    #: the outcome was recorded before
+    #: true for an idempotent replay of an earlier outcome
     replayed: bool
 
 
 class BatchResult(_BatchResult, total=False):
-    #: hold, capture, release or refund; left out: a plain payment
+    #: hold, capture, release or refund; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: the payment that it follows
+    #: capture, release, refund: id of the original payment
     original: str
-    #: true: a refund that no freeze and no limit of funds stops
+    #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
-    #: where it began to wait for approval
+    #: seq at which the payment became pending approval
     pending_seq: int
-    #: per rule that it waits or waited for: rule, need, by
+    #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold, wait for approval: when it ends by itself
+    #: hold or pending payment: when it expires
     ends_at: str
     #: per account: account, posted, held, available; a replay has no held and available
     balances: List[AccountBalance]
@@ -592,9 +592,9 @@ class _CurrencyCreatedEvent(TypedDict):
     scale: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -610,17 +610,17 @@ class _AccountOpenedEvent(TypedDict):
     type: Literal["account.opened"]
     #: id of the new account
     id: str
-    #: its one currency
+    #: the account's currency
     currency: str
-    #: the side on which it grows; default credit
+    #: normal side: the side that increases the balance; default credit
     normal: Literal["credit", "debit"]
-    #: how far available may reach below zero; default "0"
+    #: how far the balance may fall below zero; default "0"
     overdraft: int | Literal["unlimited"]
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -638,45 +638,45 @@ class _PaymentEvent(TypedDict):
         "payment.pending", "payment.approved"]
     #: id of the payment
     id: str
-    #: posted, refused or pending; of a hold: held, captured, released, expired
+    #: posted, refused or pending; for a hold: held, captured, released, expired
     status: PaymentStatus
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
-    #: per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, debit_entry,
-    #: credit_entry; where there is any: refunded, or captured of a hold
+    #: per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+    #: debit_entry, credit_entry; if not zero: refunded, or captured for a hold
     legs: List[LegResult]
 
 
 class PaymentEvent(_PaymentEvent, total=False):
-    #: hold, capture, release or refund; left out: a plain payment
+    #: hold, capture, release or refund; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: the payment that it follows
+    #: capture, release, refund: id of the original payment
     original: str
-    #: true: a refund that no freeze and no limit of funds stops
+    #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
-    #: where it began to wait for approval
+    #: seq at which the payment became pending approval
     pending_seq: int
-    #: per rule that it waits or waited for: rule, need, by
+    #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold, wait for approval: when it ends by itself
+    #: hold or pending payment: when it expires
     ends_at: str
-    #: that of the original; of a capture's, the hold's
+    #: reference of the original payment; for a refund of a capture, that of the hold
     original_reference: str
-    #: who sent it; told to him and to who sees all
+    #: the sender; shown to the sender and to users who can read all accounts
     by: str
     #: refused: the recorded error
     error: RpcError
-    #: as given
+    #: as given in the request
     valid_until: str
-    #: as given
+    #: as given in the request
     effective_at: str
-    #: as given
+    #: as given in the request
     reference: str
-    #: as given
+    #: as given in the request
     metadata: Dict[str, Any]
 
 
@@ -687,14 +687,14 @@ class _ClusterUpgradedEvent(TypedDict):
     type: Literal["cluster.upgraded"]
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class ClusterUpgradedEvent(_ClusterUpgradedEvent, total=False):
-    #: the level; default: the newest that a node runs
+    #: the target feature level; default: the highest that a node supports
     to: int
     #: the user who sent the request
     by: str
@@ -709,16 +709,16 @@ class _AccountUpdatedEvent(TypedDict):
     id: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class AccountUpdatedEvent(_AccountUpdatedEvent, total=False):
-    #: open; frozen: it pays nothing; closed: nor is it paid
+    #: open, frozen (cannot send) or closed (cannot send or receive)
     state: Literal["open", "frozen", "closed"]
-    #: how far available may reach below zero
+    #: how far the balance may fall below zero
     overdraft: int | Literal["unlimited"]
     #: the user who sent the request
     by: str
@@ -733,20 +733,20 @@ class _UserCreatedEvent(TypedDict):
     id: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class UserCreatedEvent(_UserCreatedEvent, total=False):
     #: read, pay, operate or admin; default pay
     role: Literal["read", "pay", "operate", "admin"]
-    #: accounts that he pays from: ids, "customer:*", "*"; default ID and ID:*
+    #: accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:*
     accounts: List[str]
-    #: SHA-256 of his first key's text
+    #: SHA-256 of the user's first API key
     fingerprint: str
-    #: requests a second at each node; 0: any number
+    #: requests per second at each node; 0: no limit
     rate: int
     #: the user who sent the request
     by: str
@@ -761,20 +761,20 @@ class _UserUpdatedEvent(TypedDict):
     id: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class UserUpdatedEvent(_UserUpdatedEvent, total=False):
     #: read, pay, operate or admin
     role: Literal["read", "pay", "operate", "admin"]
-    #: accounts that he pays from, instead of those before
+    #: replaces the accounts that the user can pay from
     accounts: List[str]
-    #: true: his keys let nobody in
+    #: true: disable the user's API keys
     frozen: bool
-    #: requests a second at each node; 0: any number
+    #: requests per second at each node; 0: no limit
     rate: int
     #: the user who sent the request
     by: str
@@ -785,20 +785,20 @@ class _KeyCreatedEvent(TypedDict):
     cursor: str
     #: what happened
     type: Literal["key.created"]
-    #: whose key it is
+    #: the user that the API key belongs to
     user: str
-    #: SHA-256 of the key's text
+    #: SHA-256 of the API key
     fingerprint: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class KeyCreatedEvent(_KeyCreatedEvent, total=False):
-    #: it lets nobody in from then on
+    #: when the API key expires
     until: str
     #: the user who sent the request
     by: str
@@ -809,15 +809,15 @@ class _KeyEndedEvent(TypedDict):
     cursor: str
     #: what happened
     type: Literal["key.ended"]
-    #: whose key it is
+    #: the user that the API key belongs to
     user: str
-    #: number of the key
+    #: number of the API key
     number: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -831,13 +831,13 @@ class _AccessChangedEvent(TypedDict):
     cursor: str
     #: what happened
     type: Literal["access.changed"]
-    #: true: nobody may do anything without a key
+    #: true: require an API key for every request
     closed: bool
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -853,28 +853,28 @@ class _MandateCreatedEvent(TypedDict):
     type: Literal["mandate.created"]
     #: id of the new mandate
     id: str
-    #: who may pay by it
+    #: the user who can pay with the mandate
     holder: str
-    #: from which accounts: an id, or as customer:* how they begin
+    #: accounts to pay from: an id, or a pattern such as customer:*
     debit: str
-    #: what max is for; days and months in UTC; default payment
+    #: the period that max applies to; days and months are in UTC; default payment
     per: Literal["payment", "day", "month", "total"]
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class MandateCreatedEvent(_MandateCreatedEvent, total=False):
-    #: to which; default: all that are credit-normal
+    #: accounts to pay to; default: all credit-normal accounts
     credit: str
-    #: only in this one
+    #: allow only this currency
     currency: str
-    #: at most so much, with currency; default: no limit
+    #: spending limit; requires currency; default: no limit
     max: int
-    #: it allows nothing from then on
+    #: when the mandate expires
     until: str
     #: the user who sent the request
     by: str
@@ -885,13 +885,13 @@ class _MandateEndedEvent(TypedDict):
     cursor: str
     #: what happened
     type: Literal["mandate.ended"]
-    #: the id that it was made with
+    #: the id that it was created with
     id: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -907,30 +907,30 @@ class _RuleCreatedEvent(TypedDict):
     type: Literal["rule.created"]
     #: id of the new rule
     id: str
-    #: the accounts that it binds, each alone
+    #: accounts to limit, each counted separately
     debit: str
-    #: it binds only payments in this one
+    #: limit only payments in this currency
     currency: str
-    #: at most so much
+    #: the spending limit
     max: int
-    #: what max is for; days and months in UTC; default payment
+    #: the period that max applies to; days and months are in UTC; default payment
     per: Literal["payment", "day", "month", "total"]
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class RuleCreatedEvent(_RuleCreatedEvent, total=False):
-    #: only what they pay to these; default: to all
+    #: limit only payments to these accounts; default: all
     credit: str
-    #: what is beyond max waits for them, and is not refused
+    #: users who can approve payments above max, which are otherwise refused
     approvers: List[str]
-    #: how many of them must agree; default 1
+    #: number of approvals required; default 1
     need: int
-    #: how long it waits; default 86400
+    #: seconds allowed for approval; default 86400
     within_seconds: int
     #: the user who sent the request
     by: str
@@ -941,13 +941,13 @@ class _RuleEndedEvent(TypedDict):
     cursor: str
     #: what happened
     type: Literal["rule.ended"]
-    #: the id that it was made with
+    #: the id that it was created with
     id: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -969,11 +969,11 @@ class CurrencyCreateResult(TypedDict):
     scale: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
-    #: it existed already with the same fields
+    #: it already existed with the same fields
     replayed: bool
 
 
@@ -984,7 +984,7 @@ class AccountOpenResult(TypedDict):
     currency: str
     #: decimals of the currency
     scale: int
-    #: the side on which it grows
+    #: normal side: the side that increases the balance
     normal: Literal["credit", "debit"]
     #: open, frozen or closed
     state: Literal["open", "frozen", "closed"]
@@ -1004,19 +1004,19 @@ class AccountOpenResult(TypedDict):
     debits_held: int
     #: credits on hold
     credits_held: int
-    #: entries of its history
+    #: number of entries in the account's history
     entries: int
-    #: seq of the newest change of its state or overdraft
+    #: seq of the latest change to its state or overdraft
     changed_seq: int
     #: seq of its opening
     opened_seq: int
-    #: log time of its opening
+    #: ledger time of its opening
     opened_at: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
@@ -1025,47 +1025,47 @@ class AccountOpenResult(TypedDict):
 class _PaymentCreateResult(TypedDict):
     #: id of the payment
     id: str
-    #: posted, or pending; of a hold: held, captured, released or expired
+    #: posted or pending; for a hold: held, captured, released or expired
     status: PaymentStatus
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
-    #: the outcome was recorded before
+    #: true for an idempotent replay of an earlier outcome
     replayed: bool
     #: per account: account, posted, held, available; a replay has no held and available
     balances: List[AccountBalance]
 
 
 class PaymentCreateResult(_PaymentCreateResult, total=False):
-    #: hold, capture, release or refund; left out: a plain payment
+    #: hold, capture, release or refund; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: the payment that it follows
+    #: capture, release, refund: id of the original payment
     original: str
-    #: true: a refund that no freeze and no limit of funds stops
+    #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
-    #: where it began to wait for approval
+    #: seq at which the payment became pending approval
     pending_seq: int
-    #: per rule that it waits or waited for: rule, need, by
+    #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold, wait for approval: when it ends by itself
+    #: hold or pending payment: when it expires
     ends_at: str
     #: capture, release, refund: per leg: debit, credit, amount, currency
     legs: List[LegResult]
 
 
 class ClusterUpgradeResult(TypedDict):
-    #: of the ledger from now on
+    #: the ledger's feature level after this request
     level: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
-    #: it was there already
+    #: the ledger was already at this level
     replayed: bool
 
 
@@ -1076,7 +1076,7 @@ class AccountUpdateResult(TypedDict):
     currency: str
     #: decimals of the currency
     scale: int
-    #: the side on which it grows
+    #: normal side: the side that increases the balance
     normal: Literal["credit", "debit"]
     #: open, frozen or closed
     state: Literal["open", "frozen", "closed"]
@@ -1096,19 +1096,19 @@ class AccountUpdateResult(TypedDict):
     debits_held: int
     #: credits on hold
     credits_held: int
-    #: entries of its history
+    #: number of entries in the account's history
     entries: int
-    #: seq of the newest change of its state or overdraft
+    #: seq of the latest change to its state or overdraft
     changed_seq: int
     #: seq of its opening
     opened_seq: int
-    #: log time of its opening
+    #: ledger time of its opening
     opened_at: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
@@ -1117,137 +1117,137 @@ class AccountUpdateResult(TypedDict):
 class _UserCreateResult(TypedDict):
     #: id of the user
     id: str
-    #: what he may
+    #: the user's role
     role: Literal["read", "pay", "operate", "admin"]
-    #: from which accounts
+    #: accounts to pay from
     accounts: List[str]
-    #: his keys let nobody in
+    #: true: the user's API keys are disabled
     frozen: bool
-    #: requests a second at each node; 0: any number
+    #: requests per second at each node; 0: no limit
     rate: int
-    #: keys that were not ended: number, until (null: without an end)
+    #: API keys that are not revoked: number, until (null: never expires)
     keys: List[Key]
-    #: seq of the newest change of the user or his keys
+    #: seq of the latest change to the user or its API keys
     changed_seq: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
 
 
 class UserCreateResult(_UserCreateResult, total=False):
-    #: the payer who made him, and may have his keys
+    #: the parent user, who created this user and may hold its API keys
     maker: str
 
 
 class _UserUpdateResult(TypedDict):
     #: id of the user
     id: str
-    #: what he may
+    #: the user's role
     role: Literal["read", "pay", "operate", "admin"]
-    #: from which accounts
+    #: accounts to pay from
     accounts: List[str]
-    #: his keys let nobody in
+    #: true: the user's API keys are disabled
     frozen: bool
-    #: requests a second at each node; 0: any number
+    #: requests per second at each node; 0: no limit
     rate: int
-    #: keys that were not ended: number, until (null: without an end)
+    #: API keys that are not revoked: number, until (null: never expires)
     keys: List[Key]
-    #: seq of the newest change of the user or his keys
+    #: seq of the latest change to the user or its API keys
     changed_seq: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
 
 
 class UserUpdateResult(_UserUpdateResult, total=False):
-    #: the payer who made him, and may have his keys
+    #: the parent user, who created this user and may hold its API keys
     maker: str
 
 
 class _KeyCreateResult(TypedDict):
     #: id of the user
     id: str
-    #: what he may
+    #: the user's role
     role: Literal["read", "pay", "operate", "admin"]
-    #: from which accounts
+    #: accounts to pay from
     accounts: List[str]
-    #: his keys let nobody in
+    #: true: the user's API keys are disabled
     frozen: bool
-    #: requests a second at each node; 0: any number
+    #: requests per second at each node; 0: no limit
     rate: int
-    #: keys that were not ended: number, until (null: without an end)
+    #: API keys that are not revoked: number, until (null: never expires)
     keys: List[Key]
-    #: seq of the newest change of the user or his keys
+    #: seq of the latest change to the user or its API keys
     changed_seq: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
 
 
 class KeyCreateResult(_KeyCreateResult, total=False):
-    #: the payer who made him, and may have his keys
+    #: the parent user, who created this user and may hold its API keys
     maker: str
 
 
 class _KeyEndResult(TypedDict):
     #: id of the user
     id: str
-    #: what he may
+    #: the user's role
     role: Literal["read", "pay", "operate", "admin"]
-    #: from which accounts
+    #: accounts to pay from
     accounts: List[str]
-    #: his keys let nobody in
+    #: true: the user's API keys are disabled
     frozen: bool
-    #: requests a second at each node; 0: any number
+    #: requests per second at each node; 0: no limit
     rate: int
-    #: keys that were not ended: number, until (null: without an end)
+    #: API keys that are not revoked: number, until (null: never expires)
     keys: List[Key]
-    #: seq of the newest change of the user or his keys
+    #: seq of the latest change to the user or its API keys
     changed_seq: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
 
 
 class KeyEndResult(_KeyEndResult, total=False):
-    #: the payer who made him, and may have his keys
+    #: the parent user, who created this user and may hold its API keys
     maker: str
 
 
 class AccessSetResult(TypedDict):
-    #: nobody may do anything without a key
+    #: true: every request requires an API key
     closed: bool
     #: ids of all administrators
     admins: List[str]
-    #: ids of live mandates made without a key: the oldest 1000
+    #: ids of the oldest 1000 active mandates that were created without authentication
     mandates: List[str]
-    #: how many of them there are
+    #: total number of such mandates
     mandates_count: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
@@ -1256,204 +1256,204 @@ class AccessSetResult(TypedDict):
 class _MandateCreateResult(TypedDict):
     #: id of the mandate
     id: str
-    #: who may pay by it
+    #: the user who can pay with the mandate
     holder: str
-    #: from which accounts
+    #: accounts to pay from
     debit: str
-    #: to which
+    #: accounts to pay to
     credit: str
-    #: its end; null: none
+    #: when it expires; null: never
     until: str | None
-    #: what its limit has left; null: it has none
+    #: the remaining limit; null: no limit
     available: int | None
-    #: when all of max is there again; null: never
+    #: when the limit resets; null: never
     resets_at: str | None
-    #: it has ended
+    #: true: it is no longer active
     ended: bool
-    #: seq of its making
+    #: seq of its creation
     created_seq: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
 
 
 class MandateCreateResult(_MandateCreateResult, total=False):
-    #: in which currency
+    #: the currency that it applies to
     currency: str
-    #: at most so much
+    #: the spending limit
     max: int
-    #: what max is for
+    #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
-    #: whose right it lends; left out: an administrator gave it
+    #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
 
 class _MandateEndResult(TypedDict):
     #: id of the mandate
     id: str
-    #: who may pay by it
+    #: the user who can pay with the mandate
     holder: str
-    #: from which accounts
+    #: accounts to pay from
     debit: str
-    #: to which
+    #: accounts to pay to
     credit: str
-    #: its end; null: none
+    #: when it expires; null: never
     until: str | None
-    #: what its limit has left; null: it has none
+    #: the remaining limit; null: no limit
     available: int | None
-    #: when all of max is there again; null: never
+    #: when the limit resets; null: never
     resets_at: str | None
-    #: it has ended
+    #: true: it is no longer active
     ended: bool
-    #: seq of its making
+    #: seq of its creation
     created_seq: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
 
 
 class MandateEndResult(_MandateEndResult, total=False):
-    #: in which currency
+    #: the currency that it applies to
     currency: str
-    #: at most so much
+    #: the spending limit
     max: int
-    #: what max is for
+    #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
-    #: whose right it lends; left out: an administrator gave it
+    #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
 
 class _RuleCreateResult(TypedDict):
     #: id of the rule
     id: str
-    #: from which accounts
+    #: accounts to pay from
     debit: str
-    #: to which
+    #: accounts to pay to
     credit: str
-    #: in which currency
+    #: the currency that it applies to
     currency: str
-    #: at most so much
+    #: the spending limit
     max: int
-    #: what max is for
+    #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
-    #: it has ended
+    #: true: it is no longer active
     ended: bool
-    #: seq of its making
+    #: seq of its creation
     created_seq: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
 
 
 class RuleCreateResult(_RuleCreateResult, total=False):
-    #: what is beyond max waits for them
+    #: users who can approve payments above max
     approvers: List[str]
-    #: how many of them must agree
+    #: number of approvals required
     need: int
-    #: how long it waits
+    #: seconds allowed for approval
     within_seconds: int
 
 
 class _RuleEndResult(TypedDict):
     #: id of the rule
     id: str
-    #: from which accounts
+    #: accounts to pay from
     debit: str
-    #: to which
+    #: accounts to pay to
     credit: str
-    #: in which currency
+    #: the currency that it applies to
     currency: str
-    #: at most so much
+    #: the spending limit
     max: int
-    #: what max is for
+    #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
-    #: it has ended
+    #: true: it is no longer active
     ended: bool
-    #: seq of its making
+    #: seq of its creation
     created_seq: int
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: it was so already
     replayed: bool
 
 
 class RuleEndResult(_RuleEndResult, total=False):
-    #: what is beyond max waits for them
+    #: users who can approve payments above max
     approvers: List[str]
-    #: how many of them must agree
+    #: number of approvals required
     need: int
-    #: how long it waits
+    #: seconds allowed for approval
     within_seconds: int
 
 
 class CurrencyListResult(TypedDict):
     #: currencies with code, scale, accounts, created_seq, created_at
     currencies: List[Currency]
-    #: where the next answer goes on; null at the end
+    #: cursor of the next page; null on the last page
     cursor: str | None
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class UserListResult(TypedDict):
-    #: users as user.create shows them, in the order of their making
+    #: users as returned by user.create, in order of creation
     users: List[User]
-    #: where the next answer goes on; null at the end
+    #: cursor of the next page; null on the last page
     cursor: str | None
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class MandateListResult(TypedDict):
-    #: as mandate.create shows them, oldest first
+    #: mandates as returned by mandate.create, oldest first
     mandates: List[Mandate]
-    #: where the next answer goes on; null at the end
+    #: cursor of the next page; null on the last page
     cursor: str | None
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class RuleListResult(TypedDict):
-    #: as rule.create shows them, oldest first
+    #: rules as returned by rule.create, oldest first
     rules: List[Rule]
-    #: where the next answer goes on; null at the end
+    #: cursor of the next page; null on the last page
     cursor: str | None
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -1464,23 +1464,23 @@ class _AccountGetResult(TypedDict):
     currency: str
     #: decimals of the currency
     scale: int
-    #: the side on which it grows
+    #: normal side: the side that increases the balance
     normal: Literal["credit", "debit"]
     #: balance on the normal side
     posted: int
     #: outgoing holds
     held: int
-    #: entries of its history
+    #: number of entries in the account's history
     entries: int
     #: seq of its opening
     opened_seq: int
-    #: log time of its opening
+    #: ledger time of its opening
     opened_at: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -1499,20 +1499,20 @@ class AccountGetResult(_AccountGetResult, total=False):
     debits_held: int
     #: credits on hold
     credits_held: int
-    #: seq of the newest change of its state or overdraft
+    #: seq of the latest change to its state or overdraft
     changed_seq: int
 
 
 class AccountListResult(TypedDict):
-    #: accounts as account.get shows them, in order of opening
+    #: accounts as returned by account.get, in order of opening
     accounts: List[Account]
-    #: where the next answer goes on; null at the end
+    #: cursor of the next page; null on the last page
     cursor: str | None
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -1523,71 +1523,71 @@ class AccountStatementResult(TypedDict):
     currency: str
     #: decimals of the currency
     scale: int
-    #: balance at the beginning of the whole span
+    #: balance at the start of the whole period
     opening: int
-    #: balance at its end
+    #: balance at the end of the whole period
     closing: int
     #: per payment: seq, time, payment, kind, original, original_reference, reference, debits,
     #: credits, posted, counterpart
     lines: List[StatementLine]
-    #: where the next answer goes on; null at the end
+    #: cursor of the next page; null on the last page
     cursor: str | None
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class PaymentBatchResult(TypedDict, total=False):
-    #: per item, in order: {result} as of payment.create, or {error}
+    #: per item, in order: {result} as returned by payment.create, or {error}
     results: List[BatchOutcome]
-    #: results refused: {index, error} of each item refused
+    #: with results=refused: {index, error} of each refused item
     refused: List[BatchRefusal]
-    #: results refused: indexes of the items that wait for approval, if any
+    #: with results=refused: indexes of the items that are pending approval, if any
     pending: List[int]
-    #: results refused: how many items were posted
+    #: with results=refused: number of posted items
     posted: int
-    #: results refused: how many of these were posted before
+    #: with results=refused: number of posted items that were idempotent replays
     replayed: int
-    #: of the state after the batch
+    #: seq of the state after the batch
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class _PaymentApproveResult(TypedDict):
     #: id of the payment
     id: str
-    #: posted; pending where it needs further approvals
+    #: posted, or pending if more approvals are required
     status: PaymentStatus
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
     #: this request changed nothing
     replayed: bool
-    #: as of payment.create
+    #: as returned by payment.create
     balances: List[AccountBalance]
 
 
 class PaymentApproveResult(_PaymentApproveResult, total=False):
-    #: hold, capture, release or refund; left out: a plain payment
+    #: hold, capture, release or refund; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: the payment that it follows
+    #: capture, release, refund: id of the original payment
     original: str
-    #: true: a refund that no freeze and no limit of funds stops
+    #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
-    #: where it began to wait for approval
+    #: seq at which the payment became pending approval
     pending_seq: int
-    #: per rule that it waits or waited for: rule, need, by
+    #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold, wait for approval: when it ends by itself
+    #: hold or pending payment: when it expires
     ends_at: str
     #: refund: per leg: debit, credit, amount, currency
     legs: List[LegResult]
@@ -1600,88 +1600,88 @@ class PaymentRejectResult(TypedDict):
     status: PaymentStatus
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
-    #: it was refused before
+    #: the payment was already refused
     replayed: bool
-    #: what its sender is told from now on
+    #: the error that a retry of the payment now returns
     error: RpcError
 
 
 class _PaymentGetResult(TypedDict):
     #: id of the payment
     id: str
-    #: posted, refused or pending; of a hold: held, captured, released, expired
+    #: posted, refused or pending; for a hold: held, captured, released, expired
     status: PaymentStatus
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
-    #: per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, debit_entry,
-    #: credit_entry; where there is any: refunded, or captured of a hold
+    #: per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+    #: debit_entry, credit_entry; if not zero: refunded, or captured for a hold
     legs: List[LegResult]
 
 
 class PaymentGetResult(_PaymentGetResult, total=False):
-    #: hold, capture, release or refund; left out: a plain payment
+    #: hold, capture, release or refund; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: the payment that it follows
+    #: capture, release, refund: id of the original payment
     original: str
-    #: true: a refund that no freeze and no limit of funds stops
+    #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
-    #: where it began to wait for approval
+    #: seq at which the payment became pending approval
     pending_seq: int
-    #: per rule that it waits or waited for: rule, need, by
+    #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold, wait for approval: when it ends by itself
+    #: hold or pending payment: when it expires
     ends_at: str
-    #: that of the original; of a capture's, the hold's
+    #: reference of the original payment; for a refund of a capture, that of the hold
     original_reference: str
-    #: who sent it; told to him and to who sees all
+    #: the sender; shown to the sender and to users who can read all accounts
     by: str
     #: posted: per account: account, posted
     balances: List[AccountBalance]
     #: refused: the recorded error
     error: RpcError
-    #: as given
+    #: as given in the request
     valid_until: str
-    #: as given
+    #: as given in the request
     effective_at: str
-    #: as given
+    #: as given in the request
     reference: str
-    #: as given
+    #: as given in the request
     metadata: Dict[str, Any]
 
 
 class PaymentListResult(TypedDict):
-    #: payments as payment.get shows them
+    #: payments as returned by payment.get
     payments: List[Payment]
-    #: where the next answer goes on; null at the end
+    #: cursor of the next page; null on the last page
     cursor: str | None
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class EventListResult(TypedDict):
-    #: per event: cursor, type, seq, term, time, and what it is about
+    #: per event: cursor, type, seq, term, time, and the affected object
     events: List[Event]
-    #: where the next answer goes on; null: the newest first, and done
+    #: cursor of the next page; null on the last page in newest-first order
     cursor: str | None
-    #: true: that was all so far
+    #: true: there are no more events yet
     end: bool
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -1689,13 +1689,13 @@ class LedgerTotalsResult(TypedDict):
     #: per currency: currency, scale, debits_posted, credits_posted, debits_held, credits_held,
     #: accounts
     totals: List[Total]
-    #: where the next answer goes on; null at the end
+    #: cursor of the next page; null on the last page
     cursor: str | None
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -1710,20 +1710,20 @@ class LedgerInfoResult(TypedDict):
     digest: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
 class LedgerDigestResult(TypedDict):
-    #: the asked node's own digest of the state at seq
+    #: the responding node's own digest of the state at seq
     digest: str
     #: sequence number
     seq: int
-    #: raft term
+    #: Raft term
     term: int
-    #: log time
+    #: ledger time
     time: str
 
 
@@ -1732,33 +1732,33 @@ class ClusterStatusResult(TypedDict):
     cluster: str
     #: id of the cluster
     cluster_id: str
-    #: of the asked node's program
+    #: software version of the responding node
     version: str
-    #: of the ledger: which rules and methods it has
+    #: feature level of the ledger
     level: int
-    #: the highest level that the asked node's program runs
+    #: the highest feature level that the responding node supports
     level_known: int
-    #: the asked node
+    #: the responding node
     node: int
-    #: the leader it knows; null: none
+    #: the current leader; null: none is known
     leader: int | None
     #: the term of that leader
     term: int
-    #: the asked node can serve
+    #: the responding node can serve requests
     ready: bool
-    #: why it is not ready; empty where it is
+    #: why the node is not ready; empty if it is ready
     reason: str
-    #: do payments go on, and how many nodes may fail
+    #: one sentence: whether payments are running, and how many nodes may fail
     summary: str
-    #: the cluster takes payments
+    #: the cluster accepts payments
     payments_accepted: bool
-    #: nodes that vote
+    #: number of voting nodes
     members: int
-    #: of them those that do
+    #: number of voting nodes that are up
     up: int
-    #: so many may fail, and payments go on
+    #: number of nodes that can fail without stopping payments
     spare: int
-    #: nobody may do anything without a key
+    #: true: every request requires an API key
     closed: bool
     #: each: code, node, severity, since, over, text, help
     problems: List[Problem]
@@ -1768,47 +1768,47 @@ class ClusterStatusResult(TypedDict):
     #: version, level_known, heard, behind_seconds, disk_free_bytes, memory_bytes,
     #: memory_limit_bytes, certificate_ends, started, counters
     nodes: List[NodeStatus]
-    #: counters of the asked node
+    #: counters of the responding node
     counters: Dict[str, int]
 
 
 class ClusterClockResult(TypedDict):
     #: none, sure, held or guess
     state: ClockState
-    #: what the ledger's clock shows; null: there is none yet
+    #: the current ledger time; null: not established yet
     time: str | None
-    #: by how much the ledger's last time is later than that
+    #: how far the last recorded ledger time is ahead of the clock
     ahead_ms: int
-    #: a majority's clocks are that much later, and refused
+    #: how far a quorum of clocks is ahead, if too far to follow automatically
     refused_ms: int
-    #: per node: id, reachable, offset_ms: its clock less the ledger's
+    #: per node: id, reachable, offset_ms (its clock minus ledger time)
     nodes: List[NodeClock]
 
 
 class ClusterAddResult(TypedDict):
-    #: numbers of the nodes that vote
+    #: numbers of the voting nodes
     members: List[int]
-    #: the leader that the asked node knows; null: none
+    #: the leader known to the responding node; null: none
     leader: int | None
-    #: it is under way: ask again. false: it is done
+    #: true: in progress, so call again; false: complete
     changed: bool
 
 
 class ClusterRemoveResult(TypedDict):
-    #: numbers of the nodes that vote
+    #: numbers of the voting nodes
     members: List[int]
-    #: the leader that the asked node knows; null: none
+    #: the leader known to the responding node; null: none
     leader: int | None
-    #: it is under way: ask again. false: it is done
+    #: true: in progress, so call again; false: complete
     changed: bool
 
 
 class ClusterLeadResult(TypedDict):
-    #: numbers of the nodes that vote
+    #: numbers of the voting nodes
     members: List[int]
-    #: the leader that the asked node knows; null: none
+    #: the leader known to the responding node; null: none
     leader: int | None
-    #: it is under way: ask again. false: it is done
+    #: true: in progress, so call again; false: complete
     changed: bool
 
 

@@ -198,7 +198,7 @@ static void test_a_renewed_certificate_keeps_key_and_names(void **state)
     path_make(to, *state, "node7.key");
     assert_int_equal(rename(from, to), 0);
     check_status(certificate_renew_node(*state, 7, NULL, 0, error, sizeof error), STATUS_TLS);
-    assert_non_null(strstr(error, "/node7.key: is not the key of node7.pem"));
+    assert_non_null(strstr(error, "/node7.key: is not the private key of node7.pem"));
     X509 *still = certificate_read(*state, "node7.pem");
     assert_int_equal(X509_cmp(still, after), 0);
     X509_free(still);
@@ -217,7 +217,7 @@ static void test_a_missing_or_foreign_ca_is_named(void **state)
     path_make(to, *state, "ca.key");
     assert_int_equal(rename(from, to), 0);
     check_status(certificate_make_node(*state, 1, NULL, 0, error, sizeof error), STATUS_TLS);
-    assert_non_null(strstr(error, "/ca.key: is not the key of ca.pem"));
+    assert_non_null(strstr(error, "/ca.key: is not the private key of ca.pem"));
     assert_int_equal(truncate(to, 10), 0);
     check_status(certificate_make_node(*state, 1, NULL, 0, error, sizeof error), STATUS_TLS);
     assert_non_null(strstr(error, "/ca.key: "));

@@ -52,7 +52,7 @@ static void test_a_file_that_others_may_read_is_refused(void **state)
     check_ok(own_key_find(&key, error, sizeof error));
     assert_int_equal(chmod(key.path, 0604), 0);
     check_status(own_key_find(&key, error, sizeof error), STATUS_IO);
-    assert_non_null(strstr(error, "others may read it"));
+    assert_non_null(strstr(error, "other users can read"));
     assert_int_equal(chmod(key.path, 0600), 0);
 }
 

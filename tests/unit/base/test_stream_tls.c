@@ -38,7 +38,7 @@ static void test_no_certificate_is_refused_before_on_open(void **state)
 {
     struct pair *pair = *state;
     expect_refused(pair, pair_context(pair->home, pair->home, 0, false),
-                   "the other side sent no certificate", "the other side demands a certificate");
+                   "the other side sent no certificate", "the other side requires a certificate");
 }
 
 static void test_a_foreign_ca_is_refused_before_on_open(void **state)
@@ -57,7 +57,7 @@ static void test_a_plain_client_on_a_tls_port_is_refused(void **state)
     pair_connect(pair, NULL);
     pair_run_until(pair, pair->client.closed == 1 && pair->server.closed == 1);
     assert_int_equal(pair->server.opened, 0);
-    assert_string_equal(pair->server.error, "plain HTTP came to a TLS port");
+    assert_string_equal(pair->server.error, "received plain HTTP on a TLS port");
 }
 
 static void test_a_silent_client_times_out(void **state)

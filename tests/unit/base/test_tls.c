@@ -177,7 +177,7 @@ static void test_a_client_without_certificate_is_refused(void **state)
     struct fixture *fixture = *state;
     expect_refused(context_make(fixture->home, NULL, 0, peer_client),
                    context_make(fixture->home, fixture->home, 1, peer_server),
-                   "the other side sent no certificate", "the other side demands a certificate");
+                   "the other side sent no certificate", "the other side requires a certificate");
 }
 
 static void test_a_client_of_a_foreign_ca_is_refused(void **state)
@@ -303,7 +303,7 @@ static void test_nodes_take_a_certificate_that_has_not_begun(void **state)
     expect_refused(context_make(fixture->home, fixture->home, 1, client),
                    context_make(fixture->home, fixture->home, 99999, server),
                    "the other side's certificate is not yet valid",
-                   "the other side refuses our certificate");
+                   "the other side rejected our certificate");
     client.forgive_times = server.forgive_times = true;
     struct pair pair = pair_make(context_make(fixture->home, fixture->home, 99999, client),
                                  context_make(fixture->home, fixture->home, 1, server), NULL);
@@ -412,7 +412,7 @@ static void test_old_versions_are_refused(void **state)
     static const char request[] = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n";
     check_ok(tls_feed(server.tls, request, sizeof request - 1));
     check_status(tls_read(server.tls, &server.plain), STATUS_TLS);
-    assert_string_equal(tls_error(server.tls), "plain HTTP came to a TLS port");
+    assert_string_equal(tls_error(server.tls), "received plain HTTP on a TLS port");
     side_close(&server);
     side_open(&server, context_make(fixture->home, fixture->home, 1, peer_server), NULL);
     check_ok(tls_feed(server.tls, "SSH-2.0-OpenSSH_9.2p1\r\n", 23));
@@ -534,7 +534,7 @@ static void test_a_damaged_record_breaks_the_engine(void **state)
     check_ok(tls_feed(pair.server.tls, wire.data, wire.size));
     check_status(tls_read(pair.server.tls, &pair.server.plain), STATUS_TLS);
     assert_int_equal(pair.server.plain.size, 0);
-    assert_string_equal(tls_error(pair.server.tls), "a record was damaged on its way");
+    assert_string_equal(tls_error(pair.server.tls), "a TLS record was corrupted in transit");
     check_status(tls_feed(pair.server.tls, "x", 1), STATUS_TLS);
     buffer_deinit(&wire);
     pair_close(&pair);
@@ -569,7 +569,7 @@ static void test_errors_of_files_name_the_file(void **state)
     expect_context_error((struct tls_options){.cert_path = key, .key_path = key, .server = true},
                          "node1.key: no start line");
     expect_context_error((struct tls_options){.server = true}, "needs a certificate");
-    expect_context_error((struct tls_options){.verify_peer = true}, "a CA is needed");
+    expect_context_error((struct tls_options){.verify_peer = true}, "a CA certificate is required");
 }
 
 int main(void)

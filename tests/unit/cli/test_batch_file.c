@@ -195,7 +195,7 @@ static void test_an_id_is_one_payment(void **state)
 {
     (void)state;
     check_named(OWN(ID) "\n" OWN(OTHER_ID) "\n\n" OWN(ID) "\n", NULL,
-                "line 4: its id stands in line 1 too");
+                "line 4: line 1 has the same id");
 }
 
 #define LEG_A "{\"debit\":\"ea\",\"credit\":\"b\",\"amount\":\"500\"}"
@@ -233,7 +233,7 @@ static void test_equal_lines_have_equal_notes(void **state)
     (void)state;
     check_refused(FIVE ",\"metadata\":{\"n\":1}}\n" FIVE ",\"reference\":\"r\"}\n" FIVE
                        ",\"metadata\":{\"n\":2}}\n",
-                  "line 3: pays the same as line 1, only metadata or effective_at differ");
+                  "line 3: pays the same as line 1, and only metadata or effective_at differ");
     check_refused(FIVE "}\n" FIVE ",\"metadata\":{\"n\":2}}\n", "line 2: pays the same as line 1");
     check_refused(FIVE "}\n" FIVE ",\"effective_at\":\"2026-11-23T10:15:30Z\"}\n",
                   "line 2: pays the same as line 1");
@@ -278,21 +278,20 @@ static void test_json_lines_say_their_unit(void **state)
     static const struct {
         const char *fields;
         const char *what;
-    } rows[] = {
-        {"\"amount\":500", "line 1: amount '500': must be a string of minor units, more than "
-                           "nothing: \"500\" is 5.00 EUR"},
-        {"\"amount\":19.99", "amount: 19.99 is not in minor units, write \"1999\""},
-        {"\"amount\":\"19.9\"", "amount: 19.9 is not in minor units, write \"1990\""},
-        {"\"amount\":\"0\"", "amount '0'"},
-        {"\"amount\":\"05\"", "amount '05'"},
-        {"\"amount\":[1]", "amount ''"},
-        {"\"reference\":\"r\"", "amount is missing"},
-        {"\"amount\":\"5\",\"hold_seconds\":5", "hold_seconds: a payment with this field needs an "
-                                                "id of its own"},
-        {"\"legs\":[{\"debit\":\"a\",\"credit\":\"b c\",\"amount\":\"1\"}]",
-         "legs[0].credit 'b c'"},
-        {"\"legs\":[]", "legs: must be an array of 1 to 64"},
-        {"\"legs\":\"x\"", "legs: must be an array of 1 to 64"}};
+    } rows[] = {{"\"amount\":500", "line 1: amount '500': must be a string of minor units, greater "
+                                   "than zero: \"500\" is 5.00 EUR"},
+                {"\"amount\":19.99", "amount: 19.99 is not in minor units, write \"1999\""},
+                {"\"amount\":\"19.9\"", "amount: 19.9 is not in minor units, write \"1990\""},
+                {"\"amount\":\"0\"", "amount '0'"},
+                {"\"amount\":\"05\"", "amount '05'"},
+                {"\"amount\":[1]", "amount ''"},
+                {"\"reference\":\"r\"", "amount is missing"},
+                {"\"amount\":\"5\",\"hold_seconds\":5",
+                 "hold_seconds: a payment with this field needs its own id"},
+                {"\"legs\":[{\"debit\":\"a\",\"credit\":\"b c\",\"amount\":\"1\"}]",
+                 "legs[0].credit 'b c'"},
+                {"\"legs\":[]", "legs: must be an array of 1 to 64"},
+                {"\"legs\":\"x\"", "legs: must be an array of 1 to 64"}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         char text[256];
         (void)snprintf(text, sizeof(text), "{\"debit\":\"ea\",\"credit\":\"b\",%s}",
@@ -300,7 +299,7 @@ static void test_json_lines_say_their_unit(void **state)
         check_refused(text, rows[i].what);
     }
     check_refused("{\"debit\":\"a\",\"credit\":\"b\",\"amount\":\"1\"}",
-                  "line 1: currency is missing, and you see neither a nor b");
+                  "line 1: currency is missing, and you can read neither a nor b");
 }
 
 static void test_errors_name_the_line(void **state)
@@ -314,17 +313,17 @@ static void test_errors_name_the_line(void **state)
     } rows[] = {{"a,b,1.001,EUR", "line 2: amount '1.001': more decimals"},
                 {"a,b,500,EUR", "line 2: amount '500': EUR has 2 decimals, write 500.00"},
                 {"a,b,0.5,EUR", "line 2: amount '0.5': EUR has 2 decimals, write 0.50"},
-                {"a,b,0,EUR", "line 2: amount '0': must be more than nothing"},
+                {"a,b,0,EUR", "line 2: amount '0': must be greater than zero"},
                 {"a,b,-1,EUR", "line 2: amount '-1'"},
                 {"a,b,1e3,EUR", "line 2: amount '1e3'"},
                 {"a b,b,1,EUR", "line 2: debit 'a b'"},
                 {"a,,1,EUR", "line 2: credit ''"},
                 {"a,b,1,eur", "line 2: currency 'eur'"},
-                {"a,b,1", "line 2: 3 fields, the head has 4"},
+                {"a,b,1", "line 2: 3 fields, but the header has 4"},
                 {"a,b,1,EUR,", "line 2: 5 fields"},
-                {"a,\"b,1,EUR", "line 2: field 2: quotes do not fit"},
-                {"a,\"b\"x,1,EUR", "line 2: field 2: quotes do not fit"},
-                {"a,b\"c,1,EUR", "line 2: field 2: quotes do not fit"}};
+                {"a,\"b,1,EUR", "line 2: field 2: unbalanced quotes"},
+                {"a,\"b\"x,1,EUR", "line 2: field 2: unbalanced quotes"},
+                {"a,b\"c,1,EUR", "line 2: field 2: unbalanced quotes"}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         (void)snprintf(text, sizeof(text), "%s%s", head, rows[i].row);
         check_refused(text, rows[i].what);
@@ -332,7 +331,7 @@ static void test_errors_name_the_line(void **state)
     check_refused(CSV_HEAD "a,b,1.00,EUR,\xff", "line 2: reference: must be UTF-8");
     check_refused("debit,credit,amount\na,b,1", "line 1: column 'currency' is missing");
     check_refused("debit,credit,amount,currency,colour\n", "line 1: column 'colour' is unknown");
-    check_refused("debit,debit,credit,amount,currency\n", "line 1: column 'debit' is there twice");
+    check_refused("debit,debit,credit,amount,currency\n", "line 1: column 'debit' is given twice");
     check_named(OWN(ID) "\n{\"id\":5}\n", NULL, "line 2: id ''");
     check_named(OWN(ID) "\n{\"a\":01}\n", NULL, "line 2:");
     check_named(OWN(ID) "\n{\"a\":1,\"a\":2}\n", NULL, "line 2:");
@@ -340,8 +339,8 @@ static void test_errors_name_the_line(void **state)
     check_status(parse("{\"a\":1}", NULL), STATUS_INVALID);
     assert_non_null(strstr(error, "line 1: the payment has no id"));
     check_refused("{}\n", "line 1: must be a JSON object");
-    check_refused("[{\"a\":1}]", "line 1: JSON is an object a line here, not an array");
-    check_refused("\n{ \n  \"a\": 1\n}\n", "line 2: a JSON object stands on one line");
+    check_refused("[{\"a\":1}]", "line 1: expected one JSON object per line, not an array");
+    check_refused("\n{ \n  \"a\": 1\n}\n", "line 2: each JSON object must be on one line");
     /* What the node would refuse pays nothing of the file. */
     check_refused("{" PAYS "}\n{" PAYS ",\"reference\":\"\"}\n", "line 2: reference: ");
     check_refused("{" PAYS ",\"valid_until\":\"tomorrow\"}\n", "line 1: valid_until: ");
@@ -368,7 +367,7 @@ static void test_all_wrong_lines_are_named_at_once(void **state)
     for (uint32_t i = 0; i < 2 * BATCH_FAULTS_MAX; i++) {
         memcpy(many + strlen(many), "a\n", 3);
     }
-    check_refused(many, "line 21: 1 fields, the head has 4\nline 22: from here on");
+    check_refused(many, "line 21: 1 fields, but the header has 4\nline 22: the rest of the file");
 }
 
 int main(void)

@@ -115,7 +115,7 @@ static void test_what_is_not_answered_ends_as_unknown(void **state)
     assert_int_equal(run->posted + run->refused + run->requests, 0);
     assert_true(run->not_sent_requests >= 350 && run->not_sent_requests <= 650);
     assert_int_equal(bench->result.without_latency_requests, run->not_sent_requests + 1);
-    assert_string_equal(bench->load.reason, "requests were left without an answer at the end");
+    assert_string_equal(bench->load.reason, "requests were still unanswered at the end of the run");
     bench_rig_close(bench);
     rig_close(rig);
 }

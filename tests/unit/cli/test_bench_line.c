@@ -100,10 +100,10 @@ static void test_every_answer_is_counted_as_what_it_is(void **state)
         {"op", 1, false, {.posted = 1, .refused = 1, .overloaded = 1, .requests = 2}, ""},
         {"u", 2, false, {.unknown = 2, .requests = 1}, ""},
         {"nc", 2, false, {.unknown = 4}, "closed"},
-        {"i", 1, false, {.unknown = 1}, "an answer was not understood: {"},
-        {"g", 1, false, {.unknown = 1}, "an answer was not understood"},
-        {"s", 1, false, {.unknown = 1}, "an answer belongs to no request"},
-        {"nt", 1, false, {.posted = 1, .unknown = 1, .requests = 1}, "belongs to no request"},
+        {"i", 1, false, {.unknown = 1}, "cannot parse a response: {"},
+        {"g", 1, false, {.unknown = 1}, "cannot parse a response"},
+        {"s", 1, false, {.unknown = 1}, "a response matches no request"},
+        {"nt", 1, false, {.posted = 1, .unknown = 1, .requests = 1}, "matches no request"},
         {"aea", 1, true, {.reads = 2, .reads_failed = 1}, ""},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

@@ -295,7 +295,7 @@ static void test_a_long_wait_is_explained_once(void **state)
     struct caller *caller = caller_of(&options);
     struct reply reply;
     assert_int_equal(caller_call(caller, "cluster.status", TEXT("{}"), &reply), CALL_UNREACHABLE);
-    assert_string_equal(text, "payledger: no answer yet: 127.0.0.1:1: connection refused; trying "
+    assert_string_equal(text, "payledger: no response yet: 127.0.0.1:1: connection refused; trying "
                               "for up to 2.5 s\n");
     caller_close(caller);
     (void)fclose(options.notices);

@@ -111,7 +111,9 @@ static void test_a_refusal_is_told_in_the_node_s_words(void **state)
     atomic_store(&rig->worker.draining, true);
     struct seen seen = {.opened = 0};
     run(rig->port, NULL, &seen);
-    assert_string_equal(seen.reason, "no WebSocket there (HTTP status 503): the node is stopping");
+    assert_string_equal(
+        seen.reason,
+        "the server did not accept a WebSocket (HTTP status 503): the node is stopping");
     rig_close(rig);
 }
 

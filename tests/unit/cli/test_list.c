@@ -66,7 +66,7 @@ static void test_what_is_left_is_told(void **state)
     char ids[64];
     assert_int_equal(list_all("l", false, "1", ids), CLIENT_DONE);
     assert_string_equal(ids, "a");
-    assert_string_equal(console.errors, "there are more than --limit 1\n");
+    assert_string_equal(console.errors, "more rows exist beyond --limit 1\n");
     assert_int_equal(list_all("l", true, "1", ids), CLIENT_DONE);
     assert_non_null(strstr(console.out, "\"cursor\":\"7\""));
 }
@@ -76,7 +76,7 @@ static void test_a_list_that_goes_in_circles_ends(void **state)
     (void)state;
     char ids[64];
     assert_int_equal(list_all("lkk", false, NULL, ids), CLIENT_USAGE);
-    assert_non_null(strstr(console.errors, "does not say where the list goes on"));
+    assert_non_null(strstr(console.errors, "has no cursor to continue the list"));
 }
 
 int main(void)

@@ -101,14 +101,14 @@ static void test_arguments_are_refused_before_anything_is_sent(void **state)
                 {"account|list|--limit|0", "--limit 0"},
                 {"history|a b", "ACCOUNT a b"},
                 {"totals|--min-seq|x", "--min-seq x"},
-                {"totals|--min-seq|1|--stale", "exclude each other"},
+                {"totals|--min-seq|1|--stale", "cannot be used together"},
                 {"status|--timeout|0", "--timeout 0"},
                 {"status|--node|nowhere", "--node nowhere"},
                 {"call|cluster.status|[1]", "JSON [1]"},
                 {"call|cluster.status|{\"a\":1,\"a\":2}", "must be a valid object"},
                 {"batch|/nowhere", "/nowhere"},
                 {"batch|/nowhere|--chunk|9000", "--chunk 9000"},
-                {"batch|/dev/null|--name|may ", "--name 'may ': has a blank"},
+                {"batch|/dev/null|--name|may ", "--name 'may ': has a leading"},
                 {"batch|/dev/null|--name|may\n", "has a control character"},
                 {"batch|/dev/null|--name|\xe4", "must be UTF-8"},
                 {"batch|/dev/null|--name=", "must not be empty"},
@@ -117,7 +117,7 @@ static void test_arguments_are_refused_before_anything_is_sent(void **state)
                 {"pki|init|--nodes|3", "--dir and --nodes"},
                 {"pki|init|--dir|x|--nodes|3|--host|4=a", "--host 4=a"},
                 {"pki|init|--dir|x|--nodes|03", "--nodes 03"},
-                {"pki|renew", "--dir is needed"},
+                {"pki|renew", "--dir is required"},
                 {"pki|renew|--dir|x|--node|a:1", "--node a:1"}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         check_run(1, rows[i].line, CLIENT_USAGE, "", rows[i].named);

@@ -76,7 +76,7 @@ static void who_must_be_up_first_is_named(void **state)
     (void)state;
     cluster.nodes[4].reachable = false;
     assert_int_equal(ask(MEMBERS_ADD, 4, 5), CODE_NOT_NOW);
-    assert_string_equal(failure.message, "node 5 is not heard: start it");
+    assert_string_equal(failure.message, "node 5 is unreachable: start it");
     assert_int_equal(ask(MEMBERS_LEAD, 4, 0), CODE_NOT_NOW);
     cluster.nodes[1].index = 0;
     assert_int_equal(ask(MEMBERS_LEAD, 2, 0), CODE_NOT_NOW);
@@ -84,8 +84,9 @@ static void who_must_be_up_first_is_named(void **state)
     assert_int_equal(ask(MEMBERS_LEAD, 1, 0), CODE_NO_LEADER); /* though it seems to be so */
     cluster.leader = 3;
     assert_int_equal(ask(MEMBERS_REMOVE, 2, 3), CODE_NOT_NOW);
-    assert_string_equal(failure.message,
-                        "node 1 must be up first, and not be behind: too few would stay");
+    assert_string_equal(
+        failure.message,
+        "node 1 must be up and caught up first: too few healthy nodes would remain");
     cluster.leader = 0;
     assert_int_equal(ask(MEMBERS_LEAD, 3, 0), CODE_NO_LEADER);
     assert_int_equal(wished.want, MEMBERS_AS_THEY_ARE);

@@ -75,12 +75,13 @@ static void refusals_say_which_rule_was_broken(void **state)
     } cases[] = {
         {"", "the message is empty (at byte 0)"},
         {"[\"a\\u0000\"]", "a string may not contain U+0000 (at byte 3)"},
-        {"[\"\\ud83d\"]", "an escape stands for half a character (a lone surrogate) (at byte 2)"},
+        {"[\"\\ud83d\"]", "a \\u escape is a lone surrogate (at byte 2)"},
         {"[\"\xff\"]", "the message is not valid UTF-8 (at byte 2)"},
-        {"[\"\n\"]", "a control character in a string is written as an escape (at byte 2)"},
+        {"[\"\n\"]", "a control character in a string must be escaped (at byte 2)"},
         {"[1000000000000000000000000000000000000000000000000000000000000000]",
-         "a number has at most 63 characters (at byte 1)"},
-        {"[1e-000123456789012345678]", "a number's exponent has at most 17 digits (at byte 1)"},
+         "a number must have at most 63 characters (at byte 1)"},
+        {"[1e-000123456789012345678]",
+         "a number's exponent must have at most 17 digits (at byte 1)"},
         {"[\"\\x\"]", "the message is not valid JSON (at byte 2)"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {

@@ -64,7 +64,7 @@ static void the_only_blank_is_the_plain_one_inside(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
         const char *fault = plain_text_fault(text_of(texts[i]));
         assert_non_null(fault);
-        assert_non_null(strstr(fault, "blank"));
+        assert_non_null(strstr(fault, "space"));
     }
 }
 

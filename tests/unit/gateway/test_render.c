@@ -22,7 +22,7 @@ static void failures_carry_code_param_and_id(void **state)
     failure_set(&failure, CODE_AMOUNT_ZERO, "legs[0].amount", NULL);
     render_failure(&call.rpc, &failure, &out);
     assert_out("{\"jsonrpc\":\"2.0\",\"id\":7,\"error\":{\"code\":-32602,"
-               "\"message\":\"legs[0].amount: an amount is never "
+               "\"message\":\"legs[0].amount: an amount must be greater than "
                "zero\",\"data\":{\"code\":\"amount_zero\","
                "\"param\":\"legs[0].amount\",\"retryable\":false,\"recorded\":false}}}");
 }
@@ -61,7 +61,8 @@ static void calls_that_failed_are_errors(void **state)
     call.code = CODE_OVERLOADED;
     assert_false(render_answer(&call, &out));
     assert_out("{\"jsonrpc\":\"2.0\",\"id\":7,\"error\":{\"code\":-32014,"
-               "\"message\":\"too many requests in flight\",\"data\":{\"code\":\"overloaded\","
+               "\"message\":\"too many requests in flight; retry "
+               "later\",\"data\":{\"code\":\"overloaded\","
                "\"retryable\":true,\"recorded\":false,\"retry_after_ms\":100}}}");
     begin_payment();
     call.code = CODE_UNKNOWN;

@@ -84,8 +84,8 @@ static void a_missing_right_names_the_account_or_the_method(void **state)
     outcome_write(&call.answer, &outcome);
     assert_false(render_answer(&call, &out));
     assert_out("{\"jsonrpc\":\"2.0\",\"id\":7,\"error\":{\"code\":-32013,"
-               "\"message\":\"the user may not pay from alice: that needs the role pay and the "
-               "account, or a live mandate in its currency (mandate.list)\",\"data\":{"
+               "\"message\":\"the user may not pay from alice: that requires the role pay and the "
+               "account, or an active mandate in its currency (mandate.list)\",\"data\":{"
                "\"code\":\"not_allowed\",\"param\":\"debit\",\"retryable\":false,"
                "\"recorded\":false,\"account\":\"alice\"}}}");
     buffer_clear(&call.answer);

@@ -420,7 +420,7 @@ static void test_broken_http_ends_with_its_status(void **state)
                                          "Content-Length: 9999999\r\n\r\n"),
                      413);
     check_has(&peer, "Connection: close\r\n");
-    check_has(&peer, "the body is more than 4 MiB");
+    check_has(&peer, "the body is larger than 4 MiB");
     assert_true(peer_sees_end(&peer, REPLY_MS));
     peer_close(&peer);
     peer_open(&peer, rig->port, NULL);

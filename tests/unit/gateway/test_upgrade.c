@@ -74,7 +74,7 @@ static void who_can_not_is_named(void **state)
     assert_int_equal(prepare(0, &asked), CODE_NOT_NOW);
     assert_int_equal(failure.code, CODE_NOT_NOW);
     assert_string_equal(failure.message,
-                        "node 1 runs 0.2.0, which knows level 2; node 3 is not heard");
+                        "node 1 runs 0.2.0, which supports level 2; node 3 is unreachable");
     cluster.nodes[2].reachable = true;
     assert_int_equal(prepare(2, &asked), CODE_OK);
     assert_int_equal(prepare(4, &asked), CODE_NOT_NOW);

@@ -34,11 +34,11 @@ static void it_says_what_the_original_is(void **state)
     assert_int_equal(ask(make_payment(11, "alice", "shop", 5000)), CODE_INSUFFICIENT_FUNDS);
     assert_int_equal(ask(make_hold(12, "alice", "shop", 10, 60)), CODE_OK);
     assert_int_equal(ask(make_refund(13, 10, 1)), CODE_OK);
-    expect(make_capture(20, 10, 1), "it is a payment: only a hold is captured or released");
+    expect(make_capture(20, 10, 1), "it is a payment: only a hold can be captured or released");
     expect(make_refund(21, 11, 1), "that payment was refused: it moved no money");
     expect(make_refund(22, 12, 1),
            "it is a hold, which posts nothing: release it, or refund its capture");
-    expect(make_refund(23, 13, 1), "it is a refund: only a payment or a capture is refunded");
+    expect(make_refund(23, 13, 1), "it is a refund: only a payment or a capture can be refunded");
     struct command two = make_refund(24, 10, 1);
     two.payment.short_form = false;
     two.payment.legs[two.payment.legs_count++] = (struct leg){.amount = 1};
@@ -50,7 +50,7 @@ static void expect_ended(struct command command, const char *how, int64_t time_n
     char time[TIME_TEXT_BYTES];
     char wanted[128];
     time_format(time_ns, time);
-    (void)snprintf(wanted, sizeof wanted, "the hold %s before, at %.19sZ", how, time);
+    (void)snprintf(wanted, sizeof wanted, "the hold %s, at %.19sZ", how, time);
     expect(command, wanted);
 }
 
@@ -65,8 +65,8 @@ static void it_says_when_the_hold_ended(void **state)
     assert_int_equal(ask(make_capture(12, 10, 1)), CODE_OK);
     const int64_t captured_ns = outcome.time_ns;
     driver.now_ns += minute_ns;
-    expect_ended(make_capture(20, 10, 1), "was captured", captured_ns);
-    expect_ended(make_capture(21, 11, 1), "ran out", ends_ns);
+    expect_ended(make_capture(20, 10, 1), "was already captured", captured_ns);
+    expect_ended(make_capture(21, 11, 1), "has expired", ends_ns);
 }
 
 int main(void)

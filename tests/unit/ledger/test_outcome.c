@@ -209,18 +209,19 @@ static void messages_are_sentences(void **state)
                                     .currency = TEXT("USD"),
                                     .wanted = TEXT("EUR")},
                   "bob is in USD, not EUR");
-    check_message(&(struct outcome){.code = CODE_PAYMENT_EXPIRED}, "valid_until has passed");
+    check_message(&(struct outcome){.code = CODE_PAYMENT_EXPIRED},
+                  "the payment expired before it was executed: valid_until has passed");
     struct outcome conflict = {.code = CODE_REFERENCE_CONFLICT, .subject = TEXT("order 7")};
     conflict.payment.bytes[0] = 1;
     check_message(&conflict,
                   "payment 01000000-0000-0000-0000-000000000000 has this reference: order 7");
     check_message(
         &(struct outcome){.code = CODE_IDEMPOTENCY_MISMATCH},
-        "the id is taken by a payment that this user does not see: it may be the same one");
+        "the id belongs to a payment that this user cannot read, which may be the same payment");
     check_message(&(struct outcome){.code = CODE_IDEMPOTENCY_MISMATCH,
                                     .field = FIELD_CREDIT,
                                     .subject = TEXT("bob")},
-                  "the id was used before with other fields");
+                  "the id was already used with different fields; use a new id for a new request");
 }
 
 static void check_path(enum command_kind kind, bool short_form, enum field field, uint32_t leg,

@@ -36,126 +36,124 @@ export abstract class Api {
   }
 
   readonly access = {
-    /** Closes the ledger to all without a key, or opens it again; what is so already takes no
-     * seq. */
+    /** Makes authentication required or optional; safe to retry. */
     set: (params: t.AccessSetParams, options?: CallOptions):
     Promise<t.AccessSetResult> =>
       this.call('access.set', params, options) as Promise<t.AccessSetResult>,
   }
 
   readonly account = {
-    /** One account with its balances. */
+    /** Returns one account with its balances. */
     get: (params: t.AccountGetParams, options?: CallOptions):
     Promise<t.AccountGetResult> =>
       this.call('account.get', params, options) as Promise<t.AccountGetResult>,
-    /** All accounts, page by page. */
+    /** Lists accounts, page by page. */
     list: (params?: t.AccountListParams, options?: CallOptions):
     Listing<t.Account, t.AccountListResult> =>
       this.list('account.list', 'accounts', params, options),
-    /** Opens an account; the same fields again give the same answer. */
+    /** Opens an account; safe to retry. */
     open: (params: t.AccountOpenParams, options?: CallOptions):
     Promise<t.AccountOpenResult> =>
       this.call('account.open', params, options) as Promise<t.AccountOpenResult>,
-    /** An account's payments within a span, oldest first, with the balance after each. */
+    /** Returns an account's payments in a period, oldest first, with the balance after each. */
     statement: (params: t.AccountStatementParams, options?: CallOptions):
     Listing<t.StatementLine, t.AccountStatementResult> =>
       this.list('account.statement', 'lines', params, options),
-    /** Changes an account's state or overdraft; what is so already takes no seq. */
+    /** Changes an account's state or overdraft limit; safe to retry. */
     update: (params: t.AccountUpdateParams, options?: CallOptions):
     Promise<t.AccountUpdateResult> =>
       this.call('account.update', params, options) as Promise<t.AccountUpdateResult>,
   }
 
   readonly cluster = {
-    /** Takes nodes in, which run and were made by payledgerd join. */
+    /** Adds running nodes that were prepared with payledgerd join. */
     add: (params: t.ClusterAddParams, options?: CallOptions):
     Promise<t.ClusterAddResult> =>
       this.call('cluster.add', params, options) as Promise<t.ClusterAddResult>,
-    /** The ledger's clock, and how far each node's is from it. */
+    /** Returns ledger time and each node's clock offset. */
     clock: (params?: t.ClusterClockParams, options?: CallOptions):
     Promise<t.ClusterClockResult> =>
       this.call('cluster.clock', params, options) as Promise<t.ClusterClockResult>,
-    /** Hands the leadership to a node. */
+    /** Transfers leadership to a node. */
     lead: (params: t.ClusterLeadParams, options?: CallOptions):
     Promise<t.ClusterLeadResult> =>
       this.call('cluster.lead', params, options) as Promise<t.ClusterLeadResult>,
-    /** Lets nodes go. */
+    /** Removes nodes from the cluster. */
     remove: (params: t.ClusterRemoveParams, options?: CallOptions):
     Promise<t.ClusterRemoveResult> =>
       this.call('cluster.remove', params, options) as Promise<t.ClusterRemoveResult>,
-    /** The cluster as the asked node sees it. */
+    /** Returns cluster health as seen by the responding node. */
     status: (params?: Record<string, never>, options?: CallOptions):
     Promise<t.ClusterStatusResult> =>
       this.call('cluster.status', params, options) as Promise<t.ClusterStatusResult>,
-    /** Turns on what is new, once all nodes know it; there is no way back. */
+    /** Raises the feature level once all nodes support it; cannot be undone. */
     upgrade: (params?: t.ClusterUpgradeParams, options?: CallOptions):
     Promise<t.ClusterUpgradeResult> =>
       this.call('cluster.upgrade', params, options) as Promise<t.ClusterUpgradeResult>,
   }
 
   readonly currency = {
-    /** Creates a currency; the same fields again give the same answer. */
+    /** Creates a currency; safe to retry. */
     create: (params: t.CurrencyCreateParams, options?: CallOptions):
     Promise<t.CurrencyCreateResult> =>
       this.call('currency.create', params, options) as Promise<t.CurrencyCreateResult>,
-    /** All currencies, page by page. */
+    /** Lists currencies, page by page. */
     list: (params?: t.CurrencyListParams, options?: CallOptions):
     Listing<t.Currency, t.CurrencyListResult> =>
       this.list('currency.list', 'currencies', params, options),
   }
 
   readonly event = {
-    /** What happened, one event for each seq. */
+    /** Lists events, one for each seq. */
     list: (params?: t.EventListParams, options?: CallOptions):
     Listing<t.Event, t.EventListResult> =>
       this.list('event.list', 'events', params, options),
   }
 
   readonly key = {
-    /** Gives a user a further key; the same key again changes nothing. */
+    /** Adds an API key to a user; safe to retry. */
     create: (params: t.KeyCreateParams, options?: CallOptions):
     Promise<t.KeyCreateResult> =>
       this.call('key.create', params, options) as Promise<t.KeyCreateResult>,
-    /** Ends a key, for ever; one that has ended stays so. */
+    /** Revokes an API key permanently; safe to retry. */
     end: (params: t.KeyEndParams, options?: CallOptions):
     Promise<t.KeyEndResult> =>
       this.call('key.end', params, options) as Promise<t.KeyEndResult>,
   }
 
   readonly ledger = {
-    /** The asked node's digest; equal on all nodes at the same seq. */
+    /** Returns the responding node's digest, which is equal on all nodes at the same seq. */
     digest: (params?: t.LedgerDigestParams, options?: CallOptions):
     Promise<t.LedgerDigestResult> =>
       this.call('ledger.digest', params, options) as Promise<t.LedgerDigestResult>,
-    /** Counts of what the ledger holds. */
+    /** Returns the numbers of accounts, payments and currencies. */
     info: (params?: t.LedgerInfoParams, options?: CallOptions):
     Promise<t.LedgerInfoResult> =>
       this.call('ledger.info', params, options) as Promise<t.LedgerInfoResult>,
-    /** Sums over all accounts of each currency, all of them unless limit or cursor is given; debits
-     * equal credits. */
+    /** Returns the sums over all accounts for each currency, paged only if limit or cursor is
+     * given; debits equal credits. */
     totals: (params?: t.LedgerTotalsParams, options?: CallOptions):
     Listing<t.Total, t.LedgerTotalsResult> =>
       this.list('ledger.totals', 'totals', params, options),
   }
 
   readonly mandate = {
-    /** Lets a user pay from accounts that are not his; the same fields again give the same
-     * answer. */
+    /** Lets a user pay from accounts that it does not own; safe to retry. */
     create: (params: t.MandateCreateParams, options?: CallOptions):
     Promise<t.MandateCreateResult> =>
       this.call('mandate.create', params, options) as Promise<t.MandateCreateResult>,
-    /** Ends a mandate, for ever; one that has ended stays so. */
+    /** Ends a mandate permanently; safe to retry. */
     end: (params: t.MandateEndParams, options?: CallOptions):
     Promise<t.MandateEndResult> =>
       this.call('mandate.end', params, options) as Promise<t.MandateEndResult>,
-    /** The mandates that have not ended, with what is left of each. */
+    /** Lists active mandates with their remaining limits. */
     list: (params?: t.MandateListParams, options?: CallOptions):
     Listing<t.Mandate, t.MandateListResult> =>
       this.list('mandate.list', 'mandates', params, options),
   }
 
   readonly payment = {
-    /** Approves a payment that waits; the last approval that it needs posts it. */
+    /** Approves a pending payment; the last required approval posts it. */
     approve: (params: t.PaymentApproveParams, options?: CallOptions):
     Promise<t.PaymentApproveResult> =>
       this.call('payment.approve', params, options) as Promise<t.PaymentApproveResult>,
@@ -167,53 +165,52 @@ export abstract class Api {
     create: (params: t.PaymentCreateParams, options?: CallOptions):
     Promise<t.PaymentCreateResult> =>
       this.call('payment.create', params, options) as Promise<t.PaymentCreateResult>,
-    /** One payment, posted or refused. */
+    /** Returns one payment, posted or refused. */
     get: (params?: t.PaymentGetParams, options?: CallOptions):
     Promise<t.PaymentGetResult> =>
       this.call('payment.get', params, options) as Promise<t.PaymentGetResult>,
-    /** An account's history, what followed a payment, open holds, or a span of ids, by pages. */
+    /** Lists payments by account, original payment, status or id prefix, page by page. */
     list: (params?: t.PaymentListParams, options?: CallOptions):
     Listing<t.Payment, t.PaymentListResult> =>
       this.list('payment.list', 'payments', params, options),
-    /** Refuses a payment that waits, and frees its money. */
+    /** Rejects a pending payment and frees its money. */
     reject: (params: t.PaymentRejectParams, options?: CallOptions):
     Promise<t.PaymentRejectResult> =>
       this.call('payment.reject', params, options) as Promise<t.PaymentRejectResult>,
   }
 
   readonly rpc = {
-    /** This document. */
+    /** Returns this OpenRPC document. */
     discover: (params?: Record<string, never>, options?: CallOptions):
     Promise<t.RpcDiscoverResult> =>
       this.call('rpc.discover', params, options) as Promise<t.RpcDiscoverResult>,
   }
 
   readonly rule = {
-    /** Limits what anybody may pay from some accounts; the same fields again give the same
-     * answer. */
+    /** Sets a spending limit or approval requirement on accounts; safe to retry. */
     create: (params: t.RuleCreateParams, options?: CallOptions):
     Promise<t.RuleCreateResult> =>
       this.call('rule.create', params, options) as Promise<t.RuleCreateResult>,
-    /** Ends a rule, for ever; one that has ended stays so. */
+    /** Ends a rule permanently; safe to retry. */
     end: (params: t.RuleEndParams, options?: CallOptions):
     Promise<t.RuleEndResult> =>
       this.call('rule.end', params, options) as Promise<t.RuleEndResult>,
-    /** The rules that have not ended. */
+    /** Lists active rules. */
     list: (params?: t.RuleListParams, options?: CallOptions):
     Listing<t.Rule, t.RuleListResult> =>
       this.list('rule.list', 'rules', params, options),
   }
 
   readonly user = {
-    /** Makes a user; the same fields again give the same answer. */
+    /** Creates a user; safe to retry. */
     create: (params: t.UserCreateParams, options?: CallOptions):
     Promise<t.UserCreateResult> =>
       this.call('user.create', params, options) as Promise<t.UserCreateResult>,
-    /** All users with their keys, page by page. */
+    /** Lists users with their API keys, page by page. */
     list: (params?: t.UserListParams, options?: CallOptions):
     Listing<t.User, t.UserListResult> =>
       this.list('user.list', 'users', params, options),
-    /** Changes what a user may, or freezes him; what is so already takes no seq. */
+    /** Changes a user's permissions, or freezes the user; safe to retry. */
     update: (params: t.UserUpdateParams, options?: CallOptions):
     Promise<t.UserUpdateResult> =>
       this.call('user.update', params, options) as Promise<t.UserUpdateResult>,

@@ -45,25 +45,25 @@ export interface BatchItem {
   currency?: string | undefined
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
-  /** refused once log time is past it */
+  /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
-  /** business time, only kept */
+  /** business time; stored, but has no effect on execution */
   effective_at?: string | Date | undefined
-  /** unique in the cluster when given */
+  /** your own identifier, unique among payments */
   reference?: string | undefined
-  /** any object, kept as given */
+  /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** id of a posted payment: gives its money back, all that is left */
+  /** id of a posted payment to refund; default amount: all that is not yet refunded */
   refund?: string | undefined
-  /** with refund or capture: for each leg of the original, "0" allowed */
+  /** with refund or capture: an amount for each leg of the original, "0" allowed */
   amounts?: readonly bigint[] | undefined
-  /** hold the money for so long, and post nothing yet */
+  /** create a hold that expires after this many seconds */
   hold_seconds?: number | undefined
-  /** id of a hold: posts it; what is not taken is given back */
+  /** id of a hold to capture; the remainder is released */
   capture?: string | undefined
-  /** id of a hold: all is given back */
+  /** id of a hold to release */
   release?: string | undefined
-  /** with refund: also from a frozen account, or below its limit; administrators only */
+  /** with refund: ignore freezes and overdraft limits; administrators only */
   force?: boolean | undefined
 }
 
@@ -231,7 +231,7 @@ export interface NodeStatus {
   digest: string
   /** it is a voting member */
   votes: boolean
-  /** the asked node hears from it */
+  /** the responding node can reach it */
   reachable: boolean
   /** its clock minus the ledger's */
   clock_offset_ns: number
@@ -241,7 +241,7 @@ export interface NodeStatus {
   version: string
   /** the highest feature level that its program supports */
   level_known: number
-  /** when the asked node last heard from it */
+  /** when the responding node last heard from it */
   heard: string | null
   /** its replication lag */
   behind_seconds: number
@@ -262,7 +262,7 @@ export interface NodeStatus {
 export interface NodeClock {
   /** number of the node */
   id: number
-  /** the asked node hears from it */
+  /** the responding node can reach it */
   reachable: boolean
   /** its clock minus the ledger's */
   offset_ms: number
@@ -346,7 +346,7 @@ export interface Account {
   currency: string
   /** decimals of the currency */
   scale: number
-  /** the side on which it grows */
+  /** normal side: the side that increases the balance */
   normal: 'credit' | 'debit'
   /** open, frozen or closed */
   state?: 'open' | 'frozen' | 'closed'
@@ -366,157 +366,157 @@ export interface Account {
   debits_held?: bigint
   /** credits on hold */
   credits_held?: bigint
-  /** entries of its history */
+  /** number of entries in the account's history */
   entries: number
-  /** seq of the newest change of its state or overdraft */
+  /** seq of the latest change to its state or overdraft */
   changed_seq?: number
   /** seq of its opening */
   opened_seq: number
-  /** log time of its opening */
+  /** ledger time of its opening */
   opened_at: string
 }
 
 export interface User {
   /** id of the user */
   id: string
-  /** what he may */
+  /** the user's role */
   role: 'read' | 'pay' | 'operate' | 'admin'
-  /** from which accounts */
+  /** accounts to pay from */
   accounts: string[]
-  /** his keys let nobody in */
+  /** true: the user's API keys are disabled */
   frozen: boolean
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate: number
-  /** the payer who made him, and may have his keys */
+  /** the parent user, who created this user and may hold its API keys */
   maker?: string
-  /** keys that were not ended: number, until (null: without an end) */
+  /** API keys that are not revoked: number, until (null: never expires) */
   keys: Key[]
-  /** seq of the newest change of the user or his keys */
+  /** seq of the latest change to the user or its API keys */
   changed_seq: number
 }
 
 export interface Mandate {
   /** id of the mandate */
   id: string
-  /** who may pay by it */
+  /** the user who can pay with the mandate */
   holder: string
-  /** from which accounts */
+  /** accounts to pay from */
   debit: string
-  /** to which */
+  /** accounts to pay to */
   credit: string
-  /** in which currency */
+  /** the currency that it applies to */
   currency?: string
-  /** at most so much */
+  /** the spending limit */
   max?: bigint
-  /** what max is for */
+  /** the period that max applies to */
   per?: 'payment' | 'day' | 'month' | 'total'
-  /** whose right it lends; left out: an administrator gave it */
+  /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
-  /** its end; null: none */
+  /** when it expires; null: never */
   until: string | null
-  /** what its limit has left; null: it has none */
+  /** the remaining limit; null: no limit */
   available: bigint | null
-  /** when all of max is there again; null: never */
+  /** when the limit resets; null: never */
   resets_at: string | null
-  /** it has ended */
+  /** true: it is no longer active */
   ended: boolean
-  /** seq of its making */
+  /** seq of its creation */
   created_seq: number
 }
 
 export interface Rule {
   /** id of the rule */
   id: string
-  /** from which accounts */
+  /** accounts to pay from */
   debit: string
-  /** to which */
+  /** accounts to pay to */
   credit: string
-  /** in which currency */
+  /** the currency that it applies to */
   currency: string
-  /** at most so much */
+  /** the spending limit */
   max: bigint
-  /** what max is for */
+  /** the period that max applies to */
   per: 'payment' | 'day' | 'month' | 'total'
-  /** what is beyond max waits for them */
+  /** users who can approve payments above max */
   approvers?: string[]
-  /** how many of them must agree */
+  /** number of approvals required */
   need?: number
-  /** how long it waits */
+  /** seconds allowed for approval */
   within_seconds?: number
-  /** it has ended */
+  /** true: it is no longer active */
   ended: boolean
-  /** seq of its making */
+  /** seq of its creation */
   created_seq: number
 }
 
 export interface Payment {
   /** id of the payment */
   id: string
-  /** hold, capture, release or refund; left out: a plain payment */
+  /** hold, capture, release or refund; omitted for a plain payment */
   kind?: PaymentKind
-  /** capture, release, refund: the payment that it follows */
+  /** capture, release, refund: id of the original payment */
   original?: string
-  /** true: a refund that no freeze and no limit of funds stops */
+  /** true: a forced refund, which ignores freezes and overdraft limits */
   force?: boolean
-  /** where it began to wait for approval */
+  /** seq at which the payment became pending approval */
   pending_seq?: number
-  /** per rule that it waits or waited for: rule, need, by */
+  /** per rule that required approval: rule, need, by */
   approvals?: Approval[]
-  /** hold, wait for approval: when it ends by itself */
+  /** hold or pending payment: when it expires */
   ends_at?: string
-  /** that of the original; of a capture's, the hold's */
+  /** reference of the original payment; for a refund of a capture, that of the hold */
   original_reference?: string
-  /** posted, refused or pending; of a hold: held, captured, released, expired */
+  /** posted, refused or pending; for a hold: held, captured, released, expired */
   status: PaymentStatus
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
-  /** per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, debit_entry,
-   * credit_entry; where there is any: refunded, or captured of a hold */
+  /** per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+   * debit_entry, credit_entry; if not zero: refunded, or captured for a hold */
   legs: LegResult[]
-  /** who sent it; told to him and to who sees all */
+  /** the sender; shown to the sender and to users who can read all accounts */
   by?: string
   /** posted: per account: account, posted */
   balances?: AccountBalance[]
   /** refused: the recorded error */
   error?: RpcError
-  /** as given */
+  /** as given in the request */
   valid_until?: string
-  /** as given */
+  /** as given in the request */
   effective_at?: string
-  /** as given */
+  /** as given in the request */
   reference?: string
-  /** as given */
+  /** as given in the request */
   metadata?: Record<string, unknown>
 }
 
 export interface BatchResult {
   /** id of the payment */
   id: string
-  /** hold, capture, release or refund; left out: a plain payment */
+  /** hold, capture, release or refund; omitted for a plain payment */
   kind?: PaymentKind
-  /** capture, release, refund: the payment that it follows */
+  /** capture, release, refund: id of the original payment */
   original?: string
-  /** true: a refund that no freeze and no limit of funds stops */
+  /** true: a forced refund, which ignores freezes and overdraft limits */
   force?: boolean
-  /** where it began to wait for approval */
+  /** seq at which the payment became pending approval */
   pending_seq?: number
-  /** per rule that it waits or waited for: rule, need, by */
+  /** per rule that required approval: rule, need, by */
   approvals?: Approval[]
-  /** hold, wait for approval: when it ends by itself */
+  /** hold or pending payment: when it expires */
   ends_at?: string
-  /** posted, or pending; of a hold: held, captured, released or expired */
+  /** posted or pending; for a hold: held, captured, released or expired */
   status: PaymentStatus
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
-  /** the outcome was recorded before */
+  /** true for an idempotent replay of an earlier outcome */
   replayed: boolean
   /** per account: account, posted, held, available; a replay has no held and available */
   balances?: AccountBalance[]
@@ -543,9 +543,9 @@ export interface CurrencyCreatedEvent {
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -556,19 +556,19 @@ export interface AccountOpenedEvent {
   type: 'account.opened'
   /** id of the new account */
   id: string
-  /** its one currency */
+  /** the account's currency */
   currency: string
-  /** the side on which it grows; default credit */
+  /** normal side: the side that increases the balance; default credit */
   normal: 'credit' | 'debit'
-  /** how far available may reach below zero; default "0" */
+  /** how far the balance may fall below zero; default "0" */
   overdraft: bigint | 'unlimited'
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -580,42 +580,42 @@ export interface PaymentEvent {
     'payment.refused' | 'payment.pending' | 'payment.approved'
   /** id of the payment */
   id: string
-  /** hold, capture, release or refund; left out: a plain payment */
+  /** hold, capture, release or refund; omitted for a plain payment */
   kind?: PaymentKind
-  /** capture, release, refund: the payment that it follows */
+  /** capture, release, refund: id of the original payment */
   original?: string
-  /** true: a refund that no freeze and no limit of funds stops */
+  /** true: a forced refund, which ignores freezes and overdraft limits */
   force?: boolean
-  /** where it began to wait for approval */
+  /** seq at which the payment became pending approval */
   pending_seq?: number
-  /** per rule that it waits or waited for: rule, need, by */
+  /** per rule that required approval: rule, need, by */
   approvals?: Approval[]
-  /** hold, wait for approval: when it ends by itself */
+  /** hold or pending payment: when it expires */
   ends_at?: string
-  /** that of the original; of a capture's, the hold's */
+  /** reference of the original payment; for a refund of a capture, that of the hold */
   original_reference?: string
-  /** posted, refused or pending; of a hold: held, captured, released, expired */
+  /** posted, refused or pending; for a hold: held, captured, released, expired */
   status: PaymentStatus
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
-  /** per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, debit_entry,
-   * credit_entry; where there is any: refunded, or captured of a hold */
+  /** per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+   * debit_entry, credit_entry; if not zero: refunded, or captured for a hold */
   legs: LegResult[]
-  /** who sent it; told to him and to who sees all */
+  /** the sender; shown to the sender and to users who can read all accounts */
   by?: string
   /** refused: the recorded error */
   error?: RpcError
-  /** as given */
+  /** as given in the request */
   valid_until?: string
-  /** as given */
+  /** as given in the request */
   effective_at?: string
-  /** as given */
+  /** as given in the request */
   reference?: string
-  /** as given */
+  /** as given in the request */
   metadata?: Record<string, unknown>
 }
 
@@ -624,15 +624,15 @@ export interface ClusterUpgradedEvent {
   cursor: string
   /** what happened */
   type: 'cluster.upgraded'
-  /** the level; default: the newest that a node runs */
+  /** the target feature level; default: the highest that a node supports */
   to?: number
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -643,17 +643,17 @@ export interface AccountUpdatedEvent {
   type: 'account.updated'
   /** id of the account */
   id: string
-  /** open; frozen: it pays nothing; closed: nor is it paid */
+  /** open, frozen (cannot send) or closed (cannot send or receive) */
   state?: 'open' | 'frozen' | 'closed'
-  /** how far available may reach below zero */
+  /** how far the balance may fall below zero */
   overdraft?: bigint | 'unlimited'
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -666,19 +666,19 @@ export interface UserCreatedEvent {
   id: string
   /** read, pay, operate or admin; default pay */
   role?: 'read' | 'pay' | 'operate' | 'admin'
-  /** accounts that he pays from: ids, "customer:*", "*"; default ID and ID:* */
+  /** accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:* */
   accounts?: string[]
-  /** SHA-256 of his first key's text */
+  /** SHA-256 of the user's first API key */
   fingerprint?: string
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate?: number
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -691,19 +691,19 @@ export interface UserUpdatedEvent {
   id: string
   /** read, pay, operate or admin */
   role?: 'read' | 'pay' | 'operate' | 'admin'
-  /** accounts that he pays from, instead of those before */
+  /** replaces the accounts that the user can pay from */
   accounts?: string[]
-  /** true: his keys let nobody in */
+  /** true: disable the user's API keys */
   frozen?: boolean
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate?: number
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -712,19 +712,19 @@ export interface KeyCreatedEvent {
   cursor: string
   /** what happened */
   type: 'key.created'
-  /** whose key it is */
+  /** the user that the API key belongs to */
   user: string
-  /** SHA-256 of the key's text */
+  /** SHA-256 of the API key */
   fingerprint: string
-  /** it lets nobody in from then on */
+  /** when the API key expires */
   until?: string
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -733,17 +733,17 @@ export interface KeyEndedEvent {
   cursor: string
   /** what happened */
   type: 'key.ended'
-  /** whose key it is */
+  /** the user that the API key belongs to */
   user: string
-  /** number of the key */
+  /** number of the API key */
   number: number
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -752,15 +752,15 @@ export interface AccessChangedEvent {
   cursor: string
   /** what happened */
   type: 'access.changed'
-  /** true: nobody may do anything without a key */
+  /** true: require an API key for every request */
   closed: boolean
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -771,27 +771,27 @@ export interface MandateCreatedEvent {
   type: 'mandate.created'
   /** id of the new mandate */
   id: string
-  /** who may pay by it */
+  /** the user who can pay with the mandate */
   holder: string
-  /** from which accounts: an id, or as customer:* how they begin */
+  /** accounts to pay from: an id, or a pattern such as customer:* */
   debit: string
-  /** to which; default: all that are credit-normal */
+  /** accounts to pay to; default: all credit-normal accounts */
   credit?: string
-  /** only in this one */
+  /** allow only this currency */
   currency?: string
-  /** at most so much, with currency; default: no limit */
+  /** spending limit; requires currency; default: no limit */
   max?: bigint
-  /** what max is for; days and months in UTC; default payment */
+  /** the period that max applies to; days and months are in UTC; default payment */
   per: 'payment' | 'day' | 'month' | 'total'
-  /** it allows nothing from then on */
+  /** when the mandate expires */
   until?: string
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -800,15 +800,15 @@ export interface MandateEndedEvent {
   cursor: string
   /** what happened */
   type: 'mandate.ended'
-  /** the id that it was made with */
+  /** the id that it was created with */
   id: string
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -819,29 +819,29 @@ export interface RuleCreatedEvent {
   type: 'rule.created'
   /** id of the new rule */
   id: string
-  /** the accounts that it binds, each alone */
+  /** accounts to limit, each counted separately */
   debit: string
-  /** it binds only payments in this one */
+  /** limit only payments in this currency */
   currency: string
-  /** at most so much */
+  /** the spending limit */
   max: bigint
-  /** only what they pay to these; default: to all */
+  /** limit only payments to these accounts; default: all */
   credit?: string
-  /** what max is for; days and months in UTC; default payment */
+  /** the period that max applies to; days and months are in UTC; default payment */
   per: 'payment' | 'day' | 'month' | 'total'
-  /** what is beyond max waits for them, and is not refused */
+  /** users who can approve payments above max, which are otherwise refused */
   approvers?: string[]
-  /** how many of them must agree; default 1 */
+  /** number of approvals required; default 1 */
   need?: number
-  /** how long it waits; default 86400 */
+  /** seconds allowed for approval; default 86400 */
   within_seconds?: number
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -850,15 +850,15 @@ export interface RuleEndedEvent {
   cursor: string
   /** what happened */
   type: 'rule.ended'
-  /** the id that it was made with */
+  /** the id that it was created with */
   id: string
   /** the user who sent the request */
   by?: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -873,11 +873,11 @@ export interface CurrencyCreateResult {
   scale: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
-  /** it existed already with the same fields */
+  /** it already existed with the same fields */
   replayed: boolean
 }
 
@@ -888,7 +888,7 @@ export interface AccountOpenResult {
   currency: string
   /** decimals of the currency */
   scale: number
-  /** the side on which it grows */
+  /** normal side: the side that increases the balance */
   normal: 'credit' | 'debit'
   /** open, frozen or closed */
   state: 'open' | 'frozen' | 'closed'
@@ -908,19 +908,19 @@ export interface AccountOpenResult {
   debits_held: bigint
   /** credits on hold */
   credits_held: bigint
-  /** entries of its history */
+  /** number of entries in the account's history */
   entries: number
-  /** seq of the newest change of its state or overdraft */
+  /** seq of the latest change to its state or overdraft */
   changed_seq: number
   /** seq of its opening */
   opened_seq: number
-  /** log time of its opening */
+  /** ledger time of its opening */
   opened_at: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -929,27 +929,27 @@ export interface AccountOpenResult {
 export interface PaymentCreateResult {
   /** id of the payment */
   id: string
-  /** hold, capture, release or refund; left out: a plain payment */
+  /** hold, capture, release or refund; omitted for a plain payment */
   kind?: PaymentKind
-  /** capture, release, refund: the payment that it follows */
+  /** capture, release, refund: id of the original payment */
   original?: string
-  /** true: a refund that no freeze and no limit of funds stops */
+  /** true: a forced refund, which ignores freezes and overdraft limits */
   force?: boolean
-  /** where it began to wait for approval */
+  /** seq at which the payment became pending approval */
   pending_seq?: number
-  /** per rule that it waits or waited for: rule, need, by */
+  /** per rule that required approval: rule, need, by */
   approvals?: Approval[]
-  /** hold, wait for approval: when it ends by itself */
+  /** hold or pending payment: when it expires */
   ends_at?: string
-  /** posted, or pending; of a hold: held, captured, released or expired */
+  /** posted or pending; for a hold: held, captured, released or expired */
   status: PaymentStatus
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
-  /** the outcome was recorded before */
+  /** true for an idempotent replay of an earlier outcome */
   replayed: boolean
   /** per account: account, posted, held, available; a replay has no held and available */
   balances: AccountBalance[]
@@ -958,15 +958,15 @@ export interface PaymentCreateResult {
 }
 
 export interface ClusterUpgradeResult {
-  /** of the ledger from now on */
+  /** the ledger's feature level after this request */
   level: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
-  /** it was there already */
+  /** the ledger was already at this level */
   replayed: boolean
 }
 
@@ -977,7 +977,7 @@ export interface AccountUpdateResult {
   currency: string
   /** decimals of the currency */
   scale: number
-  /** the side on which it grows */
+  /** normal side: the side that increases the balance */
   normal: 'credit' | 'debit'
   /** open, frozen or closed */
   state: 'open' | 'frozen' | 'closed'
@@ -997,19 +997,19 @@ export interface AccountUpdateResult {
   debits_held: bigint
   /** credits on hold */
   credits_held: bigint
-  /** entries of its history */
+  /** number of entries in the account's history */
   entries: number
-  /** seq of the newest change of its state or overdraft */
+  /** seq of the latest change to its state or overdraft */
   changed_seq: number
   /** seq of its opening */
   opened_seq: number
-  /** log time of its opening */
+  /** ledger time of its opening */
   opened_at: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1018,25 +1018,25 @@ export interface AccountUpdateResult {
 export interface UserCreateResult {
   /** id of the user */
   id: string
-  /** what he may */
+  /** the user's role */
   role: 'read' | 'pay' | 'operate' | 'admin'
-  /** from which accounts */
+  /** accounts to pay from */
   accounts: string[]
-  /** his keys let nobody in */
+  /** true: the user's API keys are disabled */
   frozen: boolean
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate: number
-  /** the payer who made him, and may have his keys */
+  /** the parent user, who created this user and may hold its API keys */
   maker?: string
-  /** keys that were not ended: number, until (null: without an end) */
+  /** API keys that are not revoked: number, until (null: never expires) */
   keys: Key[]
-  /** seq of the newest change of the user or his keys */
+  /** seq of the latest change to the user or its API keys */
   changed_seq: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1045,25 +1045,25 @@ export interface UserCreateResult {
 export interface UserUpdateResult {
   /** id of the user */
   id: string
-  /** what he may */
+  /** the user's role */
   role: 'read' | 'pay' | 'operate' | 'admin'
-  /** from which accounts */
+  /** accounts to pay from */
   accounts: string[]
-  /** his keys let nobody in */
+  /** true: the user's API keys are disabled */
   frozen: boolean
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate: number
-  /** the payer who made him, and may have his keys */
+  /** the parent user, who created this user and may hold its API keys */
   maker?: string
-  /** keys that were not ended: number, until (null: without an end) */
+  /** API keys that are not revoked: number, until (null: never expires) */
   keys: Key[]
-  /** seq of the newest change of the user or his keys */
+  /** seq of the latest change to the user or its API keys */
   changed_seq: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1072,25 +1072,25 @@ export interface UserUpdateResult {
 export interface KeyCreateResult {
   /** id of the user */
   id: string
-  /** what he may */
+  /** the user's role */
   role: 'read' | 'pay' | 'operate' | 'admin'
-  /** from which accounts */
+  /** accounts to pay from */
   accounts: string[]
-  /** his keys let nobody in */
+  /** true: the user's API keys are disabled */
   frozen: boolean
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate: number
-  /** the payer who made him, and may have his keys */
+  /** the parent user, who created this user and may hold its API keys */
   maker?: string
-  /** keys that were not ended: number, until (null: without an end) */
+  /** API keys that are not revoked: number, until (null: never expires) */
   keys: Key[]
-  /** seq of the newest change of the user or his keys */
+  /** seq of the latest change to the user or its API keys */
   changed_seq: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1099,44 +1099,44 @@ export interface KeyCreateResult {
 export interface KeyEndResult {
   /** id of the user */
   id: string
-  /** what he may */
+  /** the user's role */
   role: 'read' | 'pay' | 'operate' | 'admin'
-  /** from which accounts */
+  /** accounts to pay from */
   accounts: string[]
-  /** his keys let nobody in */
+  /** true: the user's API keys are disabled */
   frozen: boolean
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate: number
-  /** the payer who made him, and may have his keys */
+  /** the parent user, who created this user and may hold its API keys */
   maker?: string
-  /** keys that were not ended: number, until (null: without an end) */
+  /** API keys that are not revoked: number, until (null: never expires) */
   keys: Key[]
-  /** seq of the newest change of the user or his keys */
+  /** seq of the latest change to the user or its API keys */
   changed_seq: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
 }
 
 export interface AccessSetResult {
-  /** nobody may do anything without a key */
+  /** true: every request requires an API key */
   closed: boolean
   /** ids of all administrators */
   admins: string[]
-  /** ids of live mandates made without a key: the oldest 1000 */
+  /** ids of the oldest 1000 active mandates that were created without authentication */
   mandates: string[]
-  /** how many of them there are */
+  /** total number of such mandates */
   mandates_count: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1145,35 +1145,35 @@ export interface AccessSetResult {
 export interface MandateCreateResult {
   /** id of the mandate */
   id: string
-  /** who may pay by it */
+  /** the user who can pay with the mandate */
   holder: string
-  /** from which accounts */
+  /** accounts to pay from */
   debit: string
-  /** to which */
+  /** accounts to pay to */
   credit: string
-  /** in which currency */
+  /** the currency that it applies to */
   currency?: string
-  /** at most so much */
+  /** the spending limit */
   max?: bigint
-  /** what max is for */
+  /** the period that max applies to */
   per?: 'payment' | 'day' | 'month' | 'total'
-  /** whose right it lends; left out: an administrator gave it */
+  /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
-  /** its end; null: none */
+  /** when it expires; null: never */
   until: string | null
-  /** what its limit has left; null: it has none */
+  /** the remaining limit; null: no limit */
   available: bigint | null
-  /** when all of max is there again; null: never */
+  /** when the limit resets; null: never */
   resets_at: string | null
-  /** it has ended */
+  /** true: it is no longer active */
   ended: boolean
-  /** seq of its making */
+  /** seq of its creation */
   created_seq: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1182,35 +1182,35 @@ export interface MandateCreateResult {
 export interface MandateEndResult {
   /** id of the mandate */
   id: string
-  /** who may pay by it */
+  /** the user who can pay with the mandate */
   holder: string
-  /** from which accounts */
+  /** accounts to pay from */
   debit: string
-  /** to which */
+  /** accounts to pay to */
   credit: string
-  /** in which currency */
+  /** the currency that it applies to */
   currency?: string
-  /** at most so much */
+  /** the spending limit */
   max?: bigint
-  /** what max is for */
+  /** the period that max applies to */
   per?: 'payment' | 'day' | 'month' | 'total'
-  /** whose right it lends; left out: an administrator gave it */
+  /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
-  /** its end; null: none */
+  /** when it expires; null: never */
   until: string | null
-  /** what its limit has left; null: it has none */
+  /** the remaining limit; null: no limit */
   available: bigint | null
-  /** when all of max is there again; null: never */
+  /** when the limit resets; null: never */
   resets_at: string | null
-  /** it has ended */
+  /** true: it is no longer active */
   ended: boolean
-  /** seq of its making */
+  /** seq of its creation */
   created_seq: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1219,31 +1219,31 @@ export interface MandateEndResult {
 export interface RuleCreateResult {
   /** id of the rule */
   id: string
-  /** from which accounts */
+  /** accounts to pay from */
   debit: string
-  /** to which */
+  /** accounts to pay to */
   credit: string
-  /** in which currency */
+  /** the currency that it applies to */
   currency: string
-  /** at most so much */
+  /** the spending limit */
   max: bigint
-  /** what max is for */
+  /** the period that max applies to */
   per: 'payment' | 'day' | 'month' | 'total'
-  /** what is beyond max waits for them */
+  /** users who can approve payments above max */
   approvers?: string[]
-  /** how many of them must agree */
+  /** number of approvals required */
   need?: number
-  /** how long it waits */
+  /** seconds allowed for approval */
   within_seconds?: number
-  /** it has ended */
+  /** true: it is no longer active */
   ended: boolean
-  /** seq of its making */
+  /** seq of its creation */
   created_seq: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1252,31 +1252,31 @@ export interface RuleCreateResult {
 export interface RuleEndResult {
   /** id of the rule */
   id: string
-  /** from which accounts */
+  /** accounts to pay from */
   debit: string
-  /** to which */
+  /** accounts to pay to */
   credit: string
-  /** in which currency */
+  /** the currency that it applies to */
   currency: string
-  /** at most so much */
+  /** the spending limit */
   max: bigint
-  /** what max is for */
+  /** the period that max applies to */
   per: 'payment' | 'day' | 'month' | 'total'
-  /** what is beyond max waits for them */
+  /** users who can approve payments above max */
   approvers?: string[]
-  /** how many of them must agree */
+  /** number of approvals required */
   need?: number
-  /** how long it waits */
+  /** seconds allowed for approval */
   within_seconds?: number
-  /** it has ended */
+  /** true: it is no longer active */
   ended: boolean
-  /** seq of its making */
+  /** seq of its creation */
   created_seq: number
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** it was so already */
   replayed: boolean
@@ -1285,52 +1285,52 @@ export interface RuleEndResult {
 export interface CurrencyListResult {
   /** currencies with code, scale, accounts, created_seq, created_at */
   currencies: Currency[]
-  /** where the next answer goes on; null at the end */
+  /** cursor of the next page; null on the last page */
   cursor: string | null
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
 export interface UserListResult {
-  /** users as user.create shows them, in the order of their making */
+  /** users as returned by user.create, in order of creation */
   users: User[]
-  /** where the next answer goes on; null at the end */
+  /** cursor of the next page; null on the last page */
   cursor: string | null
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
 export interface MandateListResult {
-  /** as mandate.create shows them, oldest first */
+  /** mandates as returned by mandate.create, oldest first */
   mandates: Mandate[]
-  /** where the next answer goes on; null at the end */
+  /** cursor of the next page; null on the last page */
   cursor: string | null
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
 export interface RuleListResult {
-  /** as rule.create shows them, oldest first */
+  /** rules as returned by rule.create, oldest first */
   rules: Rule[]
-  /** where the next answer goes on; null at the end */
+  /** cursor of the next page; null on the last page */
   cursor: string | null
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -1341,7 +1341,7 @@ export interface AccountGetResult {
   currency: string
   /** decimals of the currency */
   scale: number
-  /** the side on which it grows */
+  /** normal side: the side that increases the balance */
   normal: 'credit' | 'debit'
   /** open, frozen or closed */
   state?: 'open' | 'frozen' | 'closed'
@@ -1361,32 +1361,32 @@ export interface AccountGetResult {
   debits_held?: bigint
   /** credits on hold */
   credits_held?: bigint
-  /** entries of its history */
+  /** number of entries in the account's history */
   entries: number
-  /** seq of the newest change of its state or overdraft */
+  /** seq of the latest change to its state or overdraft */
   changed_seq?: number
   /** seq of its opening */
   opened_seq: number
-  /** log time of its opening */
+  /** ledger time of its opening */
   opened_at: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
 export interface AccountListResult {
-  /** accounts as account.get shows them, in order of opening */
+  /** accounts as returned by account.get, in order of opening */
   accounts: Account[]
-  /** where the next answer goes on; null at the end */
+  /** cursor of the next page; null on the last page */
   cursor: string | null
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -1397,68 +1397,68 @@ export interface AccountStatementResult {
   currency: string
   /** decimals of the currency */
   scale: number
-  /** balance at the beginning of the whole span */
+  /** balance at the start of the whole period */
   opening: bigint
-  /** balance at its end */
+  /** balance at the end of the whole period */
   closing: bigint
   /** per payment: seq, time, payment, kind, original, original_reference, reference, debits,
    * credits, posted, counterpart */
   lines: StatementLine[]
-  /** where the next answer goes on; null at the end */
+  /** cursor of the next page; null on the last page */
   cursor: string | null
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
 export interface PaymentBatchResult {
-  /** per item, in order: {result} as of payment.create, or {error} */
+  /** per item, in order: {result} as returned by payment.create, or {error} */
   results?: BatchOutcome[]
-  /** results refused: {index, error} of each item refused */
+  /** with results=refused: {index, error} of each refused item */
   refused?: BatchRefusal[]
-  /** results refused: indexes of the items that wait for approval, if any */
+  /** with results=refused: indexes of the items that are pending approval, if any */
   pending?: number[]
-  /** results refused: how many items were posted */
+  /** with results=refused: number of posted items */
   posted?: number
-  /** results refused: how many of these were posted before */
+  /** with results=refused: number of posted items that were idempotent replays */
   replayed?: number
-  /** of the state after the batch */
+  /** seq of the state after the batch */
   seq?: number
-  /** raft term */
+  /** Raft term */
   term?: number
-  /** log time */
+  /** ledger time */
   time?: string
 }
 
 export interface PaymentApproveResult {
   /** id of the payment */
   id: string
-  /** hold, capture, release or refund; left out: a plain payment */
+  /** hold, capture, release or refund; omitted for a plain payment */
   kind?: PaymentKind
-  /** capture, release, refund: the payment that it follows */
+  /** capture, release, refund: id of the original payment */
   original?: string
-  /** true: a refund that no freeze and no limit of funds stops */
+  /** true: a forced refund, which ignores freezes and overdraft limits */
   force?: boolean
-  /** where it began to wait for approval */
+  /** seq at which the payment became pending approval */
   pending_seq?: number
-  /** per rule that it waits or waited for: rule, need, by */
+  /** per rule that required approval: rule, need, by */
   approvals?: Approval[]
-  /** hold, wait for approval: when it ends by itself */
+  /** hold or pending payment: when it expires */
   ends_at?: string
-  /** posted; pending where it needs further approvals */
+  /** posted, or pending if more approvals are required */
   status: PaymentStatus
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
   /** this request changed nothing */
   replayed: boolean
-  /** as of payment.create */
+  /** as returned by payment.create */
   balances: AccountBalance[]
   /** refund: per leg: debit, credit, amount, currency */
   legs?: LegResult[]
@@ -1471,85 +1471,85 @@ export interface PaymentRejectResult {
   status: PaymentStatus
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
-  /** it was refused before */
+  /** the payment was already refused */
   replayed: boolean
-  /** what its sender is told from now on */
+  /** the error that a retry of the payment now returns */
   error: RpcError
 }
 
 export interface PaymentGetResult {
   /** id of the payment */
   id: string
-  /** hold, capture, release or refund; left out: a plain payment */
+  /** hold, capture, release or refund; omitted for a plain payment */
   kind?: PaymentKind
-  /** capture, release, refund: the payment that it follows */
+  /** capture, release, refund: id of the original payment */
   original?: string
-  /** true: a refund that no freeze and no limit of funds stops */
+  /** true: a forced refund, which ignores freezes and overdraft limits */
   force?: boolean
-  /** where it began to wait for approval */
+  /** seq at which the payment became pending approval */
   pending_seq?: number
-  /** per rule that it waits or waited for: rule, need, by */
+  /** per rule that required approval: rule, need, by */
   approvals?: Approval[]
-  /** hold, wait for approval: when it ends by itself */
+  /** hold or pending payment: when it expires */
   ends_at?: string
-  /** that of the original; of a capture's, the hold's */
+  /** reference of the original payment; for a refund of a capture, that of the hold */
   original_reference?: string
-  /** posted, refused or pending; of a hold: held, captured, released, expired */
+  /** posted, refused or pending; for a hold: held, captured, released, expired */
   status: PaymentStatus
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
-  /** per leg: debit, credit, amount, currency; posted: debit_balance, credit_balance, debit_entry,
-   * credit_entry; where there is any: refunded, or captured of a hold */
+  /** per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+   * debit_entry, credit_entry; if not zero: refunded, or captured for a hold */
   legs: LegResult[]
-  /** who sent it; told to him and to who sees all */
+  /** the sender; shown to the sender and to users who can read all accounts */
   by?: string
   /** posted: per account: account, posted */
   balances?: AccountBalance[]
   /** refused: the recorded error */
   error?: RpcError
-  /** as given */
+  /** as given in the request */
   valid_until?: string
-  /** as given */
+  /** as given in the request */
   effective_at?: string
-  /** as given */
+  /** as given in the request */
   reference?: string
-  /** as given */
+  /** as given in the request */
   metadata?: Record<string, unknown>
 }
 
 export interface PaymentListResult {
-  /** payments as payment.get shows them */
+  /** payments as returned by payment.get */
   payments: Payment[]
-  /** where the next answer goes on; null at the end */
+  /** cursor of the next page; null on the last page */
   cursor: string | null
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
 export interface EventListResult {
-  /** per event: cursor, type, seq, term, time, and what it is about */
+  /** per event: cursor, type, seq, term, time, and the affected object */
   events: Event[]
-  /** where the next answer goes on; null: the newest first, and done */
+  /** cursor of the next page; null on the last page in newest-first order */
   cursor: string | null
-  /** true: that was all so far */
+  /** true: there are no more events yet */
   end: boolean
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -1557,13 +1557,13 @@ export interface LedgerTotalsResult {
   /** per currency: currency, scale, debits_posted, credits_posted, debits_held, credits_held,
    * accounts */
   totals: Total[]
-  /** where the next answer goes on; null at the end */
+  /** cursor of the next page; null on the last page */
   cursor: string | null
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -1578,20 +1578,20 @@ export interface LedgerInfoResult {
   digest: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
 export interface LedgerDigestResult {
-  /** the asked node's own digest of the state at seq */
+  /** the responding node's own digest of the state at seq */
   digest: string
   /** sequence number */
   seq: number
-  /** raft term */
+  /** Raft term */
   term: number
-  /** log time */
+  /** ledger time */
   time: string
 }
 
@@ -1600,33 +1600,33 @@ export interface ClusterStatusResult {
   cluster: string
   /** id of the cluster */
   cluster_id: string
-  /** of the asked node's program */
+  /** software version of the responding node */
   version: string
-  /** of the ledger: which rules and methods it has */
+  /** feature level of the ledger */
   level: number
-  /** the highest level that the asked node's program runs */
+  /** the highest feature level that the responding node supports */
   level_known: number
-  /** the asked node */
+  /** the responding node */
   node: number
-  /** the leader it knows; null: none */
+  /** the current leader; null: none is known */
   leader: number | null
   /** the term of that leader */
   term: number
-  /** the asked node can serve */
+  /** the responding node can serve requests */
   ready: boolean
-  /** why it is not ready; empty where it is */
+  /** why the node is not ready; empty if it is ready */
   reason: string
-  /** do payments go on, and how many nodes may fail */
+  /** one sentence: whether payments are running, and how many nodes may fail */
   summary: string
-  /** the cluster takes payments */
+  /** the cluster accepts payments */
   payments_accepted: boolean
-  /** nodes that vote */
+  /** number of voting nodes */
   members: number
-  /** of them those that do */
+  /** number of voting nodes that are up */
   up: number
-  /** so many may fail, and payments go on */
+  /** number of nodes that can fail without stopping payments */
   spare: number
-  /** nobody may do anything without a key */
+  /** true: every request requires an API key */
   closed: boolean
   /** each: code, node, severity, since, over, text, help */
   problems: Problem[]
@@ -1636,47 +1636,47 @@ export interface ClusterStatusResult {
    * version, level_known, heard, behind_seconds, disk_free_bytes, memory_bytes, memory_limit_bytes,
    * certificate_ends, started, counters */
   nodes: NodeStatus[]
-  /** counters of the asked node */
+  /** counters of the responding node */
   counters: Record<string, number>
 }
 
 export interface ClusterClockResult {
   /** none, sure, held or guess */
   state: ClockState
-  /** what the ledger's clock shows; null: there is none yet */
+  /** the current ledger time; null: not established yet */
   time: string | null
-  /** by how much the ledger's last time is later than that */
+  /** how far the last recorded ledger time is ahead of the clock */
   ahead_ms: number
-  /** a majority's clocks are that much later, and refused */
+  /** how far a quorum of clocks is ahead, if too far to follow automatically */
   refused_ms: number
-  /** per node: id, reachable, offset_ms: its clock less the ledger's */
+  /** per node: id, reachable, offset_ms (its clock minus ledger time) */
   nodes: NodeClock[]
 }
 
 export interface ClusterAddResult {
-  /** numbers of the nodes that vote */
+  /** numbers of the voting nodes */
   members: number[]
-  /** the leader that the asked node knows; null: none */
+  /** the leader known to the responding node; null: none */
   leader: number | null
-  /** it is under way: ask again. false: it is done */
+  /** true: in progress, so call again; false: complete */
   changed: boolean
 }
 
 export interface ClusterRemoveResult {
-  /** numbers of the nodes that vote */
+  /** numbers of the voting nodes */
   members: number[]
-  /** the leader that the asked node knows; null: none */
+  /** the leader known to the responding node; null: none */
   leader: number | null
-  /** it is under way: ask again. false: it is done */
+  /** true: in progress, so call again; false: complete */
   changed: boolean
 }
 
 export interface ClusterLeadResult {
-  /** numbers of the nodes that vote */
+  /** numbers of the voting nodes */
   members: number[]
-  /** the leader that the asked node knows; null: none */
+  /** the leader known to the responding node; null: none */
   leader: number | null
-  /** it is under way: ask again. false: it is done */
+  /** true: in progress, so call again; false: complete */
   changed: boolean
 }
 
@@ -1701,11 +1701,11 @@ export interface CurrencyCreateParams {
 export interface AccountOpenParams {
   /** id of the new account */
   id: string
-  /** its one currency */
+  /** the account's currency */
   currency: string
-  /** the side on which it grows; default credit */
+  /** normal side: the side that increases the balance; default credit */
   normal?: 'credit' | 'debit' | undefined
-  /** how far available may reach below zero; default "0" */
+  /** how far the balance may fall below zero; default "0" */
   overdraft?: bigint | 'unlimited' | undefined
 }
 
@@ -1722,41 +1722,41 @@ export interface PaymentCreateParams {
   currency?: string | undefined
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
-  /** refused once log time is past it */
+  /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
-  /** business time, only kept */
+  /** business time; stored, but has no effect on execution */
   effective_at?: string | Date | undefined
-  /** unique in the cluster when given */
+  /** your own identifier, unique among payments */
   reference?: string | undefined
-  /** any object, kept as given */
+  /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** id of a posted payment: gives its money back, all that is left */
+  /** id of a posted payment to refund; default amount: all that is not yet refunded */
   refund?: string | undefined
-  /** with refund or capture: for each leg of the original, "0" allowed */
+  /** with refund or capture: an amount for each leg of the original, "0" allowed */
   amounts?: readonly bigint[] | undefined
-  /** hold the money for so long, and post nothing yet */
+  /** create a hold that expires after this many seconds */
   hold_seconds?: number | undefined
-  /** id of a hold: posts it; what is not taken is given back */
+  /** id of a hold to capture; the remainder is released */
   capture?: string | undefined
-  /** id of a hold: all is given back */
+  /** id of a hold to release */
   release?: string | undefined
-  /** with refund: also from a frozen account, or below its limit; administrators only */
+  /** with refund: ignore freezes and overdraft limits; administrators only */
   force?: boolean | undefined
 }
 
 export interface ClusterUpgradeParams {
-  /** the level; default: the newest that a node runs */
+  /** the target feature level; default: the highest that a node supports */
   to?: number | undefined
 }
 
 export interface AccountUpdateParams {
   /** id of the account */
   id: string
-  /** open; frozen: it pays nothing; closed: nor is it paid */
+  /** open, frozen (cannot send) or closed (cannot send or receive) */
   state?: 'open' | 'frozen' | 'closed' | undefined
-  /** how far available may reach below zero */
+  /** how far the balance may fall below zero */
   overdraft?: bigint | 'unlimited' | undefined
-  /** only if nobody has changed it after this seq */
+  /** update only if the account has not changed since this seq */
   if_seq?: number | undefined
 }
 
@@ -1765,11 +1765,11 @@ export interface UserCreateParams {
   id: string
   /** read, pay, operate or admin; default pay */
   role?: 'read' | 'pay' | 'operate' | 'admin' | undefined
-  /** accounts that he pays from: ids, "customer:*", "*"; default ID and ID:* */
+  /** accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:* */
   accounts?: readonly string[] | undefined
-  /** SHA-256 of his first key's text */
+  /** SHA-256 of the user's first API key */
   fingerprint?: string | undefined
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate?: number | undefined
 }
 
@@ -1778,178 +1778,178 @@ export interface UserUpdateParams {
   id: string
   /** read, pay, operate or admin */
   role?: 'read' | 'pay' | 'operate' | 'admin' | undefined
-  /** accounts that he pays from, instead of those before */
+  /** replaces the accounts that the user can pay from */
   accounts?: readonly string[] | undefined
-  /** true: his keys let nobody in */
+  /** true: disable the user's API keys */
   frozen?: boolean | undefined
-  /** only if nobody has changed him after this seq */
+  /** update only if the user has not changed since this seq */
   if_seq?: number | undefined
-  /** requests a second at each node; 0: any number */
+  /** requests per second at each node; 0: no limit */
   rate?: number | undefined
 }
 
 export interface KeyCreateParams {
-  /** whose key it is */
+  /** the user that the API key belongs to */
   user: string
-  /** SHA-256 of the key's text */
+  /** SHA-256 of the API key */
   fingerprint: string
-  /** it lets nobody in from then on */
+  /** when the API key expires */
   until?: string | Date | undefined
 }
 
 export interface KeyEndParams {
-  /** whose key it is */
+  /** the user that the API key belongs to */
   user: string
-  /** number of the key */
+  /** number of the API key */
   number: number
 }
 
 export interface AccessSetParams {
-  /** true: nobody may do anything without a key */
+  /** true: require an API key for every request */
   closed: boolean
 }
 
 export interface MandateCreateParams {
   /** id of the new mandate */
   id: string
-  /** who may pay by it */
+  /** the user who can pay with the mandate */
   holder: string
-  /** from which accounts: an id, or as customer:* how they begin */
+  /** accounts to pay from: an id, or a pattern such as customer:* */
   debit: string
-  /** to which; default: all that are credit-normal */
+  /** accounts to pay to; default: all credit-normal accounts */
   credit?: string | undefined
-  /** only in this one */
+  /** allow only this currency */
   currency?: string | undefined
-  /** at most so much, with currency; default: no limit */
+  /** spending limit; requires currency; default: no limit */
   max?: bigint | undefined
-  /** what max is for; days and months in UTC; default payment */
+  /** the period that max applies to; days and months are in UTC; default payment */
   per?: 'payment' | 'day' | 'month' | 'total' | undefined
-  /** it allows nothing from then on */
+  /** when the mandate expires */
   until?: string | Date | undefined
 }
 
 export interface MandateEndParams {
-  /** the id that it was made with */
+  /** the id that it was created with */
   id: string
 }
 
 export interface RuleCreateParams {
   /** id of the new rule */
   id: string
-  /** the accounts that it binds, each alone */
+  /** accounts to limit, each counted separately */
   debit: string
-  /** it binds only payments in this one */
+  /** limit only payments in this currency */
   currency: string
-  /** at most so much */
+  /** the spending limit */
   max: bigint
-  /** only what they pay to these; default: to all */
+  /** limit only payments to these accounts; default: all */
   credit?: string | undefined
-  /** what max is for; days and months in UTC; default payment */
+  /** the period that max applies to; days and months are in UTC; default payment */
   per?: 'payment' | 'day' | 'month' | 'total' | undefined
-  /** what is beyond max waits for them, and is not refused */
+  /** users who can approve payments above max, which are otherwise refused */
   approvers?: readonly string[] | undefined
-  /** how many of them must agree; default 1 */
+  /** number of approvals required; default 1 */
   need?: number | undefined
-  /** how long it waits; default 86400 */
+  /** seconds allowed for approval; default 86400 */
   within_seconds?: number | undefined
 }
 
 export interface RuleEndParams {
-  /** the id that it was made with */
+  /** the id that it was created with */
   id: string
 }
 
 export interface CurrencyListParams {
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** where an earlier answer ended; null: from the start */
+  /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface UserListParams {
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** where an earlier answer ended; null: from the start */
+  /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface MandateListParams {
-  /** only those that this user may pay by */
+  /** list only the mandates that this user holds */
   holder?: string | undefined
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** where an earlier answer ended; null: from the start */
+  /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface RuleListParams {
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** where an earlier answer ended; null: from the start */
+  /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface AccountGetParams {
   /** id of the account */
   id: string
-  /** as it was then; default: as it is */
+  /** read the state at this point; default: now */
   at?: number | string | Date | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface AccountListParams {
-  /** only accounts whose ids begin so, in the order of ids */
+  /** list only accounts with this id prefix, sorted by id */
   prefix?: string | undefined
-  /** as they were then; default: as they are */
+  /** read the state at this point; default: now */
   at?: number | string | Date | undefined
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** where an earlier answer ended; null: from the start */
+  /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface AccountStatementParams {
   /** id of the account */
   id: string
-  /** what came after it; default: from the opening on */
+  /** start after this point; default: the account's opening */
   from?: number | string | Date | undefined
-  /** up to there; default: now */
+  /** end at this point; default: now */
   to?: number | string | Date | undefined
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** where an earlier answer ended; null: from the start */
+  /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface PaymentBatchParams {
-  /** independent: each item alone; atomic: all or none */
+  /** independent: each item succeeds or fails alone; atomic: all or none */
   mode: 'independent' | 'atomic'
   /** 1 to 8192 payments */
   items: readonly BatchItem[]
@@ -1958,117 +1958,117 @@ export interface PaymentBatchParams {
 }
 
 export interface PaymentApproveParams {
-  /** id of the payment that waits */
+  /** id of the pending payment */
   id: string
 }
 
 export interface PaymentRejectParams {
-  /** id of the payment that waits */
+  /** id of the pending payment */
   id: string
 }
 
 export interface PaymentGetParams {
   /** id of the payment */
   id?: string | undefined
-  /** instead of the id: of the posted payment that has it */
+  /** look up a posted payment by its reference instead of its id */
   reference?: string | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface PaymentListParams {
-  /** whose history; or original, status, prefix */
+  /** list this account's history; alternatives: original, status, prefix */
   account?: string | undefined
-  /** what followed this payment, newest first */
+  /** list the refunds, capture or release of this payment, newest first */
   original?: string | undefined
-  /** open holds, or what waits for approval; what ends next comes first */
+  /** list open holds or pending payments, next to expire first */
   status?: 'held' | 'pending' | undefined
-  /** all whose ids begin so, in the order of ids */
+  /** list only ids with this prefix, sorted by id */
   prefix?: string | undefined
-  /** what came after it; default: from the opening on */
+  /** start after this point; default: the account's opening */
   from?: number | string | Date | undefined
-  /** up to there; default: now */
+  /** end at this point; default: now */
   to?: number | string | Date | undefined
-  /** which come first; default newest */
+  /** sort order; default newest first */
   order?: 'newest' | 'oldest' | undefined
-  /** with status: only those from or to this account */
+  /** with status: only payments from or to this account */
   party?: string | undefined
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** where an earlier answer ended; null: from the start */
+  /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface EventListParams {
-  /** only events of these; a payment's are all that it names */
+  /** only events that involve these accounts */
   accounts?: readonly string[] | undefined
   /** only events of these types */
   types?: readonly EventType[] | undefined
-  /** only what this user has sent */
+  /** only events of requests sent by this user */
   user?: string | undefined
-  /** what came after it; default: from the beginning on */
+  /** start after this point; default: the beginning */
   from?: number | string | Date | undefined
-  /** up to there; default: now */
+  /** end at this point; default: now */
   to?: number | string | Date | undefined
-  /** which come first; default oldest */
+  /** sort order; default oldest first */
   order?: 'oldest' | 'newest' | undefined
-  /** true: answer once there is an event, or after a few seconds */
+  /** true: long poll, which waits a few seconds for an event */
   wait?: boolean | undefined
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** of an earlier answer or an event: what came after it */
+  /** continue after this cursor, from an earlier page or an event */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface LedgerTotalsParams {
   /** rows in each page; default 1,000 */
   limit?: number | undefined
-  /** where an earlier answer ended; null: from the start */
+  /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface LedgerInfoParams {
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface LedgerDigestParams {
-  /** the state must include this seq */
+  /** read a state that includes this seq */
   min_seq?: number | undefined
-  /** read this node's state at once */
+  /** read this node's local state, which may be stale */
   stale?: boolean | undefined
 }
 
 export interface ClusterClockParams {
-  /** true: the ledger's clock may jump to that of a majority */
+  /** true: let ledger time jump forward to the clocks of a quorum */
   set?: boolean | undefined
   /** payledgerd dev only: move the ledger's clock forward to this time */
   advance_to?: string | Date | undefined
 }
 
 export interface ClusterAddParams {
-  /** numbers of the nodes */
+  /** node numbers */
   nodes: readonly number[]
 }
 
 export interface ClusterRemoveParams {
-  /** numbers of the nodes */
+  /** node numbers */
   nodes: readonly number[]
 }
 
@@ -2090,41 +2090,41 @@ export interface PayParams {
   currency?: string | undefined
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
-  /** unique in the cluster when given */
+  /** your own identifier, unique among payments */
   reference?: string | undefined
-  /** any object, kept as given */
+  /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time, only kept */
+  /** business time; stored, but has no effect on execution */
   effective_at?: string | Date | undefined
-  /** refused once log time is past it */
+  /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
 }
 
 export interface RefundParams {
   /** id of the payment and its idempotency key */
   id: string
-  /** id of a posted payment: gives its money back, all that is left */
+  /** id of a posted payment to refund; default amount: all that is not yet refunded */
   refund: string
   /** short form: minor units */
   amount?: bigint | undefined
-  /** with refund or capture: for each leg of the original, "0" allowed */
+  /** with refund or capture: an amount for each leg of the original, "0" allowed */
   amounts?: readonly bigint[] | undefined
-  /** with refund: also from a frozen account, or below its limit; administrators only */
+  /** with refund: ignore freezes and overdraft limits; administrators only */
   force?: boolean | undefined
-  /** unique in the cluster when given */
+  /** your own identifier, unique among payments */
   reference?: string | undefined
-  /** any object, kept as given */
+  /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time, only kept */
+  /** business time; stored, but has no effect on execution */
   effective_at?: string | Date | undefined
-  /** refused once log time is past it */
+  /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
 }
 
 export interface HoldParams {
   /** id of the payment and its idempotency key */
   id: string
-  /** hold the money for so long, and post nothing yet */
+  /** create a hold that expires after this many seconds */
   hold_seconds: number
   /** short form: account to debit */
   debit?: string | undefined
@@ -2136,60 +2136,60 @@ export interface HoldParams {
   currency?: string | undefined
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
-  /** unique in the cluster when given */
+  /** your own identifier, unique among payments */
   reference?: string | undefined
-  /** any object, kept as given */
+  /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time, only kept */
+  /** business time; stored, but has no effect on execution */
   effective_at?: string | Date | undefined
-  /** refused once log time is past it */
+  /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
 }
 
 export interface CaptureParams {
   /** id of the payment and its idempotency key */
   id: string
-  /** id of a hold: posts it; what is not taken is given back */
+  /** id of a hold to capture; the remainder is released */
   capture: string
   /** short form: minor units */
   amount?: bigint | undefined
-  /** with refund or capture: for each leg of the original, "0" allowed */
+  /** with refund or capture: an amount for each leg of the original, "0" allowed */
   amounts?: readonly bigint[] | undefined
-  /** unique in the cluster when given */
+  /** your own identifier, unique among payments */
   reference?: string | undefined
-  /** any object, kept as given */
+  /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time, only kept */
+  /** business time; stored, but has no effect on execution */
   effective_at?: string | Date | undefined
-  /** refused once log time is past it */
+  /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
 }
 
 export interface ReleaseParams {
   /** id of the payment and its idempotency key */
   id: string
-  /** id of a hold: all is given back */
+  /** id of a hold to release */
   release: string
-  /** unique in the cluster when given */
+  /** your own identifier, unique among payments */
   reference?: string | undefined
-  /** any object, kept as given */
+  /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time, only kept */
+  /** business time; stored, but has no effect on execution */
   effective_at?: string | Date | undefined
-  /** refused once log time is past it */
+  /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
 }
 
 export interface FollowParams {
-  /** only events of these; a payment's are all that it names */
+  /** only events that involve these accounts */
   accounts?: readonly string[] | undefined
   /** only events of these types */
   types?: readonly EventType[] | undefined
-  /** only what this user has sent */
+  /** only events of requests sent by this user */
   user?: string | undefined
-  /** what came after it; default: from the beginning on */
+  /** start after this point; default: the beginning */
   from?: number | string | Date | undefined
-  /** of an earlier answer or an event: what came after it */
+  /** continue after this cursor, from an earlier page or an event */
   cursor?: string | null | undefined
   /** rows in each page; default 1,000 */
   limit?: number | undefined

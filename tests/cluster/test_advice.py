@@ -1,0 +1,89 @@
+"""A newcomer's typical mistakes are answered with advice."""
+import json
+
+from client import new_id, payment
+from harness import case
+
+USAGE = 2
+
+
+def error_of(cluster, method, params, member="params"):
+    body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, member: params})
+    text = cluster.http(1, "POST", "/v1", body, {"Content-Type": "application/json"})[2]
+    error = json.loads(text)["error"]
+    return error["data"]["code"], error["message"]
+
+
+def usage_error(cluster, *words):
+    done = cluster.tool(*words, check=False)
+    assert (done.returncode, done.stdout) == (USAGE, ""), done
+    return done.stderr
+
+
+@case()
+async def mistyped_methods_and_fields(run):
+    cluster = await run.common(nodes=1)
+    for typed, meant in (("payments.create", "payment.create"), ("acuont.get", "account.get"),
+                         ("Payment_get", "payment.get")):
+        assert error_of(cluster, typed, {}) == \
+            ("method_not_found", f"unknown method; did you mean '{meant}'?")
+    for typed in ("transfer", "", "payment.create" * 100):
+        assert "rpc.discover lists" in error_of(cluster, typed, {})[1]
+    assert error_of(cluster, "payment.create", {"id": new_id(), "amuont": "1"}) == \
+        ("unknown_field", "amuont: unknown field; did you mean 'amount'?")
+    assert error_of(cluster, "payment.create", {"colour": 1})[1] == "colour: unknown field"
+    assert "did you mean 'params'?" in error_of(cluster, "account.get", {}, member="param")[1]
+    assert "go in `params`" in error_of(cluster, "account.get", "shop", member="account")[1]
+
+
+@case()
+async def mistyped_commands_and_options(run):
+    cluster = run.cluster()
+    for words, meant in ((("staus",), "status"), (("refnd", "order-1"), "refund"),
+                         (("accounts", "list"), "account list"), (("help", "histroy"), "history"),
+                         (("pay", "--refrence=1"), "--reference"), (("totals", "--jsn"), "--json")):
+        assert f"did you mean '{meant}'?" in usage_error(cluster, *words)
+    assert "payledger account open" in usage_error(cluster, "account", "create")
+    assert "did you mean" not in usage_error(cluster, "frobnicate")
+
+
+@case()
+async def negative_amounts_and_ids_that_are_no_uuids(run):
+    cluster = await run.common(nodes=1)
+    for amount, code in (("-5", "amount_invalid"), (-5, "amount_not_string")):
+        got, text = error_of(cluster, "payment.create", {**payment("a", "b", 1), "amount": amount})
+        assert got == code and "negative: swap debit and credit" in text, (got, text)
+    code, text = error_of(cluster, "payment.create", {**payment("a", "b", 1), "id": "order-17"})
+    assert code == "id_invalid" and "UUID" in text and "`reference`" in text, (code, text)
+    pay = ("pay", "--node", f"127.0.0.1:{cluster.nodes[1].client_port}", "a", "b")
+    assert "swap the accounts" in usage_error(cluster, *pay, "-5.00 EUR")
+    assert "goes in --reference" in usage_error(cluster, *pay, "5.00 EUR", "--id", "order-17")
+
+
+@case()
+async def rest_paths(run):
+    cluster = await run.common(nodes=1)
+    for verb, path in (("GET", "/v1/accounts/x"), ("POST", "/payments")):
+        status, _, text = cluster.http(1, verb, path)
+        assert status == 404 and b"not REST: POST to /v1" in text, (status, text)
+    example = json.loads(text.splitlines()[1])
+    assert error_of(cluster, example["method"], {**example["params"], "id": new_id()})[0] == \
+        "not_found"
+
+
+@case()
+async def a_missing_api_key(run):
+    cluster = await run.started(nodes=1)
+    node = ("--node", f"127.0.0.1:{cluster.nodes[1].client_port}")
+    cluster.tool("access", "close", *node)
+    code, text = error_of(cluster, "ledger.info", {})
+    assert code == "login_required" and "Authorization: Bearer KEY" in text, (code, text)
+    done = cluster.tool("totals", *node, check=False, env={"HOME": cluster.data_dir(1)})
+    assert done.returncode == 1 and "set PAYLEDGER_KEY" in done.stderr, done
+
+
+@case()
+async def help_is_grouped_by_topic(run):
+    text = run.cluster().tool("help").stdout
+    assert text.split("\n\n")[1].startswith("payments:\n  payledger pay "), text
+    assert max(map(len, text.splitlines())) <= 120, text
