@@ -279,8 +279,10 @@ static enum status log_walk(struct audit *audit, const struct consensus_identity
     audit->has_manifest =
         list->snapshot.index != 0 &&
         consensus_manifest_read(audit->dir_fd, list->snapshot_name, &audit->manifest);
-    walk->status =
-        log_owner_check(audit->dir_fd, identity, 0, walk->finding, sizeof(walk->finding));
+    if (identity != NULL) {
+        walk->status =
+            log_owner_check(audit->dir_fd, identity, 0, walk->finding, sizeof(walk->finding));
+    }
     size_t at = segments_choose(audit);
     ledger_meet(audit);
     for (; at < list->count && walk->status == STATUS_OK && !audit->is_damaged; at++) {
@@ -298,7 +300,7 @@ static enum status log_walk(struct audit *audit, const struct consensus_identity
              (unsigned long long)walk->differs_seq);
     }
     snapshot_compare(audit);
-    if (walk->status == STATUS_OK) {
+    if (walk->status == STATUS_OK && identity != NULL) {
         const uint64_t term = walk->term > list->snapshot.term ? walk->term : list->snapshot.term;
         walk->status =
             log_owner_check(audit->dir_fd, identity, term, walk->finding, sizeof(walk->finding));
@@ -331,22 +333,20 @@ static enum status stale_handle(struct audit *audit, enum audit_mode mode)
     return STATUS_OK;
 }
 
-enum status audit_run(const struct datadir *dir, struct ledger *ledger, enum audit_mode mode,
-                      char *error, size_t error_size)
+static enum status audit_path(const char *path, const struct consensus_identity *identity,
+                              struct ledger *ledger, bool is_applied, enum audit_mode mode,
+                              char *error, size_t error_size)
 {
-    const char *path = datadir_raft_path(dir);
     struct audit audit = {.ledger = ledger,
+                          .is_applied = is_applied,
                           .dir_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    uint64_t copied = 0;
     if (ledger != NULL) {
         audit.position = ledger_written(ledger);
-        audit.is_applied =
-            datadir_copy_index_read(dir, &copied) == STATUS_OK && audit.position.index > copied;
     }
     enum status status =
         audit.dir_fd < 0 ? STATUS_IO : segment_list_open(&audit.list, audit.dir_fd);
     buffer_init(&audit.firsts, (audit.list.count + 1) * DIGEST_BYTES);
-    status = status == STATUS_OK ? log_walk(&audit, datadir_identity(dir)) : status;
+    status = status == STATUS_OK ? log_walk(&audit, identity) : status;
     status = status == STATUS_OK ? stale_handle(&audit, mode) : status;
     if (status != STATUS_OK) {
         (void)snprintf(error, error_size, "%s: cannot check the log: %s", path, strerror(errno));
@@ -361,4 +361,25 @@ enum status audit_run(const struct datadir *dir, struct ledger *ledger, enum aud
         (void)close(audit.dir_fd);
     }
     return status;
+}
+
+enum status audit_run(const struct datadir *dir, struct ledger *ledger, enum audit_mode mode,
+                      char *error, size_t error_size)
+{
+    uint64_t copied = 0;
+    const bool is_applied = ledger != NULL && datadir_copy_index_read(dir, &copied) == STATUS_OK &&
+                            ledger_written(ledger).index > copied;
+    return audit_path(datadir_raft_path(dir), datadir_identity(dir), ledger, is_applied, mode,
+                      error, error_size);
+}
+
+enum status audit_survivor(const char *data, struct ledger *ledger, char *error, size_t error_size)
+{
+    char path[PATH_BYTES_MAX + sizeof("/raft")];
+    (void)snprintf(path, sizeof(path), "%s/raft", data);
+    const uint64_t index = ledger != NULL ? ledger_written(ledger).index : 0;
+    uint64_t due = 0;
+    const bool is_applied =
+        index != 0 && datadir_log_due(data, index, &due) == STATUS_OK && due == index;
+    return audit_path(path, NULL, ledger, is_applied, AUDIT_REPORT, error, error_size);
 }

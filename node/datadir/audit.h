@@ -29,4 +29,8 @@ enum audit_mode {
 enum status MUST_CHECK audit_run(const struct datadir *dir, struct ledger *ledger,
                                  enum audit_mode mode, char *error, size_t error_size);
 
+/* AUDIT_REPORT for any node's data directory, without the checks of its owner and its vote. */
+enum status MUST_CHECK audit_survivor(const char *data, struct ledger *ledger, char *error,
+                                      size_t error_size);
+
 #endif

@@ -11,6 +11,7 @@
 #include "ledger/archive/replay.h"
 #include "ledger/model/entry.h"
 #include "ledger/model/level.h"
+#include "node/datadir/audit.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
@@ -272,6 +273,29 @@ static enum status tail_apply(const struct survivor *survivor, struct log_tail *
     return status;
 }
 
+/* A ledger in an earlier format does not open here; its log is then audited alone. */
+static enum status files_audit(const struct survivor *survivor, const char *ledger_path,
+                               char *error, size_t error_size)
+{
+    static struct metrics metrics;
+    const struct ledger_options options = {.path = ledger_path,
+                                           .map_bytes = survivor->config->map_bytes,
+                                           .metrics = &metrics,
+                                           .read_only = true};
+    char what[PATH_BYTES_MAX];
+    struct ledger *ledger = NULL;
+    const bool is_open = ledger_open(&ledger, &options, what, sizeof(what)) == STATUS_OK;
+    const enum status status =
+        audit_survivor(survivor->path, is_open ? ledger : NULL, what, sizeof(what));
+    ledger_close(ledger);
+    (void)snprintf(error, error_size, "%s. %s", what,
+                   status == STATUS_EXISTS
+                       ? "Move that file out of the directory, and try again"
+                       : "Copy the stopped node again into an empty directory, or choose another "
+                         "survivor");
+    return status == STATUS_EXISTS || status == STATUS_DIVERGED ? STATUS_CORRUPT : status;
+}
+
 static enum status ledger_make(struct survivor *survivor, bool is_legacy, const char *path,
                                char *error, size_t error_size)
 {
@@ -283,15 +307,17 @@ static enum status ledger_make(struct survivor *survivor, bool is_legacy, const 
     enum status status =
         is_legacy ? legacy_remake(survivor->path, path, map_bytes, &remade, error, error_size)
                   : convert_remake(from, path, map_bytes, &remade, error, error_size);
-    fault_suspect(false);
     if (status != STATUS_OK) {
+        fault_suspect(false);
         return status;
     }
+    status = is_legacy ? STATUS_OK : files_audit(survivor, from, error, error_size);
+    fault_suspect(false);
     struct log_tail tail = {.ledger = remade.ledger,
                             .is_legacy = is_legacy,
                             .at = {remade.source.term, remade.source.index},
                             .record_term = ledger_position(remade.ledger).term};
-    status = tail_apply(survivor, &tail, error, error_size);
+    status = status == STATUS_OK ? tail_apply(survivor, &tail, error, error_size) : status;
     if (status == STATUS_OK && tail.record_term == 0) {
         (void)snprintf(error, error_size, "%s: its ledger is empty", survivor->path);
         status = STATUS_NOT_FOUND;

@@ -107,6 +107,31 @@ async def a_stale_segment_is_found_after_its_original_is_gone(run):
     await check_cluster(cluster)
 
 
+@case(60)
+async def accept_loss_refuses_a_survivor_with_mixed_files(run):
+    """The stale segment has overwritten the one with the last acknowledged payments."""
+    cluster, book, account = await filled(run, 5, nodes=1)
+    stale = (folder(cluster, 1) / "raft/open-1").read_bytes()
+    await rest(cluster, 1)
+    earlier = keep(cluster, 1, "earlier")
+    cluster.start(1)
+    await pay(await run.client(cluster, await cluster.wait_leader()), book, account, 5)
+    cluster.kill(1)
+    survivor = folder(cluster, 1).rename(pathlib.Path(cluster.dir, "survivor"))
+    replace(earlier / "ledger", survivor / "ledger")
+    segment = survivor / "raft/open-1"
+    whole = segment.read_bytes()
+    restore = ("restore", "--config", cluster.config, "--node", "1", "--from", str(survivor),
+               "--accept-loss")
+    segment.write_bytes(stale)
+    done = cluster.daemon(*restore)
+    assert done.returncode == DATA_STATUS and "open-1 is stale" in done.stderr, done
+    segment.write_bytes(whole)
+    cluster.daemon(*restore, check=True)
+    cluster.start(1)
+    assert await posted(await run.client(cluster, await cluster.wait_leader()), account) == 10
+
+
 def mixtures(own, earlier, peer, foreign):
     """(what is done to the directory `own`, the words of the refusal)."""
     raft = own / "raft"
