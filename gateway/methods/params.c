@@ -77,9 +77,15 @@ void command_params_write(struct json_writer *writer, const struct command *comm
 
 void command_request_write(struct json_writer *writer, const struct command *command)
 {
+    struct command again = *command;
+    if (again.kind == COMMAND_ACCOUNT_UPDATE) {
+        again.account_update.has_if_seq = false;
+    } else if (again.kind == COMMAND_USER_UPDATE) {
+        again.user_update.has_if_seq = false;
+    }
     json_object_open(writer);
     json_field_string(writer, "method", command_row(command->kind)->method);
     json_key(writer, "params");
-    command_params_write(writer, command);
+    command_params_write(writer, &again);
     json_object_close(writer);
 }

@@ -10,6 +10,8 @@
 
 /*
  * {"method":"payment.create","params":{...}} of a command with names (ledger/archive/recall.h).
+ * The request is for another history, in which the same changes have other seqs, so `if_seq` is
+ * omitted.
  */
 void command_request_write(struct json_writer *writer, const struct command *command);
 

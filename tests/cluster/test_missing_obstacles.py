@@ -35,7 +35,9 @@ class Loss:
         await self.send(payment(account, self.shop, amount))
 
     async def update(self, account, **fields):
-        await self.client.call("account.update", {"id": account, **fields})
+        """With `if_seq`, as the command line sends it."""
+        seq = (await self.client.call("account.get", {"id": account}))["changed_seq"]
+        await self.client.call("account.update", {"id": account, "if_seq": seq, **fields})
 
     async def rule(self, name, account, most, per, **more):
         await self.client.call("rule.create", {"id": name, "debit": account, "max": str(most),
