@@ -11,26 +11,31 @@ static bool lacks_commands_of(const struct cluster_node *node, const struct clus
     return node->index >= other->index && node->seq < other->seq;
 }
 
-/* Of nodes at the same seq the fewer are wrong; of two, nobody knows which. Where their seqs
- * conflict, numbers prove nothing: the single node may be the last one with those payments. */
+/* Of nodes at the same seq the fewer are wrong; of two, nobody knows which. A node that lacks
+ * commands is wrong even in a majority: the single node may be the last one with those payments.
+ * A majority that has the commands stays in service. */
 bool problems_ledger_differs(const struct cluster_status *status, const struct cluster_node *node)
 {
     uint32_t same = 0;
     uint32_t other = 0;
+    uint32_t voters = 0;
+    uint32_t lacking = 0;
     for (uint32_t i = 0; i < status->nodes_count && node->reachable; i++) {
         const struct cluster_node *one = &status->nodes[i];
         if (!one->reachable) {
             continue;
         }
-        if (one->votes && (lacks_commands_of(node, one) || lacks_commands_of(one, node))) {
+        if (one->votes && lacks_commands_of(node, one)) {
             return true;
         }
+        voters += one->votes ? 1 : 0;
+        lacking += one->votes && lacks_commands_of(one, node) ? 1 : 0;
         if (one->seq == node->seq) {
             same += digest_equal(&one->digest, &node->digest) ? 1 : 0;
             other += digest_equal(&one->digest, &node->digest) ? 0 : 1;
         }
     }
-    return other > 0 && other >= same;
+    return (other > 0 && other >= same) || (lacking > 0 && 2 * lacking >= voters);
 }
 
 bool problems_differ_show(struct cluster_status *status)

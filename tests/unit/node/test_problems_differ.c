@@ -56,11 +56,23 @@ static void a_node_that_is_only_behind_does_not_differ(void **state)
     assert_int_equal(status->problems_count, 0);
 }
 
+static void one_voter_that_lacks_commands_leaves_the_others_ready(void **state)
+{
+    (void)state;
+    const struct cluster_status *status =
+        shown((struct place[]){{200, 193}, {200, 193}, {200, 153}});
+    assert_true(status->ready);
+    assert_int_equal(status->spare, 0);
+    assert_int_equal(status->problems_count, 1);
+    assert_false(shown((struct place[]){{200, 153}, {200, 193}, {200, 193}})->ready);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(other_seqs_at_one_index_are_an_error_at_once),
         cmocka_unit_test(a_node_that_is_only_behind_does_not_differ),
+        cmocka_unit_test(one_voter_that_lacks_commands_leaves_the_others_ready),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
