@@ -137,7 +137,11 @@ static enum exit_status missing_open(struct missing *missing)
                                            .read_only = true};
     const enum status status = ledger_open(&missing->ledger, &options, error, sizeof(error));
     if (status != STATUS_OK) {
-        (void)fprintf(stderr, "payledgerd: %s\n", error);
+        (void)fprintf(stderr, "payledgerd: %s%s\n", error,
+                      status == STATUS_FOREIGN && missing->data != NULL
+                          ? ". Run `payledgerd restore --accept-loss` from it into a spare data "
+                            "directory, and run `missing` on that directory"
+                          : "");
         return status == STATUS_NEWER       ? EXIT_NEWER
                : status == STATUS_NO_MEMORY ? EXIT_DISK
                                             : EXIT_DATA;

@@ -166,6 +166,9 @@ async def every_command_says_how_to_take_over_the_first_release(run):
         assert "Move the data directories" in take_over(cluster, data, status=DATA)
         assert files_of(data) == before
     assert ends[0] < ends[1]
+    done = cluster.daemon("missing", "--from", str(data), "--node",
+                          f"127.0.0.1:{cluster.nodes[1].client_port}")
+    assert done.returncode == DATA and "--accept-loss" in done.stderr, done
 
 
 @case()
