@@ -107,12 +107,12 @@ static enum exit_status look(struct await *await)
     await->there = error == 0;
     if (await->there) {
         if (await->begun_ms != 0) {
-            log_info(PART, "%s:%s is there now", await->host, await->port);
+            log_info(PART, "%s:%s is now available", await->host, await->port);
         }
         return EXIT_DONE;
     }
     if (error == EACCES || error == EPERM) {
-        log_error(PART, "can not listen on %s:%s: %s", await->host, await->port, strerror(error));
+        log_error(PART, "cannot listen on %s:%s: %s", await->host, await->port, strerror(error));
         return EXIT_CONFIG;
     }
     if (error != EADDRINUSE) {
@@ -120,7 +120,8 @@ static enum exit_status look(struct await *await)
     } else if (await->busy_ms == 0) {
         await->busy_ms = now_ms;
     } else if (now_ms - await->busy_ms >= ADDRESS_BUSY_MS) {
-        log_error(PART, "can not listen on %s:%s: another process does", await->host, await->port);
+        log_error(PART, "cannot listen on %s:%s: the address is in use by another process",
+                  await->host, await->port);
         return EXIT_AGAIN;
     }
     say(await, now_ms, strerror(error));

@@ -3,6 +3,7 @@
  */
 #include "base/limits.h"
 #include "base/system/clock.h"
+#include "base/text/nearest.h"
 #include "ledger/model/level.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/fault.h"
@@ -23,37 +24,50 @@
 #include <unistd.h>
 
 static const char *const USAGE =
-    "usage: payledgerd format --config FILE --node N   make an empty data directory\n"
-    "       payledgerd join   --config FILE --node N   the same, for a running cluster to take in\n"
-    "       payledgerd start  --config FILE --node N   run the node\n"
-    "       payledgerd test   --config FILE --node N   are file, certificates and data right?\n"
-    "       payledgerd check  --config FILE --node N [--full]   read a stopped node's whole "
-    "ledger\n"
-    "       payledgerd backup --config FILE --node N --to DIR   add to a backup what is new\n"
-    "       payledgerd check  --from DIR [--full]   read a whole backup\n"
-    "       payledgerd restore --config FILE --node N --from DIR [--until TIME | --until-seq N]\n"
-    "                                                  make a node of a new cluster from a backup\n"
-    "       payledgerd restore --config FILE --node N --from DIR --continue\n"
-    "                                                  only add to one that has never started\n"
-    "       payledgerd restore --config FILE --node N --from DIR --accept-loss\n"
-    "                                                  the same from a survivor's data directory\n"
-    "       payledgerd moved  --config FILE --node N   vouch for a data directory that was copied\n"
-    "       payledgerd missing --from DIR --node HOST:PORT   what the cluster lacks, as requests\n"
-    "       payledgerd dev [--listen HOST:PORT] [--origin URL]... [--exit-with-stdin]\n"
-    "                      [--insecure-open]           run a temporary one-node ledger for tests\n"
-    "       payledgerd --version\n"
+    "usage: payledgerd COMMAND [OPTION]...\n"
     "\n"
-    "format and join never overwrite; start logs to standard error until SIGTERM; check changes "
-    "nothing;\n"
-    "with --full it also makes the ledger anew from its records, beside it, and compares them.\n"
-    "backup runs beside the node. Until the node first starts, restore adds what is new. TIME is "
-    "as\n"
-    "2026-12-22T10:15:30Z. moved says: it was copied while the node was stopped, and the original "
-    "never ran again.\n"
+    "run a node:\n"
+    "  payledgerd dev [--listen HOST:PORT] [--origin URL]... [--exit-with-stdin] "
+    "[--insecure-open]\n"
+    "      run a temporary one-node ledger for development and tests\n"
+    "  payledgerd start --config FILE --node N\n"
+    "      run the node until SIGTERM, logging to standard error\n"
     "\n"
-    "exit status: 0 done, 64 usage, 65 foreign, empty or damaged data,\n"
-    "             69 data of a newer program, 74 disk,\n"
-    "             75 try again, 76 divergence, 78 configuration\n";
+    "set up a node (existing data is never overwritten):\n"
+    "  payledgerd format --config FILE --node N\n"
+    "      create an empty data directory for a new cluster\n"
+    "  payledgerd join --config FILE --node N\n"
+    "      create an empty data directory for a node that joins a running cluster\n"
+    "  payledgerd test --config FILE --node N\n"
+    "      validate the configuration, certificates and data directory\n"
+    "\n"
+    "back up and verify:\n"
+    "  payledgerd backup --config FILE --node N --to DIR\n"
+    "      add the node's new records to a backup; run it on the node's machine\n"
+    "  payledgerd check --config FILE --node N [--full]\n"
+    "  payledgerd check --from DIR [--full]\n"
+    "      verify a stopped node's ledger, or a backup, without changing it;\n"
+    "      --full also rebuilds the ledger from its journal and compares the two\n"
+    "\n"
+    "recover (see docs/operations/recovery.md):\n"
+    "  payledgerd restore --config FILE --node N --from DIR [--until TIME | --until-seq N]\n"
+    "      create a node of a new cluster from a backup; TIME is like 2026-12-22T10:15:30Z.\n"
+    "      Until the node first starts, repeating the command adds newer records\n"
+    "  payledgerd restore --config FILE --node N --from DIR --continue\n"
+    "      only add newer records to a restored node that has never started\n"
+    "  payledgerd restore --config FILE --node N --from DIR --accept-loss\n"
+    "      create a node of a new cluster from a surviving node's data directory\n"
+    "  payledgerd moved --config FILE --node N\n"
+    "      confirm that the data directory was copied while the node was stopped,\n"
+    "      and that the original never ran again\n"
+    "  payledgerd missing --from DIR --node HOST:PORT\n"
+    "      print requests for the payments that DIR has and the cluster lacks\n"
+    "\n"
+    "payledgerd --version prints the version and the feature level.\n"
+    "\n"
+    "exit status: 0 done, 64 usage error, 65 data is missing, corrupt or another node's,\n"
+    "             69 data of a newer version, 74 disk error, 75 temporary failure,\n"
+    "             76 the ledger differs from other nodes', 78 configuration error\n";
 
 struct arguments {
     const char *verb;
@@ -104,6 +118,31 @@ static bool option_known(const struct verb *verb, const char *name)
                       : strcmp(name, "--config") == 0 || strcmp(name, "--node") == 0;
 }
 
+static void command_unknown(const char *name)
+{
+    struct nearest nearest = {.given = text_of(name)};
+    for (size_t i = 0; i < ARRAY_COUNT(verbs); i++) {
+        nearest_offer(&nearest, verbs[i].name);
+    }
+    nearest_offer(&nearest, "dev"); /* these two parse their own arguments */
+    nearest_offer(&nearest, "missing");
+    (void)fprintf(stderr, "payledgerd: no such command: %s%s\n", name, nearest.hint);
+}
+
+static void option_unknown(const struct verb *verb, const char *name)
+{
+    static const char *const options[] = {"--config",    "--node",        "--full",
+                                          "--to",        "--from",        "--until",
+                                          "--until-seq", "--accept-loss", "--continue"};
+    struct nearest nearest = {.given = text_of(name)};
+    for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
+        if (option_known(verb, options[i])) {
+            nearest_offer(&nearest, options[i]);
+        }
+    }
+    (void)fprintf(stderr, "payledgerd: no such option: %s%s\n", name, nearest.hint);
+}
+
 static bool value_take(const char *name, const char *value, struct arguments *arguments)
 {
     uint64_t number = 0;
@@ -132,14 +171,15 @@ static const char *arguments_lack(const struct verb *verb, const struct argument
     if ((verb->takes & TAKES_FULL) != 0 && arguments->from != NULL) {
         return arguments->config == NULL && arguments->node == 0
                    ? NULL
-                   : "--from excludes --config and --node";
+                   : "--from cannot be used with --config or --node";
     }
     if (arguments->accept_loss &&
         (arguments->until.seq != SEQ_MAX || arguments->until.time_ns != INT64_MAX)) {
-        return "--accept-loss takes all that is there: it excludes --until and --until-seq";
+        return "--accept-loss restores everything, so it cannot be used with --until or "
+               "--until-seq";
     }
     if (arguments->accept_loss && arguments->only_continues) {
-        return "--continue adds from a backup: it excludes --accept-loss";
+        return "--continue adds from a backup, so it cannot be used with --accept-loss";
     }
     return !has_node ? "--config and --node are required"
            : (verb->takes & TAKES_TO) != 0 && arguments->to == NULL      ? "--to is required"
@@ -160,13 +200,13 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
         verb = strcmp(verbs[i].name, argv[1]) == 0 ? &verbs[i] : verb;
     }
     if (verb == NULL) {
-        (void)fprintf(stderr, "payledgerd: no such command: %s\n", argv[1]);
+        command_unknown(argv[1]);
         return false;
     }
     for (int i = 2; i < argc; i++) {
         const char *name = argv[i];
         if (!option_known(verb, name)) {
-            (void)fprintf(stderr, "payledgerd: no such option: %s\n", name);
+            option_unknown(verb, name);
             return false;
         }
         if (strcmp(name, "--full") == 0) {
@@ -184,7 +224,7 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
         const char *value = ++i < argc ? argv[i] : NULL;
         if (value == NULL || !value_take(name, value, arguments)) {
             (void)fprintf(stderr, "payledgerd: %s %s%s\n", name,
-                          value == NULL ? "needs a value" : "can't be ",
+                          value == NULL ? "needs a value" : "cannot be ",
                           value == NULL ? "" : value);
             return false;
         }
@@ -227,8 +267,8 @@ static enum exit_status join(const struct config *config)
         (void)fprintf(stderr, "payledgerd: %s\n", error);
         return status;
     }
-    (void)printf("%s is ready: start node %u, and the others take it in\n", config->data,
-                 config_self(config)->id);
+    (void)printf("%s is ready: start node %u, and the leader will add it to the cluster\n",
+                 config->data, config_self(config)->id);
     return EXIT_DONE;
 }
 
@@ -246,7 +286,7 @@ static enum exit_status check(const struct config *config, bool full)
     if (found != STATUS_OK) {
         (void)fprintf(
             stderr,
-            "payledgerd: %s: its log can not be used: %s. Its ledger is sound, at seq %llu\n",
+            "payledgerd: %s: its log cannot be used: %s. Its ledger is intact, at seq %llu\n",
             config->data, text, (unsigned long long)position.seq);
         return datadir_exit(found);
     }
@@ -295,9 +335,8 @@ static enum exit_status moved(const struct config *config)
     datadir_close(dir);
     (void)printf("%s %s\n", config->data,
                  place == IDENTITY_COPIED
-                     ? "is now the data directory of this node: never start the one that it was "
-                       "copied from"
-                     : "was not copied, as far as its file system tells: nothing is changed");
+                     ? "is now the data directory of this node: never start a node on the original"
+                     : "was not copied, as far as the file system shows: nothing was changed");
     return EXIT_DONE;
 }
 
@@ -350,7 +389,7 @@ int main(int argc, char **argv)
     }
     struct arguments arguments = {0};
     if (!parse_arguments(argc, argv, &arguments)) {
-        (void)fprintf(stderr, "%s", USAGE);
+        (void)fputs(argc < 2 ? USAGE : "usage: see payledgerd help\n", stderr);
         return EXIT_USAGE;
     }
     if (arguments.from != NULL && arguments.config == NULL) {

@@ -253,7 +253,7 @@ static void loop_start(struct node *node)
     failed |= uv_signal_start(&node->interrupt, on_signal, SIGINT);
     failed |= uv_signal_start(&node->hangup, on_hangup, SIGHUP);
     if (failed != 0) {
-        fail_stop(EXIT_DISK, PART, "the event loop can not be made");
+        fail_stop(EXIT_DISK, PART, "cannot create the event loop");
     }
     const sigset_t held = signals_held();
     (void)pthread_sigmask(SIG_UNBLOCK, &held, NULL);
@@ -383,15 +383,17 @@ enum exit_status node_run(struct config *config, char **argv)
         log_error(PART, "out of memory");
         return EXIT_DISK;
     }
-    log_info(PART, "payledgerd " PAYLEDGER_VERSION ", runs levels %u to %u", (unsigned)LEVEL_OLDEST,
-             (unsigned)LEVEL_NEWEST);
+    log_info(PART, "payledgerd " PAYLEDGER_VERSION ", supports feature levels %u to %u",
+             (unsigned)LEVEL_OLDEST, (unsigned)LEVEL_NEWEST);
     metric_set(&node.metrics, METRIC_START_TIME,
                (uint64_t)clock_wall_ns(clock_system()) / 1000000000);
     if (!descriptors_share(config->workers, &node.sessions_max)) {
         return EXIT_CONFIG;
     }
 #ifdef PAYLEDGER_MUTANTS
-    log_warn(PART, "this build has faults on purpose (PAYLEDGER_MUTANTS): never use it for money");
+    log_warn(
+        PART,
+        "this build contains deliberate faults (PAYLEDGER_MUTANTS): never use it in production");
 #endif
     node_init(&node, config, argv);
     char error[DATADIR_ERROR_BYTES];
@@ -406,7 +408,7 @@ enum exit_status node_run(struct config *config, char **argv)
         return EXIT_CONFIG;
     }
     if (datadir_standby_end(node.dir) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note standby can not be removed");
+        fail_stop(EXIT_DISK, PART, "cannot remove the marker file standby");
     }
     expiry_set(&node.expiry, &ends, &node.metrics);
     loop_start(&node);
@@ -414,7 +416,7 @@ enum exit_status node_run(struct config *config, char **argv)
     if (exit_status != EXIT_DONE || !node.closed) {
         /* A half-started node: raft may have begun; nothing more is written. */
         if (exit_status == EXIT_DONE) {
-            log_info(PART, "stopped before it served");
+            log_info(PART, "stopped during startup");
         }
         datadir_close(node.dir);
         if (config->dev != NULL) {

@@ -22,7 +22,7 @@ static bool reload_read(const struct node *node, struct config *fresh, struct tl
         return false;
     }
     if (!config_same_cluster(now, fresh)) {
-        log_error(PART, "%s: has another cluster name than this node runs with", now->path);
+        log_error(PART, "%s: the cluster name differs from that of the running node", now->path);
         return false;
     }
     return credentials_check(fresh, ends);
@@ -59,7 +59,8 @@ static void strangers_tell(struct node *node)
     for (uint32_t i = 0; i < node->config->nodes_count; i++) {
         const uint32_t id = node->config->nodes[i].id;
         if (id != node->id && node_peer(node, id) == NULL) {
-            log_warn(PART, "needs a restart: until then node %u is not asked for a state", id);
+            log_warn(PART, "needs a restart: until then, node %u is not used for state transfers",
+                     id);
         }
     }
 }
@@ -78,7 +79,7 @@ static void reload_adopt(struct node *node, const struct config *fresh, const st
     /* A fetch under way looks there for its next try. */
     node_consensus_options(node, node->config, node->addresses, &options);
     expiry_set(&node->expiry, ends, &node->metrics);
-    log_info(PART, "%s and the certificates are read again", node->config->path);
+    log_info(PART, "reloaded %s and the certificates", node->config->path);
     if (pending[0] != '\0') {
         log_warn(PART, "needs a restart: %s", pending);
     }
@@ -91,14 +92,14 @@ void node_reload(struct node *node)
 {
     struct config *fresh = malloc(sizeof(*fresh));
     if (fresh == NULL) {
-        log_error(PART, "out of memory: everything stays as it is");
+        log_error(PART, "reload failed, out of memory: the old configuration stays in effect");
         return;
     }
     struct tls_ends ends = {0};
     if (reload_read(node, fresh, &ends) && reload_connections(node, fresh)) {
         reload_adopt(node, fresh, &ends);
     } else {
-        log_error(PART, "everything stays as it is");
+        log_error(PART, "reload failed: the old configuration stays in effect");
     }
     free(fresh);
 }

@@ -71,11 +71,11 @@ static enum exit_status ledger_start(struct node *node)
         scrubber_options.doubted = contradiction_doubted;
     }
     if (ledger_thread_open(&node->ledger_thread, &thread_options) != STATUS_OK) {
-        log_error(PART, "the ledger thread can not be started");
+        log_error(PART, "cannot start the ledger thread");
         return EXIT_DISK;
     }
     if (scrubber_open(&node->scrubber, &scrubber_options) != STATUS_OK) {
-        log_error(PART, "the scrub can not be started");
+        log_error(PART, "cannot start the scrub");
         return EXIT_DISK;
     }
     return EXIT_DONE;
@@ -105,17 +105,18 @@ static void waiting_tell(const struct node *node, bool runs_twice)
 {
     if (runs_twice) {
         log_error(PART,
-                  "runs_twice: node %u runs elsewhere, and this is a copy of it: stop this one",
+                  "runs_twice: node %u already runs elsewhere, and this process uses a copy of its "
+                  "data: stop this process",
                   node->id);
         return;
     }
     const bool is_copy = is_copied(node);
     log_warn(PART,
-             "waiting for a leader among the other nodes, who has all that this ledger has and "
-             "takes this node in anew: start them. %sIf a majority is lost for good: `payledgerd "
-             "restore --accept-loss` (docs/operations/recovery.md)",
-             is_copy ? "If this folder was copied while the node was stopped, and the original "
-                       "never ran again: stop this process, and `payledgerd moved`. "
+             "cannot rejoin the cluster yet: no up-to-date leader found among the other nodes. "
+             "Start them; this node keeps retrying. %sIf quorum is permanently lost, use "
+             "`payledgerd restore --accept-loss` (docs/operations/recovery.md)",
+             is_copy ? "If this directory was copied while the node was stopped, and the original "
+                       "never ran again, stop this process and run `payledgerd moved`. "
                      : "");
 }
 
@@ -146,8 +147,9 @@ static bool leader_seek(struct node *node)
 static enum exit_status new_life_await(struct node *node)
 {
     if (node->peers_count == 0) {
-        log_error(PART, "there is no peer to take this node in anew. Its ledger goes on after "
-                        "`payledgerd backup` and `restore` (docs/operations/recovery.md)");
+        log_error(PART,
+                  "cannot rejoin: the cluster has no other node. To continue with this ledger, use "
+                  "`payledgerd backup` and `restore` (docs/operations/recovery.md)");
         return EXIT_DATA;
     }
     uint64_t tell_at_ms = 0;
@@ -189,8 +191,8 @@ static enum exit_status consensus_start(struct node *node, struct consensus_opti
     const bool seemed_alone = node->peers_count == 0;
     told_begin(node);
     if (seemed_alone && node->peers_count > 0 && doubt_look(node)) {
-        log_error(PART, "the cluster has grown: name the other nodes in cluster.conf, and they "
-                        "take this one in anew");
+        log_error(PART, "the cluster has grown: add the other nodes to cluster.conf so that this "
+                        "node can rejoin");
         return EXIT_CONFIG;
     }
     return EXIT_DONE;
@@ -229,7 +231,9 @@ static enum exit_status format_fit(struct node *node)
     }
     fault_suspect(false);
     if (status != STATUS_OK) {
-        log_error(PART, "%s. Nothing is changed: the program that wrote it goes on with it", error);
+        log_error(PART,
+                  "%s. Nothing was changed: the version that wrote the ledger can still use it",
+                  error);
     }
     return status == STATUS_OK ? EXIT_DONE : start_exit(status);
 }
@@ -253,7 +257,7 @@ static enum exit_status state_fetch(struct node *node, const struct consensus_op
         return EXIT_DONE;
     }
     if (status != STATUS_OK) {
-        log_error(PART, "the note needs-state is damaged: %s", status_text(status));
+        log_error(PART, "the marker file needs-state is corrupt: %s", status_text(status));
         return EXIT_DATA;
     }
     status = copy_fetch(node, options, &manifest, offered);

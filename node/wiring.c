@@ -154,11 +154,13 @@ bool node_on_restore(void *data, const struct consensus_manifest *manifest)
     if (position.index >= manifest->index) {
         return true;
     }
-    log_info(PART, "raft's snapshot is at index %llu, the ledger at %llu: fetching the state",
+    log_info(PART,
+             "the Raft snapshot is at index %llu, but the ledger is at %llu: fetching the ledger "
+             "from a peer",
              (unsigned long long)manifest->index, (unsigned long long)position.index);
     node_give_up(node);
     if (datadir_needs_state_write(node->dir, manifest) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note needs-state can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file needs-state");
     }
     node_restart(node);
 }

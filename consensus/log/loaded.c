@@ -76,8 +76,8 @@ int loaded_take(const struct loaded *loaded, struct consensus_end *end, char *er
         return 0;
     }
     (void)snprintf(error, error_size,
-                   "the term is %llu, the last entry's %llu: term and vote are lost (metadata1, "
-                   "metadata2), and this node must not vote any more",
+                   "the stored term is %llu, but the last log entry has term %llu: term and vote "
+                   "are lost (metadata1, metadata2), so this node must not vote with this log",
                    loaded->term, (unsigned long long)last.term);
     loaded_free(loaded->snapshot, loaded->entries, loaded->count);
     return RAFT_CORRUPT;

@@ -123,7 +123,7 @@ enum status log_owner_open(struct log_owner *owner, const char *dir,
 {
     const int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir_fd < 0 && (errno == ENOENT || errno == ENOTDIR)) {
-        (void)snprintf(error, error_size, "raft in %s: the directory does not exist", dir);
+        (void)snprintf(error, error_size, "Raft log in %s: the directory does not exist", dir);
         return STATUS_NOT_FOUND;
     }
     const int fd = dir_fd < 0 ? -1 : openat(dir_fd, NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -132,7 +132,7 @@ enum status log_owner_open(struct log_owner *owner, const char *dir,
     const bool done = fd >= 0 && (record_read(dir_fd, record) ||
                                   (log_owner_vote(owner, 0, 0) && fsync(dir_fd) == 0));
     if (!done) {
-        (void)snprintf(error, error_size, "raft in %s: cannot write %s: %s", dir, NAME,
+        (void)snprintf(error, error_size, "Raft log in %s: cannot write %s: %s", dir, NAME,
                        strerror(errno));
     }
     if (dir_fd >= 0) {

@@ -275,14 +275,14 @@ enum status segments_prepare(const char *dir, char *error, size_t error_size)
     const enum status status = count < 0 ? STATUS_IO : files_prepare(dir_fd, names, count, &bad);
     if (status == STATUS_CORRUPT) {
         (void)snprintf(error, error_size,
-                       "raft in %s: %s is %s behind byte %zu: acknowledged entries may be lost",
-                       dir, bad.name, bad.verdict.state == SEGMENT_CUT ? "cut short" : "damaged",
+                       "Raft log in %s: %s is %s after byte %zu: acknowledged entries may be lost",
+                       dir, bad.name, bad.verdict.state == SEGMENT_CUT ? "truncated" : "corrupt",
                        bad.verdict.whole_size);
     } else if (status != STATUS_OK) {
-        (void)snprintf(error, error_size, "raft in %s/%s: %s", dir, bad.name, strerror(errno));
+        (void)snprintf(error, error_size, "Raft log in %s/%s: %s", dir, bad.name, strerror(errno));
     } else if (bad.verdict.state == SEGMENT_TORN) {
         log_warn("raft",
-                 "%s is torn behind byte %zu, as by a power cut within a write: the log ends "
+                 "%s is torn after byte %zu, as after a power failure during a write: the log ends "
                  "there. If there was no crash, the disk has lost a sector",
                  bad.name, bad.verdict.whole_size);
     }

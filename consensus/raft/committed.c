@@ -110,21 +110,20 @@ static void heed_look(struct consensus *consensus)
         /* Without two of three nobody could have committed it. */
         const bool forgot = consensus->endpoint.peers_count == 3;
         log_write(forgot ? LOG_ERROR : LOG_INFO, "raft",
-                  "node %llu gets no vote: node %u knows that index=%llu of term=%llu is "
-                  "committed, and neither that node nor this one has it%s",
+                  "not voting for node %llu: node %u reports that index=%llu of term=%llu is "
+                  "committed, and neither the candidate nor this node has it%s",
                   heed->refused, heed->peer, (unsigned long long)heed->end.index,
                   (unsigned long long)heed->end.term,
-                  forgot
-                      ? ": the disk of one of them has forgotten it (docs/operations/recovery.md)"
-                      : "");
+                  forgot ? ": one of their disks has lost writes (docs/operations/recovery.md)"
+                         : "");
     }
     heed->refused = 0;
     heed->waited_ms += GUARD_PERIOD_MS;
     if (heed->waited_ms / RAFT_HEED_TIMEOUTS >= consensus->election_timeout_ms && !heed->over) {
         heed->over = true;
         log_error("raft",
-                  "no leader for %u s: node %u, which says that index=%llu of term=%llu is "
-                  "committed, does not lead either. Votes no longer depend on it",
+                  "no leader for %u s: node %u, which reports that index=%llu of term=%llu is "
+                  "committed, has not become leader either. Votes no longer depend on that report",
                   heed->waited_ms / 1000, heed->peer, (unsigned long long)heed->end.index,
                   (unsigned long long)heed->end.term);
     }
@@ -183,7 +182,7 @@ bool consensus_learn_committed(struct consensus *consensus, uint32_t peer, uint6
     if (consensus_role(consensus) == ROLE_LEADER || consensus_leader(consensus) != 0) {
         return false;
     }
-    log_info("raft", "node %u knows that index=%llu term=%llu is committed; applied were %llu",
+    log_info("raft", "node %u reports that index=%llu term=%llu is committed; applied up to %llu",
              peer, (unsigned long long)index, (unsigned long long)term,
              (unsigned long long)raft_last_applied(raft));
     const uint64_t raft_id = endpoint_raft_id(&consensus->endpoint, peer);

@@ -157,8 +157,8 @@ static enum status consensus_start_raft(struct consensus *consensus,
     int failure =
         raft_uv_init(&consensus->io, options->loop, options->dir, &consensus->transport.raft);
     if (failure != 0) {
-        (void)snprintf(error, error_size, "raft in %s: %s%s", options->dir, consensus->io.errmsg,
-                       consensus_hint(consensus->io.errmsg));
+        (void)snprintf(error, error_size, "Raft log in %s: %s%s", options->dir,
+                       consensus->io.errmsg, consensus_hint(consensus->io.errmsg));
         return consensus_status(failure);
     }
     consensus->io_open = true;
@@ -170,11 +170,10 @@ static enum status consensus_start_raft(struct consensus *consensus,
     consensus->guard.owner = &consensus->owner;
     status = consensus_start_core(consensus, options, error, error_size);
     if (status == STATUS_IO && loaded_cut_short(options->dir)) {
-        (void)snprintf(
-            error, error_size,
-            "raft's snapshots in %s are cut short: its log is lost, and this node must not vote "
-            "any more",
-            options->dir);
+        (void)snprintf(error, error_size,
+                       "the Raft snapshots in %s are truncated: the log is lost, so this node must "
+                       "not vote with it",
+                       options->dir);
         return STATUS_CORRUPT;
     }
     return status == STATUS_IO && loaded_says_cut(raft_errmsg(consensus->raft)) ? STATUS_CORRUPT

@@ -175,12 +175,11 @@ static void guard_cut(struct guard *guard, raft_index index)
     const raft_index applied = raft_last_applied(guard->raft);
     const raft_index kept = applied > guard->applied ? applied : guard->applied;
     if (index <= kept && !guard->closing) {
-        fail_stop(
-            EXIT_DIVERGED, "raft",
-            "node %llu leads and wants this log cut at index=%llu, but what was applied up to "
-            "index=%llu was acknowledged: the others lack it. Nothing is cut; keep this "
-            "directory (docs/operations/recovery.md)",
-            guard->heard_leader, index, kept);
+        fail_stop(EXIT_DIVERGED, "raft",
+                  "leader %llu wants to truncate this log at index=%llu, but entries up to "
+                  "index=%llu were acknowledged and the other nodes lack them. Nothing was "
+                  "truncated; keep this data directory (docs/operations/recovery.md)",
+                  guard->heard_leader, index, kept);
     }
     const struct consensus *consensus = consensus_of(guard->io);
     if (consensus->callbacks.on_cut != NULL) {
@@ -209,16 +208,17 @@ static int guard_truncate(struct raft_io *io, raft_index index)
         if (guard->put.active && !guard->closing) {
             /* raft 0.22 may skip a truncation behind the barrier of a snapshot. */
             fail_stop(EXIT_DISK, "raft",
-                      "the log must be cut at index=%llu while a snapshot is written: restart",
+                      "the log must be truncated at index=%llu while a snapshot is being written: "
+                      "restarting",
                       (unsigned long long)index);
         }
         guard_cut(guard, index);
         guard_release(guard, index);
-        log_info("raft", "cutting the log index=%llu entries=%llu", (unsigned long long)index,
+        log_info("raft", "truncating the log index=%llu entries=%llu", (unsigned long long)index,
                  (unsigned long long)(guard->append_next - index));
         guard->append_next = index;
     }
-    return guard_check(guard, guard->original.truncate(io, index), "cutting the log");
+    return guard_check(guard, guard->original.truncate(io, index), "truncating the log");
 }
 
 static void guard_put_done(struct raft_io_snapshot_put *inner, int error)
@@ -276,7 +276,8 @@ static void guard_check_entries(struct guard *guard)
 {
     static const char lost[] = "append ";
     if (!guard->closing && strncmp(raft_errmsg(guard->raft), lost, sizeof(lost) - 1) == 0) {
-        fail_stop(EXIT_DISK, "raft", "the log must take back entries that are in use: restart");
+        fail_stop(EXIT_DISK, "raft",
+                  "the log must discard entries that are still in use: restarting");
     }
 }
 
@@ -292,7 +293,7 @@ static bool guard_refuses(struct guard *guard, const struct raft_message *messag
     const char *objection =
         message_objection(message, guard->raft, guard->heard_leader, guard->heard_term);
     if (objection == NULL && committed_contradicts(consensus_of(guard->io), message)) {
-        objection = "contradicts what is committed";
+        objection = "contradicts committed entries";
     }
     if (objection == NULL) {
         return false;
@@ -302,8 +303,8 @@ static bool guard_refuses(struct guard *guard, const struct raft_message *messag
     }
     if (!guard->refusal_logged) { /* one line for each look of the watchdog */
         guard->refusal_logged = true;
-        log_warn("raft", "node %llu %s: dropped term=%llu own=%llu", message->server_id, objection,
-                 message_term(message), raft_current_term(guard->raft));
+        log_warn("raft", "node %llu %s: message dropped term=%llu own=%llu", message->server_id,
+                 objection, message_term(message), raft_current_term(guard->raft));
     }
     return true;
 }
@@ -328,7 +329,8 @@ static void guard_recv(struct raft_io *io, struct raft_message *message)
     }
     if (message->type == RAFT_INSTALL_SNAPSHOT &&
         (raft->legacy.snapshot_taking || raft->snapshot.installing)) {
-        log_debug("raft", "snapshot of node %llu put off: one is being stored", message->server_id);
+        log_debug("raft", "deferring the snapshot from node %llu: another snapshot is being stored",
+                  message->server_id);
         message_drop(message);
         return;
     }
@@ -491,7 +493,8 @@ void guard_look(struct guard *guard)
         append->age_ms += GUARD_PERIOD_MS;
         if (append->age_ms > RAFT_WATCHDOG_MS) {
             guard_count_error(guard);
-            fail_stop(EXIT_DISK, "raft", "an append to the log is incomplete after %d ms",
+            fail_stop(EXIT_DISK, "raft",
+                      "a log append has not completed after %d ms: check the disk",
                       RAFT_WATCHDOG_MS);
         }
     }
@@ -499,7 +502,8 @@ void guard_look(struct guard *guard)
         guard->put.age_ms += GUARD_PERIOD_MS;
         if (guard->put.age_ms > RAFT_WATCHDOG_MS) {
             guard_count_error(guard);
-            fail_stop(EXIT_DISK, "raft", "storing a snapshot is incomplete after %d ms",
+            fail_stop(EXIT_DISK, "raft",
+                      "storing a snapshot has not completed after %d ms: check the disk",
                       RAFT_WATCHDOG_MS);
         }
     }

@@ -63,7 +63,7 @@ void guard_trace(struct raft_tracer *tracer, int type, const void *info)
     }
     if (!guard->closing && guard_message_is_fatal(message) && !MUTANT("errors-ignored")) {
         guard_count_error(guard);
-        fail_stop(EXIT_DISK, "raft", "raft's log can not be written: %s%s (%s:%d)", message,
+        fail_stop(EXIT_DISK, "raft", "cannot write the Raft log: %s%s (%s:%d)", message,
                   consensus_hint(message), trace->diagnostic.file, trace->diagnostic.line);
     }
     log_debug("raft", "%s", message);

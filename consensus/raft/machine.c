@@ -57,13 +57,13 @@ static int machine_restore(struct raft_fsm *machine, struct raft_buffer *buffer)
     enum status status = manifest_decode(buffer->base, buffer->len, &manifest);
     if (status != STATUS_OK) {
         fail_stop(status == STATUS_NEWER ? EXIT_NEWER : EXIT_DATA, "raft",
-                  "the snapshot of raft's log is not a manifest: %s", status_text(status));
+                  "the Raft snapshot is not a valid manifest: %s", status_text(status));
     }
     raft_free(buffer->base);
     const struct guard *guard = &consensus->guard;
     manifest.term = manifest.index == guard->restored_index ? guard->restored_term : 0;
     if (!consensus->callbacks.on_restore(consensus->data, &manifest)) {
-        fail_stop(EXIT_DATA, "raft", "the state is behind raft's snapshot index=%llu",
+        fail_stop(EXIT_DATA, "raft", "the ledger is behind the Raft snapshot index=%llu",
                   (unsigned long long)manifest.index);
     }
     snapshots_restored(&consensus->snapshots);

@@ -91,7 +91,7 @@ enum status consensus_change(struct consensus *consensus, enum member_change cha
     }
     if (error != 0) {
         /* The entry may be in the log or not, as with a proposal. */
-        fail_stop(EXIT_DISK, "raft", "changing the members failed: %s: %s", raft_strerror(error),
+        fail_stop(EXIT_DISK, "raft", "the membership change failed: %s: %s", raft_strerror(error),
                   raft_errmsg(raft));
     }
     return STATUS_OK;

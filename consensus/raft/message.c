@@ -46,15 +46,16 @@ const char *message_objection(const struct raft_message *message, const struct r
     const raft_term term = message_term(message);
     const raft_term own = raft->current_term;
     if (term > own && term - own > (raft_term)1 << RAFT_TERM_JUMP_BITS) {
-        return "names a term far ahead";
+        return "sent a term that is implausibly far ahead";
     }
     if (message_leader_term(message) == 0 || term != own) {
         return NULL;
     }
     const bool follows_another =
         raft->state == RAFT_FOLLOWER && leader_term == own && leader != message->server_id;
-    return raft->state == RAFT_LEADER || follows_another ? "leads in a term that has another leader"
-                                                         : NULL;
+    return raft->state == RAFT_LEADER || follows_another
+               ? "claims to lead a term that has another leader"
+               : NULL;
 }
 
 /*

@@ -38,7 +38,7 @@ static void format_transport_close(struct raft_uv_transport *transport,
 static enum status format_make_dir(const char *dir, char *error, size_t error_size)
 {
     if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
-        (void)snprintf(error, error_size, "can not make %s: %s", dir, strerror(errno));
+        (void)snprintf(error, error_size, "cannot create %s: %s", dir, strerror(errno));
         return STATUS_IO;
     }
     /* The entry in its parent must survive a power cut, too. */
@@ -50,7 +50,7 @@ static enum status format_make_dir(const char *dir, char *error, size_t error_si
     }
     int file = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (file < 0 || fsync(file) != 0) {
-        (void)snprintf(error, error_size, "can not flush %s: %s", parent, strerror(errno));
+        (void)snprintf(error, error_size, "cannot flush %s: %s", parent, strerror(errno));
         if (file >= 0) {
             close(file);
         }
@@ -132,8 +132,8 @@ static enum status offline_run(const char *dir, offline_work work, void *data, c
     offline->machine.version = 2;
     const int failure = offline_enter(offline, dir, work, data);
     if (failure != 0) {
-        (void)snprintf(error, error_size, "raft in %s: %s", dir,
-                       failure == RAFT_CANTBOOTSTRAP   ? "it holds a log already"
+        (void)snprintf(error, error_size, "Raft log in %s: %s", dir,
+                       failure == RAFT_CANTBOOTSTRAP   ? "the directory already contains a log"
                        : offline->io.errmsg[0] != '\0' ? offline->io.errmsg
                                                        : raft_strerror(failure));
     }

@@ -127,7 +127,7 @@ enum status consensus_transfer(struct consensus *consensus, uint32_t peer)
         return STATUS_NOT_LEADER;
     }
     if (error != 0) {
-        log_warn("raft", "leadership not transferred node=%u: %s", peer, raft_strerror(error));
+        log_warn("raft", "leadership transfer failed node=%u: %s", peer, raft_strerror(error));
         return STATUS_NOT_FOUND;
     }
     consensus->transferring = true;
@@ -160,8 +160,8 @@ void consensus_resign(struct consensus *consensus, const char *reason)
     if (consensus->closing || consensus_role(consensus) != ROLE_LEADER) {
         return;
     }
-    log_warn("raft", "resigning term=%llu: %s", (unsigned long long)consensus_term(consensus),
-             reason);
+    log_warn("raft", "resigning as leader term=%llu: %s",
+             (unsigned long long)consensus_term(consensus), reason);
     consensus->resign_term = consensus_term(consensus);
     consensus->resign_tried_ms = consensus->io.time(&consensus->io);
     enum status status = consensus_transfer(consensus, 0);
@@ -297,7 +297,7 @@ const char *consensus_hint(const char *message)
     /* The kernel's answer EAGAIN to io_setup, as raft's two places say it. */
     const bool full = strstr(message, "io_setup: resource temporarily") != NULL ||
                       strstr(message, "AIO events user limit") != NULL;
-    return full ? " (all programs together have used up fs.aio-max-nr: raise it with sysctl)" : "";
+    return full ? " (the system-wide limit fs.aio-max-nr is exhausted: raise it with sysctl)" : "";
 }
 
 static void consensus_configure_raft(struct consensus *consensus,
@@ -336,9 +336,10 @@ static bool consensus_meet_members(struct consensus *consensus, char *error, siz
     const struct raft_configuration *members = &consensus->raft->configuration;
     for (unsigned i = 0; i < members->n; i++) {
         if (endpoint_meet(&consensus->endpoint, consensus_number(members->servers[i].id)) == NULL) {
-            (void)snprintf(error, error_size,
-                           "cluster.conf and the cluster's members name more than %d nodes",
-                           NODES_MAX);
+            (void)snprintf(
+                error, error_size,
+                "cluster.conf and the current membership together name more than %d nodes",
+                NODES_MAX);
             return false;
         }
     }
@@ -355,8 +356,8 @@ enum status consensus_start_core(struct consensus *consensus,
     int failure = raft_init(consensus->raft, &consensus->io, &consensus->machine,
                             options->identity.raft_id, address);
     if (failure != 0) {
-        (void)snprintf(error, error_size, "raft in %s: %s%s", options->dir, consensus->io.errmsg,
-                       consensus_hint(consensus->io.errmsg));
+        (void)snprintf(error, error_size, "Raft log in %s: %s%s", options->dir,
+                       consensus->io.errmsg, consensus_hint(consensus->io.errmsg));
         return consensus_status(failure);
     }
     consensus->raft_open = true;
@@ -370,13 +371,13 @@ enum status consensus_start_core(struct consensus *consensus,
                       options->snapshot_trailing);
     failure = raft_start(consensus->raft);
     if (failure != 0) {
-        (void)snprintf(error, error_size, "raft's log in %s: %s%s", options->dir,
+        (void)snprintf(error, error_size, "Raft log in %s: %s%s", options->dir,
                        raft_errmsg(consensus->raft), consensus_hint(raft_errmsg(consensus->raft)));
         return consensus_status(failure);
     }
     const bool joins = options->identity.raft_id != consensus_number(options->identity.raft_id);
     if (consensus->raft->configuration.n == 0 && !joins) {
-        (void)snprintf(error, error_size, "%s holds no log of raft: it was never formatted",
+        (void)snprintf(error, error_size, "%s contains no Raft log: it was never formatted",
                        options->dir);
         return STATUS_NOT_FOUND;
     }

@@ -60,8 +60,8 @@ static enum status peers_ask(struct asking *asking, const struct consensus_optio
         }
         if (told_by != 0 && !digest_equal(&endpoint->refused_by, cluster_id)) {
             (void)snprintf(error, error_size,
-                           "nodes %u and %u are of different clusters, as after a restore: stop "
-                           "the nodes of the old one, and try again",
+                           "nodes %u and %u belong to different clusters, as after a restore: stop "
+                           "the nodes of the old cluster and try again",
                            told_by, peer->id);
             return STATUS_FOREIGN;
         }
@@ -69,7 +69,8 @@ static enum status peers_ask(struct asking *asking, const struct consensus_optio
         *cluster_id = endpoint->refused_by;
     }
     if (told_by == 0) {
-        (void)snprintf(error, error_size, "no other node answers: one that runs must be reached");
+        (void)snprintf(error, error_size,
+                       "no other node responds: at least one running node must be reachable");
         return STATUS_NOT_FOUND;
     }
     return STATUS_OK;

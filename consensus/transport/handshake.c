@@ -67,13 +67,13 @@ void refusal_explain(enum refusal refusal, const struct handshake *other,
         (void)snprintf(text, REFUSAL_TEXT_BYTES, "%s", refusal_text(refusal));
     } else if (other->oldest > HANDSHAKE_NEWEST) {
         (void)snprintf(text, REFUSAL_TEXT_BYTES,
-                       "it needs form %u of the handshake, this program knows %u: this one is too "
-                       "old",
+                       "the peer requires handshake version %u, and this node supports %u: this "
+                       "node is too old, upgrade it",
                        other->oldest, HANDSHAKE_NEWEST);
     } else {
         (void)snprintf(text, REFUSAL_TEXT_BYTES,
-                       "it knows form %u of the handshake, this program needs %u: the other one is "
-                       "too old",
+                       "the peer supports handshake version %u, and this node requires %u: the "
+                       "peer is too old, upgrade it",
                        other->newest, HANDSHAKE_OLDEST);
     }
 }

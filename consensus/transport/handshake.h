@@ -28,15 +28,15 @@ enum connection_kind { CONNECTION_RAFT = 1, CONNECTION_LINK = 2, CONNECTION_COPY
 #define REFUSAL_TABLE(REFUSAL)                                                                     \
     REFUSAL(NONE, "accepted")                                                                      \
     REFUSAL(PROTOCOL, "not a payledger peer, or an invalid frame")                                 \
-    REFUSAL(VERSION, "no form of the handshake in common")                                         \
-    REFUSAL(KIND, "an unknown kind of connection")                                                 \
+    REFUSAL(VERSION, "no common handshake version")                                                \
+    REFUSAL(KIND, "unknown connection type")                                                       \
     REFUSAL(CLUSTER, "another cluster (cluster id differs)")                                       \
-    REFUSAL(CERTIFICATE, "the certificate is not the claimed node's")                              \
-    REFUSAL(UNKNOWN, "a node with this one's number, or one too many")                             \
-    REFUSAL(TARGET, "meant for another node")                                                      \
+    REFUSAL(CERTIFICATE, "the certificate does not belong to the claimed node")                    \
+    REFUSAL(UNKNOWN, "the peer has this node's number, or there are too many nodes")               \
+    REFUSAL(TARGET, "the connection is meant for another node")                                    \
     REFUSAL(BUSY, "too many handshakes, or shutting down")                                         \
     REFUSAL(REVOKED, "the certificate's key is revoked")                                           \
-    REFUSAL(OTHER, "a reason that this program does not know")
+    REFUSAL(OTHER, "a reason that this version does not know")
 
 enum refusal {
 #define REFUSAL_ENUM(name, text) REFUSAL_##name,

@@ -25,7 +25,7 @@ static_assert(APPEND_BYTES + APPEND_ITEM_BYTES * RAFT_INFLIGHT_ENTRIES_MAX <=
                   HEAD_BYTES_MAX - HEAD_PREAMBLE_BYTES,
               "the head of the longest run of entries has room");
 
-static const char wrong_length[] = "a raft message whose lengths are wrong";
+static const char wrong_length[] = "a Raft message has invalid lengths";
 
 /* Can a head of this type be so long? */
 static bool size_fits(uint8_t type, uint64_t size)
@@ -61,10 +61,10 @@ static const char *append_check(struct heads *heads, const uint8_t *head, size_t
         const uint8_t type = item[8];
         const uint32_t entry_size = get_u32(item + 12);
         if (type != RAFT_COMMAND && type != RAFT_BARRIER && type != RAFT_CHANGE) {
-            return "a raft entry of an unknown type";
+            return "a Raft entry has an unknown type";
         }
         if (entry_size == 0 || entry_size % 8 != 0 || entry_size > ENTRY_BYTES_MAX) {
-            return "a raft entry of a wrong length";
+            return "a Raft entry has an invalid length";
         }
         heads->payload_left += entry_size;
     }
@@ -100,12 +100,12 @@ static const char *install_check(struct heads *heads, const uint8_t *head, size_
         return wrong_length;
     }
     if (!configuration_valid(head + 40, configuration_size)) {
-        return "a raft snapshot with damaged members";
+        return "a Raft snapshot has a corrupt member list";
     }
     heads->payload_left = get_u64(head + 40 + configuration_size);
     const bool fits =
         heads->payload_left > 0 && heads->payload_left <= RAFT_CONFIGURATION_BYTES_MAX;
-    return fits ? NULL : "a raft snapshot of a wrong length";
+    return fits ? NULL : "a Raft snapshot has an invalid length";
 }
 
 static const char *head_check(struct heads *heads)
@@ -116,7 +116,7 @@ static const char *head_check(struct heads *heads)
     case RAFT_APPEND_ENTRIES:
         return append_check(heads, head, size);
     case RAFT_REQUEST_VOTE:
-        return get_u64(head + 8) == heads->peer ? NULL : "a vote asked for another node";
+        return get_u64(head + 8) == heads->peer ? NULL : "a vote request names another node";
     case RAFT_INSTALL_SNAPSHOT:
         return install_check(heads, head, size);
     default:

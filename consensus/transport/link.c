@@ -43,7 +43,7 @@ static void link_stream_data(struct stream *stream, void *data, const uint8_t *b
 {
     struct link *link = data;
     if (!receipt_take(&link->receipt, bytes, size)) {
-        log_warn("peer", "node %u sends on a link it may only read", link->peer->id);
+        log_warn("peer", "node %u sent data on a link that it may only read", link->peer->id);
         stream_close(stream, STATUS_PROTOCOL, 0);
     }
 }
@@ -116,7 +116,7 @@ static void link_watch(struct link *link)
         return;
     }
     if (receipt_is_missing(&link->receipt) && !stream_closing(link->stream)) {
-        log_warn("peer", "what is sent to node %u does not arrive: its link is made anew",
+        log_warn("peer", "data sent to node %u does not arrive: reconnecting the link",
                  link->peer->id);
         stream_close(link->stream, STATUS_TIMEOUT, 0);
     }
@@ -238,7 +238,7 @@ static size_t receiver_parse(struct link_receiver *receiver, const uint8_t *byte
         uint32_t frame_size = get_u32(bytes + used);
         struct link *link = receiver->link;
         if (frame_size == 0 || frame_size > LINK_FRAME_BYTES_MAX) {
-            receiver_refuse(receiver, "a frame has a length that none has");
+            receiver_refuse(receiver, "a frame has an invalid length");
             return size;
         }
         if (size - used - FRAME_HEAD_BYTES < frame_size) {
@@ -248,7 +248,7 @@ static size_t receiver_parse(struct link_receiver *receiver, const uint8_t *byte
         const uint8_t *frame = bytes + used + FRAME_HEAD_BYTES;
         if (!links->on_message(links->data, link->peer->id, frame, frame_size)) {
             if (receiver->link != NULL) { /* else its owner closed it meanwhile */
-                receiver_refuse(receiver, "a damaged message");
+                receiver_refuse(receiver, "a corrupt message");
             }
             return size;
         }
@@ -327,7 +327,7 @@ void links_accept(struct links *links, uint32_t peer, struct stream *stream)
         return;
     }
     if (link->receiver != NULL) {
-        receiver_drop(link->receiver, "the peer connects anew"); /* the old one hangs */
+        receiver_drop(link->receiver, "the peer reconnected"); /* the old one hangs */
     }
     receiver->link = link;
     link->receiver = receiver;

@@ -202,7 +202,7 @@ static void pump_stream_data(struct stream *stream, void *data, const uint8_t *b
     }
     if (pump->direction == PUMP_OUTGOING) {
         if (!receipt_take(&pump->receipt, bytes, size)) {
-            log_warn("peer", "node %u sends on a stream it may only read",
+            log_warn("peer", "node %u sent data on a stream that it may only read",
                      consensus_number(pump->peer));
             pump_close(pump, STATUS_PROTOCOL);
         }
@@ -257,8 +257,8 @@ static void pump_stream_closed(struct stream *stream, void *data, enum status st
     struct pump *pump = data;
     assert(pump->stream == stream);
     if (!pump->closing) {
-        log_debug("peer", "raft stream with node %u broke: %s", consensus_number(pump->peer),
-                  stream_error(stream));
+        log_debug("peer", "the Raft connection with node %u failed: %s",
+                  consensus_number(pump->peer), stream_error(stream));
     }
     pump->stream = NULL;
     pump_close(pump, status);
@@ -279,7 +279,7 @@ static void pump_on_watch(uv_timer_t *watch)
         return;
     }
     if (receipt_is_missing(&pump->receipt)) {
-        log_warn("peer", "what raft sends to node %u does not arrive: its stream is made anew",
+        log_warn("peer", "Raft traffic to node %u does not arrive: reconnecting",
                  consensus_number(pump->peer));
         pump_close(pump, STATUS_TIMEOUT);
         return;

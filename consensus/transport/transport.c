@@ -99,8 +99,8 @@ static void incoming_accept_raft(struct transport *transport, uint64_t raft_id,
     enum status status = pump_open(&transport->pumps, transport->endpoint, stream, PUMP_INCOMING,
                                    raft_id, &raft_end);
     if (status != STATUS_OK) {
-        log_warn("peer", "no stream for raft of node %u: %s", consensus_number(raft_id),
-                 status_text(status));
+        log_warn("peer", "cannot set up the Raft connection with node %u: %s",
+                 consensus_number(raft_id), status_text(status));
         return;
     }
     struct pump *pump = pump_of(transport->pumps.previous);
@@ -167,7 +167,7 @@ static void incoming_judge(struct incoming *incoming)
     }
     enum status status = incoming_answer(incoming, &hello, refusal);
     if (refusal == REFUSAL_CLUSTER && endpoint_asks(&hello.cluster_id)) {
-        log_info("peer", "node %u is to join: it was told the cluster's id",
+        log_info("peer", "node %u is preparing to join: sent it the cluster id",
                  stream_peer_node(incoming->stream));
         incoming_finish(incoming, STATUS_FOREIGN, REFUSAL_LINGER_MS);
         return;
@@ -264,7 +264,7 @@ static void transport_on_connection(void *data, int fd)
     options.data = incoming;
     enum status status = stream_accept(&incoming->stream, fd, &options);
     if (status != STATUS_OK) {
-        log_warn("peer", "a connection was not accepted: %s", status_text(status));
+        log_warn("peer", "cannot accept a peer connection: %s", status_text(status));
         free(incoming);
         return;
     }
@@ -479,7 +479,7 @@ enum status transport_listen(struct transport *transport, const char *host, uint
         uv_freeaddrinfo(found);
     }
     if (failure != 0) {
-        (void)snprintf(error, error_size, "can not listen for peers on %s:%u: %s", host, port,
+        (void)snprintf(error, error_size, "cannot listen for peers on %s:%u: %s", host, port,
                        uv_strerror(failure));
         return STATUS_NETWORK;
     }

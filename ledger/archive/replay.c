@@ -176,7 +176,8 @@ static enum status tables_compare(struct ledger *rebuilt, struct store_txn *from
         status =
             table == TABLE_META ? STATUS_OK : table_compare((enum table)table, txn, from, &rows);
         if (status == STATUS_CORRUPT) {
-            (void)snprintf(error, error_size, "table=%s: row %llu is not what the records make",
+            (void)snprintf(error, error_size,
+                           "table=%s: row %llu differs from the row rebuilt from the journal",
                            table_kinds[table].name, (unsigned long long)rows);
         }
     }
@@ -189,7 +190,9 @@ static enum status tables_compare(struct ledger *rebuilt, struct store_txn *from
         status = store_access(from, &theirs);
     }
     if (status == STATUS_OK && !access_same(&ours, &theirs)) {
-        (void)snprintf(error, error_size, "table=meta: access is not what the records make");
+        (void)snprintf(
+            error, error_size,
+            "table=meta: the access settings differ from those rebuilt from the journal");
         status = STATUS_CORRUPT;
     }
     store_read_end(txn);
@@ -208,7 +211,7 @@ enum status ledger_rebuild(struct ledger *source, struct ledger *rebuilt, char *
     }
     status = ledger_replay_all(source, rebuilt);
     if (status == STATUS_CORRUPT) {
-        (void)snprintf(error, error_size, "seq=%llu: the record can not be done again",
+        (void)snprintf(error, error_size, "seq=%llu: the journal record cannot be replayed",
                        (unsigned long long)(rebuilt->position.seq + 1));
     }
     if (status == STATUS_OK) {

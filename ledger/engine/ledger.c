@@ -69,10 +69,12 @@ enum status ledger_open(struct ledger **ledger, const struct ledger_options *opt
             status = read_position(opened, options->records_only);
         }
         if (status == STATUS_NEWER) {
-            (void)snprintf(error, error_size, "%s: needs level %u, this program knows %u",
-                           options->path, opened->position.level, (unsigned)LEVEL_NEWEST);
+            (void)snprintf(
+                error, error_size,
+                "%s: requires feature level %u, but this version supports %u: run a newer version",
+                options->path, opened->position.level, (unsigned)LEVEL_NEWEST);
         } else if (status != STATUS_OK) {
-            (void)snprintf(error, error_size, "%s: the position can not be read: %s: %s",
+            (void)snprintf(error, error_size, "%s: cannot read the ledger's position: %s: %s",
                            options->path, status_text(status), store_damage(opened->store));
         }
     }

@@ -29,7 +29,7 @@ struct scrub_finding {
     enum table table; /* that was walked through */
     size_t key_size;  /* of the row there; 0: it was at the beginning or the end */
     uint8_t key[KEY_BYTES_MAX];
-    char what[SCRUB_WHAT_BYTES];
+    char what[SCRUB_WHAT_BYTES]; /* nodes compare it, also across releases: never reword one */
 };
 
 /* What is known to be a mistake of the program, and is passed over. One thread adds, any reads. */

@@ -226,8 +226,10 @@ enum status store_open(struct store **store, const struct store_options *options
     }
     if (status == STATUS_NEWER) {
         char needs[NEEDS_BYTES];
-        (void)snprintf(needs, sizeof(needs), "needs store format %u, this program knows %u",
-                       version, (unsigned)STORE_FORMAT_VERSION);
+        (void)snprintf(
+            needs, sizeof(needs),
+            "requires store format %u, but this version supports %u: run a newer version", version,
+            (unsigned)STORE_FORMAT_VERSION);
         error_set(error, error_size, options->path, needs);
         store_close(opened);
         return status;
@@ -235,9 +237,9 @@ enum status store_open(struct store **store, const struct store_options *options
     if (status != STATUS_OK) {
         const char *damage = store_damage(opened);
         error_set(error, error_size, options->path,
-                  status == STATUS_FOREIGN   ? "an older format than this program's"
+                  status == STATUS_FOREIGN   ? "the store format is older than this version's"
                   : damage[0] != '\0'        ? damage
-                  : status == STATUS_CORRUPT ? "damaged, or not a ledger of this program"
+                  : status == STATUS_CORRUPT ? "corrupt, or not a payledger ledger"
                   : result != MDB_SUCCESS    ? mdb_strerror(result)
                                              : status_text(status));
         store_close(opened);

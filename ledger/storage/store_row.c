@@ -123,10 +123,10 @@ enum status store_row_check(struct store *store, enum table table, MDB_val key, 
     assert(store != NULL && value != NULL);
     /* A damaged page may say anything about a key: its size is looked at before its bytes are. */
     if (!key_valid(table, store_text_of(key))) {
-        return store_damaged(store, table, NULL, "a key has a wrong size");
+        return store_damaged(store, table, NULL, "a key has the wrong size");
     }
     if (row.mv_size < ROW_CRC_BYTES || row.mv_size > RECORD_BYTES_MAX + ROW_CRC_BYTES) {
-        return store_damaged(store, table, &key, "the row has a wrong size");
+        return store_damaged(store, table, &key, "the row has the wrong size");
     }
     const size_t size = row.mv_size - ROW_CRC_BYTES;
     if (get_u32((const uint8_t *)row.mv_data + size) != row_crc(table, key, row.mv_data, size)) {
@@ -184,7 +184,7 @@ static enum status absence_check(struct store_txn *txn, enum table table, MDB_va
         }
         return has_next || stat.ms_entries == 0
                    ? STATUS_NOT_FOUND
-                   : store_damaged(txn->store, table, &key, "the table's rows are not there");
+                   : store_damaged(txn->store, table, &key, "the table's rows are missing");
     }
     if (result != MDB_SUCCESS) {
         return store_failed(txn->store, table, &key, result);
@@ -195,7 +195,7 @@ static enum status absence_check(struct store_txn *txn, enum table table, MDB_va
     }
     return compare(table, before, key) < 0
                ? STATUS_NOT_FOUND
-               : store_damaged(txn->store, table, &key, "the row before it is out of order");
+               : store_damaged(txn->store, table, &key, "the preceding row is out of order");
 }
 
 /* The row at or behind the key, by the cursor, which stays there. */
@@ -224,7 +224,7 @@ static enum status get_by_cursor(struct store_txn *txn, enum table table, MDB_va
     }
     const int order = compare(table, found, key);
     if (order < 0) {
-        return store_damaged(store, table, &key, "the row behind it is out of order");
+        return store_damaged(store, table, &key, "the following row is out of order");
     }
     if (order > 0) {
         return absence_check(txn, table, key, cursor, true);
@@ -269,7 +269,7 @@ enum status store_put(struct store_txn *txn, enum table table, MDB_val key, stru
     MDB_val place = {.mv_size = value.size + ROW_CRC_BYTES};
     const int result = put_place(txn, table, &key, &place, flags | MDB_RESERVE);
     if (result == MDB_KEYEXIST) {
-        return store_damaged(txn->store, table, &key, "a row that must be new is there already");
+        return store_damaged(txn->store, table, &key, "a row that must be new already exists");
     }
     if (result != MDB_SUCCESS) {
         return store_failed(txn->store, table, &key, result);

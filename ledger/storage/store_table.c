@@ -20,7 +20,7 @@ enum status store_get_number(struct store_txn *txn, enum table table, MDB_val ke
         return status;
     }
     if (value.size != sizeof(*number) || get_u64((const uint8_t *)value.data) == 0) {
-        return store_damaged(txn->store, table, &key, "the row is no number");
+        return store_damaged(txn->store, table, &key, "the row is not a number");
     }
     *number = get_u64((const uint8_t *)value.data);
     return STATUS_OK;

@@ -84,8 +84,7 @@ static bool store_view_get(struct view *view, enum table table, struct text key,
     }
     if (status == STATUS_NOT_FOUND && table_kinds[table].key == KEY_DENSE &&
         get_u64((const uint8_t *)key.data) - 1 < view->count[table]) {
-        status = store_found_damage(txn_of(view), table, key,
-                                    "a row that another one leads to is missing");
+        status = store_found_damage(txn_of(view), table, key, "a referenced row is missing");
     }
     return succeeded(view, status);
 }

@@ -24,8 +24,8 @@ void ledger_thread_fail(struct ledger_thread *thread, enum status status, const 
     }
     if (status == STATUS_FULL) {
         fail_stop(EXIT_DISK, PART,
-                  "%s: no room: the data directory's disk is full. Free disk space and start the "
-                  "node again; no data is lost",
+                  "%s: the data directory's disk is full. Free disk space and start the node "
+                  "again; no data is lost",
                   doing);
     }
     fail_stop(status == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, PART, "%s: %s%s%s", doing,
@@ -41,12 +41,12 @@ void ledger_entry_fail(struct ledger_thread *thread, enum status status, uint64_
     }
     if (status == STATUS_NEWER) {
         fail_stop(EXIT_NEWER, PART,
-                  "the entry at raft index %llu needs level %u, this program knows %u: start a "
-                  "newer one, nothing is damaged",
+                  "the entry at raft index %llu requires feature level %u, but this version "
+                  "supports %u: run a newer version; the data is intact",
                   (unsigned long long)index, level, (unsigned)LEVEL_NEWEST);
     }
     if (status == STATUS_INVALID) {
-        fail_stop(EXIT_DATA, PART, "the entry at raft index %llu is damaged",
+        fail_stop(EXIT_DATA, PART, "the entry at raft index %llu is corrupt",
                   (unsigned long long)index);
     }
     ledger_thread_fail(thread, status, "applying an entry");

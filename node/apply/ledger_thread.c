@@ -171,7 +171,7 @@ static bool commit_try(struct ledger_thread *thread)
     thread->commit_looked_ms = now_ms;
     thread->commit_waited_ms += gap_ms < WAIT_MS_MAX ? gap_ms : WAIT_MS_MAX;
     if (thread->commit_waited_ms > STORED_WAIT_MS_MAX) {
-        fail_stop(EXIT_DISK, PART, "raft's log is not on disk after %u ms",
+        fail_stop(EXIT_DISK, PART, "the Raft log is still not flushed after %u ms: check the disk",
                   (unsigned)STORED_WAIT_MS_MAX);
     }
     return false;
@@ -266,7 +266,7 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
     struct ledger_entry *entry = NULL;
     enum status status = ledger_verify(ledger, log_ns, &entry, answered);
     if (status != STATUS_OK) {
-        ledger_thread_fail(thread, status, "verify failed");
+        ledger_thread_fail(thread, status, "validation failed");
     }
     if (entry == NULL) {
         return false;

@@ -46,7 +46,7 @@ static bool rest(struct scrubber *scrubber, uint64_t pause_ms)
 static void pass_done(struct scrubber *scrubber, const struct scrub *scrub)
 {
     metric_add(scrubber->options.metrics, METRIC_SCRUB_PASSES, 1);
-    log_debug(PART, "the ledger is whole: rows=%llu",
+    log_debug(PART, "scrub complete, the ledger is intact: rows=%llu",
               (unsigned long long)scrub_rows_checked(scrub));
 }
 
@@ -90,7 +90,7 @@ static uint64_t piece(struct scrubber *scrubber, struct scrub **running)
         options->damaged(options->data, ledger_damage(options->ledger));
     }
     if (status != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the ledger can not be checked: %s", status_text(status));
+        fail_stop(EXIT_DISK, PART, "cannot scrub the ledger: %s", status_text(status));
     }
     metric_set(options->metrics, METRIC_SCRUB_ROWS, scrub_rows_checked(scrub));
     if (done) {

@@ -72,22 +72,22 @@ static void jump_log(const struct log_clock *before, const struct log_clock *aft
     if (after->refused && !before->refused) {
         span_format(after->later_ns - after->offset_ns, text);
         log_error(PART,
-                  "a majority of the clocks is %s ahead of the ledger's: refused. If they are "
-                  "right: payledger cluster clock --set",
+                  "a quorum of the node clocks is %s ahead of ledger time, too far to follow "
+                  "automatically. If the clocks are right, run: payledger cluster clock --set",
                   text);
     }
     if (after->state != before->state) {
         log_info(PART, "the ledger's clock is %s%s", log_clock_state_name(after->state),
-                 after->state == LOG_CLOCK_SURE ? ": a majority of the clocks shows it"
+                 after->state == LOG_CLOCK_SURE ? ": a quorum of the node clocks agrees"
                  : after->state == LOG_CLOCK_HELD
-                     ? ": carried on, no majority of the clocks shows it"
-                     : ": the earliest one that fits the ledger");
+                     ? ": no quorum of the node clocks agrees, so the last agreed clock runs on"
+                     : ": using the earliest clock that is consistent with the ledger");
     }
     const int64_t moved_ns = after->offset_ns - before->offset_ns;
     if (before->state != LOG_CLOCK_NONE && llabs(moved_ns) > MOVE_LOG_MS * NS_PER_MS) {
         span_format(moved_ns, text);
-        log_warn(PART, "the ledger's clock is set %s %s, as a majority of the clocks was", text,
-                 moved_ns > 0 ? "ahead" : "back");
+        log_warn(PART, "the ledger's clock was set %s %s to follow a quorum of the node clocks",
+                 text, moved_ns > 0 ? "ahead" : "back");
     }
 }
 

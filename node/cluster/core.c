@@ -172,7 +172,7 @@ static void propose_entry(struct node *node, const struct ledger_event *event)
         metric_add(&node->metrics, METRIC_ENTRIES_PROPOSED, 1);
         return;
     }
-    log_info(PART, "proposal refused: %s", status_name(status));
+    log_info(PART, "cannot propose a log entry: %s", status_name(status));
     epoch_end(node);
     barrier_plan(node);
 }
@@ -180,7 +180,8 @@ static void propose_entry(struct node *node, const struct ledger_event *event)
 /* Where nobody takes the leadership, this node goes on: standing still would help nobody. */
 static void outcome_differs(struct node *node)
 {
-    log_error(PART, "an outcome differs from the expected one: this is a bug; resigning");
+    log_error(PART, "an outcome differs from the expected one, which is a bug: resigning as "
+                    "leader. Please report it");
     if (node->role == ROLE_LEADER) {
         epoch_end(node);
         consensus_resign(node->consensus, "outcome difference");

@@ -138,13 +138,13 @@ static void peer_address_hear(struct node *node, struct peer_state *peer, struct
         return;
     }
     if (!config_names(node->config, peer->id)) {
-        log_info(PART, "node %u, which cluster.conf does not name, is reached at %s", peer->id,
+        log_info(PART, "node %u is not in cluster.conf; using its advertised address %s", peer->id,
                  address);
         consensus_move(node->consensus, &place);
     } else if (peer->peer_address[0] != '\0') {
         /* cluster.conf here may name a place that the node has left. */
-        log_info(PART, "node %u is reached at %s, cluster.conf here says %s", peer->id, address,
-                 peer->peer_address);
+        log_info(PART, "node %u advertises the address %s, but the local cluster.conf says %s",
+                 peer->id, address, peer->peer_address);
     }
     memcpy(peer->peer_address, address, sizeof(address));
 }
@@ -283,9 +283,9 @@ static void problems_refresh(struct node *node, uint64_t now_ns, struct cluster_
 static const char *full_reason(uint64_t map_bytes, uint64_t used_bytes)
 {
     return problems_map_is_short(map_bytes, map_bytes - used_bytes)
-               ? "payments are refused (storage_full): the leader's ledger is nearly full; raise "
+               ? "payments are rejected (storage_full): the leader's ledger is nearly full; raise "
                  "map_mb"
-               : "payments are refused (storage_full): the leader is low on disk space; free some";
+               : "payments are rejected (storage_full): the leader is low on disk space; free some";
 }
 
 static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t size)
@@ -294,9 +294,9 @@ static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t 
     if (node->stop != STOP_NO) {
         why = "the node is stopping";
     } else if (node->divergence.asking) {
-        why = "the node compares its state with its peers";
+        why = "the node is comparing its state with its peers";
     } else if (node->contradiction.holds) {
-        why = "the node asks its peers whether its ledger is damaged";
+        why = "the node is checking with its peers whether its ledger is corrupt";
     } else if (node->leader == 0) {
         why = "no leader is known";
     } else if (node->role == ROLE_LEADER && !node->epoch_runs) {
@@ -306,12 +306,12 @@ static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t 
         if (leader == NULL || !leader->answers) {
             why = "the leader is not connected";
         } else if (!peer_reachable(leader, now_ns)) {
-            why = "nothing is heard from the leader";
+            why = "the leader is not responding";
         } else if (leader->status.room == ROOM_REFUSES) {
             why = full_reason(leader->status.counters[METRIC_LEDGER_MAP_BYTES],
                               leader->status.counters[METRIC_LEDGER_BYTES]);
         } else if (!node->votes) {
-            why = "the node is being taken in: its ledger may be far behind";
+            why = "the node is joining the cluster: its ledger may be far behind";
         }
     } else if (node->room == ROOM_REFUSES) {
         why = full_reason(node->config->map_bytes, metric_get(&node->metrics, METRIC_LEDGER_BYTES));
@@ -369,10 +369,12 @@ static void hang_look(struct node *node, struct cluster_status *status)
     if (hangs(core_ns, now_ns) || hangs(ledger_ns, now_ns)) {
         status->ready = false;
         (void)snprintf(status->ready_reason, sizeof(status->ready_reason),
-                       "the node hangs for more than %d s: look at its disk", HANG_MS / 1000);
+                       "the node has been stalled for more than %d s: check its disk",
+                       HANG_MS / 1000);
         status->payments_accepted = false;
         (void)snprintf(status->summary, sizeof(status->summary),
-                       "Node %u hangs: look at its disk. Another one knows whether payments go on.",
+                       "Node %u is stalled: check its disk. Query another node to see whether "
+                       "payments are running.",
                        status->node);
     }
 }
@@ -427,7 +429,7 @@ static void leader_watch(struct node *node, uint64_t now_ns)
 {
     if (node->leader != 0 || node->stop != STOP_NO) {
         if (node->leaderless_at_ns > node->leaderless_since_ns + LEADERLESS_LOG_NS) {
-            log_info(PART, "node %u leads, after %llu s without a leader", node->leader,
+            log_info(PART, "node %u is the leader, after %llu s without one", node->leader,
                      (unsigned long long)((now_ns - node->leaderless_since_ns) / 1000000000));
         }
         node->leaderless_since_ns = 0;
@@ -448,8 +450,8 @@ static void leader_watch(struct node *node, uint64_t now_ns)
     const uint32_t leader = leader_heard(node, now_ns);
     if (leader != 0) {
         log_warn(PART,
-                 "node %u leads without this one, which is no member: `payledger cluster add` "
-                 "takes a new node in; stop one that was removed",
+                 "node %u leads a cluster of which this node is not a member: add a new node with "
+                 "`payledger cluster add`, or stop this node if it was removed",
                  leader);
         return;
     }

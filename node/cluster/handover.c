@@ -80,9 +80,9 @@ static void hand_over(struct node *node, uint64_t now_ns, uint32_t heir, const c
     node->handed_over_ns = now_ns;
     const enum status status = consensus_transfer(node->consensus, heir);
     if (status == STATUS_OK) {
-        log_warn(PART, "%s: another node is to lead", why);
+        log_warn(PART, "%s: transferring leadership to another node", why);
     } else {
-        log_warn(PART, "%s, and no other node can lead now: going on", why);
+        log_warn(PART, "%s, and no other node can lead now: remaining the leader", why);
     }
 }
 
@@ -105,11 +105,11 @@ static void room_look(struct node *node, uint64_t now_ns)
     node->room = refuses ? ROOM_REFUSES : is_short ? ROOM_SHORT : ROOM_ENOUGH;
     atomic_store(&node->admission.disk_short, refuses);
     if (refuses && before != ROOM_REFUSES) {
-        log_error(PART, "%s: payments are refused (storage_full); %s", why, remedy);
+        log_error(PART, "%s: payments are rejected (storage_full); %s", why, remedy);
     } else if (is_short && !leads && before == ROOM_ENOUGH) {
-        log_warn(PART, "%s: payments go on; this node will not lead; %s", why, remedy);
+        log_warn(PART, "%s: payments continue, but this node will not lead; %s", why, remedy);
     } else if (!is_short && before != ROOM_ENOUGH) {
-        log_info(PART, "there is room again");
+        log_info(PART, "storage space is sufficient again");
     }
 }
 
@@ -119,11 +119,11 @@ static void slow_look(struct node *node, uint64_t now_ns)
     const bool slow = pace_is_short(&node->pace);
     if (slow && !node->slow) {
         log_warn(PART,
-                 "this node stood still for %u %% of the last %d s: it lacks processor time or "
-                 "memory (other programs, limits of its cgroup, swapping)",
+                 "this node was stalled for %u %% of the last %d s: it lacks CPU time or memory. "
+                 "Check other programs, cgroup limits and swapping",
                  node->pace.lost_percent, PACE_WINDOW_MS / 1000);
     } else if (!slow && node->slow) {
-        log_info(PART, "this node has its time again");
+        log_info(PART, "this node is no longer stalled");
     }
     node->slow = slow;
     const uint32_t heir = slow && node->role == ROLE_LEADER ? handover_heir(node, now_ns) : 0;
@@ -147,7 +147,7 @@ static void stuck_look(struct node *node, uint64_t now_ns)
     node->stuck_ns += gap_ns < most_ns ? gap_ns : most_ns;
     if (node->stuck_ns >= (uint64_t)STUCK_MS * 1000000 && handover_is_due(node, now_ns)) {
         hand_over(node, now_ns, handover_heir(node, now_ns),
-                  "nothing was applied for 3 s though work waits");
+                  "nothing was applied for 3 s although entries are waiting");
     }
 }
 

@@ -70,7 +70,7 @@ static void lead_look(struct node *node, uint64_t now_ns)
         }
     }
     if (heir != 0 && heir != node->id && consensus_transfer(node->consensus, heir) == STATUS_OK) {
-        log_info(PART, "node %u is to lead: somebody wants it so", heir);
+        log_info(PART, "transferring leadership to node %u on request", heir);
     }
 }
 
@@ -97,10 +97,10 @@ bool membership_has(const struct node *node, uint32_t id)
 
 static void change_log(const struct members_step *step)
 {
-    static const char *const texts[] = {[MEMBER_ADD] = "comes in",
-                                        [MEMBER_FOLLOW] = "gets the log",
-                                        [MEMBER_VOTE] = "has the log, and votes",
-                                        [MEMBER_REMOVE] = "goes"};
+    static const char *const texts[] = {[MEMBER_ADD] = "is being added to the cluster",
+                                        [MEMBER_FOLLOW] = "is receiving the log",
+                                        [MEMBER_VOTE] = "has caught up and now votes",
+                                        [MEMBER_REMOVE] = "is being removed from the cluster"};
     char id[RAFT_ADDRESS_BYTES];
     consensus_address(step->raft_id, id);
     log_info(PART, "node %u %s (raft id %s)", consensus_number(step->raft_id), texts[step->change],
@@ -165,8 +165,8 @@ static void removed_look(struct node *node, uint64_t now_ns)
     }
     node->removed_looks++;
     if (out >= 2 || knows || node->removed_looks >= REMOVED_LOOKS) {
-        log_warn(PART, "this node was removed from the cluster, or runs elsewhere in another life: "
-                       "it ends. `payledgerd join` makes a new one");
+        log_warn(PART, "stopping: this node was removed from the cluster, or was replaced by a "
+                       "newer incarnation. To add it again, use `payledgerd join`");
         node->removed = true;
     }
 }

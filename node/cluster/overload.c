@@ -15,15 +15,15 @@ static void reason_write(const struct node *node, char *text, size_t size)
 {
     const struct admission *admission = &node->admission;
     if (pace_is_short(&node->pace)) {
-        (void)snprintf(text, size, "this node gets too little time (processor, memory)");
+        (void)snprintf(text, size, "this node lacks CPU time or memory");
     } else if (atomic_load(&admission->full)) {
-        (void)snprintf(text, size, "this node is behind with what is in the log");
+        (void)snprintf(text, size, "this node is behind in applying the log");
     } else if (atomic_load(&admission->slow)) {
-        (void)snprintf(text, size, "a node fetches the state, and has to catch up");
+        (void)snprintf(text, size, "a node is catching up after a state transfer");
     } else if (node->role != ROLE_LEADER && node->leader != 0) {
-        (void)snprintf(text, size, "node %u, which leads, takes no more", node->leader);
+        (void)snprintf(text, size, "the leader, node %u, is at capacity", node->leader);
     } else {
-        (void)snprintf(text, size, "more comes than this node can take");
+        (void)snprintf(text, size, "requests arrive faster than this node can process them");
     }
 }
 
@@ -37,7 +37,7 @@ void overload_look(struct node *node, uint64_t now_ns)
     }
     char reason[128];
     reason_write(node, reason, sizeof(reason));
-    log_warn(PART, "requests refused as overloaded: %llu: %s",
+    log_warn(PART, "requests rejected as overloaded: %llu: %s",
              (unsigned long long)(count - node->overload_count), reason);
     node->overload_count = count;
     node->overload_told_ns = now_ns;

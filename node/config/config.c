@@ -207,9 +207,9 @@ static enum status nodes_check_open(struct judge *judge)
                 config_scan_find(judge->scan, SECTION_NODE, node->id, "client_listen") != NULL;
             const char *key = given ? "client_listen" : "client";
             return judge_fail(judge, judge_line(judge, SECTION_NODE, node->id, key),
-                              "%s = \"%s:%u\": only loopback is allowed unless clients speak TLS "
-                              "(tls { clients = true }), or insecure_open = true: then whoever "
-                              "reaches this address may pay as long as the cluster is open",
+                              "%s = \"%s:%u\": only loopback is allowed unless clients use TLS "
+                              "(tls { clients = true }) or insecure_open = true, which lets anyone "
+                              "who reaches this address pay until API keys are required",
                               key, node->client_listen_host, (unsigned)node->client_listen_port);
         }
     }
@@ -241,7 +241,7 @@ static enum status nodes_read(struct judge *judge, cfg_t *values, uint32_t node_
     }
     if (config->nodes_count != 1 && config->nodes_count != 3 && config->nodes_count != 5) {
         return judge_fail(judge, scan->lines_count,
-                          "%u nodes: a cluster has 3 or 5 (1 for development)",
+                          "%u nodes: a cluster must have 3 or 5 (1 for development)",
                           config->nodes_count);
     }
     config->self = NODES_MAX;
@@ -266,8 +266,8 @@ static enum status path_read(struct judge *judge, enum config_section section, c
     assert(value != NULL);
     if (value[0] == '~') {
         return judge_fail(judge, judge_line(judge, section, 0, name),
-                          "%s = \"%.80s\": only a shell takes ~ for a home: write the path out",
-                          name, value);
+                          "%s = \"%.80s\": ~ is not expanded here: write the full path", name,
+                          value);
     }
     if (value[0] == '\0' ||
         !config_path_expand(judge->path, value, config->nodes[config->self].id, out)) {
@@ -362,7 +362,7 @@ static enum status admin_read(struct judge *judge, cfg_t *values)
     if (config->has_admin && !digest_parse(text_of(value), &config->admin)) {
         /* What stands there may be the key itself: it must not reach the log. */
         return judge_fail(judge, judge_line(judge, SECTION_TOP, 0, "admin"),
-                          "admin: must be the SHA-256 of a key, 64 digits 0 to f");
+                          "admin: must be the SHA-256 of an API key, 64 hexadecimal digits");
     }
     return STATUS_OK;
 }
@@ -398,8 +398,9 @@ static enum status tls_read_paths(struct judge *judge, cfg_t *values)
         given = given || judge->scan->places[i].section == SECTION_TLS;
     }
     if (!given) {
-        return judge_fail(judge, judge->scan->lines_count,
-                          "tls: the section is missing (nodes trust each other by certificates)");
+        return judge_fail(
+            judge, judge->scan->lines_count,
+            "tls: the section is missing (nodes authenticate each other with certificates)");
     }
     cfg_t *section = cfg_getsec(values, "tls");
     assert(section != NULL);
@@ -474,7 +475,7 @@ enum status config_parse(struct config *config, struct text text, const char *pa
     status = values_open(&values, copy);
     free(copy);
     if (status != STATUS_OK) {
-        (void)snprintf(error, error_size, "%s: libconfuse refuses the file", path);
+        (void)snprintf(error, error_size, "%s: libconfuse cannot parse the file", path);
         return status;
     }
     *config = (struct config){.path = path};

@@ -128,7 +128,8 @@ static enum status scanner_string(struct scanner *scanner, struct token *token)
             break;
         }
     }
-    return scanner_fail(scanner, scanner->line, "a string is not closed in its line");
+    return scanner_fail(scanner, scanner->line,
+                        "a string is not closed before the end of the line");
 }
 
 static enum status scanner_next(struct scanner *scanner, struct token *token)
@@ -153,7 +154,7 @@ static enum status scanner_next(struct scanner *scanner, struct token *token)
     while (at < text.size && !is_mark(text.data[at]) && !is_blank(text.data[at]) &&
            text.data[at] != '"' && text.data[at] != '#') {
         if (text.data[at] <= ' ' || text.data[at] >= 0x7f) {
-            return scanner_fail(scanner, scanner->line, "byte 0x%02x outside of a string",
+            return scanner_fail(scanner, scanner->line, "unexpected byte 0x%02x outside a string",
                                 (unsigned)(unsigned char)text.data[at]);
         }
         at += 1;
@@ -302,9 +303,9 @@ static enum status scan_item(struct scanner *scanner, const struct config_place 
     const struct config_key *key =
         name->kind == TOKEN_WORD ? key_find(place->section, name->text) : NULL;
     if (key == NULL) {
-        return scanner_fail(scanner, name->line, "%.*s: there is no such key%s%s",
-                            shown(name->text), name->text.data,
-                            place->section == SECTION_TOP ? "" : " in section ", section);
+        return scanner_fail(scanner, name->line, "%.*s: unknown key%s%s", shown(name->text),
+                            name->text.data, place->section == SECTION_TOP ? "" : " in section ",
+                            section);
     }
     const struct config_item *earlier =
         config_scan_find(scan, place->section, place->title, key->name);
@@ -468,7 +469,7 @@ enum status config_scan(struct config_scan *scan, struct text text, const char *
     }
     /* The library reads text up to a NUL byte: nothing may hide behind one. */
     if (text.size > 0 && memchr(text.data, '\0', text.size) != NULL) {
-        return scanner_fail(&scanner, 1, "the file holds a NUL byte");
+        return scanner_fail(&scanner, 1, "the file contains a NUL byte");
     }
     enum status status = scan_all(&scanner);
     assert(IMPLIES(status != STATUS_OK, error[0] != '\0'));

@@ -16,7 +16,8 @@ static void key_check(const char *path)
     struct stat entry;
     const mode_t others = S_IRWXG | S_IRWXO;
     if (stat(path, &entry) == 0 && (entry.st_mode & others) != 0) {
-        log_warn(PART, "%s: the private key is open to group or others (mode %04o): chmod 600",
+        log_warn(PART,
+                 "%s: the private key is accessible to group or others (mode %04o): run chmod 600",
                  path, (unsigned)(entry.st_mode & 07777));
     }
 }
@@ -31,7 +32,7 @@ static bool is_revoked(const struct config *config, const struct digest *key)
     }
     const bool has = revoked_has(&revoked, key);
     if (has) {
-        log_error(PART, "%s: its key is revoked: `payledger pki add` makes a new one",
+        log_error(PART, "%s: its key is revoked: create a new one with `payledger pki add`",
                   config->tls_cert);
     }
     return has;
@@ -59,7 +60,7 @@ static bool files_check(const struct config *config, bool strictly, struct tls_e
     const bool names_host = tls_context_names(context, host);
     tls_context_close(context);
     if (objection != NULL) {
-        log_error(PART, "%s: is refused by who trusts %s: %s", config->tls_cert, config->tls_ca,
+        log_error(PART, "%s: fails verification against %s: %s", config->tls_cert, config->tls_ca,
                   objection);
         return false;
     }
@@ -78,8 +79,8 @@ static bool files_check(const struct config *config, bool strictly, struct tls_e
     }
     if (config->tls_clients && !names_host) { /* no error: clients may know it by another name */
         log_warn(PART,
-                 "%s: does not name %s, so clients refuse it there: `payledger pki renew --dir DIR "
-                 "--node %u --host %u=%s`",
+                 "%s: does not name %s, so clients will reject it at that address: run `payledger "
+                 "pki renew --dir DIR --node %u --host %u=%s`",
                  config->tls_cert, host, self, self, host);
     }
     key_check(config->tls_key);

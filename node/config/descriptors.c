@@ -21,7 +21,7 @@ static uint64_t descriptors_raise(void)
     const rlim_t before = limit.rlim_cur;
     limit.rlim_cur = limit.rlim_max;
     if (before != limit.rlim_max && setrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        log_warn(PART, "the limit of open files stays low");
+        log_warn(PART, "cannot raise the limit on open files");
         return before;
     }
     return limit.rlim_cur;
@@ -34,14 +34,14 @@ bool descriptors_share(uint32_t workers, uint32_t *sessions_max)
     const uint64_t share = allowed > DESCRIPTORS_KEPT ? (allowed - DESCRIPTORS_KEPT) / workers : 0;
     if (share < SESSIONS_PER_WORKER_MIN) {
         log_error(PART,
-                  "the system allows %llu open files, with workers = %u at least %u are needed: "
-                  "raise the limit (ulimit -n, LimitNOFILE)",
+                  "the system allows %llu open files, but workers = %u requires at least %u: raise "
+                  "the limit (ulimit -n, LimitNOFILE)",
                   (unsigned long long)allowed, (unsigned)workers,
                   (unsigned)(DESCRIPTORS_KEPT + workers * SESSIONS_PER_WORKER_MIN));
         return false;
     }
     *sessions_max = share < SESSIONS_PER_WORKER_MAX ? (uint32_t)share : SESSIONS_PER_WORKER_MAX;
-    log_info(PART, "open files: %llu, connections of clients: %u for each of %u workers",
+    log_info(PART, "open file limit: %llu, client connections: %u for each of %u workers",
              (unsigned long long)allowed, (unsigned)*sessions_max, (unsigned)workers);
     return true;
 }

@@ -38,11 +38,11 @@ static void tell(const char *whose, const char *command, int64_t end_s, int64_t 
     const long long days = (long long)((end_s - now_s) / SECONDS_PER_DAY);
     if (state == EXPIRY_PAST) {
         log_error(PART,
-                  "%s certificate ended %lld days ago: clients refuse it, and other nodes from day "
-                  "%d on: %s",
+                  "%s certificate expired %lld days ago: clients reject it, and other nodes will "
+                  "from day %d on: %s",
                   whose, -days, CERTIFICATE_GRACE_DAYS, command);
     } else if (state == EXPIRY_NEAR && each_day) {
-        log_warn(PART, "%s certificate ends in %lld days: %s", whose, days, command);
+        log_warn(PART, "%s certificate expires in %lld days: %s", whose, days, command);
     }
 }
 
@@ -56,13 +56,14 @@ void expiry_tick(struct expiry *expiry, uint64_t now_ns, int64_t wall_ns)
     expiry->look_at_ns = now_ns + look_period_ns;
     expiry->looks++;
     if (now_s < expiry->ends.own_begin_s) {
-        log_error(PART,
-                  "this machine's clock is %lld days before the beginning of this node's "
-                  "certificate: other nodes take it, programs that share the clock do not: mend "
-                  "its time service",
-                  (long long)((expiry->ends.own_begin_s - now_s) / SECONDS_PER_DAY));
+        log_error(
+            PART,
+            "this machine's clock is %lld days before the start of this node's certificate: other "
+            "nodes accept it, but clients with the same clock do not. Fix the time service",
+            (long long)((expiry->ends.own_begin_s - now_s) / SECONDS_PER_DAY));
     }
-    tell("this node's", "payledger pki renew, then SIGHUP", expiry->ends.own_s, now_s, each_day);
+    tell("this node's", "run payledger pki renew, then send SIGHUP", expiry->ends.own_s, now_s,
+         each_day);
     if (expiry->ends.ca_s != 0) {
         tell("the CA's", "see docs/operations/certificates.md", expiry->ends.ca_s, now_s, each_day);
     }

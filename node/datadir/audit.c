@@ -173,7 +173,7 @@ static void snapshot_meet(struct audit *audit)
     if (walk->index == snapshot->index &&
         (walk->term != snapshot->term ||
          (audit->has_manifest && walk->next_seq > audit->manifest.seq + 1))) {
-        find(audit, STATUS_CORRUPT, "%s and %s are of different logs", audit->list.snapshot_name,
+        find(audit, STATUS_CORRUPT, "%s and %s belong to different logs", audit->list.snapshot_name,
              audit->name);
     }
 }

@@ -35,7 +35,7 @@ static enum status records_take(struct ledger *source, struct ledger *made, cons
     }
     if (status != STATUS_OK) {
         (void)snprintf(error, error_size,
-                       "%s: can not be made anew from its records, behind seq %llu: %s", from,
+                       "%s: cannot rebuild the ledger from its journal after seq %llu: %s", from,
                        (unsigned long long)ours.seq, status_text(status));
     }
     return status;
@@ -74,7 +74,8 @@ static enum status format_look(const char *path, uint64_t map_bytes, bool *other
     *other = status == STATUS_OK && ledger_format(ledger) != ledger_store_format();
     if (*other) {
         log_info(PART,
-                 "%s has store format %u, this program %u: it is made anew from its %llu records",
+                 "%s has store format %u, and this version uses %u: rebuilding it from its %llu "
+                 "journal records",
                  path, ledger_format(ledger), ledger_store_format(),
                  (unsigned long long)ledger_written(ledger).seq);
     }
@@ -98,7 +99,7 @@ static enum status remake_beside(const char *path, const char *beside, uint64_t 
         status = STATUS_IO;
     }
     if (status != STATUS_OK) {
-        (void)snprintf(error, error_size, "%s can not be put in place: %s", beside,
+        (void)snprintf(error, error_size, "cannot move %s into place: %s", beside,
                        status_text(status));
     }
     return status;

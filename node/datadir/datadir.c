@@ -54,10 +54,10 @@ fail(enum status status, char *error, size_t error_size, const char *format, ...
 static enum status newer(const struct config *config, const char *name, char *error,
                          size_t error_size)
 {
-    return fail(STATUS_NEWER, error, error_size,
-                "%s/%s: was written by a newer program than this one: start that one, nothing is "
-                "damaged",
-                config->data, name);
+    return fail(
+        STATUS_NEWER, error, error_size,
+        "%s/%s: was written by a newer version of payledger: run that version; the data is intact",
+        config->data, name);
 }
 
 static bool stands_by(int fd)
@@ -68,8 +68,8 @@ static bool stands_by(int fd)
 static enum status unfinished(const struct config *config, char *error, size_t error_size)
 {
     return fail(STATUS_AGAIN, error, error_size,
-                "%s: a restore has not finished there: try again when it has. If it was "
-                "interrupted, give `payledgerd restore` again",
+                "%s: a restore has not finished there: wait for it, or run `payledgerd restore` "
+                "again if it was interrupted",
                 config->data);
 }
 
@@ -84,12 +84,12 @@ static enum status identity_check(int fd, const struct config *config, struct id
     }
     if (status == STATUS_NOT_FOUND) {
         return fail(STATUS_FOREIGN, error, error_size,
-                    "%s: holds no node (empty, or its format was not finished): is the disk "
-                    "mounted? If it is lost: payledgerd join",
+                    "%s: contains no node data (empty, or format did not finish): is the disk "
+                    "mounted? If the data is lost, run payledgerd join",
                     config->data);
     }
     if (status == STATUS_CORRUPT) {
-        return fail(STATUS_FOREIGN, error, error_size, "%s/identity: is damaged", config->data);
+        return fail(STATUS_FOREIGN, error, error_size, "%s/identity: is corrupt", config->data);
     }
     if (status == STATUS_NEWER) {
         return newer(config, "identity", error, error_size);
@@ -145,9 +145,9 @@ static enum status part_check(const char *path, const char *what, char *error, s
     }
     if (stat(path, &entry) != 0 || !S_ISDIR(entry.st_mode)) {
         return fail(STATUS_FOREIGN, error, error_size,
-                    "%s: is missing or no directory: %s is lost, or its disk is not mounted. The "
-                    "others go on: move the data directory away, keep it, and let them take the "
-                    "node in anew after `payledgerd join` (docs/operations/members.md)",
+                    "%s: is missing or not a directory: %s is lost, or its disk is not mounted. To "
+                    "replace the node, move the data directory aside, keep it, and run `payledgerd "
+                    "join` (docs/operations/members.md)",
                     path, what);
     }
     return STATUS_OK;
@@ -191,8 +191,8 @@ enum status datadir_open(struct datadir **opened, const struct config *config, c
         bool absent = errno == ENOENT || errno == ENOTDIR;
         return fail(absent ? STATUS_FOREIGN : STATUS_IO, error, error_size, "%s: %s%s",
                     config->data, strerror(errno),
-                    absent ? ": is the disk mounted? If it is lost: payledgerd join. Only for a "
-                             "cluster that has never run: payledgerd format"
+                    absent ? ": is the disk mounted? If the data is lost, run payledgerd join. "
+                             "Only for a cluster that has never run: payledgerd format"
                            : "");
     }
     struct datadir *dir = calloc(1, sizeof(*dir));

@@ -37,9 +37,10 @@ static enum status disk_failed(const struct making *making, const char *path)
 
 static enum status not_empty(const struct making *making)
 {
-    (void)snprintf(making->error, making->error_size,
-                   "%s: is not empty, and nothing is ever overwritten: move it away, and keep it",
-                   making->config->data);
+    (void)snprintf(
+        making->error, making->error_size,
+        "%s: is not empty, and existing data is never overwritten: move it aside and keep it",
+        making->config->data);
     return STATUS_EXISTS;
 }
 
@@ -226,8 +227,8 @@ enum status datadir_restore(const struct config *config, const struct datadir_or
     (void)snprintf(note, sizeof(note), "%s/" DATADIR_STANDBY, config->data);
     if (origin->only_continues && access(note, F_OK) != 0) {
         (void)snprintf(error, error_size,
-                       "%s: holds no standby to continue. Once its cluster has run, restore no "
-                       "more: a lost node comes back with `payledgerd join`",
+                       "%s: contains no standby to continue. Do not restore into a cluster that "
+                       "has run: replace a lost node with `payledgerd join`",
                        config->data);
         return STATUS_NOT_FOUND;
     }

@@ -106,8 +106,8 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
         [MAPPED_OTHER] =
             "error disk: SIGBUS outside the ledger's files: check the machine's memory "
             "and the program's files. The ledger is kept\n",
-        [MAPPED_LEDGER] = "error disk: a page of the ledger's file can not be read: the disk "
-                          "failed, or the file was cut\n",
+        [MAPPED_LEDGER] = "error disk: cannot read a page of the ledger's file: the disk failed, "
+                          "or the file was truncated\n",
         [MAPPED_LOCK] = "error disk: cannot write the ledger's lock file (lock.mdb): the disk is "
                         "full or failing. Free some space and start again. The ledger is kept\n"};
     (void)number;
@@ -131,8 +131,8 @@ static void handle(int number, void (*handler)(int number), struct sigaction *be
 
 static void on_crash(int number)
 {
-    static const char text[] = "error disk: reading the ledger's file ended in a crash: it is "
-                               "damaged\n";
+    static const char text[] =
+        "error disk: the process crashed while reading the ledger's file: the file is corrupt\n";
     if (suspected != 0) {
         mark();
         say(text, sizeof(text) - 1);

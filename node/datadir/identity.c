@@ -154,8 +154,8 @@ bool identity_is_foreign(const char *data, char *error, size_t error_size)
         return false;
     }
     (void)snprintf(error, error_size,
-                   "%s: belongs to the user with number %u, and this process runs as %u: start it "
-                   "as that user, or give it the whole directory (chown -R)",
+                   "%s: is owned by uid %u, but this process runs as uid %u: start it as that "
+                   "user, or change the owner of the whole directory (chown -R)",
                    data, (unsigned)entry.st_uid, (unsigned)geteuid());
     return true;
 }

@@ -79,7 +79,7 @@ static int64_t no_spare(const struct seen *seen, const struct cluster_node *node
 
 static int64_t node_silent(const struct seen *seen, const struct cluster_node *node, char *text)
 {
-    append(text, PROBLEM_TEXT_BYTES, "node %u has not been heard since ", node->id);
+    append(text, PROBLEM_TEXT_BYTES, "node %u has been unreachable since ", node->id);
     moment_append(text, PROBLEM_TEXT_BYTES, seen, seen->now->wall_ns - (int64_t)node->silent_ns);
     return node->reachable ? 0 : (int64_t)node->silent_ns / NS_PER_SECOND;
 }
@@ -100,8 +100,9 @@ static int64_t disk_low(const struct seen *seen, const struct cluster_node *node
         return 0; /* not told yet, or plenty */
     }
     append(text, PROBLEM_TEXT_BYTES,
-           "node %u has %" PRIu64 " MB of disk left: below %" PRIu64 " it does not lead", node->id,
-           megabytes(free), megabytes(reserve));
+           "node %u has %" PRIu64 " MB of disk space left, and cannot lead below %" PRIu64
+           " MB: free disk space",
+           node->id, megabytes(free), megabytes(reserve));
     return free == 0 ? 1000 : (int64_t)(reserve / (free / 1000 + 1));
 }
 
@@ -125,8 +126,8 @@ static int64_t memory_high(const struct seen *seen, const struct cluster_node *n
     (void)seen;
     const int64_t used =
         percent(metrics_memory_bytes(node->counters), node->counters[METRIC_MEMORY_LIMIT]);
-    append(text, PROBLEM_TEXT_BYTES, "node %u uses %" PRId64 " %% of the memory that it may have",
-           node->id, used);
+    append(text, PROBLEM_TEXT_BYTES, "node %u uses %" PRId64 " %% of its memory limit", node->id,
+           used);
     return used;
 }
 
@@ -134,7 +135,7 @@ static int64_t descriptors_low(const struct seen *seen, const struct cluster_nod
 {
     (void)seen;
     const int64_t used = percent(node->counters[METRIC_OPEN_FDS], node->counters[METRIC_MAX_FDS]);
-    append(text, PROBLEM_TEXT_BYTES, "node %u uses %" PRId64 " %% of its open files", node->id,
+    append(text, PROBLEM_TEXT_BYTES, "node %u uses %" PRId64 " %% of its open file limit", node->id,
            used);
     return used;
 }
@@ -163,7 +164,8 @@ static int64_t certificate_ends(const struct seen *seen, const struct cluster_no
     char span[SPAN_TEXT_BYTES];
     span_format(llabs(past_s) * NS_PER_SECOND, span);
     append(text, PROBLEM_TEXT_BYTES, "node %u's %scertificate %s %s%s", node->id,
-           is_ca ? "CA's " : "", past_s < 0 ? "ends in" : "ended", span, past_s < 0 ? "" : " ago");
+           is_ca ? "CA's " : "", past_s < 0 ? "expires in" : "expired", span,
+           past_s < 0 ? "" : " ago");
     return past_s;
 }
 
@@ -179,7 +181,7 @@ static int64_t runs_twice(const struct seen *seen, const struct cluster_node *no
 {
     (void)seen;
     append(text, PROBLEM_TEXT_BYTES,
-           "node %u runs in two places with one identity: stop the one whose data is the copy",
+           "node %u runs in two places with the same identity: stop the one whose data is the copy",
            node->id);
     return node->runs_twice ? 1 : 0;
 }
@@ -188,7 +190,8 @@ static int64_t not_closed(const struct seen *seen, const struct cluster_node *no
 {
     (void)node;
     append(text, PROBLEM_TEXT_BYTES,
-           "there are users, but who has no key may do everything: payledger access close");
+           "users exist, but clients without an API key still have full access: run payledger "
+           "access close");
     return seen->now->has_users && !seen->status->closed ? 1 : 0;
 }
 
@@ -296,20 +299,20 @@ static void stopped_write(const struct seen *seen, char *text)
         append(text, SUMMARY_BYTES, "%u of %u nodes %s up, %u are needed.", status->up,
                status->members, status->up == 1 ? "is" : "are", needed);
         if (voters_left(status) < needed) {
-            append(
-                text, SUMMARY_BYTES,
-                " Too many lost their disks: put one back, or payledgerd restore --accept-loss.");
+            append(text, SUMMARY_BYTES,
+                   " Too many nodes lost their disks: bring one back, or use payledgerd restore "
+                   "--accept-loss.");
         } else if (voters_unheard(status) >= needed) {
-            append(text, SUMMARY_BYTES, " Or node %u is cut off, and the others go on: ask them.",
-                   status->node);
+            append(text, SUMMARY_BYTES,
+                   " Or node %u is cut off and the others still run: query them.", status->node);
         }
     } else if (leader == NULL || !leader->reachable || !leader->refuses) {
-        append(text, SUMMARY_BYTES, "The nodes are choosing one that leads.");
+        append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
     } else {
         const bool disk = leader->counters[METRIC_DISK_FREE] < seen->now->disk_reserve_bytes;
         const bool map = map_is_short(leader) || !disk;
         append(text, SUMMARY_BYTES, "Node %u leads and %s%s%s.", leader->id,
-               disk ? "is short of disk space: " DISK_REMEDY : "", disk && map ? ". Also, " : "",
+               disk ? "is low on disk space: " DISK_REMEDY : "", disk && map ? ". Also, " : "",
                map ? "its ledger is near map_mb: " MAP_REMEDY : "");
     }
 }
@@ -320,18 +323,18 @@ static void missing_write(const struct seen *seen, char *text)
         const struct cluster_node *node = &seen->status->nodes[i];
         if (!node->votes) {
             if (node->reachable) {
-                append(text, SUMMARY_BYTES, " Node %u has no vote yet.", node->id);
+                append(text, SUMMARY_BYTES, " Node %u is not a voting member yet.", node->id);
             }
             continue;
         }
         if (!node->reachable) {
-            append(text, SUMMARY_BYTES, " Node %u has not been heard since ", node->id);
+            append(text, SUMMARY_BYTES, " Node %u has been unreachable since ", node->id);
             moment_append(text, SUMMARY_BYTES, seen, seen->now->wall_ns - (int64_t)node->silent_ns);
             append(text, SUMMARY_BYTES, ".");
         } else if (!node->takes_part) {
-            append(text, SUMMARY_BYTES, " Node %u is up and takes no part yet.", node->id);
+            append(text, SUMMARY_BYTES, " Node %u is up but not participating yet.", node->id);
         } else if (lacks_room(seen->now, node)) {
-            append(text, SUMMARY_BYTES, " Node %u has no room to lead (%s).", node->id,
+            append(text, SUMMARY_BYTES, " Node %u is too low on storage to lead (%s).", node->id,
                    map_is_short(node) ? "raise map_mb" : "free disk space");
         }
     }
@@ -396,9 +399,9 @@ static void tell(const struct problem_row *row, const struct problem_state *stat
     } else if (state->told == SEVERITY_NOTICE) {
         log_warn(PART, "%s: %s", row->code, state->text);
     } else if (state->node != 0) {
-        log_info(PART, "%s: over, of node %u", row->code, state->node);
+        log_info(PART, "%s: resolved for node %u", row->code, state->node);
     } else {
-        log_info(PART, "%s: over", row->code);
+        log_info(PART, "%s: resolved", row->code);
     }
 }
 
@@ -469,7 +472,7 @@ static void show(const struct problems *problems, const struct seen *seen, enum 
                                                 .is_over = state->judged == SEVERITY_NONE,
                                                 .since_ns = state->since_ns};
             if (problem->is_over) {
-                append(problem->text, PROBLEM_TEXT_BYTES, "gone since ");
+                append(problem->text, PROBLEM_TEXT_BYTES, "resolved at ");
                 moment_append(problem->text, PROBLEM_TEXT_BYTES, seen, state->gone_ns);
                 append(problem->text, PROBLEM_TEXT_BYTES, ": ");
             }
@@ -514,8 +517,9 @@ static enum severity severity_of(const struct cluster_status *status, const char
 
 void problems_render(const struct cluster_status *status, struct buffer *out)
 {
-    write_format(out, "# HELP payledger_problem 0: not there, 1: a notice, 2: an error; about a "
-                      "node, or 0\n# TYPE payledger_problem gauge\n");
+    write_format(out, "# HELP payledger_problem Health problem: 0 absent, 1 notice, 2 error; about "
+                      "is a node number, or 0 for the cluster\n"
+                      "# TYPE payledger_problem gauge\n");
     for (uint32_t kind = 0; kind < PROBLEM_KINDS; kind++) {
         const char *code = rows[kind].code;
         const bool one = rows[kind].about == ABOUT_CLUSTER;

@@ -75,8 +75,8 @@ static void pass_over(struct node *node, uint32_t same)
     struct scrub_known *known = &contradiction->known;
     const uint32_t count = atomic_load(&known->count);
     log_error(PART,
-              "%s: %u of %u nodes find the same, so that it is a mistake in this program, and no "
-              "disk's fault. Payments go on. Please report it",
+              "%s: %u of %u nodes find the same inconsistency, so it is a bug in payledger and not "
+              "a disk fault. Payments continue. Please report it",
               ledger_damage(node->ledger), same, node_voters(node));
     ledger_damage_forget(node->ledger);
     if (count < SCRUB_KNOWN_MAX) {
@@ -131,9 +131,11 @@ void contradiction_tick(struct node *node, uint64_t now_ns)
     decide(node);
     if (atomic_load(&contradiction->state) == CONTRADICTION_ASKED) {
         if (contradiction->rounds % ROUNDS_LOG == 1) {
-            log_error(PART, "%s: is it this disk's fault? The other nodes are asked%s",
-                      ledger_damage(node->ledger),
-                      contradiction->holds ? ": this node takes no part before" : "");
+            log_error(
+                PART,
+                "%s: checking whether the other nodes find it too, or this disk is at fault%s",
+                ledger_damage(node->ledger),
+                contradiction->holds ? "; this node does not participate until then" : "");
         }
         ask(node, now_ns);
     }
@@ -186,7 +188,8 @@ void contradiction_on_ask(struct node *node, uint32_t peer, const struct link_it
          now_ns - question->taken_ns < (uint64_t)PEER_REST_MS * 1000000)) {
         return;
     }
-    log_info(PART, "looking into this ledger for what node %u found in its own", peer);
+    log_info(PART, "checking this ledger for the inconsistency that node %u found in its own",
+             peer);
     *question = (struct finding_question){.work.data = question,
                                           .node = node,
                                           .taken_ns = now_ns,

@@ -21,7 +21,7 @@ static void fetch_note(struct node *node)
 {
     const struct consensus_manifest any = {.index = 0};
     if (datadir_needs_state_write(node->dir, &any) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note needs-state can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file needs-state");
     }
 }
 
@@ -29,10 +29,10 @@ static void log_index_note(struct node *node, uint64_t index)
 {
     uint64_t noted = 0;
     if (datadir_log_index_read(node->dir, &noted) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the note log-index is damaged");
+        fail_stop(EXIT_DATA, PART, "the marker file log-index is corrupt");
     }
     if (index > noted && datadir_log_index_write(node->dir, index) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note log-index can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file log-index");
     }
 }
 
@@ -41,7 +41,7 @@ uint64_t damage_opened_index(struct node *node)
 {
     uint64_t copied = 0;
     if (datadir_copy_index_read(node->dir, &copied) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the note copy-index is damaged");
+        fail_stop(EXIT_DATA, PART, "the marker file copy-index is corrupt");
     }
     return node->opened_index > copied ? node->opened_index : 0;
 }
@@ -69,14 +69,14 @@ void node_damaged(void *data, const char *what)
 {
     struct node *node = data;
     node_give_up(node);
-    const char *said = what[0] == '\0' ? "its rows contradict each other" : what;
+    const char *said = what[0] == '\0' ? "a consistency check failed" : what;
     if (node->peers_count == 0) {
         fail_stop(EXIT_DATA, PART,
-                  "the ledger's file is damaged: %s. There is no peer to fetch the state from: "
-                  "keep the directory, and see docs/operations/recovery.md",
+                  "the ledger's file is corrupt: %s. There is no peer to copy the ledger from: "
+                  "keep the data directory, and see docs/operations/recovery.md",
                   said);
     }
-    log_error(PART, "the ledger's file is damaged: %s: fetching the state from a peer", said);
+    log_error(PART, "the ledger's file is corrupt: %s: fetching the ledger from a peer", said);
     damage_log_note(node);
     fetch_note(node);
     node_restart(node);
@@ -89,11 +89,11 @@ enum exit_status damage_look(struct node *node)
     }
     if (node->peers_count == 0) {
         log_error(PART,
-                  "an earlier run ended while it read the ledger's file: it is damaged, and there "
-                  "is no peer to fetch the state from: see docs/operations/recovery.md");
+                  "an earlier run crashed while reading the ledger's file: the file is corrupt, "
+                  "and there is no peer to copy the ledger from: see docs/operations/recovery.md");
         return EXIT_DATA;
     }
-    log_error(PART, "an earlier run ended while it read the ledger's file: it is damaged");
+    log_error(PART, "an earlier run crashed while reading the ledger's file: the file is corrupt");
     log_index_note(node, datadir_mark_index(node->dir));
     fetch_note(node);
     return datadir_mark_clear(node->dir) == STATUS_OK ? EXIT_DONE : EXIT_DISK;
@@ -113,10 +113,10 @@ void damage_check(struct node *node)
                    status == STATUS_OK ? scrub_rows_checked(scrub) : 0);
     }
     if (status == STATUS_OK && done) {
-        log_info(PART, "the ledger is whole: rows=%llu",
+        log_info(PART, "scrub complete, the ledger is intact: rows=%llu",
                  (unsigned long long)scrub_rows_checked(scrub));
     } else if (status == STATUS_OK) {
-        log_info(PART, "the ledger is whole as far as looked at: rows=%llu of %llu",
+        log_info(PART, "the startup check found no corruption: rows=%llu of %llu",
                  (unsigned long long)scrub_rows_checked(scrub),
                  (unsigned long long)scrub_rows_all(scrub));
     }
@@ -132,6 +132,6 @@ void damage_check(struct node *node)
         node_damaged(node, ledger_damage(node->ledger));
     }
     if (status != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the ledger can not be checked: %s", status_text(status));
+        fail_stop(EXIT_DISK, PART, "cannot scrub the ledger: %s", status_text(status));
     }
 }

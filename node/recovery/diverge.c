@@ -32,7 +32,7 @@ static void decide(struct node *node, bool last)
     struct divergence *divergence = &node->divergence;
     uint32_t majority = node_voters(node) / 2 + 1;
     if (divergence->same >= majority) {
-        log_warn(PART, "digest at seq %llu: this node is with the majority, going on",
+        log_warn(PART, "digest at seq %llu: this node agrees with the majority and continues",
                  (unsigned long long)divergence->seq);
         divergence->asking = false;
         atomic_store(&node->admission.full, node->peers_paused);
@@ -47,7 +47,7 @@ static void decide(struct node *node, bool last)
     if (divergence->agreed < majority) {
         fail_stop(EXIT_DIVERGED, PART,
                   "the state at seq %llu differs between nodes, and no majority agrees (same=%u "
-                  "other=%u): stopping; nothing is fetched before enough nodes are up to judge",
+                  "other=%u): stopping. No ledger is replaced until enough nodes are up to compare",
                   (unsigned long long)divergence->seq, divergence->same, divergence->other);
     }
     node_give_up(node);
@@ -60,11 +60,11 @@ static void decide(struct node *node, bool last)
     }
     damage_log_note(node);
     if (datadir_needs_state_write(node->dir, &manifest) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note needs-state can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file needs-state");
     }
     fail_stop(EXIT_DIVERGED, PART,
               "the state at seq %llu differs from the majority's (same=%u other=%u): stopping; the "
-              "next start fetches the state from a peer",
+              "next start fetches the ledger from a peer",
               (unsigned long long)divergence->seq, divergence->same, divergence->other);
 }
 
@@ -87,7 +87,8 @@ void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours)
     if (node->divergence.asking && !node->divergence.doubted) {
         return;
     }
-    log_error(PART, "digest at seq %llu is not the one in the log: asking the peers",
+    log_error(PART,
+              "the digest at seq %llu differs from the one in the log: comparing with the peers",
               (unsigned long long)seq);
     ask(node, seq, ours, false);
 }
@@ -122,7 +123,7 @@ void diverge_on_digest(struct node *node, uint32_t id, uint64_t seq, bool known,
     if (known && !digest_equal(ours, theirs) && !node->divergence.asking &&
         !too_soon(peer->doubted_ns, now_ns, PEER_DOUBT_MS)) {
         peer->doubted_ns = now_ns;
-        log_warn(PART, "node %u has another digest at seq %llu: asking all peers", id,
+        log_warn(PART, "node %u has a different digest at seq %llu: comparing with all peers", id,
                  (unsigned long long)seq);
         ask(node, seq, ours, true);
     }
@@ -143,7 +144,7 @@ void diverge_on_tell(struct node *node, uint32_t peer, const struct link_item *i
     }
     divergence->answered |= voice;
     bool same = digest_equal(&item->digest, &divergence->ours);
-    log_warn(PART, "node %u has %s digest at seq %llu", peer, same ? "the same" : "another",
+    log_warn(PART, "node %u has %s digest at seq %llu", peer, same ? "the same" : "a different",
              (unsigned long long)item->seq);
     divergence->same += same ? 1 : 0;
     divergence->other += same ? 0 : 1;

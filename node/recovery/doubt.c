@@ -20,7 +20,8 @@ bool doubt_look(struct node *node)
 {
     const char *path = datadir_path(node->dir);
     if (datadir_is_doubted(node->dir)) {
-        log_error(PART, "%s has forgotten what this node acknowledged, as an earlier run found",
+        log_error(PART,
+                  "%s has lost writes that this node acknowledged, as detected by an earlier run",
                   path);
         return true;
     }
@@ -28,22 +29,24 @@ bool doubt_look(struct node *node)
     case IDENTITY_SAME:
         return false;
     case IDENTITY_UNKNOWN:
-        log_warn(PART, "%s: this file system does not tell a copied folder from the original",
-                 path);
+        log_warn(
+            PART,
+            "%s: on this file system, a copied data directory cannot be told from the original",
+            path);
         return false;
     case IDENTITY_COPIED:
         break;
     }
     if (node->peers_count == 0) {
         log_warn(PART,
-                 "%s was copied or restored from files: what was paid after that moment is not in "
-                 "it. `payledgerd moved` ends this warning",
+                 "%s was copied or restored from files: it lacks any payments made after the copy. "
+                 "Run `payledgerd moved` to clear this warning",
                  path);
         return false;
     }
     log_error(PART,
-              "%s was copied or restored from files. Were it older than what this node has "
-              "acknowledged, payments could be lost: it does not vote with it",
+              "%s was copied or restored from files, and may lack payments that this node "
+              "acknowledged: the node will not vote with this log",
               path);
     return true;
 }
@@ -61,7 +64,7 @@ enum status doubt_audit(struct node *node, char *error, size_t error_size)
     /* Nothing tells which of the two is wrong. The note outlasts the evidence, which goes with the
      * ledger. */
     if (datadir_doubt_write(node->dir) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note doubt can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file doubt");
     }
     node_damaged(node, error);
 }
@@ -75,7 +78,7 @@ void doubt_raise(struct node *node)
 {
     node_give_up(node);
     if (datadir_doubt_write(node->dir) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note doubt can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file doubt");
     }
     node_restart(node);
 }
@@ -103,12 +106,13 @@ void doubt_new_life(struct node *node, uint32_t leader)
 {
     node_give_up(node);
     if (datadir_new_life(node->dir, node->opened_index) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "%s: no new life can begin there: %s", datadir_path(node->dir),
-                  strerror(errno));
+        fail_stop(EXIT_DISK, PART,
+                  "%s: cannot prepare the data directory to rejoin the cluster: %s",
+                  datadir_path(node->dir), strerror(errno));
     }
     log_warn(PART,
-             "node %u leads without this one, which begins a new life: it keeps its ledger, and "
-             "its log is set aside as raft.old",
+             "node %u has a quorum without this node, which now rejoins as a new member: it keeps "
+             "its ledger, and its log is moved to raft.old",
              leader);
     node_restart(node);
 }
@@ -118,7 +122,7 @@ uint64_t doubt_applied_index(struct node *node)
     const uint64_t opened = damage_opened_index(node);
     uint64_t had = 0;
     if (datadir_log_index_read(node->dir, &had) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the note log-index is damaged");
+        fail_stop(EXIT_DATA, PART, "the marker file log-index is corrupt");
     }
     return opened > had ? opened : had;
 }
@@ -134,12 +138,12 @@ bool node_log_is_whole(struct node *node)
     uint64_t committed = node->opened_index;
     uint64_t copied = 0;
     if (datadir_copy_index_read(node->dir, &copied) != STATUS_OK) {
-        log_error(PART, "the note copy-index is damaged");
+        log_error(PART, "the marker file copy-index is corrupt");
         return false;
     }
     uint64_t had = 0;
     if (datadir_log_index_read(node->dir, &had) != STATUS_OK) {
-        log_error(PART, "the note log-index is damaged");
+        log_error(PART, "the marker file log-index is corrupt");
         return false;
     }
     if (last < had) {
@@ -148,8 +152,8 @@ bool node_log_is_whole(struct node *node)
         return true;
     }
     log_error(PART,
-              "raft's log ends at index %llu but the ledger has %llu: the log lost its tail. This "
-              "node must not vote with it any more",
+              "the Raft log ends at index %llu but the ledger is at %llu: the log lost its tail, "
+              "so this node must not vote with it",
               (unsigned long long)last, (unsigned long long)committed);
     return false;
 }

@@ -56,10 +56,10 @@ static void peers_noted_read(struct node *node)
     uint32_t count = 0;
     const enum status status = datadir_peers_read(node->dir, raft_ids, &count);
     if (status == STATUS_CORRUPT) {
-        log_error(PART, "the note peers is damaged: it is written anew once the peers are heard");
+        log_error(PART, "the marker file peers is corrupt: it is rewritten once the peers respond");
         count = 0;
     } else if (status != STATUS_OK) {
-        fail_stop(datadir_exit(status), PART, "the note peers: %s", status_text(status));
+        fail_stop(datadir_exit(status), PART, "the marker file peers: %s", status_text(status));
     }
     for (uint32_t i = 0; i < count; i++) {
         struct peer_state *peer = node_peer(node, consensus_number(raft_ids[i]));
@@ -86,7 +86,7 @@ static void peer_note(struct node *node, struct peer_log *log)
         }
     }
     if (datadir_peers_write(node->dir, raft_ids, count) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note peers can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file peers");
     }
 }
 
@@ -135,13 +135,12 @@ static struct consensus_end own_end(const struct node *node)
 
 static void condemn(struct node *node, const struct consensus_end *told, uint32_t peer)
 {
-    log_error(
-        PART,
-        "the log ends at term=%llu index=%llu, but this node told node %u of term=%llu "
-        "index=%llu: its disk was put back to an older moment, formatted anew, or lost what it "
-        "had flushed. It must not vote with it any more",
-        (unsigned long long)node->loaded.term, (unsigned long long)node->loaded.index, peer,
-        (unsigned long long)told->term, (unsigned long long)told->index);
+    log_error(PART,
+              "the log ends at term=%llu index=%llu, but this node reported to node %u that it had "
+              "term=%llu index=%llu: its disk was rolled back, reformatted, or lost flushed "
+              "writes. The node must not vote with this log",
+              (unsigned long long)node->loaded.term, (unsigned long long)node->loaded.index, peer,
+              (unsigned long long)told->term, (unsigned long long)told->index);
     doubt_raise(node);
 }
 
@@ -166,20 +165,21 @@ static void accusation_tell(const struct node *node, const struct peer_state *ac
     const struct consensus_end end = own_end(node);
     if (end.index == first_index(node)) {
         log_error(PART,
-                  "node %u says that this node's log once reached further than `format` or "
-                  "`restore` left it: this cluster has run before. This node stays out until that "
-                  "is clear. Do not restart it while node %u is down: payments may be lost "
-                  "(docs/operations/recovery.md)",
+                  "node %u reports that this node's log once reached further than `format` or "
+                  "`restore` left it: this cluster has run before. This node does not participate "
+                  "until that is resolved. Do not restart it while node %u is down: payments may "
+                  "be lost (docs/operations/recovery.md)",
                   accuser->id, accuser->id);
         return;
     }
-    log_error(PART,
-              "node %u says that this node's log once reached term=%llu index=%llu; it ends at "
-              "term=%llu index=%llu. Nobody else says so yet: this node stays out until that is "
-              "clear. Do not restart it while node %u is down: payments may be lost",
-              accuser->id, (unsigned long long)accuser->log.accuses.term,
-              (unsigned long long)accuser->log.accuses.index, (unsigned long long)end.term,
-              (unsigned long long)end.index, accuser->id);
+    log_error(
+        PART,
+        "node %u reports that this node's log once reached term=%llu index=%llu, but it ends at "
+        "term=%llu index=%llu. No other node confirms this yet: this node does not participate "
+        "until that is resolved. Do not restart it while node %u is down: payments may be lost",
+        accuser->id, (unsigned long long)accuser->log.accuses.term,
+        (unsigned long long)accuser->log.accuses.index, (unsigned long long)end.term,
+        (unsigned long long)end.index, accuser->id);
 }
 
 /* Ends this life where two say that its log was longer: it was at least as long as both say. */
@@ -245,8 +245,8 @@ static void accused_tick(struct node *node)
     node->accused = false;
     node_pause_peers(node);
     log_error(PART,
-              "nobody else says what node %u said of this node's log: going on. Look at that node; "
-              "does somebody else use its certificate?",
+              "no other node confirms what node %u reported about this node's log: continuing. "
+              "Check that node, and whether its certificate is used elsewhere",
               accuser);
 }
 
@@ -257,7 +257,7 @@ static void judge(struct node *node, struct peer_state *peer, const struct conse
     const struct consensus_end end = own_end(node);
     struct consensus_end cut = {0};
     if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the note log-cut is damaged");
+        fail_stop(EXIT_DATA, PART, "the marker file log-cut is corrupt");
     }
     peer->log.attests = !consensus_end_before(told, &node->loaded);
     /* That a log has begun is noted without a term, and a restored one begins in a late term. */
@@ -385,9 +385,9 @@ void told_on_cut(void *data, const struct consensus_end *end)
     struct node *node = data;
     struct consensus_end cut = {0};
     if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the note log-cut is damaged");
+        fail_stop(EXIT_DATA, PART, "the marker file log-cut is corrupt");
     }
     if (consensus_end_before(&cut, end) && datadir_log_cut_write(node->dir, end) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note log-cut can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file log-cut");
     }
 }

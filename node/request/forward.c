@@ -137,7 +137,7 @@ static void peer_flush(struct node *node, struct peer_state *peer)
         return;
     }
     if (status != STATUS_OK) {
-        log_debug(PART, "send to node %u: %s", peer->id, status_name(status));
+        log_debug(PART, "cannot send to node %u: %s", peer->id, status_name(status));
         peer_drop(node, peer, CODE_NO_LEADER);
     }
     if (peer->out.capacity > 4 * (size_t)PEER_OUT_BYTES) {
@@ -180,7 +180,7 @@ void peer_item(struct node *node, uint32_t id, const struct link_item *item)
 {
     struct peer_state *peer = node_peer(node, id);
     if (peer != NULL && peer->link_up && !peer_append(node, peer, item, LINK_FRAME_BYTES_MAX)) {
-        log_debug(PART, "no room for an item for node %u", id);
+        log_debug(PART, "the send queue for node %u is full", id);
     }
 }
 
@@ -322,7 +322,8 @@ static void request_damaged(struct node *node, uint32_t peer, const struct link_
 
 void forward_on_stranger(struct node *node, uint32_t peer, const struct link_item *item)
 {
-    refusal_log(node, peer, clock_monotonic_ns(node->clock), "is refused: that node is no member");
+    refusal_log(node, peer, clock_monotonic_ns(node->clock),
+                "is rejected: that node is not a member");
     request_refuse(node, peer, item->ticket, CODE_NO_LEADER);
 }
 
@@ -334,7 +335,7 @@ void forward_on_request(struct node *node, uint32_t peer, const struct link_item
     uint32_t count = 0;
     struct reader reader = reader_of(item->bytes.data, item->bytes.size);
     if (request_read_head(&reader, &mode, &count) != STATUS_OK) {
-        request_damaged(node, peer, item, now_ns, "is damaged");
+        request_damaged(node, peer, item, now_ns, "is corrupt");
         return;
     }
     const uint32_t cost = request_cost(item->bytes);
@@ -344,7 +345,7 @@ void forward_on_request(struct node *node, uint32_t peer, const struct link_item
         return;
     }
     if (!request_recheck(&node->forwards.recheck, peer, item->bytes)) {
-        request_damaged(node, peer, item, now_ns, "no client can make");
+        request_damaged(node, peer, item, now_ns, "no client could have sent");
         return;
     }
     const uint64_t deadline_ns = now_ns + (uint64_t)node->config->request_timeout_ms * 1000000;

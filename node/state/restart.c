@@ -25,7 +25,7 @@ void node_restart(struct node *node)
 {
     atomic_store(&node->giving_up, true);
     if (stop_is_wanted(node)) {
-        log_info(PART, "stopped; the next start does the rest");
+        log_info(PART, "stopped; the next start completes the recovery");
         (void)fflush(NULL);
         log_flush(LOG_END_MS);
         _exit(EXIT_DONE);
@@ -44,11 +44,11 @@ void node_restart(struct node *node)
      * number.
      */
     if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {
-        fail_stop(EXIT_DISK, PART, "descriptors can not be closed at the restart");
+        fail_stop(EXIT_DISK, PART, "cannot close file descriptors for the restart");
     }
     /* Those that come now are for the process to come: what is blocked stays so, and waits. */
     const sigset_t held = signals_held();
     (void)pthread_sigmask(SIG_SETMASK, &held, NULL);
     (void)execve(path, node->argv, client_port_bequeath(listener));
-    fail_stop(EXIT_DISK, PART, "the process can not be started anew");
+    fail_stop(EXIT_DISK, PART, "cannot restart the process");
 }

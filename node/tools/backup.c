@@ -55,7 +55,7 @@ static enum exit_status identity_find(struct backup *backup)
     if (fd >= 0) {
         (void)close(fd);
     }
-    return found == STATUS_OK ? EXIT_DONE : tell(EXIT_DATA, data, "holds no node");
+    return found == STATUS_OK ? EXIT_DONE : tell(EXIT_DATA, data, "contains no node data");
 }
 
 /* Opening it again also finds a ledger that a state transfer has replaced. */
@@ -167,7 +167,9 @@ static enum exit_status end_find(struct backup *backup, struct archive_piece *en
         return tell(status, "", backup->files.error);
     }
     if (!digest_equal(&end->cluster_id, &backup->identity.self.cluster_id)) {
-        return tell(EXIT_DATA, path, "is the backup of another cluster: a restored one is another");
+        return tell(
+            EXIT_DATA, path,
+            "is the backup of another cluster; a restored cluster needs a new backup directory");
     }
     if (end->last > backup->position.seq) {
         return tell(EXIT_AGAIN, path,
@@ -204,8 +206,8 @@ static enum exit_status digest_check(const struct backup *backup, const struct a
     return end->last < backup->position.seq || digest_equal(&end->digest, &backup->position.digest)
                ? EXIT_DONE
                : tell(EXIT_DATA, backup->config->data,
-                      "its records and those of the backup do not lead to its digest: "
-                      "`payledgerd check` says which are wrong");
+                      "the ledger's journal and the backup together do not match the ledger's "
+                      "digest: run `payledgerd check` on both to find the corrupt one");
 }
 
 static enum exit_status pieces_write(struct backup *backup, struct archive_piece *end)
@@ -253,8 +255,8 @@ static enum exit_status end_tell(const struct backup *backup, const char *to,
                  time, digest, (unsigned long long)added);
     if (!backup->is_complete) {
         (void)fprintf(stderr,
-                      "payledgerd: %s: has what this node's ledger has, but the cluster may be "
-                      "further: %s\n",
+                      "payledgerd: %s: has everything in this node's ledger, but the cluster may "
+                      "be further ahead: %s\n",
                       to, backup->reason);
     }
     return backup->is_complete ? EXIT_DONE : EXIT_AGAIN;

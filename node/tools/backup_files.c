@@ -83,7 +83,7 @@ enum exit_status backup_files_follows(struct backup_files *files, uint32_t index
     const uint64_t first = file_at(files, index).first;
     if (first > next) {
         (void)snprintf(files->error, sizeof(files->error),
-                       "%s: a file that begins with seq %llu is missing", files->path,
+                       "%s: the file that begins with seq %llu is missing", files->path,
                        (unsigned long long)next);
     }
     return first <= next ? EXIT_DONE : EXIT_DATA;
@@ -273,8 +273,8 @@ enum exit_status backup_files_read(struct backup_files *files, uint32_t index,
     }
     if (status != STATUS_OK) {
         (void)snprintf(files->error, sizeof(files->error), "%s: %s", path,
-                       status == STATUS_NEWER ? "was written by a newer program than this one"
-                                              : "is damaged");
+                       status == STATUS_NEWER ? "was written by a newer version of payledger"
+                                              : "is corrupt");
         return status == STATUS_NEWER ? EXIT_NEWER : EXIT_DATA;
     }
     return EXIT_DONE;

@@ -154,7 +154,7 @@ enum exit_status check_moved(const struct config *config, const struct datadir *
     struct consensus_end end;
     const enum status status = survivor_end(config->data, &position, &end, what, sizeof(what));
     if (status != STATUS_OK) {
-        (void)snprintf(error, error_size, "%s: its log can not be used: %s", config->data, what);
+        (void)snprintf(error, error_size, "%s: its log cannot be used: %s", config->data, what);
         return datadir_exit(status);
     }
     return EXIT_DONE;

@@ -20,11 +20,10 @@ enum { MISSING_ASK_MS = 10000 };
 static const char *const USAGE =
     "usage: payledgerd missing --from DIR --node HOST:PORT [--ca FILE]\n"
     "\n"
-    "Writes what the ledger in DIR has posted and the cluster has not, as requests, one a line.\n"
-    "DIR is a ledger.kept-SEQ, or the data directory of a node that does not run; nothing in it "
-    "is\n"
-    "changed. HOST:PORT is a client address of a running node; --ca: it speaks TLS. A closed\n"
-    "cluster wants a key that sees all accounts in PAYLEDGER_KEY.\n"
+    "Prints the payments that the ledger in DIR has and the cluster lacks, one request per line.\n"
+    "DIR is a ledger.kept-SEQ, or the data directory of a stopped node. It is not changed.\n"
+    "HOST:PORT is the client address of a running node; --ca enables TLS. If the cluster requires\n"
+    "authentication, set PAYLEDGER_KEY to an API key that can read all accounts.\n"
     "Review the requests, then send them: payledger call --file FILE\n"
     "Send the lost freezes, limits, rules and other changes after them. See\n"
     "docs/operations/recovery.md.\n";
@@ -39,8 +38,8 @@ static enum exit_status missing_write(struct missing *missing)
     }
     if (common == 0 && last > 0) {
         (void)fprintf(stderr,
-                      "payledgerd: %s and the cluster at %s:%u have no record in common: it is "
-                      "another cluster's\n",
+                      "payledgerd: %s and the cluster at %s:%u have no record in common: the "
+                      "ledger belongs to another cluster\n",
                       missing->from, missing->host, missing->ask.port);
         return EXIT_DATA;
     }
@@ -50,11 +49,11 @@ static enum exit_status missing_write(struct missing *missing)
     }
     status = missing_requests(missing, common, last, &written);
     if (fflush(stdout) != 0 || ferror(stdout)) {
-        (void)fprintf(stderr, "payledgerd: standard output can not be written\n");
+        (void)fprintf(stderr, "payledgerd: cannot write to standard output\n");
         return EXIT_DISK;
     }
     (void)fprintf(stderr,
-                  "payledgerd: up to seq %llu the cluster has the same; behind it %s goes up to "
+                  "payledgerd: the cluster has the same history up to seq %llu; %s continues up to "
                   "%llu: %llu requests\n",
                   (unsigned long long)common, missing->from, (unsigned long long)last,
                   (unsigned long long)written);
@@ -174,7 +173,7 @@ enum exit_status missing_run(int count, char **words)
         }
     }
     if (missing.lacks_key) {
-        (void)fprintf(stderr, "payledgerd: this needs an administrator's key: export "
+        (void)fprintf(stderr, "payledgerd: an administrator's API key is required: export "
                               "PAYLEDGER_KEY=$(cat ~/.config/payledger/key)\n");
         status = EXIT_CONFIG;
     }

@@ -288,8 +288,8 @@ static void currency_use(void *data, const struct decision *decision, const stru
         comparison->end = EXIT_AGAIN;
     } else if (scale >= 0 && scale != create->scale) {
         (void)fprintf(stderr,
-                      "payledgerd: %s: %.*s has %u decimals there and %lld in the cluster: its "
-                      "amounts would be others. Nothing was written\n",
+                      "payledgerd: %s: %.*s has %u decimals there and %lld in the cluster, so its "
+                      "amounts would change in value. Nothing was written\n",
                       missing->from, (int)create->code.size, create->code.data,
                       (unsigned)create->scale, (long long)scale);
         comparison->end = EXIT_DATA;

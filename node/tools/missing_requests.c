@@ -86,7 +86,7 @@ static void together_print(struct requests *requests)
     json_object_close(&writer);
     if (requests->together.failed || requests->request.failed) {
         (void)fprintf(stderr,
-                      "payledgerd: seq %llu: an atomic batch of %u payments is larger than a "
+                      "payledgerd: seq %llu: an atomic batch of %u payments is too large for one "
                       "message: it is left out\n",
                       (unsigned long long)requests->together_seq, requests->together_count);
         requests->left_out++;
@@ -112,11 +112,10 @@ static void change_tell(struct requests *requests, uint64_t seq, const struct co
     buffer_clear(&requests->request);
     struct json_writer writer = json_writer_of(&requests->request);
     command_request_write(&writer, command);
-    (void)fprintf(
-        stderr,
-        "payledgerd: seq %llu: a change of what was there is left out. If it still applies, send "
-        "it after the payments: %.*s\n",
-        (unsigned long long)seq, (int)requests->request.size, requests->request.data);
+    (void)fprintf(stderr,
+                  "payledgerd: seq %llu: an update of an existing object is left out. If it still "
+                  "applies, send it after the payments: %.*s\n",
+                  (unsigned long long)seq, (int)requests->request.size, requests->request.data);
 }
 
 /* A payment that was in time then is so now: what a retry says of it does not count (compare.h). */
@@ -201,8 +200,8 @@ static void since_tell(struct requests *requests, uint64_t seq, const struct pay
     (void)fprintf(stderr,
                   "payledgerd: seq %llu: payment %s %s %s, which the cluster has posted since%s\n",
                   (unsigned long long)seq, ids[0],
-                  found == SINCE_ALIKE ? "pays the same as" : "was paid in the place of", ids[1],
-                  found == SINCE_ALIKE ? ": are both due?" : "");
+                  found == SINCE_ALIKE ? "pays the same as" : "was paid in place of", ids[1],
+                  found == SINCE_ALIKE ? ": check whether both are due" : "");
 }
 
 static void posted_use(struct requests *requests, uint64_t seq, const struct command *command)
@@ -285,11 +284,12 @@ static void approved_use(struct requests *requests, uint64_t seq, const char *id
     }
     const bool refused =
         there != NULL && text_equal(missing_text(there, "status"), TEXT("refused"));
-    (void)fprintf(stderr, "payledgerd: seq %llu: payment %s was approved and posted: %s",
-                  (unsigned long long)seq, id,
-                  refused ? "the cluster has refused it, so it is left out; unless somebody has, "
-                            "pay it under a new id: "
-                          : "if it waits again, it must be approved anew, before its deadline\n");
+    (void)fprintf(
+        stderr, "payledgerd: seq %llu: payment %s was approved and posted: %s",
+        (unsigned long long)seq, id,
+        refused ? "the cluster has refused it, so it is left out; if it is still unpaid, pay it "
+                  "under a new id: "
+                : "if it becomes pending again, it must be approved again before its deadline\n");
     if (!refused) {
         posted_use(requests, seq, command);
         return;
@@ -326,7 +326,7 @@ static void waited_use(struct requests *requests, const struct decision *decisio
         refused_print(requests, command);
     } else if (waits_still(requests, &command->payment)) {
         (void)fprintf(stderr,
-                      "payledgerd: seq %llu: payment %s waited for approval: unless the cluster "
+                      "payledgerd: seq %llu: payment %s was pending approval: unless the cluster "
                       "has it, it comes back as refused\n",
                       seq, id);
         refused_print(requests, command);
@@ -386,7 +386,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     }
     obstacles_close(requests.obstacles);
     if (requests.alike > ALIKE_TOLD_MAX) {
-        (void)fprintf(stderr, "payledgerd: and %llu more that are like another one\n",
+        (void)fprintf(stderr, "payledgerd: and %llu more possible duplicates\n",
                       (unsigned long long)requests.alike - ALIKE_TOLD_MAX);
     }
     since_deinit(&requests.since);

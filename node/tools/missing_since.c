@@ -106,8 +106,8 @@ static void old_use(void *data, const struct decision *decision, const struct co
         payment->refused_seq = decision->seq;
         payment->pays = pays_of(&since->pays, &command->payment, true);
         (void)fprintf(stderr,
-                      "payledgerd: seq %llu: payment %s was refused there, and the cluster has "
-                      "posted it since: whatever was paid in its place is not due any more\n",
+                      "payledgerd: seq %llu: payment %s was refused in the old ledger, and the "
+                      "cluster has posted it since: any replacement payment is no longer due\n",
                       (unsigned long long)decision->seq, id);
     }
 }
@@ -153,7 +153,8 @@ enum exit_status since_read(struct since *since, struct missing *missing, uint64
         back_part(since);
     }
     if (since->payments.failed || since->back.failed || since->pays.failed) {
-        (void)fprintf(stderr, "payledgerd: no memory for what the cluster has posted since\n");
+        (void)fprintf(stderr,
+                      "payledgerd: out of memory while reading the cluster's newer payments\n");
         return EXIT_DISK;
     }
     return EXIT_DONE;

@@ -31,12 +31,12 @@ static bool data_fits(const struct config *config, char *text, size_t size)
 {
     const char *data = config->data;
     if (!may_be_written(data)) {
-        (void)snprintf(text, size, "%s: this user can not write there: %s", data, strerror(errno));
+        (void)snprintf(text, size, "%s: this user cannot write there: %s", data, strerror(errno));
         return false;
     }
     if (access(data, F_OK) != 0 || directory_empty(data) == STATUS_OK) {
-        (void)snprintf(text, size, "%s holds no node yet: format, join or restore comes first",
-                       data);
+        (void)snprintf(text, size,
+                       "%s contains no node data yet: run format, join or restore first", data);
         return true;
     }
     enum identity_place place = IDENTITY_UNKNOWN;
@@ -45,11 +45,11 @@ static bool data_fits(const struct config *config, char *text, size_t size)
     }
     (void)snprintf(
         text, size, "%s %s", data,
-        place == IDENTITY_COPIED ? "was copied or restored from files: start the node, and the "
-                                   "others take it in anew (docs/operations/recovery.md)"
+        place == IDENTITY_COPIED ? "was copied or restored from files: when started, the node "
+                                   "rejoins as a new member (docs/operations/recovery.md)"
         : place == IDENTITY_SAME
-            ? "is this node's"
-            : "is this node's, on a file system that does not tell a copy from the original");
+            ? "belongs to this node"
+            : "belongs to this node; on this file system, a copy cannot be told from the original");
     return place != IDENTITY_COPIED;
 }
 
@@ -66,8 +66,11 @@ enum exit_status preflight_run(const struct config *config)
         return EXIT_CONFIG;
     }
     time_format(ends.own_s < TIME_NS_MAX / 1000000000 ? ends.own_s * 1000000000 : TIME_NS_MAX, end);
-    (void)printf("%s is right for node %u of \"%s\"\n%s is good until %.10s\n%s\n", config->path,
-                 config_self(config)->id, config->cluster, config->tls_cert, end, text);
+    (void)printf("%s is valid for node %u of \"%s\"\n"
+                 "%s is valid until %.10s\n"
+                 "%s\n",
+                 config->path, config_self(config)->id, config->cluster, config->tls_cert, end,
+                 text);
     return EXIT_DONE;
 }
 

@@ -52,7 +52,8 @@ static enum exit_status file_failed(struct restore *restore, enum exit_status st
     const uint64_t before = backup_files_before(&restore->files, index);
     if (status != EXIT_DISK && before > restore->begin.seq) {
         (void)snprintf(error + size, sizeof(restore->files.error) - size,
-                       ". `restore --until-seq %llu` does without it", (unsigned long long)before);
+                       ". `restore --until-seq %llu` restores everything before it",
+                       (unsigned long long)before);
     }
     return status;
 }
@@ -79,7 +80,7 @@ static enum exit_status piece_replay(struct restore *restore, const struct archi
             if (status != STATUS_OK) {
                 restore->is_full = status == STATUS_MAP_FULL;
                 return failed(restore, status == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, seq,
-                              status == STATUS_CORRUPT ? "the record can not be done again"
+                              status == STATUS_CORRUPT ? "the journal record cannot be replayed"
                                                        : status_text(status));
             }
         }
@@ -116,8 +117,8 @@ static enum exit_status piece_read(struct restore *restore, uint32_t index,
                ? EXIT_DONE
                : failed(restore, EXIT_DATA, piece->first,
                         overlaps
-                            ? "the data directory was restored from another ledger: move it away"
-                            : "the records from there on do not lead to their digest");
+                            ? "the data directory was restored from another ledger: move it aside"
+                            : "the records from this point on do not match their digest");
 }
 
 /* Takes each piece up to the moment that is wanted: the later ones may be in any state. */
@@ -128,7 +129,7 @@ static enum exit_status pieces_take(struct restore *restore)
     enum exit_status status = EXIT_DONE;
     bool stopped = false;
     if (restore->ledger != NULL && ledger_replay_begin(restore->ledger) != STATUS_OK) {
-        return failed(restore, EXIT_DISK, 1, "the ledger can not be written");
+        return failed(restore, EXIT_DISK, 1, "cannot write the ledger");
     }
     for (uint32_t i = backup_files_find(&restore->files, restore->begin.seq);
          i < restore->files.count && status == EXIT_DONE && !stopped; i++) {
@@ -159,10 +160,11 @@ static enum exit_status pieces_take(struct restore *restore)
     restore->end = ledger_written(restore->ledger);
     const bool took_all = !stopped || restore->end.seq == piece.last;
     if (took_all && !digest_equal(&restore->end.digest, &piece.digest)) {
-        return failed(restore, EXIT_DATA, piece.last, "the ledger has another digest");
+        return failed(restore, EXIT_DATA, piece.last, "the ledger has a different digest");
     }
-    return restore->end.seq > 0 ? EXIT_DONE
-                                : failed(restore, EXIT_DATA, 1, "nothing in it is that old");
+    return restore->end.seq > 0
+               ? EXIT_DONE
+               : failed(restore, EXIT_DATA, 1, "the backup has no record that old");
 }
 
 /* Changes of what was there, such as an account that was frozen; and new rules, which bind it. */
@@ -218,7 +220,7 @@ static void later_print(struct restore *restore)
 {
     struct buffer request;
     buffer_init(&request, MESSAGE_BYTES_MAX);
-    (void)printf("changes after that, to be decided anew before clients come back:\n");
+    (void)printf("later changes that were not restored; review them before clients reconnect:\n");
     for (uint32_t i = backup_files_find(&restore->files, restore->end.seq + 1);
          i < restore->files.count; i++) {
         later_warn(restore, backup_files_follows(&restore->files, i));
@@ -265,11 +267,10 @@ static enum status ledger_fits(void *data, const char *path, struct position *en
     const bool is_further = begin->seq > restore->until.seq ||
                             begin->time_ns > restore->until.time_ns ||
                             backup_files_find(&restore->files, begin->seq) == restore->files.count;
-    restore->status =
-        !is_further
-            ? pieces_take(restore)
-            : failed(restore, EXIT_DATA, begin->seq,
-                     "the data directory is that far already, and never goes back: move it away");
+    restore->status = !is_further ? pieces_take(restore)
+                                  : failed(restore, EXIT_DATA, begin->seq,
+                                           "the data directory is already past that point and "
+                                           "cannot go back: move it aside");
     if (restore->status == EXIT_DONE && !restore->stopped && restore->end.seq == begin->seq) {
         restore->end = *begin;
         *end = *begin;
@@ -305,7 +306,8 @@ static enum exit_status restore_open(struct restore *restore, const char *from)
             restore->files.error, sizeof(restore->files.error),
             restore->files.is_empty
                 ? "%s: the ledger was empty when it was backed up: use `payledgerd format`"
-                : "%s: holds no backup (a node's data directory is restored with --accept-loss)",
+                : "%s: contains no backup (to restore from a node's data directory, use "
+                  "--accept-loss)",
             from);
         restore->status = EXIT_DATA;
     }
@@ -350,8 +352,8 @@ static void shortfall_tell(const struct restore *restore, const char *from)
     if (is_limited && !restore->stopped && restore->end.seq < until->seq &&
         restore->end.time_ns < until->time_ns) {
         (void)fprintf(stderr,
-                      "payledgerd: warning: %s ends before the moment that was asked for: what "
-                      "was paid in between is not restored\n",
+                      "payledgerd: warning: %s ends before the requested point: payments in "
+                      "between are not restored\n",
                       from);
     }
 }
@@ -390,8 +392,8 @@ enum exit_status restore_survivor(const struct config *config, const char *from)
         return datadir_exit(status);
     }
     end_print(&survivor.end, config->data);
-    (void)printf("%llu of these came from the tail of its log. What only the lost nodes had "
-                 "acknowledged is gone, and nobody can list it\n",
+    (void)printf("%llu of these came from the tail of its log. Payments that only the lost nodes "
+                 "had stored are gone and cannot be listed\n",
                  (unsigned long long)survivor.tail_count);
     return EXIT_DONE;
 }

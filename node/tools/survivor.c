@@ -70,7 +70,7 @@ static enum status log_end_check(const char *path, uint64_t ledger_index, uint64
     uint64_t due = 0;
     const enum status status = datadir_log_due(path, ledger_index, &due);
     if (status != STATUS_OK) {
-        (void)snprintf(error, error_size, "the note copy-index or log-index: %s",
+        (void)snprintf(error, error_size, "the marker file copy-index or log-index: %s",
                        status_text(status));
         return status;
     }
@@ -96,8 +96,7 @@ static enum status log_read(const char *path, const char *room, uint64_t ledger_
     if (files_copy(log, copy)) {
         status = consensus_log_read(copy, reading, error, error_size);
     } else {
-        (void)snprintf(error, error_size, "%s can not be copied to %s: %s", log, copy,
-                       strerror(errno));
+        (void)snprintf(error, error_size, "cannot copy %s to %s: %s", log, copy, strerror(errno));
     }
     directory_remove(copy);
     return status == STATUS_OK
@@ -264,11 +263,11 @@ static enum status tail_apply(const struct survivor *survivor, struct log_tail *
                        "old release until all nodes have the same seq, stop it, and try again",
                        survivor->path, why);
     } else if (status != STATUS_OK) {
-        (void)snprintf(error, error_size,
-                       "%s: its log does not continue its ledger (%s). Try another copy or "
-                       "survivor. To go on with the ledger alone: payledgerd backup of that node, "
-                       "and restore from the backup",
-                       survivor->path, why);
+        (void)snprintf(
+            error, error_size,
+            "%s: its log does not continue its ledger (%s). Try another copy or surviving node. To "
+            "use the ledger alone, run payledgerd backup on that node and restore from the backup",
+            survivor->path, why);
     }
     return status;
 }
@@ -345,10 +344,10 @@ enum status survivor_fill(void *data, const char *path, struct position *end, ch
     } else if (fd < 0 || faccessat(fd, "ledger", F_OK, 0) != 0) {
         (void)snprintf(
             error, error_size,
-            "%s: is no data directory of a node (a backup is restored without --accept-loss)",
+            "%s: is not a node's data directory (to restore from a backup, omit --accept-loss)",
             survivor->path);
     } else if (flock(fd, LOCK_SH | LOCK_NB) != 0) {
-        (void)snprintf(error, error_size, "%s: its node runs: stop all nodes first",
+        (void)snprintf(error, error_size, "%s: its node is running: stop all nodes first",
                        survivor->path);
         status = STATUS_LOCKED;
     } else {

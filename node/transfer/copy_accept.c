@@ -63,10 +63,10 @@ void copy_exchange(struct node *node, const char *dir, uint64_t index, bool read
     remove_lock(dir);
     if (datadir_copy_index_write(node->dir, index) != STATUS_OK ||
         !directory_exchange(datadir_path(node->dir), dir, datadir_ledger_path(node->dir))) {
-        fail_stop(EXIT_DISK, PART, "%s can not be put in place: %s", dir, strerror(errno));
+        fail_stop(EXIT_DISK, PART, "cannot move %s into place: %s", dir, strerror(errno));
     }
     if (datadir_needs_state_clear(node->dir) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note needs-state can not be removed");
+        fail_stop(EXIT_DISK, PART, "cannot remove the marker file needs-state");
     }
     directory_remove_ledger(dir);
     metric_add(&node->metrics, METRIC_SNAPSHOTS_INSTALLED, 1);

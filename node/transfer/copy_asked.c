@@ -7,7 +7,9 @@ void node_copy_asked(struct node *node, uint32_t peer, uint64_t index, uint64_t 
                      uint64_t ticket)
 {
     if (!consensus_learn_committed(node->consensus, peer, index, term)) {
-        log_info(PART, "node %u wants the state at raft index %llu; here it is applied up to %llu",
+        log_info(PART,
+                 "node %u requests the ledger at raft index %llu, but this node has applied only "
+                 "up to %llu",
                  peer, (unsigned long long)index,
                  (unsigned long long)consensus_last_applied(node->consensus));
     }

@@ -81,7 +81,7 @@ static void fetch_give_up(struct fetch *fetch, uint32_t pause_ms)
 static void fetch_fail(struct fetch *fetch, const char *why)
 {
     if (fetch->state != FETCH_DONE) {
-        log_warn(PART, "copy from node %u: %s", fetch->peer, why);
+        log_warn(PART, "state transfer from node %u: %s", fetch->peer, why);
         if (fetch->state >= FETCH_CHUNK_SIZE) {
             fetch->given_at_ms = clock_monotonic_ms(fetch->node->clock);
         }
@@ -134,15 +134,16 @@ static bool fetch_has_room(const struct fetch *fetch, uint64_t *free_bytes)
 static void fetch_verdict(struct fetch *fetch)
 {
     if (fetch->head[0] == COPY_LEADS) {
-        log_info(PART, "node %u leads: the others are asked first", fetch->peer);
+        log_info(PART, "node %u is the leader: trying the followers first for the state transfer",
+                 fetch->peer);
         fetch_give_up(fetch, 0);
         return;
     }
     if (fetch->head[0] != COPY_FOLLOWS) {
-        fetch_fail(fetch, "it has not reached the wanted state itself");
+        fetch_fail(fetch, "that node has not reached the required index");
         return;
     }
-    log_info(PART, "copying the state of node %u", fetch->peer);
+    log_info(PART, "starting a state transfer from node %u", fetch->peer);
     fetch_file_open(fetch);
     fetch->state = FETCH_CHUNK_SIZE;
 }
@@ -183,7 +184,9 @@ static void fetch_no_room(struct fetch *fetch)
         fail_stop(EXIT_DISK, PART, "%s: no space left, although %llu MB are free", fetch->file,
                   (unsigned long long)(free_bytes / 1000000));
     }
-    log_error(PART, "no room for the state: it needs %llu MB, %s has %llu: waiting for more",
+    log_error(PART,
+              "not enough disk space for the state transfer: it needs %llu MB, and %s has %llu. "
+              "Free disk space; this node keeps retrying",
               (unsigned long long)(fetch->needed_bytes / 1000000 + 1),
               datadir_path(fetch->node->dir), (unsigned long long)(free_bytes / 1000000));
     fetch_give_up(fetch, COPY_RETRY_MS);
@@ -201,10 +204,10 @@ static void fetch_trailer(struct fetch *fetch)
         return;
     }
     if (get_u64(fetch->head) != bytes || memcmp(fetch->head + 8, digest.bytes, DIGEST_BYTES) != 0) {
-        fetch_fail(fetch, "the checksum of the copy is wrong");
+        fetch_fail(fetch, "the transferred ledger has a wrong checksum");
         return;
     }
-    log_info(PART, "all has come, and is checked now: bytes=%llu", (unsigned long long)bytes);
+    log_info(PART, "state transfer received, verifying it: bytes=%llu", (unsigned long long)bytes);
     fetch->state = FETCH_DONE;
     /* It stays open, and its end unread, until the copy is checked: the peer keeps the log as long.
      */
@@ -287,7 +290,7 @@ static void fetch_on_open(void *data, struct stream *stream, enum status status)
     fetch->state = FETCH_VERDICT;
     fetch->heard_at_ms = clock_monotonic_ms(fetch->node->clock);
     if (stream_write(stream, ask, sizeof(ask)) != STATUS_OK) {
-        fetch_fail(fetch, "the question could not be sent");
+        fetch_fail(fetch, "cannot send the request");
     }
 }
 
@@ -337,7 +340,7 @@ static void fetch_pace(struct fetch *fetch, uint64_t now_ms)
     if (bytes < COPY_STALL_BYTES && (fetch->slow & giver) == 0) {
         fetch->slow |= giver;
         peer->rests_until_ms = now_ms + COPY_SLOW_REST_MS;
-        fetch_fail(fetch, "it is slow: the others are asked");
+        fetch_fail(fetch, "too slow: trying the other nodes");
     }
 }
 
@@ -365,7 +368,7 @@ static void fetch_round(struct fetch *fetch)
     uint64_t now_ms = clock_monotonic_ms(fetch->node->clock);
     bool busy = fetch->state != FETCH_IDLE && fetch->state != FETCH_DONE;
     if (busy && now_ms - fetch->heard_at_ms > COPY_STALL_MS) {
-        fetch_fail(fetch, "nothing came for too long");
+        fetch_fail(fetch, "timed out waiting for data");
     } else if (busy && fetch->state >= FETCH_CHUNK_SIZE) {
         fetch_pace(fetch, now_ms);
     }
@@ -442,7 +445,7 @@ enum status copy_fetch(struct node *node, const struct consensus_options *option
                           .wanted_term = manifest->term};
     (void)snprintf(fetch.dir, sizeof(fetch.dir), "%s/" COPY_DIR, datadir_path(node->dir));
     (void)snprintf(fetch.file, sizeof(fetch.file), "%s/data.mdb", fetch.dir);
-    log_info(PART, "this node needs the state at raft index %llu or later",
+    log_info(PART, "this node needs a state transfer at raft index %llu or later",
              (unsigned long long)manifest->index);
     const struct position own = own_position(node, manifest->index != 0);
     uint64_t index = 0;
@@ -472,8 +475,10 @@ enum status copy_fetch(struct node *node, const struct consensus_options *option
         (void)uv_run(&node->loop, UV_RUN_ONCE);
     }
     if (in_vain) {
-        log_warn(PART, "nobody has the state at raft index %llu that a node offered: going on",
-                 (unsigned long long)manifest->index);
+        log_warn(
+            PART,
+            "no node has the offered state at raft index %llu: continuing with the local ledger",
+            (unsigned long long)manifest->index);
         fetch_remove(&fetch);
         return STATUS_NOT_FOUND;
     }

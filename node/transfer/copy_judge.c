@@ -144,17 +144,19 @@ static bool voices_decide(struct node *node, const struct copy_come *copy,
     const bool believed = copy_is_believed(nodes, voices.same, other, continues);
     if (!believed) {
         log_error(PART,
-                  "the state that node %u gave is refused: seq=%llu, of %u nodes %u have it in "
-                  "their history, %u have not%s. This ledger stays",
+                  "rejected the ledger transferred from node %u: seq=%llu, of %u nodes %u have it "
+                  "in their history and %u do not%s. Keeping the local ledger",
                   copy->giver, (unsigned long long)state->seq, nodes, voices.same, other,
-                  continues ? "" : ", nor has this node's ledger a place in it");
+                  continues ? "" : ", and it does not contain this node's history");
     } else if (voices.same < majority) {
         log_warn(PART,
-                 "no majority can confirm the state of node %u, and nobody denies it: it is "
-                 "taken",
+                 "no quorum can confirm the ledger from node %u, but no node contradicts it: "
+                 "accepting it",
                  copy->giver);
     } else if (!continues) {
-        log_error(PART, "a majority has another history than this ledger: it is given up");
+        log_error(
+            PART,
+            "a quorum has a different history than the local ledger: replacing the local ledger");
     }
     return believed;
 }
@@ -185,20 +187,22 @@ bool copy_own_is_whole(struct node *node)
 {
     const struct position none = {0};
     const struct copy_come own = {.dir = datadir_ledger_path(node->dir), .own = &none};
-    log_warn(PART, "nobody gives a state: is the own ledger damaged at all?");
+    log_warn(PART, "no peer sends a ledger: checking whether the local ledger is really corrupt");
     client_port_waits(&node->port, "no peer sends a copy of the ledger: checking the local one");
     const enum exit_status found = check_apart(node, &own);
     if (found == EXIT_AGAIN) {
         return false;
     }
     if (found != EXIT_DONE) {
-        log_error(PART, "the own ledger is damaged: waiting for a node that has the state");
+        log_error(PART, "the local ledger is corrupt: waiting for a peer that can send its ledger");
         return false;
     }
     if (datadir_needs_state_clear(node->dir) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note needs-state can not be removed");
+        fail_stop(EXIT_DISK, PART, "cannot remove the marker file needs-state");
     }
-    log_warn(PART, "the own ledger is whole: going on with it. Look at this machine's memory");
+    log_warn(
+        PART,
+        "the local ledger is intact after all: continuing with it. Check this machine's memory");
     return true;
 }
 
@@ -212,10 +216,10 @@ static void newer_found(struct node *node, uint32_t giver)
     }
     if (all) {
         fail_stop(EXIT_NEWER, PART,
-                  "all nodes have the state of a newer program: start a newer one, nothing is "
-                  "damaged");
+                  "all peers have a ledger from a newer version: run a newer version; the data is "
+                  "intact");
     }
-    log_warn(PART, "node %u has the state of a newer program: the others are asked", giver);
+    log_warn(PART, "node %u has a ledger from a newer version: trying the other nodes", giver);
 }
 
 bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index)
@@ -230,15 +234,16 @@ bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index
         return false;
     }
     if ((found != EXIT_DONE && found != EXIT_DIVERGED) || !copy_position(node, copy->dir, &state)) {
-        log_error(PART, "the copy of node %u is damaged, or can not be read", copy->giver);
+        log_error(PART, "the ledger transferred from node %u is corrupt or unreadable",
+                  copy->giver);
         return false;
     }
     if (state.index < copy->wanted_index) {
-        log_warn(PART, "the copy of node %u is not recent enough", copy->giver);
+        log_warn(PART, "the ledger transferred from node %u is not recent enough", copy->giver);
         return false;
     }
-    log_info(PART, "the copy is sound: seq=%llu raft index=%llu", (unsigned long long)state.seq,
-             (unsigned long long)state.index);
+    log_info(PART, "the transferred ledger is intact: seq=%llu raft index=%llu",
+             (unsigned long long)state.seq, (unsigned long long)state.index);
     *index = state.index;
     client_port_waits(
         &node->port,

@@ -34,7 +34,7 @@ struct copy_send {
 static void priority_lower(void)
 {
     if (setpriority(PRIO_PROCESS, 0, COPY_NICE) != 0) {
-        log_debug(PART, "the priority stays: %s", strerror(errno));
+        log_debug(PART, "cannot lower the priority of the state transfer: %s", strerror(errno));
     }
 }
 
@@ -101,15 +101,15 @@ static void answer_send(struct copy_send *send)
     }
     if (status == STATUS_OK) {
         const uint8_t verdict = continues ? COPY_CONFIRMED : COPY_DENIED;
-        log_info(PART, "node %u asks for the state at seq %llu: it is %s", options->peer,
-                 (unsigned long long)options->seq,
-                 continues ? "in this ledger's history" : "another one than here");
+        log_info(PART, "node %u requests confirmation of the state at seq %llu: it is %s",
+                 options->peer, (unsigned long long)options->seq,
+                 continues ? "in this ledger's history" : "different from this ledger's");
         status = channel_send(options->channel, &verdict, 1);
     }
     if (status == STATUS_OK) {
         channel_finish(options->channel, COPY_LINGER_MS);
     } else {
-        log_warn(PART, "no answer for node %u: %s", options->peer, status_text(status));
+        log_warn(PART, "cannot respond to node %u: %s", options->peer, status_text(status));
         channel_cut(options->channel);
     }
 }
@@ -120,13 +120,13 @@ static void copy_send_all(struct copy_send *send)
 {
     const enum status status = all_send(send);
     if (status == STATUS_OK) {
-        log_info(PART, "copy for node %u sent: bytes=%llu", send->options.peer,
+        log_info(PART, "state transfer to node %u complete: bytes=%llu", send->options.peer,
                  (unsigned long long)send->bytes);
         metric_add(send->options.metrics, METRIC_COPIES_SERVED, 1);
         channel_finish(send->options.channel, COPY_CHECK_MS_MAX);
-        log_info(PART, "node %u has no more need of this copy", send->options.peer);
+        log_info(PART, "node %u no longer needs this state transfer", send->options.peer);
     } else {
-        log_warn(PART, "copy for node %u broke off: %s", send->options.peer,
+        log_warn(PART, "state transfer to node %u failed: %s", send->options.peer,
                  status == STATUS_LIMIT ? "this node lacks the resources for it"
                                         : status_text(status));
         channel_cut(send->options.channel);

@@ -43,7 +43,7 @@ struct copy_job {
 static void copy_give_up(struct copy_job *copy, const char *why)
 {
     if (copy->stream != NULL && !stream_closing(copy->stream)) {
-        log_warn(PART, "copy for node %u given up: %s", copy->peer, why);
+        log_warn(PART, "state transfer to node %u abandoned: %s", copy->peer, why);
         stream_close(copy->stream, STATUS_OK, 0); /* said already */
     }
 }
@@ -52,7 +52,7 @@ static void copy_refuse(struct copy_job *copy, enum copy_verdict verdict)
 {
     const uint8_t byte = (uint8_t)verdict;
     if (stream_write(copy->stream, &byte, 1) != STATUS_OK) {
-        log_debug(PART, "verdict not sent");
+        log_debug(PART, "cannot send the confirmation");
     }
     stream_close(copy->stream, STATUS_OK, COPY_LINGER_MS);
 }
@@ -87,7 +87,7 @@ static void copy_begin(struct copy_job *copy)
                                               .digest = copy->digest};
     status = copy_send_open(&copy->send, &options);
     if (status != STATUS_OK) {
-        log_warn(PART, "copy for node %u given up: %s", copy->peer, status_text(status));
+        log_warn(PART, "state transfer to node %u abandoned: %s", copy->peer, status_text(status));
         channel_close(channel);
     }
 }
@@ -123,12 +123,14 @@ static void copy_asked(struct copy_job *copy)
         stream_close(copy->stream, STATUS_PROTOCOL, 0);
         return;
     }
-    log_info(PART, "node %u asks for a copy at raft index %llu or later", copy->peer,
+    log_info(PART, "node %u requests a state transfer at raft index %llu or later", copy->peer,
              (unsigned long long)copy->wanted_index);
     const uint32_t format = get_u32(copy->ask.data + 20);
     if (format != ledger_store_format()) {
-        log_info(PART, "node %u has store format %u, this one %u: it will make the copy anew",
-                 copy->peer, format, ledger_store_format());
+        log_info(
+            PART,
+            "node %u has store format %u, and this node %u: it will rebuild the transferred ledger",
+            copy->peer, format, ledger_store_format());
     }
     if (magic == COPY_MAGIC_FOLLOWER && node->role == ROLE_LEADER) {
         copy_refuse(copy, COPY_LEADS);
@@ -174,7 +176,7 @@ static void copy_on_close(struct stream *stream, void *data, enum status status)
     struct copy_job *copy = data;
     copy->stream = NULL;
     if (status != STATUS_OK) {
-        log_warn(PART, "copy for node %u broke off: %s", copy->peer, status_text(status));
+        log_warn(PART, "state transfer to node %u failed: %s", copy->peer, status_text(status));
     }
 }
 
@@ -214,7 +216,7 @@ static bool copies_replace(struct node *node, uint32_t peer)
             copy_free(copy);
             continue;
         }
-        copy_cut(copy, "it asks anew");
+        copy_cut(copy, "the node sent a new request");
         count++;
     }
     return count < COPIES_OF_PEER_MAX;
@@ -227,7 +229,8 @@ void copy_on_stream(void *data, uint32_t peer, struct stream *stream)
     struct node *node = data;
     struct copy_job *copy = copies_replace(node, peer) ? calloc(1, sizeof(*copy)) : NULL;
     if (copy == NULL) {
-        log_warn(PART, "node %u asks for a copy: its last ones still end", peer);
+        log_warn(PART, "node %u requests a state transfer, but its previous ones are still closing",
+                 peer);
         stream_close(stream, STATUS_LIMIT, 0);
         return;
     }
@@ -253,7 +256,7 @@ static void not_reached(struct copy_job *copy, const struct position *position)
     put_u64(answer + 1, position->seq);
     memcpy(answer + 9, position->digest.bytes, DIGEST_BYTES);
     if (stream_write(copy->stream, answer, sizeof(answer)) != STATUS_OK) {
-        log_debug(PART, "answer not sent");
+        log_debug(PART, "cannot send the response");
     }
     stream_close(copy->stream, STATUS_OK, COPY_LINGER_MS);
 }
@@ -288,7 +291,7 @@ void copy_tick(struct node *node, uint64_t now_ns)
             node->copies_until_ns = now_ns + (uint64_t)COPY_AFTER_MS * 1000000;
         }
         if (now_ns - copy->since_ns > (uint64_t)COPY_STALL_MS * 1000000) {
-            copy_give_up(copy, "it does not begin");
+            copy_give_up(copy, "it did not start");
         }
         if (copy_is_over(copy)) {
             copy_free(copy);

@@ -33,7 +33,8 @@ static bool is_ahead(struct node *node, const char *dir, uint64_t *seq)
         *seq = ledger_written(ours).seq;
         const enum status status = ledger_follows(copy, ours, &follows);
         if (status != STATUS_OK) {
-            log_warn(PART, "the ledger can not be compared with its copy: %s", status_text(status));
+            log_warn(PART, "cannot compare the local ledger with the transferred one: %s",
+                     status_text(status));
         }
     }
     if (ours != NULL) {
@@ -70,8 +71,8 @@ static void room_check(const struct node *node)
                                                            node->config->disk_reserve_bytes;
     if (is_short || kept_count(node) >= KEPT_LEDGERS_MAX) {
         fail_stop(EXIT_DIVERGED, PART,
-                  "this ledger has payments that the others lack, and there is no %s to keep it: "
-                  "move %s/" KEPT_PREFIX "* to another disk, then start again",
+                  "this ledger has payments that the other nodes lack, and there is no %s to "
+                  "preserve it: move %s/" KEPT_PREFIX "* to another disk, then start again",
                   is_short ? "space" : "place", path);
     }
 }
@@ -103,7 +104,7 @@ void kept_look(struct node *node, const char *dir)
     }
     (void)close(fd);
     log_error(PART,
-              "this ledger had payments up to seq %llu that the others lack: it is kept in %s "
-              "(docs/operations/recovery.md)",
+              "this ledger had payments up to seq %llu that the other nodes lack: it is preserved "
+              "in %s (docs/operations/recovery.md)",
               (unsigned long long)seq, kept);
 }

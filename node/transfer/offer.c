@@ -67,13 +67,14 @@ bool offer_look(void *data, uint32_t id, const struct consensus_end *end)
         !may_be_committed(node, id, end->index) || !stands_still(node, position.index)) {
         return false;
     }
-    log_info(PART,
-             "node %u offers the state at raft index %llu, the ledger is at %llu: fetching it", id,
-             (unsigned long long)end->index, (unsigned long long)position.index);
+    log_info(
+        PART,
+        "node %u offers the state at raft index %llu, and the local ledger is at %llu: fetching it",
+        id, (unsigned long long)end->index, (unsigned long long)position.index);
     node_give_up(node);
     damage_log_note(node);
     if (datadir_offered_write(node->dir, end) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "the note offered can not be written");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file offered");
     }
     node_restart(node);
 }
@@ -83,7 +84,7 @@ enum status offer_or_need(struct node *node, struct consensus_manifest *manifest
     struct consensus_end end = {0};
     const enum status taken = datadir_offered_take(node->dir, &end);
     if (taken == STATUS_IO) {
-        fail_stop(EXIT_DISK, PART, "the note offered can not be removed");
+        fail_stop(EXIT_DISK, PART, "cannot remove the marker file offered");
     }
     const enum status status = datadir_needs_state_read(node->dir, manifest);
     /* A damaged offer is none: the leader repeats it. */

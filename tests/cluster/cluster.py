@@ -301,7 +301,7 @@ class Cluster:
         """Waits until a node has given its log up; returns what it logged behind that place."""
         async def begun():
             said = self.log_text(number)[after:]
-            return "begins a new life" in said and said
+            return "rejoins as a new member" in said and said
         return await wait_until(f"node {number} to begin a new life", 40, begun)
 
     def tails(self):

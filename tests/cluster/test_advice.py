@@ -5,6 +5,7 @@ from client import new_id, payment
 from harness import case
 
 USAGE = 2
+DAEMON_USAGE = 64
 
 
 def error_of(cluster, method, params, member="params"):
@@ -45,6 +46,9 @@ async def mistyped_commands_and_options(run):
         assert f"did you mean '{meant}'?" in usage_error(cluster, *words)
     assert "payledger account open" in usage_error(cluster, "account", "create")
     assert "did you mean" not in usage_error(cluster, "frobnicate")
+    for words, meant in ((("strat",), "start"), (("backup", "--confg", "x"), "--config")):
+        done = cluster.daemon(*words)
+        assert done.returncode == DAEMON_USAGE and f"did you mean '{meant}'?" in done.stderr, done
 
 
 @case()

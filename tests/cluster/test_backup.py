@@ -177,7 +177,7 @@ async def any_moment_comes_back(run):
     other = prepared(run, nodes=1)
     early = other.daemon("restore", "--config", other.config, "--node", "1", "--from", backup.dir,
                          "--until", "2020-01-01T00:00:00Z")
-    assert early.returncode == DATA_STATUS and "nothing in it is that old" in early.stderr, early
+    assert early.returncode == DATA_STATUS and "no record that old" in early.stderr, early
     done = other.daemon("restore", "--config", other.config, "--node", "1", "--from", backup.dir,
                         "--until-seq", str(batch_end), check=True)  # nothing was left behind
     assert account in done.stdout and '"state":"frozen"' in done.stdout, done
@@ -185,7 +185,7 @@ async def any_moment_comes_back(run):
     assert late not in done.stdout and "rule.create" in done.stdout and not done.stderr, done
     done = other.daemon("restore", "--config", other.config, "--node", "1", "--from", backup.dir,
                         "--until", "2200-01-01T00:00:00Z", check=True)
-    assert "ends before the moment" in done.stderr, done
+    assert "ends before the requested point" in done.stderr, done
 
 
 @case(60)
@@ -210,7 +210,7 @@ async def a_backup_that_lacks_something_says_so(run):
         with open(path, "wb") as file:
             file.write(damaged)
         done = backup.check()
-        assert done.returncode == DATA_STATUS and f"{files[1]}: is damaged" in done.stderr, done
+        assert done.returncode == DATA_STATUS and f"{files[1]}: is corrupt" in done.stderr, done
     os.unlink(path)
     done = backup.check("--full")
     assert done.returncode == DATA_STATUS and "is missing" in done.stderr, done
@@ -259,7 +259,7 @@ async def what_is_behind_the_moment_may_be_lost(run):
     restore = ("restore", "--config", other.config, "--node", "1", "--from", backup.dir)
     whole = files[-2].read_bytes()
     newer = whole[:8] + b"\xff" + whole[9:-32]  # its version
-    for content, status, words in ((whole[:-1], DATA_STATUS, "is damaged"),
+    for content, status, words in ((whole[:-1], DATA_STATUS, "is corrupt"),
                                    (newer + hashlib.sha256(newer).digest(), NEWER_STATUS, "newer"),
                                    (None, DATA_STATUS, "is missing")):
         files[-2].unlink()
@@ -316,7 +316,7 @@ async def a_standby_goes_on_where_it_ends(run):
     start_is_put_off()
     assert backup.restore(standby, "--continue") == end
     done = standby.daemon(*restore, backup.dir, "--until-seq", str(seqs[0]))
-    assert done.returncode == DATA_STATUS and "never goes back" in done.stderr, done
+    assert done.returncode == DATA_STATUS and "cannot go back" in done.stderr, done
 
     foreign = Backup(await run.started(nodes=1))
     client = await run.client(foreign.cluster, 1)
@@ -363,7 +363,7 @@ async def who_joins_is_not_misled_by_an_old_node_nor_ready_too_early(run):
 
     async def runs_without_it():
         status = await cluster.status(3)
-        return not status["leader"] and "Node 3 has no vote yet" in status["summary"]
+        return not status["leader"] and "Node 3 is not a voting member yet" in status["summary"]
     await wait_until("node 3 to know that payments go on", 10, runs_without_it)
 
     async def ready():
@@ -400,7 +400,7 @@ async def two_disks_are_lost_and_the_third_begins_a_new_cluster(run):
     other = prepared(run)
     restore = ("restore", "--config", other.config, "--from", str(folder), "--node")
     done = other.daemon(*restore, "1", "--accept-loss")
-    assert done.returncode == DATA_STATUS and "its node runs" in done.stderr, done
+    assert done.returncode == DATA_STATUS and "its node is running" in done.stderr, done
     cluster.kill(*cluster.nodes)
     (folder / "ledger/data.mdb").write_bytes(before)  # the payments are in its log alone
     log = {path: path.read_bytes() for path in (folder / "raft").iterdir()}

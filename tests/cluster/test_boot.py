@@ -105,9 +105,9 @@ async def a_node_that_fetches_the_state_can_be_stopped(run):
     with open(os.path.join(cluster.data_dir(victim), "damaged"), "wb"):
         pass
     cluster.start(victim)
-    await wait_until("the fetch to begin", 20, said(cluster, victim, r"fetch: copy from node"))
+    await wait_until("the fetch to begin", 20, said(cluster, victim, "state transfer from"))
     cluster.signal(victim, signal.SIGHUP)
-    await wait_until("the files to be read", 10, said(cluster, victim, r"are read again"))
+    await wait_until("the files to be read", 10, said(cluster, victim, r"reloaded "))
     status, _ = await cluster.terminate(victim)
     assert status == 0, f"status {status}"
     cluster.start()
@@ -145,7 +145,7 @@ async def a_hangup_reads_the_files_again(run):
         file.write(old.read())
     for number in cluster.nodes:
         cluster.signal(number, signal.SIGHUP)
-        await wait_until("the files to be read", 10, said(cluster, number, r"are read again"))
+        await wait_until("the files to be read", 10, said(cluster, number, r"reloaded "))
         await wait_until("the rest to be told", 10,
                          said(cluster, number, r"warn  reload: needs a restart: workers\n"))
     assert re.search(r" debug ", cluster.log_text(1)), "the level of the log is as before"
@@ -186,7 +186,7 @@ async def a_forgotten_date_stops_no_cluster(run):
     cluster.start()
     for number in cluster.nodes:
         await wait_until("a leader", 20, said(cluster, number, r"role=\w+ term=\d+ leader=[1-9]"))
-        assert re.search(r"error certificate: this node's certificate ended 1 days ago",
+        assert re.search(r"error certificate: this node's certificate expired 1 days ago",
                          cluster.log_text(number))
     try:
         cluster.http(1, "GET", "/livez")
@@ -198,7 +198,7 @@ async def a_forgotten_date_stops_no_cluster(run):
     cluster.tool("pki", "renew", "--dir", cluster.pki)
     for number in cluster.nodes:
         cluster.signal(number, signal.SIGHUP)
-        await wait_until("the files to be read", 10, said(cluster, number, r"are read again"))
+        await wait_until("the files to be read", 10, said(cluster, number, r"reloaded "))
     await cluster.wait_leader()
     client = await run.client(cluster, 1)
     await Book.make(client)
@@ -214,7 +214,7 @@ async def an_address_in_use_is_waited_for_and_then_75(run):
     cluster.daemon("format", "--config", other, "--node", "1", check=True)
     done = await asyncio.to_thread(cluster.daemon, "start", "--config", other, "--node", "1")
     assert done.returncode == AGAIN_STATUS, done
-    assert f":{cluster.nodes[1].peer_port}: another process does" in done.stderr, done.stderr
+    assert f":{cluster.nodes[1].peer_port}: the address is in use" in done.stderr, done.stderr
 
 
 @case(30)
@@ -229,5 +229,5 @@ async def root_does_not_start_another_users_node(run):
             os.chown(path, 12345, 12345)
     for verb in ("start", "moved"):
         ended = cluster.daemon(verb, "--config", cluster.config, "--node", "1")
-        assert ended.returncode == 78 and "runs as 0: start it as that user" in ended.stderr, ended
+        assert ended.returncode == 78 and "runs as uid 0: start it as" in ended.stderr, ended
     assert all(os.stat(path).st_uid == 12345 for path in glob.glob(cluster.data_dir(1) + "/*"))

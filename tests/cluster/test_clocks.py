@@ -108,7 +108,7 @@ async def machines_without_a_battery_start_in_1970(run):
         client = await run.client(cluster, wrong[0])
         book = await Book.make(client)
         await book.customer(client, 500)
-        assert "before the beginning of this node's certificate" in cluster.log_text(wrong[0])
+        assert "before the start of this node's certificate" in cluster.log_text(wrong[0])
     for number in cluster.nodes:  # a time server answers
         shift(number, 0)
     account = await book.customer(client)

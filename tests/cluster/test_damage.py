@@ -11,8 +11,8 @@ from cluster import wait_until
 from harness import case
 
 DATA_STATUS = 65
-DAMAGED = "the ledger's file is damaged"
-MENDED = "the copy is sound"
+DAMAGED = "the ledger's file is corrupt"
+MENDED = "the transferred ledger is intact"
 PAYMENTS = 200
 PAGE_BYTES = 4096
 
@@ -143,12 +143,12 @@ async def the_damaged_file_stays_until_there_is_a_copy(run):
     flip_text(path, account.encode())
     before = read(path)
     cluster.start(victim)
-    await logged(cluster, victim, "fetch: copy from node")
+    await logged(cluster, victim, "fetch: state transfer from node")
     # Neither a restart nor the time makes it take part.
     cluster.kill(victim)
     begin = len(cluster.log_text(victim))
     cluster.start(victim)
-    await logged(cluster, victim, "fetch: copy from node", begin)
+    await logged(cluster, victim, "fetch: state transfer from node", begin)
     assert read(path)[2 * PAGE_BYTES:] == before[2 * PAGE_BYTES:], "the damaged file was changed"
     assert "serves clients at" not in cluster.log_text(victim)[begin:]
     cluster.start(*(number for number in cluster.nodes if number != victim))
@@ -177,7 +177,7 @@ async def nodes_that_all_wait_for_a_state_help_themselves(run):
     await cluster.wait_leader(60)
     for number in cluster.nodes:
         log = cluster.log_text(number)
-        assert ("the own ledger is whole" in log) == (number != victim), log
+        assert ("local ledger is intact after" in log) == (number != victim), log
     assert MENDED in cluster.log_text(victim)
     client = await run.client(cluster, victim)
     await client.call("payment.create", payment(book.bank, account, 1))

@@ -242,7 +242,7 @@ async def a_disk_that_hangs_is_told_by_its_node(run):
     async def told(status, words):
         code, _, text = await asyncio.to_thread(cluster.http, victim, "GET", "/readyz")
         return code == status and words in text
-    await wait_until("the node to say that it hangs", 20, lambda: told(503, b"look at its disk"))
+    await wait_until("the node to say that it hangs", 20, lambda: told(503, b"check its disk"))
     for method, params, wanted in (
             ("payment.create", payment(book.bank, account, 1), "unknown"),
             ("account.get", {"id": account}, "read_timeout")):
@@ -316,10 +316,10 @@ async def a_copy_without_room_waits_for_it(run):
     cluster.start(victim, prefix=prefix)
 
     async def told():
-        return re.search(r"error.* it needs \d+ MB, .* has 0: waiting", cluster.log_text(victim))
+        return re.search(r"error.* it needs \d+ MB, .* has 0\. Free", cluster.log_text(victim))
     await wait_until("the missing room to be told", 30, told)
     await asyncio.sleep(2)  # four times its pause between two questions
-    assert cluster.log_text(victim).count("copying the state of node") == 1
+    assert cluster.log_text(victim).count("starting a state transfer from node") == 1
     Balloon(cluster, victim).burst()
     await cluster.wait_leader()
     await check_cluster(cluster)

@@ -87,9 +87,9 @@ async def a_folder_restored_from_files_forgets_no_payment(run):
 
     begin = len(cluster.log_text(1))
     cluster.start(1, 3)
-    await logged(cluster, 3, "waiting for a leader among the other nodes")
+    await logged(cluster, 3, "cannot rejoin the cluster yet")
     await logged(cluster, 1, "unreachable peers: 2, 3", begin)
-    assert "begins a new life" not in cluster.log_text(3)
+    assert "rejoins as a new member" not in cluster.log_text(3)
     cluster.start(2)
     await taken_in(cluster, 3)
     await cluster.wait_leader()
@@ -121,8 +121,8 @@ async def a_copied_folder_starts_when_somebody_vouches_for_it(run):
     await rest(cluster, *cluster.nodes)
     cluster.daemon("check", "--config", cluster.config, "--node", "2", check=True)
     for number in cluster.nodes:
-        assert "never start the one" in cluster.vouch(number, check=True).stdout
-    assert "nothing is changed" in cluster.vouch(2, check=True).stdout
+        assert "never start a node" in cluster.vouch(number, check=True).stdout
+    assert "nothing was changed" in cluster.vouch(2, check=True).stdout
     cluster.start()
     await cluster.wait_leader()
     client = await run.client(cluster, 2)
@@ -148,7 +148,7 @@ async def a_cluster_of_one_goes_on_with_a_warning(run):
         os.unlink(path)
     cluster.start(1)
     assert await cluster.wait_exit(1, 10) == DATA_STATUS
-    assert "no peer to take this node in" in cluster.log_text(1)
+    assert "the cluster has no other node" in cluster.log_text(1)
 
 
 @case(60)
@@ -182,10 +182,10 @@ async def a_machine_put_back_to_a_snapshot_is_told_so(run):
     cluster.kill(victim)
     rewind(old, cluster.data_dir(victim))
     cluster.start(victim)
-    assert "but this node told node" in await cluster.wait_new_life(victim)
+    assert "but this node reported to node" in await cluster.wait_new_life(victim)
     await pay(client, book, account, 5)
     await taken_in(cluster, victim)
-    assert "copying the state" not in cluster.log_text(victim)  # it has kept its ledger
+    assert "starting a state transfer" not in cluster.log_text(victim)  # it has kept its ledger
     cluster.kill(await cluster.leader())
     client = await run.client(cluster, await cluster.wait_leader())
     assert await posted(client, account) == 30
@@ -207,7 +207,7 @@ async def a_machine_put_back_to_its_join_is_told_so(run):
     cluster.kill(victim)
     rewind(old, folder)
     cluster.start(victim)
-    assert "but this node told node" in await cluster.wait_new_life(victim)
+    assert "but this node reported to node" in await cluster.wait_new_life(victim)
     await cluster.wait_equal(40)
 
 
@@ -264,7 +264,7 @@ async def the_last_node_with_a_payment_keeps_it(run):
     for _ in range(2):
         cluster.start(2)
         assert await cluster.wait_exit(2, 15) == DIVERGED_STATUS
-    assert "wants this log cut" in cluster.log_text(2), cluster.log_text(2)
+    assert "wants to truncate" in cluster.log_text(2), cluster.log_text(2)
     whole = cluster.daemon("check", "--config", cluster.config, "--node", "2")
     assert whole.returncode == 0, whole
     run.note(whole.stdout.strip())
@@ -336,7 +336,7 @@ async def a_node_that_runs_twice_is_noticed(run):
     with clone_runs():
         await logged(cluster, 1, "runs_twice: node 3")
         await wait_until("the copy to be told", 20, clone_knows)
-    assert "begins a new life" not in log_path.read_text()
+    assert "rejoins as a new member" not in log_path.read_text()
 
     await rest(cluster, 1)  # it forgets the problem
     begin = len(cluster.log_text(1))
@@ -361,6 +361,6 @@ async def a_log_whose_snapshots_are_cut_short_is_given_up(run):
     for path in found:
         os.truncate(path, 0)
     cluster.start(victim)
-    assert "cut short" in await cluster.wait_new_life(victim)
+    assert "truncated" in await cluster.wait_new_life(victim)
     await taken_in(cluster, victim)
     await check_cluster(cluster)

@@ -58,7 +58,7 @@ async def a_node_is_replaced_without_rename_exchange(run):
     cluster.start(victim, env=without("RENAME_EXCHANGE"))
     await taken_in(cluster, victim)
     await check_cluster(cluster)
-    assert "copying the state" in cluster.log_text(victim)
+    assert "starting a state transfer" in cluster.log_text(victim)
     assert not [name for name in os.listdir(folder) if ".swap." in name]
 
 

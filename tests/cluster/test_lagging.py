@@ -122,8 +122,8 @@ async def a_follower_gives_the_state_before_the_leader_does(run):
     def said_at(number, text):
         return next((line.split()[0] for line in cluster.log_text(number).splitlines()
                      if text in line), "never")
-    assert said_at(down, "the copy is sound") <= \
-        said_at(other, f"node {down} has no more need of this copy") < "never"
+    assert said_at(down, "the transferred ledger is intact") <= \
+        said_at(other, f"node {down} no longer needs this state transfer") < "never"
 
 
 @case(120)
@@ -136,7 +136,7 @@ async def the_leader_gives_the_state_where_nobody_else_can(run):
     config = cluster.write_config(text, cluster.config + ".down")
     cluster.start(down, config=config)
     await caught_up(cluster, down, 60)
-    assert f"node {leader} leads: the others are asked first" in cluster.log_text(down)
+    assert f"node {leader} is the leader: trying the followers" in cluster.log_text(down)
     assert await cluster.metric_sum("payledger_copies_served_total", [leader]) == 1
     await check_cluster(cluster)
 
@@ -267,5 +267,5 @@ async def a_slow_server_of_a_transfer_is_left_for_another(run):
         proxies[slow].bytes_per_s = 50_000  # a follower is asked first
         cluster.start(down)
         await caught_up(cluster, down, 60)
-        assert f"copy from node {slow}: it is slow" in cluster.log_text(down)
+        assert f"transfer from node {slow}: too slow" in cluster.log_text(down)
         await check_cluster(cluster)

@@ -99,7 +99,7 @@ async def a_client_is_told_what_to_look_for(run):
     cluster.top = "log_requests = 50"
     cluster.write_config()
     cluster.signal(left, signal.SIGHUP)
-    await wait_until("text again", 5, lambda: found_text(cluster, left, "are read again"))
+    await wait_until("text again", 5, lambda: found_text(cluster, left, "reloaded "))
     cluster.kill(*others)
 
     async def nobody_leads():

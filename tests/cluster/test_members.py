@@ -27,7 +27,7 @@ async def taken_in(cluster, number):
     """Waits until a leader has given the node a vote, and all that run know it."""
     async def voted():
         logs = "".join(cluster.log_text(one) for one in cluster.nodes)
-        return f"node {number} has the log, and votes" in logs and \
+        return f"node {number} has caught up and now votes" in logs and \
             all([await votes(cluster, one, *cluster.nodes) for one in cluster.running()])
     await wait_until(f"node {number} to vote", 40, voted)
 
@@ -158,7 +158,7 @@ async def joining_needs_a_running_node_and_an_empty_directory(run):
     cluster.kill(*cluster.nodes)
     os.rename(cluster.data_dir(3), cluster.data_dir(3) + ".old")
     done = cluster.daemon("join", "--config", cluster.config, "--node", "3")
-    assert done.returncode == 75 and "no other node answers" in done.stderr, done.stderr
+    assert done.returncode == 75 and "no other node responds" in done.stderr, done.stderr
     assert not os.path.exists(cluster.data_dir(3))
     os.rename(cluster.data_dir(3) + ".old", cluster.data_dir(3))
     cluster.start()

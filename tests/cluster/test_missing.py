@@ -245,10 +245,10 @@ async def what_was_paid_anew_under_another_id_is_told(run):
     ids = [json.loads(line)["params"]["id"] for line in found.stdout.splitlines()]
     assert ids == [first["id"], zoe, sold[0]["id"], sold[1]["id"]], found
     lines = found.stderr.splitlines()
-    assert any(first["id"] in line and "was refused there" in line for line in lines), found
+    assert any(first["id"] in line and "was refused in the old" in line for line in lines), found
     assert any("left out" in line and f'"id":"{second["id"]}"' in line for line in lines), found
     # One shop has one price: these are named, and come back.
-    alike = [line for line in lines if "are both due?" in line]
+    alike = [line for line in lines if "both are due" in line]
     assert len(alike) == 1 and sold[0]["id"] in alike[0] and again["id"] in alike[0], found
     send(cluster, found.stdout, check=False)
     assert await posted(client, zoe) == 100
@@ -264,7 +264,7 @@ async def what_can_not_be_compared_is_not_written(run):
     await rest(other, 1)
     done = missing(cluster, other.data_dir(1), 1)
     assert done.returncode == DATA_STATUS and done.stdout == "", done
-    assert "another cluster's" in done.stderr, done
+    assert "belongs to another cluster" in done.stderr, done
     done = missing(cluster, cluster.dir, 1)
     assert done.returncode == DATA_STATUS and "there is no ledger" in done.stderr, done
     cluster.nodes[1].client_port, port = free_ports(1)[0], cluster.nodes[1].client_port

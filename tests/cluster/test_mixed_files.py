@@ -77,7 +77,7 @@ async def a_copy_in_two_passes_loses_no_payment(run):
     cluster.start(leader)
     await cluster.wait_leader()
     await check_cluster(cluster)
-    assert not any("new life" in cluster.log_text(number) for number in cluster.nodes)
+    assert not any("rejoins as" in cluster.log_text(number) for number in cluster.nodes)
 
 
 @case(60)
@@ -208,7 +208,7 @@ async def check_and_moved_refuse_files_that_do_not_belong_together(run):
     cluster.start()
     await cluster.wait_leader()
     await check_cluster(cluster)
-    assert "new life" not in cluster.log_text(1)
+    assert "rejoins as" not in cluster.log_text(1)
 
 
 @case(90, slow=True)

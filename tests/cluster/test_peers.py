@@ -18,7 +18,7 @@ async def forms_of_the_handshake_are_compared(run):
         raw.close()
 
     async def said():  # of the first; such lines have a distance
-        return "it needs form 6 of the handshake, this program knows 5" in cluster.log_text(1)
+        return "requires handshake version 6, and this node supports 5" in cluster.log_text(1)
     await wait_until("the log to name the forms", 10, said)
     raw, answer = await peer_asks(cluster, 2, 1, hello(cluster, 2, 1, LINK, (1, 9)))
     assert answer[7] == 0, "a form in common is enough"

@@ -39,7 +39,7 @@ async def reloads_and_stops(cluster, number, pattern):
     before = served_certificate(cluster, number)
     cluster.tool("pki", "renew", "--dir", cluster.pki)
     cluster.signal(number, signal.SIGHUP)
-    await wait_until("the reload", 10, said(cluster, number, "are read again"))
+    await wait_until("the reload", 10, said(cluster, number, "reloaded "))
     assert not cluster.tls or served_certificate(cluster, number) != before
     await waits_for(cluster, number, pattern)
     assert (await cluster.terminate(number))[0] == 0
@@ -143,7 +143,7 @@ async def no_probe_is_refused_across_in_place_restarts(run):
     finally:
         done.set()
         prober.join()
-    assert cluster.log_text(node).count("runs levels") >= 2, "the node did not restart"
+    assert cluster.log_text(node).count("feature levels") >= 2, "the node did not restart"
     since = outcomes[outcomes.index(200):]
     # An exec closes a connection whose request comes very late.
     assert ConnectionRefusedError not in since and len(since) - since.count(200) <= 2, set(since)

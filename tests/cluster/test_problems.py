@@ -38,14 +38,14 @@ async def one_node_dies_and_comes_back(run):
     cluster.kill(dead)
     for number in cluster.running():
         status = await expect(cluster, number, "One more failure and payments stop. "
-                              f"Node {dead} has not been heard since ",
+                              f"Node {dead} has been unreachable since ",
                               ("no_spare", 0), ("node_silent", dead))
         assert status["payments_accepted"] and status["spare"] == 0
         values = await cluster.metrics(number)
         assert values["payledger_spare_nodes"] == 0 and values["payledger_payments_accepted"] == 1
     done = pay_tool(cluster, "status", status=REFUSED)
     assert done.stdout.startswith("One more failure and payments stop."), done.stdout
-    assert f": node {dead} has not been heard since" in done.stdout, done.stdout
+    assert f": node {dead} has been unreachable since" in done.stdout, done.stdout
 
     witness = f"127.0.0.1:{cluster.nodes[min(cluster.running())].client_port}"
     cluster.start(dead)
@@ -60,7 +60,7 @@ async def one_node_dies_and_comes_back(run):
     for number in set(numbers) - {dead}:
         log = cluster.log_text(number)
         assert log.count("problem: no_spare: One more failure") == 1
-        assert log.count("problem: no_spare: over") == 1, "a problem begins and ends once"
+        assert log.count("problem: no_spare: resolved") == 1, "a problem begins and ends once"
 
 
 @case(60)

@@ -160,7 +160,7 @@ async def every_command_says_how_to_take_over_the_first_release(run):
         for *command, status in (("start", DATA), ("moved", DATA), ("test", CONFIG),
                                  ("backup", "--to", old / "backup", DATA), ("check", DATA)):
             said = daemon(cluster, *command, status=status)
-            assert "--from OLD_DIR --accept-loss" in said and "is damaged" not in said, said
+            assert "--from OLD_DIR --accept-loss" in said and "is corrupt" not in said, said
         ends.append([int(part) for part in
                      re.search(r"log end: term (\d+) index (\d+)", said).groups()])
         assert "Move the data directories" in take_over(cluster, data, status=DATA)

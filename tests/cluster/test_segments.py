@@ -48,7 +48,7 @@ async def a_flipped_bit_loses_no_payment(run):
     ledger.write_bytes(before)
     flip(*written(cluster.data_dir(3)))
     cluster.start(1, 3)
-    await logged(cluster, 3, "waiting for a leader among the other nodes")
+    await logged(cluster, 3, "cannot rejoin the cluster yet")
     cluster.kill(3)  # the damage is still there at the next start
     begin = len(cluster.log_text(3))
     cluster.start(2, 3)
@@ -71,7 +71,7 @@ async def torn_on_all_nodes_is_no_doubt_but_cut_short_is(run):
     await cluster.wait_equal()
     for number in cluster.nodes:
         log = cluster.log_text(number)
-        assert "is torn behind byte" in log and "new life" not in log, log
+        assert "is torn after byte" in log and "rejoins as" not in log, log
     victim = await cluster.follower()
     cluster.kill(victim)
     cut(*written(cluster.data_dir(victim)))
@@ -101,7 +101,7 @@ async def check_and_restore_refuse_a_damaged_survivor(run):
         assert done.returncode == status and re.search(words, done.stderr), done
         assert not done.stdout, done
 
-    for harm, words in ((flip, r"open-\d+ is damaged"), (cut, r"open-\d+ is cut short"),
+    for harm, words in ((flip, r"open-\d+ is corrupt"), (cut, r"open-\d+ is cut short"),
                         (lambda path, _: os.truncate(max(path.parent.glob("0*")), 3), "3 bytes"),
                         (lose, "the log lost its tail")):
         harm(*written(folder))
@@ -111,7 +111,7 @@ async def check_and_restore_refuse_a_damaged_survivor(run):
     os.truncate(os.path.join(folder, "ledger/data.mdb"), 2 * os.sysconf("SC_PAGESIZE"))
     for command in ((*restore, folder), ("backup", *node, "--to", folder + ".backup"),
                     ("missing", "--from", folder, "--node", "127.0.0.1:1")):
-        refused(command, DISK_STATUS, "the file was cut")
+        refused(command, DISK_STATUS, "the file was truncated")
     shutil.rmtree(other.data_dir(1))  # as after any interruption
     other.daemon(*restore, folder + ".whole", check=True)
     other.start()

@@ -167,7 +167,7 @@ async def formatted_again_it_is_told_what_it_lost(run):
     await asyncio.sleep(3)
     assert await cluster.leader() is None, "a node that has forgotten its votes elects"
     cluster.start(others[1])
-    assert "formatted anew" in await cluster.wait_new_life(victim)
+    assert "reformatted" in await cluster.wait_new_life(victim)
     client = await run.client(cluster, await cluster.wait_leader())
     await client.call("payment.create", payment(book.bank, account, 1))
 
@@ -276,7 +276,7 @@ async def an_open_private_key_is_warned_of(run):
     os.chmod(os.path.join(cluster.pki, "node1.key"), 0o640)
     cluster.start()
     await cluster.wait_leader()
-    assert "node1.key: the private key is open to group or others" in cluster.log_text(1)
+    assert "node1.key: the private key is accessible to group" in cluster.log_text(1)
     assert "private key" not in cluster.log_text(2)
 
 
@@ -298,7 +298,7 @@ async def without_a_majority_the_log_says_who_is_missing(run):
     cluster.start(*gone)
 
     async def over():
-        return "without a leader" in cluster.log_text(rest)
+        return "s without one" in cluster.log_text(rest)
     await wait_until("the log to say that a node leads", 20, over)
 
 
@@ -476,7 +476,7 @@ async def a_first_start_that_fails_leaves_no_options_behind(run):
         holder.bind(("127.0.0.1", script.ports["--client-port"] + 1))
         holder.listen()
         done = await script("up", ports=script.ports, status=1)
-        assert "node 2 does not run" in done.stderr, done.stderr
+        assert "node 2 is not running" in done.stderr, done.stderr
         assert os.listdir(script.dir) == ["run"], os.listdir(script.dir)
     try:
         await script("up", ports=script.ports)
@@ -519,7 +519,7 @@ async def a_copied_tree_is_built_anew(run):
         done = subprocess.run([os.path.join(tree, "scripts", "build")], capture_output=True,
                               text=True, check=False)
         assert done.returncode == 0, done
-    assert "another folder" not in done.stdout, done
+    assert "another directory" not in done.stdout, done
 
 
 @case()

@@ -176,9 +176,9 @@ async def a_leader_without_time_hands_over(run):
         await asyncio.sleep(slow(0.4))
         cluster.resume(leader)
         await asyncio.sleep(slow(0.1))
-        return "too slow to lead: another node is to lead" in cluster.log_text(leader)
+        return "too slow to lead: transferring leadership" in cluster.log_text(leader)
     await wait_until("the leader to hand over", 30, another_leads, 0)
-    assert "stood still for" in cluster.log_text(leader)
+    assert "was stalled for" in cluster.log_text(leader)
     await cluster.wait_leader()
     await pay(client, book.bank, payee)
     assert await posted(client, payee) == 20

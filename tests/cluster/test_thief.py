@@ -104,7 +104,7 @@ async def attacked(run, state):
 @case(120)
 async def a_ledger_of_his_own_making_is_refused(run):
     log = await attacked(run, await foreign_ledger(run))
-    assert "gave is refused" in log, log
+    assert "rejected the ledger transferred" in log, log
 
 
 @case(120)
@@ -114,7 +114,7 @@ async def a_damaged_copy_ends_no_node(run):
     for page in range(2 * 4096, len(state), 4096):
         state[page + 16:page + 80] = b"\xff" * 64
     log = await attacked(run, bytes(state))
-    assert "is damaged" in log and log.count("--- start of node") == 2, log
+    assert "is corrupt" in log and log.count("--- start of node") == 2, log
 
 
 def log_time(text):

@@ -75,13 +75,13 @@ async def replace_slowly(run, cluster, proxies, entries=0, low_disk=False):
     cluster.start(new)
 
     async def copying():
-        return f"copying the state of node {sender}" in cluster.log_text(new)
+        return f"starting a state transfer from node {sender}" in cluster.log_text(new)
     await wait_until("the transfer", 40, copying)
     return leader, sender, new, client, weight
 
 
 async def finish(cluster, proxies, new):
-    assert "all has come" not in cluster.log_text(new), "the transfer was over too early"
+    assert "transfer received" not in cluster.log_text(new), "the transfer was over too early"
     for proxy in proxies.values():
         proxy.bytes_per_s = None
     await taken_in(cluster, new)
@@ -132,10 +132,10 @@ async def a_restarted_leader_keeps_the_member_that_copies(run):
         client = await run.client(cluster, leader)
         for _ in range(3):
             await commit(cluster, leader, client, weight, 1)
-        assert f"node {new} goes" not in cluster.log_text(leader)
+        assert f"node {new} is being removed" not in cluster.log_text(leader)
         await finish(cluster, proxies, new)
         logs = "".join(cluster.log_text(number) for number in cluster.nodes)
-        assert logs.count(f"node {new} comes in") == 1
+        assert logs.count(f"node {new} is being added") == 1
 
 
 def small_map(cluster):

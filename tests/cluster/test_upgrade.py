@@ -110,7 +110,8 @@ async def there_and_back(run, cluster, book, stream, new):
     cluster.kill(gone)
     cluster.start(gone, build=old)
     assert await cluster.wait_exit(gone, 10) == NEWER
-    assert f"needs level {LEVEL + 1}, this program knows {LEVEL}" in cluster.log_text(gone)
+    assert f"feature level {LEVEL + 1}, but this version supports {LEVEL}" in \
+        cluster.log_text(gone)
     cluster.start(gone, build=new)
     await cluster.wait_leader()
     await stream.flowing(50)
@@ -162,6 +163,6 @@ async def a_ledger_that_can_not_be_made_anew_is_fetched(run):
     cluster.start(victim, build=new)
     await cluster.wait_leader(30)
     log = cluster.log_text(victim)
-    assert DAMAGED in log and "can not be made anew" in log, log
+    assert DAMAGED in log and "cannot rebuild the ledger" in log, log
     assert os.path.exists(os.path.join(cluster.data_dir(victim), "log-index"))
     assert await cluster.wait_equal() == end

@@ -62,18 +62,18 @@ async def a_node_that_waits_learns_of_others_by_a_reload(run):
     stale = cluster.config_text().replace("node 1 {", "node 4 {").replace("node 2 {", "node 5 {")
     path = cluster.write_config(stale, cluster.config + ".other")
     cluster.start(3, config=path)
-    await logged(cluster, 3, "waiting for a leader among the other nodes")
+    await logged(cluster, 3, "cannot rejoin the cluster yet")
     cluster.write_config(path=path)
     cluster.signal(3, signal.SIGHUP)
-    await logged(cluster, 3, "begins a new life")
+    await logged(cluster, 3, "rejoins as a new member")
 
     cluster.kill(3)
     pathlib.Path(folder, "damaged").touch()
     cluster.start(3, config=cluster.write_config(stale, path))
-    await logged(cluster, 3, "copy from node 4")
+    await logged(cluster, 3, "state transfer from node 4")
     cluster.write_config(path=path)
     cluster.signal(3, signal.SIGHUP)
-    await logged(cluster, 3, "needs a restart: until then node 1 is not asked")
+    await logged(cluster, 3, "needs a restart: until then, node 1 is not used")
 
 
 @case(30)
@@ -108,14 +108,14 @@ async def the_files_of_a_node_are_tested(run):
     def check(number, wanted, words, config=None):
         status, said = tested(cluster, number, config)
         assert status == wanted and words in said, (status, said)
-    check(1, 0, "is this node's")
-    check(3, 0, "holds no node yet")
+    check(1, 0, "belongs to this node")
+    check(3, 0, "contains no node data yet")
     assert not os.path.exists(cluster.data_dir(3))
     os.rename(cluster.data_dir(2), cluster.data_dir(3))
     check(3, CONFIG, "belongs to node 2")
     shutil.copytree(cluster.data_dir(3), cluster.data_dir(2))
     check(2, CONFIG, "was copied")
-    for path, words in (("~/data", "home"), ("cluster.conf", "can not write there")):
+    for path, words in (("~/data", "not expanded"), ("cluster.conf", "cannot write there")):
         text = cluster.config_text().replace('"data/', f'"{path}/')
         check(1, CONFIG, words, cluster.write_config(text, cluster.config + ".other"))
 
@@ -131,4 +131,4 @@ async def the_files_of_a_node_are_tested(run):
     (pki / "revoked").unlink()
     cluster.tool("pki", "init", "--dir", str(pki / "other"), "--nodes", "1")
     shutil.copy(pki / "other/ca.pem", pki)
-    check(1, CONFIG, "is refused by who trusts")
+    check(1, CONFIG, "fails verification against")

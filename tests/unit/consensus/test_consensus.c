@@ -265,7 +265,7 @@ static void format_refuses_to_overwrite(void **state)
     check_status(
         consensus_format(options.dir, &options.identity, trio->peers, 1, error, sizeof error),
         STATUS_EXISTS);
-    assert_non_null(strstr(error, "holds a log already"));
+    assert_non_null(strstr(error, "already contains a log"));
     trio_close(trio);
 }
 

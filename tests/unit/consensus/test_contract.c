@@ -248,7 +248,7 @@ static void snapshot_with_trailing_zero_cuts_applied_entries(void **state)
 #endif
     char output[4096];
     assert_int_equal(child_run(trailing_zero_body, NULL, output, sizeof output), EXIT_DIVERGED);
-    assert_non_null(strstr(output, "wants this log cut"));
+    assert_non_null(strstr(output, "wants to truncate this log"));
 }
 
 /* --- figure 8 of the Raft paper

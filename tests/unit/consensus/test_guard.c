@@ -238,13 +238,13 @@ static void every_failure_of_rafts_disk_stops_the_node(void **state)
         {vote_fails, "storing the vote failed"},
         {append_fails_at_once, "appending to the log failed"},
         {append_fails_later, "appending to the log failed"},
-        {truncate_fails, "cutting the log failed"},
+        {truncate_fails, "truncating the log failed"},
         {put_fails_at_once, "storing a snapshot failed"},
         {put_fails_later, "storing a snapshot failed"},
-        {truncate_meets_put, "must be cut at index=3 while a snapshot is written"},
+        {truncate_meets_put, "must be truncated at index=3 while a snapshot"},
         {trace_of_a_failed_write, "disk on fire"},
-        {watch_old_append, "an append to the log is incomplete"},
-        {watch_old_put, "storing a snapshot is incomplete"},
+        {watch_old_append, "a log append has not completed"},
+        {watch_old_put, "storing a snapshot has not completed"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char output[4096];
@@ -350,7 +350,7 @@ static void what_was_applied_is_never_cut(void **state)
     assert_int_equal(consensus_stored_end(&fake->consensus).term, 0);
     free(fake);
     assert_int_equal(child_run(cut_what_was_applied, NULL, output, sizeof output), EXIT_DIVERGED);
-    assert_non_null(strstr(output, "wants this log cut at index=2"));
+    assert_non_null(strstr(output, "wants to truncate this log at index=2"));
     assert_int_equal(child_run(replace_what_was_applied, NULL, output, sizeof output),
                      EXIT_DIVERGED);
 }
@@ -508,7 +508,7 @@ static void write_failures_of_the_installed_library_stop_the_node(void **state)
     } cases[] = {
         {append_on_a_broken_disk, "retry failed write"},
         {segments_on_a_full_disk, "retry creating segment"},
-        {snapshot_on_a_broken_disk, "raft's log can not be written"},
+        {snapshot_on_a_broken_disk, "cannot write the Raft log"},
         {term_on_a_broken_disk, "storing the term failed"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -105,8 +105,8 @@ static void forms_are_compared(void **state)
         {HANDSHAKE_OLDEST, UINT8_MAX, REFUSAL_NONE, "accepted"},
         {1, HANDSHAKE_NEWEST, REFUSAL_NONE, "accepted"},
         {HANDSHAKE_NEWEST + 1, HANDSHAKE_NEWEST + 2, REFUSAL_VERSION,
-         "it needs form 6 of the handshake, this program knows 5"},
-        {1, 2, REFUSAL_VERSION, "it knows form 2 of the handshake, this program needs 5"},
+         "the peer requires handshake version 6, and this node supports 5"},
+        {1, 2, REFUSAL_VERSION, "the peer supports handshake version 2, and this node requires 5"},
         {0, HANDSHAKE_NEWEST, REFUSAL_PROTOCOL, "not a payledger peer"},
         {3, 2, REFUSAL_PROTOCOL, "not a payledger peer"},
     };

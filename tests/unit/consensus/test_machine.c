@@ -94,7 +94,7 @@ static void a_snapshot_that_is_no_manifest_stops_the_node(void **state)
     (void)state;
     char output[4096];
     assert_int_equal(child_run(foreign_snapshot_body, NULL, output, sizeof output), EXIT_DATA);
-    assert_non_null(strstr(output, "not a manifest"));
+    assert_non_null(strstr(output, "not a valid manifest"));
 }
 
 int main(void)

@@ -188,7 +188,7 @@ static void a_running_node_tells_the_id_of_its_cluster(void **state)
     options.identity.cluster_id = (struct digest){0};
     check_status(consensus_ask_cluster(&options, &cluster_id, error, sizeof error),
                  STATUS_NOT_FOUND);
-    assert_non_null(strstr(error, "no other node answers"));
+    assert_non_null(strstr(error, "no other node responds"));
     trio_start(trio, 2); /* the first that is asked does not answer */
     check_ok(consensus_ask_cluster(&options, &cluster_id, error, sizeof error));
     assert_true(digest_equal(&cluster_id, &trio->cluster_id));
@@ -377,7 +377,7 @@ static void listening_where_another_listens_is_an_error(void **state)
     char error[256] = "";
     options.listen_port = trio->peers[0].port;
     check_status(consensus_open(&second, &options, error, sizeof error), STATUS_NETWORK);
-    assert_non_null(strstr(error, "can not listen"));
+    assert_non_null(strstr(error, "cannot listen"));
     trio_close(trio);
 }
 

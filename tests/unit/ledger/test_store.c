@@ -245,14 +245,14 @@ static void check_version_change(struct store_rig *rig, enum version_change chan
 static void a_newer_format_is_not_damage(void **state)
 {
     char said[64];
-    (void)snprintf(said, sizeof(said), "needs store format %u, this program knows %u",
+    (void)snprintf(said, sizeof(said), "requires store format %u, but this version supports %u",
                    ledger_store_format() + 1, ledger_store_format());
     check_version_change(*state, VERSION_RAISED, STATUS_NEWER, said);
 }
 
 static void an_older_format_is_refused(void **state)
 {
-    check_version_change(*state, VERSION_LOWERED, STATUS_FOREIGN, "older format");
+    check_version_change(*state, VERSION_LOWERED, STATUS_FOREIGN, "format is older");
 }
 
 static void a_damaged_version_is_not_another_one(void **state)

@@ -155,18 +155,17 @@ static void test_structure_is_checked(void **state)
                   "etc/cluster.conf:6:", "tls: cert is missing");
     check_refused(TOP TLS "node 1 { peer = \"a:1\" }",
                   "etc/cluster.conf:4:", "node: client is missing");
-    check_refused(TOP NODES TLS "colour = \"red\"",
-                  "etc/cluster.conf:7:", "colour: there is no such key");
+    check_refused(TOP NODES TLS "colour = \"red\"", "etc/cluster.conf:7:", "colour: unknown key");
     check_refused(TOP NODES TLS "raft { workers = 4 }",
-                  "etc/cluster.conf:7:", "no such key in section raft");
-    check_refused(TOP NODES TLS "include(\"x\")", "etc/cluster.conf:7:", "no such key");
+                  "etc/cluster.conf:7:", "unknown key in section raft");
+    check_refused(TOP NODES TLS "include(\"x\")", "etc/cluster.conf:7:", "unknown key");
     check_refused(TOP NODES TLS "raft { heartbeat_ms = 25", rest, "not closed");
-    check_refused(TOP NODES TLS "}", "etc/cluster.conf:7:", "}: there is no such key");
+    check_refused(TOP NODES TLS "}", "etc/cluster.conf:7:", "}: unknown key");
     check_refused(TOP NODES TLS "workers 4", "etc/cluster.conf:7:", "'=' expected");
     check_refused(TOP NODES TLS "workers += 4", "etc/cluster.conf:7:", "'=' expected");
     check_refused(TOP NODES TLS "workers =", "etc/cluster.conf:7:", "a value is missing");
-    check_refused(TOP NODES TLS "// c", "etc/cluster.conf:7:", "//: there is no such key");
-    check_refused(TOP NODES TLS "/* c */", "etc/cluster.conf:7:", "no such key");
+    check_refused(TOP NODES TLS "// c", "etc/cluster.conf:7:", "//: unknown key");
+    check_refused(TOP NODES TLS "/* c */", "etc/cluster.conf:7:", "unknown key");
     check_refused("", rest, "cluster is missing");
 }
 
@@ -242,7 +241,7 @@ static void test_nodes_are_checked(void **state)
     }
     check_refused(TOP TLS "node 1 { peer = \"a:1\" client = \"localhost:2\" }\n"
                           "node 2 { peer = \"a:2\" client = \"localhost:3\" }\n",
-                  "etc/cluster.conf:", "2 nodes: a cluster has 3 or 5");
+                  "etc/cluster.conf:", "2 nodes: a cluster must have 3 or 5");
     check_refused(TOP TLS NODES "node 4 { peer = \"127.0.0.1:7101\" client = \"localhost:3\" }\n"
                                 "node 5 { peer = \"a:2\" client = \"localhost:4\" }\n",
                   "etc/cluster.conf:7:", "is also the peer address of node 1");

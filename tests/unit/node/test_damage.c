@@ -138,7 +138,7 @@ static void the_check_at_a_start_finds_damage(void **state)
     char output[1024];
     make_currency_durable(rig);
     assert_int_equal(child_run(check, rig, output, sizeof(output)), CHILD_RETURNED);
-    assert_non_null(strstr(output, "the ledger is whole"));
+    assert_non_null(strstr(output, "the ledger is intact"));
     flip(rig, "XTS");
     assert_int_equal(child_run(check, rig, output, sizeof(output)), RESTARTED);
     assert_non_null(strstr(output, "checksum is wrong"));

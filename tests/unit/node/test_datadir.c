@@ -135,7 +135,7 @@ static void test_absent_and_empty_are_foreign(void **state)
     assert_non_null(strstr(fixture->error, "payledgerd format"));
     assert_true(directory_make_all(fixture->config.data));
     check_status(open_dir(fixture, &dir), STATUS_FOREIGN);
-    assert_non_null(strstr(fixture->error, "holds no node"));
+    assert_non_null(strstr(fixture->error, "contains no node"));
     check_status(directory_empty(fixture->config.data), STATUS_OK);
     assert_null(dir);
 }
@@ -200,7 +200,7 @@ static void test_damage_is_found(void **state)
 {
     struct fixture *fixture = *state;
     check_ok(format(fixture));
-    check_damage(fixture, "identity", "identity: is damaged");
+    check_damage(fixture, "identity", "identity: is corrupt");
 }
 
 static void test_a_second_process_is_kept_out(void **state)
@@ -288,7 +288,7 @@ static void test_notes_of_a_later_program_are_told(void **state)
         version_raise(fixture, names[i]);
         check_status(open_dir(fixture, &dir), STATUS_NEWER);
         assert_non_null(strstr(fixture->error, names[i]));
-        assert_non_null(strstr(fixture->error, "newer program"));
+        assert_non_null(strstr(fixture->error, "newer version"));
     }
     assert_int_equal(datadir_exit(STATUS_NEWER), EXIT_NEWER);
     assert_int_equal(datadir_exit(STATUS_MAP_FULL), EXIT_DISK);

@@ -66,11 +66,11 @@ static void it_is_told_each_day_before_and_each_hour_after(void **state)
     (void)state;
     assert_int_equal(lines((struct life){-1, 800, 3600, 72}, ""), 0);
     assert_int_equal(
-        lines((struct life){-1, 10, 3600, 72}, "this node's certificate ends in 10 days"), 3);
-    assert_int_equal(lines((struct life){-1, 800, 20, 72}, "the CA's certificate ends in 20 days"),
-                     3);
+        lines((struct life){-1, 10, 3600, 72}, "this node's certificate expires in 10 days"), 3);
     assert_int_equal(
-        lines((struct life){-1, -3, 3600, 72}, "this node's certificate ended 3 days ago"), 72);
+        lines((struct life){-1, 800, 20, 72}, "the CA's certificate expires in 20 days"), 3);
+    assert_int_equal(
+        lines((struct life){-1, -3, 3600, 72}, "this node's certificate expired 3 days ago"), 72);
 }
 
 /* It is 1970 there; the ends are far. */

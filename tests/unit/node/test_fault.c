@@ -48,7 +48,7 @@ static void a_page_that_can_not_be_read_stops_the_process(void **state)
     char output[1024];
     char *dir = test_dir_make();
     assert_int_equal(child_run(read_a_cut_file, dir, output, sizeof(output)), EXIT_DISK);
-    assert_non_null(strstr(output, "can not be read"));
+    assert_non_null(strstr(output, "cannot read"));
     assert_true(is_marked(dir));
     test_dir_remove(dir);
 }
@@ -69,7 +69,7 @@ static void a_crash_while_the_ledger_is_read_is_its_damage(void **state)
     char output[1024];
     char *dir = test_dir_make();
     assert_int_equal(child_run(crash, dir, output, sizeof(output)), EXIT_DISK);
-    assert_non_null(strstr(output, "damaged"));
+    assert_non_null(strstr(output, "corrupt"));
     assert_true(is_marked(dir));
     test_dir_remove(dir);
 }

@@ -128,12 +128,12 @@ static void a_node_is_ready_when_it_can_serve(void **state)
     hear(rig);
     expect_ready(rig, "");
     rig->now_ns += (uint64_t)PEER_SILENT_MS * 1000000;
-    expect_ready(rig, "nothing is heard from the leader"); /* its connection may hang */
+    expect_ready(rig, "the leader is not responding"); /* its connection may hang */
     hear(rig);
     expect_ready(rig, "");
     node_peer(node, 2)->status.room = ROOM_REFUSES;
-    expect_ready(rig,
-                 "payments are refused (storage_full): the leader is low on disk space; free some");
+    expect_ready(
+        rig, "payments are rejected (storage_full): the leader is low on disk space; free some");
     node_peer(node, 2)->answers = false;
     expect_ready(rig, "the leader is not connected");
     node->leader = 0;
@@ -144,7 +144,7 @@ static void a_node_is_ready_when_it_can_serve(void **state)
     node_rig_lead(rig);
     expect_ready(rig, "");
     node->divergence.asking = true;
-    expect_ready(rig, "the node compares its state with its peers");
+    expect_ready(rig, "the node is comparing its state with its peers");
     node->stop = STOP_DRAIN;
     expect_ready(rig, "the node is stopping");
 }
@@ -153,7 +153,7 @@ static void expect_hanging(struct node_rig *rig, bool hanging)
 {
     node_status(&rig->node, &status);
     assert_int_equal(status.ready, !hanging);
-    assert_int_equal(strstr(status.ready_reason, "look at its disk") != NULL, hanging);
+    assert_int_equal(strstr(status.ready_reason, "check its disk") != NULL, hanging);
 }
 
 /* Its own last word was that it is ready. */

@@ -165,9 +165,9 @@ static void refusals_are_in_the_log_with_their_reason(void **state)
     struct node_rig *rig = *state;
     static char output[65536];
     assert_int_equal(child_run(refuse_some, rig, output, sizeof(output)), CHILD_RETURNED);
-    const char *line = strstr(output, "requests refused as overloaded: 1: node 2, which leads");
+    const char *line = strstr(output, "requests rejected as overloaded: 1: the leader, node 2");
     assert_non_null(line);
-    assert_null(strstr(line + 20, "refused as")); /* the next one in 10 s */
+    assert_null(strstr(line + 20, "rejected as")); /* the next one in 10 s */
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, node_rig_tear_down)

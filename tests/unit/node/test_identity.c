@@ -118,7 +118,7 @@ static void test_another_users_node_is_told(void **state)
     (void)snprintf(path, sizeof(path), "%s/identity", data);
     assert_int_equal(chown(path, 12345, 12345), 0);
     assert_true(identity_is_foreign(data, error, sizeof(error)));
-    assert_non_null(strstr(error, "number 12345, and this process runs as 0: start it as"));
+    assert_non_null(strstr(error, "uid 12345, but this process runs as uid 0: start it as"));
 }
 
 int main(void)

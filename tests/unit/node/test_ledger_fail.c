@@ -25,10 +25,11 @@ static void a_newer_entry_is_no_damage(void **state)
     char output[1024];
     enum status status = STATUS_NEWER;
     assert_int_equal(child_run(fail_with, &status, output, sizeof(output)), EXIT_NEWER);
-    assert_non_null(strstr(output, "raft index 41 needs level 7, this program knows"));
+    assert_non_null(
+        strstr(output, "raft index 41 requires feature level 7, but this version supports"));
     status = STATUS_INVALID;
     assert_int_equal(child_run(fail_with, &status, output, sizeof(output)), EXIT_DATA);
-    assert_non_null(strstr(output, "raft index 41 is damaged"));
+    assert_non_null(strstr(output, "raft index 41 is corrupt"));
     status = STATUS_IO;
     assert_int_equal(child_run(fail_with, &status, output, sizeof(output)), EXIT_DISK);
 }

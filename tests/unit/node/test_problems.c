@@ -158,12 +158,13 @@ static void it_begins_after_two_seconds_and_ends_after_ten(void **state)
     expect("disk_low", 3, WELL);
     pass(1.6);
     expect("disk_low", 3, ERROR);
-    assert_string_equal(find("disk_low", 3)->text,
-                        "node 3 has 512 MB of disk left: below 1024 it does not lead");
+    assert_string_equal(
+        find("disk_low", 3)->text,
+        "node 3 has 512 MB of disk space left, and cannot lead below 1024 MB: free disk space");
     *free = 100 * GB;
     pass(8.9);
     expect("disk_low", 3, ERROR);
-    assert_non_null(strstr(find("disk_low", 3)->text, "gone since 15:00:1"));
+    assert_non_null(strstr(find("disk_low", 3)->text, "resolved at 15:00:1"));
     *free = GB / 2; /* it was not over */
     pass(1);
     *free = 100 * GB;
@@ -192,8 +193,9 @@ static void a_silent_node_is_named_and_its_figures_are_not_judged(void **state)
     status.nodes[2].counters[METRIC_DISK_FREE] = 0;
     pass(4);
     assert_true(status.up == 2 && status.spare == 0);
-    assert_string_equal(status.summary, "One more failure and payments stop. Node 3 has not been "
-                                        "heard since 15:00:10 UTC.");
+    assert_string_equal(
+        status.summary,
+        "One more failure and payments stop. Node 3 has been unreachable since 15:00:10 UTC.");
     expect("no_spare", 0, ERROR);
     expect("node_silent", 3, WELL);
     expect("disk_low", 3, WELL);
@@ -213,8 +215,8 @@ static void a_node_with_room_must_be_left(void **state)
     pass(1);
     assert_true(status.up == 3 && status.spare == 0);
     assert_string_equal(status.summary,
-                        "One more failure and payments stop. Node 2 has no room to "
-                        "lead (free disk space). Node 3 has no room to lead (raise map_mb).");
+                        "One more failure and payments stop. Node 2 is too low on storage to lead "
+                        "(free disk space). Node 3 is too low on storage to lead (raise map_mb).");
 }
 
 /* It votes for nobody and stores nothing: no majority may be made with it. */
@@ -224,8 +226,9 @@ static void a_node_that_takes_no_part_is_no_spare_one(void **state)
     status.nodes[1].takes_part = false;
     pass(1);
     assert_true(status.up == 2 && status.spare == 0);
-    assert_string_equal(status.summary,
-                        "One more failure and payments stop. Node 2 is up and takes no part yet.");
+    assert_string_equal(
+        status.summary,
+        "One more failure and payments stop. Node 2 is up but not participating yet.");
 }
 
 static void who_is_behind_is_told_by_log_time(void **state)
@@ -291,21 +294,21 @@ static void it_says_why_payments_have_stopped(void **state)
     status.payments_accepted = false;
     status.nodes[0].refuses = true;
     status.nodes[0].counters[METRIC_DISK_FREE] = 0;
-    expect_stopped("Payments have stopped. Node 1 leads and is short of disk space: free disk "
+    expect_stopped("Payments have stopped. Node 1 leads and is low on disk space: free disk "
                    "space on the node.");
     status.nodes[0].counters[METRIC_DISK_FREE] = 2 * GB;
     expect_stopped("Payments have stopped. Node 1 leads and its ledger is near map_mb: raise "
                    "map_mb in cluster.conf and restart the node.");
     status.nodes[0].counters[METRIC_DISK_FREE] = 0;
     status.nodes[0].counters[METRIC_LEDGER_BYTES] = 10 * GB - 1;
-    expect_stopped("Payments have stopped. Node 1 leads and is short of disk space: free disk "
+    expect_stopped("Payments have stopped. Node 1 leads and is low on disk space: free disk "
                    "space on the node. Also, its ledger is near map_mb: raise map_mb in "
                    "cluster.conf and restart the node.");
     status.leader = 0;
-    expect_stopped("Payments have stopped. The nodes are choosing one that leads.");
+    expect_stopped("Payments have stopped. The nodes are electing a leader.");
     status.nodes[1].reachable = status.nodes[2].reachable = false;
-    expect_stopped("Payments have stopped. 1 of 3 nodes is up, 2 are needed. Or node 1 is cut off, "
-                   "and the others go on: ask them.");
+    expect_stopped("Payments have stopped. 1 of 3 nodes is up, 2 are needed. Or node 1 is cut off "
+                   "and the others still run: query them.");
 }
 
 static void how_many_may_fail_depends_on_the_cluster(void **state)
@@ -360,7 +363,7 @@ static void beginning_and_end_are_in_the_log(void **state)
     const char *begin = strstr(output, "error problem: runs_twice: node 3 runs in two places");
     assert_non_null(begin);
     assert_null(strstr(begin + 20, "runs_twice: node 3"));
-    assert_non_null(strstr(begin, "info  problem: runs_twice: over, of node 3"));
+    assert_non_null(strstr(begin, "info  problem: runs_twice: resolved for node 3"));
 }
 
 /* tests/tidy/links checks that the pages and headings in `help` exist. */

@@ -104,7 +104,7 @@ static void a_log_that_ends_before_what_was_told_ends_this_life(void **state)
     static char output[65536];
     const int status = child_run(learn_of_more, node, output, sizeof(output));
     assert_int_equal(status, RESTARTED);
-    assert_non_null(strstr(output, "told node 2 of term=3 index=51"));
+    assert_non_null(strstr(output, "reported to node 2 that it had term=3 index=51"));
     /* The next start refuses by itself. */
     assert_true(doubt_look(node));
     /* What a leader had cut off may be missing. */
