@@ -120,7 +120,8 @@ static enum code judge(const struct cluster_status *status, const struct members
     for (uint32_t i = 0; i < wish->count; i++) {
         const struct cluster_node *node = node_of(status, wish->nodes[i]);
         (void)snprintf(text, sizeof(text), "%u", wish->nodes[i]);
-        if (node == NULL || !node->reachable) {
+        /* A new member is unreachable for as long as it copies the ledger. */
+        if (node == NULL || (!node->reachable && (!node->is_member || node->votes))) {
             return refuse_now(failure, text, "is unreachable: start it");
         }
         if (wish->want == MEMBERS_LEAD && (!node->votes || !is_up(status, node))) {

@@ -71,6 +71,16 @@ static void who_waits_for_a_vote_is_removed_too(void **state)
     assert_int_equal(wished.want, MEMBERS_REMOVE);
 }
 
+static void an_add_goes_on_while_a_new_member_copies_the_ledger(void **state)
+{
+    (void)state;
+    cluster.nodes[3].is_member = true;
+    cluster.nodes[3].reachable = false;
+    assert_int_equal(ask(MEMBERS_ADD, 4, 5), CODE_OK);
+    assert_int_equal(wished.want, MEMBERS_ADD);
+    assert_int_equal(ask(MEMBERS_LEAD, 4, 0), CODE_NOT_NOW);
+}
+
 static void who_must_be_up_first_is_named(void **state)
 {
     (void)state;
@@ -108,6 +118,7 @@ int main(void)
         cmocka_unit_test_setup(nodes_come_and_go_in_pairs, set_up),
         cmocka_unit_test_setup(what_is_so_already_is_not_asked_for, set_up),
         cmocka_unit_test_setup(who_waits_for_a_vote_is_removed_too, set_up),
+        cmocka_unit_test_setup(an_add_goes_on_while_a_new_member_copies_the_ledger, set_up),
         cmocka_unit_test_setup(who_must_be_up_first_is_named, set_up),
         cmocka_unit_test_setup(who_knows_no_members_does_not_judge, set_up),
     };
