@@ -129,7 +129,10 @@ async def a_new_cluster_begins_at_the_newest_level(run):
     book = await Book.make(await run.client(cluster, 1))
     async for client, method, params in open_next(run, cluster, book, "new"):
         await client.call(method, params)
-    assert (await levels(cluster))[0] == LEVEL + 1
+
+    async def shown():  # a node refreshes its status periodically
+        return (await levels(cluster))[0] == LEVEL + 1
+    await wait_until("the status shows the newest level", 10, shown)
 
 
 @case(90, slow=True)
