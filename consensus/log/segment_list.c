@@ -43,7 +43,7 @@ static void name_take(struct segment_list *list, int dir_fd, const char *text)
         return;
     }
     char meta[SEGMENT_NAME_BYTES + sizeof(".meta")];
-    (void)snprintf(meta, sizeof(meta), "%s.meta", text);
+    (void)snprintf(meta, sizeof(meta), "%.*s.meta", (int)SEGMENT_NAME_BYTES, text);
     if (name_parse(text, "snapshot-", numbers, 3) && faccessat(dir_fd, meta, F_OK, 0) == 0) {
         list->snapshot = (struct consensus_end){numbers[0], numbers[1]}; /* they come in order */
         memcpy(list->snapshot_name, text, size);
