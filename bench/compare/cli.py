@@ -5,13 +5,16 @@ import contextlib
 import dataclasses
 import json
 import os
+import re
 import shlex
 import sys
 
-from . import keeper, payledger, plan, publish, report, rounds, scenarios, workspace
+from . import keeper, loads, pairs, payledger, plan, postgres, publish, report, rounds, scale
+from . import scenarios, workspace
 from .context import Context
 
 STORE = os.path.join(payledger.ROOT, "bench", "store")
+PAIRS, PAIR_SECONDS, SCALE_SECONDS, SCALE_ORDERS = 3, 2, 5, 10_000_000
 
 
 def parser():
@@ -19,16 +22,18 @@ def parser():
         prog="bench/run", description="Compares payledger with PostgreSQL and etcd on this "
         "machine, and measures the targets of docs/performance.md.")
     made.add_argument("what", nargs="?", default="compare",
-                      choices=("compare", "targets", "report", "publish"),
-                      help="compare (the default); targets [NAME ...]; report: the tables of the "
+                      choices=(*publish.KINDS, "report", "publish"),
+                      help="compare (the default); loads [NAME ...]: named loads, in pairs with "
+                      "--against; postgres [NAME ...]: loads in pairs with PostgreSQL; scale: a "
+                      "ledger of --payments orders; targets [NAME ...]; report: the tables of the "
                       "stored results; publish: the same into docs/performance.md and docs/figures")
-    made.add_argument("names", nargs="*", help="of targets; all of them without a name")
+    made.add_argument("names", nargs="*", help="of targets or loads; all of them without a name")
     made.add_argument("--size", choices=tuple(plan.SIZES), default="full",
                       help="quick: minutes, one round, less of everything; medium: shorter rounds")
     made.add_argument("--quick", action="store_const", const="quick", dest="size")
     made.add_argument("--minutes", type=float, help="what does not fit into them is left out")
     made.add_argument("--list", action="store_true", help="the names of the targets")
-    made.add_argument("--rounds", type=int)
+    made.add_argument("--rounds", "--pairs", type=int)
     made.add_argument("--seconds", type=int, help="measured time of a round")
     made.add_argument("--payments", type=int, help="stored by targets of a large ledger")
     made.add_argument("--idle", type=int, help="connections of the target connections")
@@ -36,7 +41,7 @@ def parser():
     made.add_argument("--systems", default=",".join(plan.SYSTEMS), help="which of them")
     made.add_argument("--build", default=os.path.join(payledger.ROOT, "build", "release"))
     made.add_argument("--against", type=os.path.abspath,
-                      help="another version's build, for the target of this name")
+                      help="another version's build, for `loads` and the target `against`")
     made.add_argument("--dir", default="/tmp", help="on the disk that is to be measured")
     made.add_argument("--store", default=STORE, help="where results are kept as JSON")
     return made
@@ -109,13 +114,47 @@ def targets(options, command):
     return 0
 
 
+def paired(options, command):
+    """`loads` and `postgres`."""
+    beside = options.what == "postgres"
+    wanted = loads.chosen(loads.BESIDE_POSTGRES if beside else loads.LOADS, options.names)
+    with contextlib.closing(workspace.Workspace(options.dir)) as space:
+        makers = {pairs.OURS: lambda: payledger.Payledger(space, options.build)}
+        if beside:
+            makers[pairs.OTHER] = lambda: postgres.Postgres(space)
+        elif options.against:
+            makers[pairs.OTHER] = lambda: payledger.Payledger(space, options.against, label="other",
+                                                              client=options.build)
+        done = rounds.new_report(options.what, space, options.build, command)
+        done.update(seconds=options.seconds or PAIR_SECONDS, pairs=options.rounds or PAIRS)
+        pairs.run(space, makers, wanted, done, lambda content: save(options, content))
+    print(pairs.postgres_text(done) if beside
+          else pairs.current_text(done) + "\n" + pairs.verdicts_text(done))
+    return 0
+
+
+def scaled(options, command):
+    with contextlib.closing(workspace.Workspace(options.dir)) as space, \
+            contextlib.closing(payledger.Payledger(space, options.build)) as system:
+        done = rounds.new_report("scale", space, options.build, command)
+        done.update(scale.run(system, options.payments or SCALE_ORDERS,
+                              options.seconds or SCALE_SECONDS, options.rounds or PAIRS))
+    save(options, done)
+    print(scale.text(done))
+    return 0
+
+
 def run(options, command):
     try:
         if options.what == "targets" or options.list:
             return targets(options, command)
         if options.what == "compare":
             return compare(options, command)
-        found = {kind: load(options, kind) for kind in ("compare", "targets")}
+        if options.what in ("loads", "postgres"):
+            return paired(options, command)
+        if options.what == "scale":
+            return scaled(options, command)
+        found = {kind: load(options, kind) for kind in publish.KINDS}
         if not any(found.values()):
             raise workspace.Failed(f"nothing is stored in {options.store} yet")
         if options.what == "publish":
@@ -137,5 +176,7 @@ def run(options, command):
 def main(arguments):
     options = parser().parse_args(arguments)
     command = shlex.join(["bench/run", *arguments])
+    if options.against:  # the command is published, and a local path means nothing there
+        command = re.sub(r"--against[ =]('[^']*'|\S+)", "--against OTHER", command)
     options.build = os.path.abspath(options.build)
     return keeper.kept(lambda: run(options, command), options.dir)

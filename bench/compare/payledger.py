@@ -10,7 +10,7 @@ import signal
 import sys
 import time
 
-from . import workload, workspace
+from . import figures, workload, workspace
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
@@ -40,9 +40,11 @@ class Payledger:
     name = "payledger"
     title = "payledger"
 
-    def __init__(self, space, build, tls=False, raft="", node_lines=None, label="payledger"):
+    def __init__(self, space, build, tls=False, raft="", node_lines=None, label="payledger",
+                 client=None):
         self.space = space
         self.build = build
+        self.client = client or build  # the build whose `payledger` generates the load
         self.cluster = Configured(build, tls=tls, raft=raft, node_lines=node_lines, name="bench",
                                   base=space.folder(label))
         self.tls = tls
@@ -52,16 +54,16 @@ class Payledger:
 
     # ---- life --------------------------------------------------------------------------------
 
-    def start(self):
+    def start(self) -> None:
         self.cluster.format()
         self.cluster.start()
         self.ready()
 
-    def ready(self):
+    def ready(self) -> int:
         """Waits for a leader; returns its number."""
         return asyncio.run(self.cluster.wait_leader(READY_S))
 
-    def roots(self):
+    def roots(self) -> list[int]:
         return [node.process.pid for node in self.cluster.nodes.values() if node.alive()]
 
     def pause(self):
@@ -90,19 +92,19 @@ class Payledger:
 
     def tool(self, *arguments, timeout_s=600, env=None):
         tls = ["--ca", os.path.join(self.cluster.pki, "ca.pem")] if self.tls else []
-        return self.space.call(os.path.join(self.build, "payledger"), *arguments, *tls,
+        return self.space.call(os.path.join(self.client, "payledger"), *arguments, *tls,
                                "--node", self.addresses(), timeout_s=timeout_s, env=env,
                                wrong=BENCH_WRONG)
 
     def metrics(self, number):
         return asyncio.run(self.cluster.metrics(number))
 
-    def stored(self):
+    def stored(self) -> int:
         """Payments in the ledger."""
         leader = self.ready()
         return int(self.cluster.post(leader, "ledger.info")["result"]["payments"])
 
-    def disk_bytes(self, number, part="ledger"):
+    def disk_bytes(self, number: int, part: str = "ledger") -> int:
         """What a node's files take on the disk."""
         total = 0
         for folder, _, names in os.walk(os.path.join(self.cluster.data_dir(number), part)):
@@ -111,6 +113,14 @@ class Payledger:
                     total += os.stat(os.path.join(folder, name)).st_blocks * 512
         return total
 
+    def written_bytes(self):
+        """What a node has written to storage so far, on average."""
+        counts = []
+        for pid in self.roots():
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/io", encoding="ascii") as file:
+                counts += [int(line.split()[1]) for line in file if line.startswith("write_bytes")]
+        return sum(counts) / max(1, len(counts))
+
     # ---- load --------------------------------------------------------------------------------
 
     def arguments(self, load):
@@ -118,12 +128,14 @@ class Payledger:
                   "--payments": load.payments, "--accounts": load.accounts,
                   "--seconds": load.seconds, "--warmup": load.warmup, "--ids": load.ids,
                   "--distribution": load.distribution, "--verify": VERIFIED_IDS}
+        if load.shape != "plain":
+            wanted["--shape"] = load.shape
         if load.rate:
             wanted["--rate"] = load.rate
         return ["bench", "--json", *(str(word) for pair in wanted.items() for word in pair),
                 *load.more]
 
-    def open(self, accounts):
+    def open(self, accounts: int) -> None:
         """Opens accounts that do not exist yet; a round of one second does it."""
         if self.opened < accounts:
             self.run(workload.Workload(clients=8, in_flight=16, accounts=accounts, seconds=1,
@@ -147,12 +159,16 @@ class Payledger:
             stored = self.stored()
         return stored
 
-    def run(self, load, timeout_s=None, env=None):
+    def run(self, load, timeout_s=None, env=None) -> dict:
+        before = self.written_bytes()
         out = self.tool(*self.arguments(load), env=env,
                         timeout_s=timeout_s or load.seconds + load.warmup + SECONDS_MORE +
                         load.accounts // 1000)
         self.opened = max(self.opened, load.accounts)
-        return read_report(out)
+        result = read_report(out)
+        result["written_bytes_per_payment"] = figures.ratio(self.written_bytes() - before,
+                                                            result["posted_in_all"])
+        return result
 
 
 def read_report(text):
@@ -161,8 +177,11 @@ def read_report(text):
     measured = report["measured"]
     nodes = [node for node in report["nodes"] if node["known"]]
     leader = next((node for node in nodes if node["leader"]), {})
+    reads_only = measured.get("reads", 0) > 0 and measured["posted"] == 0
     return workload.result(
-        report["payments_per_s"], report["latency_us"], right=report["checks"]["passed"],
+        report["reads_per_s" if reads_only else "payments_per_s"],
+        report["read_latency_us" if reads_only else "latency_us"],
+        right=report["checks"]["passed"], posted_in_all=report.get("run", measured)["posted"],
         posted=measured["posted"], refused=measured["refused"],
         overloaded=measured["overloaded"], unknown=measured["unknown"],
         load_cores=report["generator"]["cpu_cores"], load_busy=report["generator"]["busy"],

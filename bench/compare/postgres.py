@@ -52,6 +52,8 @@ PICK = {
 
 def script(load):
     """What each client of pgbench repeats. A hot account (number 1) pays and is paid in turn."""
+    if load.shape == "order":
+        return order_script(load)
     if load.payments > 1:
         return batch_script(load)
     if load.distribution == "hot":
@@ -75,6 +77,18 @@ def script(load):
                    "\\set low (-9223372036854775807 - 1) + :client_id * 1099511627776 + :n"]
     return "\n".join([*accounts, *numbers,
                       f"SELECT pay({name}, :debit, :credit, {workload.AMOUNT_MINOR});", ""])
+
+
+def order_script(load):
+    """Orders with random ids. Accounts 1 and 2 take the fee and the tax."""
+    if load.payments == 1:
+        return ("\\set buyer random(3, :accounts)\n\\set seller random(3, :accounts)\n"
+                "SELECT pay_order(gen_random_uuid(), :buyer, :seller);\n")
+    accounts = "array_agg(3 + floor(random() * (:accounts - 2))::integer)"
+    # The two aggregates differ in their text, or the server would compute only one of them.
+    return (f"SELECT pay_orders(array_agg(gen_random_uuid()), {accounts},"
+            f" {accounts.replace('(3 +', '(0 * i + 3 +')})"
+            f" FROM generate_series(1, {load.payments}) AS i;\n")
 
 
 def batch_script(load):
@@ -322,7 +336,8 @@ class Postgres:
 
 TOTALS = ("SELECT (SELECT sum(debits_posted) FROM account),"
           " (SELECT sum(credits_posted) FROM account),"
-          " (SELECT coalesce(sum(amount), 0) FROM payment WHERE NOT refused)")
+          " (SELECT coalesce(sum(amount), 0) FROM payment WHERE NOT refused)"
+          f" + (SELECT count(*) * {workload.AMOUNT_MINOR} FROM purchase)")
 
 
 def right(before, after, acknowledged):

@@ -6,7 +6,7 @@ TITLES = {"payledger": "payledger", "postgres": "PostgreSQL", "etcd": "etcd"}
 DISTRIBUTIONS = ("uniform", "zipf", "hot")
 
 
-def table(head, rows):
+def table(head: list[str], rows: list) -> str:
     """A Markdown table whose columns are aligned: for the terminal and for the documents."""
     rows = [[str(cell) for cell in row] for row in rows]
     widths = [max(len(row[i]) for row in [head, *rows]) for i in range(len(head))]
@@ -80,7 +80,7 @@ def clients_text(row):
     return f"{row['clients']}{pipelined}"
 
 
-def machine_text(report, commands=None):
+def machine_text(report: dict, commands: str | None = None) -> str:
     """What the figures were measured on; they stand nowhere without it."""
     about = report["machine"]
     flushes = [row["flush_us"]["p50"] for row in report["rounds"] if "flush_us" in row]

@@ -15,7 +15,7 @@ SETTLE_S = 0.5
 FILL_S_MAX = 3600
 
 
-def say(text):
+def say(text: str) -> None:
     print(text, file=sys.stderr, flush=True)
 
 
@@ -63,15 +63,15 @@ def turn(system):
         system.pause()
 
 
-def measure(space, system, load, count_stored=False):
+def measure(space, system, load, count_stored=False, settle_s=SETTLE_S, run=None) -> dict:
     """One round; the disk and whoever else is busy are looked at just before."""
     os.sync()
-    busy = machine.busy_share(SETTLE_S)
+    busy = machine.busy_share(settle_s)
     flush_us = machine.flush_latency(space.dir)
     with turn(system):
         system.open(load.accounts)
         stored = system.stored() if count_stored else None
-        result = system.run(load)
+        result = (run or system.run)(load)
     for bulky in ("series", "settings", "started_at"):
         result.pop(bulky, None)
     if not result["right"]:

@@ -120,3 +120,75 @@ END $$;
 -- A time-ordered id from two numbers of the client (layout of UUIDv7).
 CREATE FUNCTION ordered_id(high bigint, low bigint) RETURNS uuid LANGUAGE sql IMMUTABLE AS
     $$ SELECT encode(int8send(high) || int8send(low), 'hex')::uuid $$;
+
+-- An order: the buyer pays a seller, a fee (account 1) and a tax (account 2). One row holds all
+-- three legs. An order that would overdraw the buyer fails and is not recorded.
+CREATE TABLE purchase (
+    id uuid PRIMARY KEY,
+    reference text NOT NULL UNIQUE,
+    buyer integer NOT NULL,
+    seller integer NOT NULL,
+    amounts bigint[] NOT NULL,
+    metadata json NOT NULL,
+    at timestamptz NOT NULL DEFAULT clock_timestamp()
+);
+
+CREATE FUNCTION order_metadata(buyer integer) RETURNS json LANGUAGE sql STABLE AS $$
+    SELECT ('{"customer":"cus_' || buyer::text || '","channel":"web","country":"DE","card":'
+        '{"brand":"visa","last4":"4242"},"items":3,"description":"Two paperback books and a '
+        'reading lamp, sent by standard post","gift":false}')::json $$;
+
+-- Accounts are locked from the highest number down, so the two hot ones are held the shortest.
+CREATE FUNCTION pay_order(p_id uuid, p_buyer integer, p_seller integer)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO purchase (id, reference, buyer, seller, amounts, metadata)
+        VALUES (p_id, 'order-' || right(p_id::text, 21), p_buyer, p_seller, '{90,7,3}',
+            order_metadata(p_buyer));
+    IF p_seller > p_buyer THEN
+        UPDATE account SET credits_posted = credits_posted + 90 WHERE id = p_seller;
+    END IF;
+    UPDATE account SET debits_posted = debits_posted + 100
+        WHERE id = p_buyer AND (overdraft_limit IS NULL OR
+            credits_posted - debits_posted - debits_held + overdraft_limit >= 100);
+    IF NOT FOUND THEN
+        RAISE EXCEPTION 'insufficient funds';
+    END IF;
+    IF p_seller <= p_buyer THEN
+        UPDATE account SET credits_posted = credits_posted + 90 WHERE id = p_seller;
+    END IF;
+    UPDATE account SET credits_posted = credits_posted + 3 WHERE id = 2;
+    UPDATE account SET credits_posted = credits_posted + 7 WHERE id = 1;
+END $$;
+
+-- Many orders by sets. The fee account is locked first, which serializes the balance updates and
+-- so rules out deadlocks. The inserts before it run in parallel.
+CREATE FUNCTION pay_orders(p_ids uuid[], p_buyers integer[], p_sellers integer[])
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    overdrawn boolean;
+BEGIN
+    INSERT INTO purchase (id, reference, buyer, seller, amounts, metadata)
+        SELECT t.id, 'order-' || right(t.id::text, 21), t.buyer, t.seller, '{90,7,3}',
+            order_metadata(t.buyer)
+        FROM unnest(p_ids, p_buyers, p_sellers) AS t (id, buyer, seller);
+    UPDATE account SET credits_posted = credits_posted + 7 * cardinality(p_ids) WHERE id = 1;
+    UPDATE account SET credits_posted = credits_posted + 3 * cardinality(p_ids) WHERE id = 2;
+    WITH changed AS (
+        UPDATE account a SET debits_posted = a.debits_posted + s.debits,
+            credits_posted = a.credits_posted + s.credits
+        FROM (
+            SELECT l.account, sum(l.debit) AS debits, sum(l.credit) AS credits FROM (
+                SELECT unnest(p_buyers) AS account, 100 AS debit, 0 AS credit
+                UNION ALL
+                SELECT unnest(p_sellers), 0, 90
+            ) AS l GROUP BY l.account
+        ) AS s
+        WHERE a.id = s.account
+        RETURNING a.credits_posted - a.debits_posted - a.debits_held + a.overdraft_limit AS room
+    )
+    SELECT min(room) < 0 INTO overdrawn FROM changed;
+    IF overdrawn THEN
+        RAISE EXCEPTION 'insufficient funds';
+    END IF;
+END $$;

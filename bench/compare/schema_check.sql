@@ -26,5 +26,9 @@ BEGIN
     ASSERT (SELECT array_agg(credits_posted - debits_posted ORDER BY id) FROM account)
         = '{-17,5,12}'::bigint[], 'balances are the sums of all';
     ASSERT (SELECT sum(debits_posted) = sum(credits_posted) FROM account), 'the book balances';
+    PERFORM pay_order(ids[10], 1, 3);
+    PERFORM pay_orders(ids[11:12], '{1,1}', '{3,2}');
+    ASSERT (SELECT array_agg(credits_posted - debits_posted ORDER BY id) FROM account)
+        = '{-296,104,192}'::bigint[], 'orders pay the seller, the fee and the tax';
 END $$;
 ROLLBACK;

@@ -341,7 +341,7 @@ def recovery(context):
                    {"ready_s": ready_s, "stored": stored, **transfer})
 
 
-def time_to_ready(system, number):
+def time_to_ready(system, number: int) -> float:
     begin = time.monotonic()
     system.cluster.start(number)
 

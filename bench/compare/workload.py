@@ -19,6 +19,7 @@ class Workload:
     warmup: int = 2
     rate: int = 0  # open loop, payments/s; 0: closed loop
     ids: str = "v7"  # v7, random
+    shape: str = "plain"  # plain, order
     more: tuple = ()  # further options, of payledger's bench only
 
     def key(self):

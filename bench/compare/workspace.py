@@ -20,7 +20,7 @@ STALE_S = 60
 class Failed(Exception):
     """A step that could not be done: the message is for the one who started the run."""
 
-    def __init__(self, message, status=None):
+    def __init__(self, message: str, status: int | None = None):
         super().__init__(message)
         self.status = status  # of a program that ended with one
 
@@ -67,14 +67,14 @@ def tree(roots, table=None):
     return reached
 
 
-def cpu_seconds(roots):
+def cpu_seconds(roots: list[int]) -> float:
     """CPU time so far of processes, their descendants and those that ended among them."""
     table = processes()
     ticks = sum(table[pid][2] for pid in tree(roots, table))
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def memory_bytes(roots):
+def memory_bytes(roots: list[int]) -> int:
     """Memory that is not a file's, of processes and their descendants."""
     total = 0
     for pid in tree(roots):

@@ -1,0 +1,134 @@
+"""Runs named loads in alternating pairs against another build or PostgreSQL, and judges them."""
+
+import contextlib
+import dataclasses
+import functools
+import itertools
+from collections.abc import Callable
+from typing import Any
+
+from . import figures, loads, report, rounds, workspace
+from .drivers import Result
+from .loads import Load, Target
+
+OURS, OTHER = "ours", "other"
+SETTLE_S = 0.2
+UNITS = {"rate": "/s", "p50": " ms", "p99": " ms", "written": " kB"}
+
+
+def figure(result: Result, name: str) -> float | None:
+    """A figure of one round, in the unit of UNITS; "cpu" is in microseconds per payment."""
+    if name in ("p50", "p99"):
+        return float(result["latency_us"][name]) / 1000
+    if name == "cpu":
+        return figures.ratio(result.get("cores") and result["cores"] * 1e6,
+                             result["payments_per_s"])
+    if name == "written":
+        return figures.ratio(result.get("written_bytes_per_payment"), 1000)
+    return float(result["payments_per_s"])
+
+
+def side(content: Result, load: Load, which: str, name: str) -> list[float | None]:
+    return [figure(row["result"], name) for row in content["rounds"]
+            if (row["name"], row["side"]) == (load.name, which)]
+
+
+def ratios(content: Result, load: Load, name: str) -> list[float]:
+    """Ours divided by the other side, for each complete pair."""
+    each = map(figures.ratio, side(content, load, OURS, name), side(content, load, OTHER, name))
+    return [one for one in each if one is not None]
+
+
+def verdict(content: Result, load: Load, target: Target) -> str:
+    found = (figures.median(ratios(content, load, target.figure)) if target.is_ratio
+             else figures.median(side(content, load, OURS, target.figure)))
+    at_least = target.figure == "rate"
+    asked = (f"{target.figure} {'>=' if at_least else '<='} {target.bound:g}"
+             f"{' x' if target.is_ratio else UNITS[target.figure]}")
+    if found is None:
+        return f"{asked}: not measured"
+    reached = found >= target.bound if at_least else found <= target.bound
+    return f"{asked}: {'met' if reached else 'MISSED'} ({found:.2f})"
+
+
+def run(space: workspace.Workspace, makers: dict[str, Callable[[], Any]], wanted: list[Load],
+        content: Result, save: Callable[[Result], None]) -> None:
+    """Adds the rounds to `content`, which gives the seconds and pairs. makers: for each side."""
+    for _, group in itertools.groupby(wanted, lambda load: load.group):
+        with contextlib.ExitStack() as stack:
+            systems = {}
+            for which, make in makers.items():
+                systems[which] = stack.enter_context(contextlib.closing(make()))
+                systems[which].start()
+                systems[which].pause()
+            for load in group:
+                for number in range(content["pairs"]):
+                    content["rounds"] += _pair(space, systems, load, content["seconds"], number)
+                    save(content)
+
+
+def _pair(space: workspace.Workspace, systems: dict[str, Any], load: Load, seconds: int,
+          number: int) -> list[Result]:
+    workload = dataclasses.replace(load.workload, seconds=seconds, warmup=1)
+    sides = [(which, system, load.driver) for which, system in systems.items()]
+    if load.against_itself:
+        sides = [(OURS, systems[OURS], load.driver), (OTHER, systems[OURS], None)]
+    rows = []
+    for which, system, driver in sides if number % 2 == 0 else reversed(sides):
+        row = rounds.measure(space, system, workload, settle_s=SETTLE_S,
+                             run=driver and functools.partial(driver, system))
+        rows.append({**row, "name": load.name, "side": which})
+        rounds.say(f"{load.name} {number + 1} {which}: " + ", ".join(
+            f"{name} {_text(figure(row['result'], name), name)}" for name in UNITS))
+    return rows
+
+
+def _text(value: float | None, name: str) -> str:
+    return figures.count_text(value) if name == "rate" else figures.ratio_text(value)
+
+
+def _cells(content: Result, load: Load, which: str, names: tuple[str, ...]) -> list[str]:
+    return [_text(figures.median(side(content, load, which, name)), name) for name in names]
+
+
+def _measured(content: Result) -> list[Load]:
+    known = loads.BESIDE_POSTGRES if content["kind"] == "postgres" else loads.LOADS
+    return [load for load in known if side(content, load, OURS, "rate")]
+
+
+def _page(content: Result, head: list[str], rows: list[list[str]]) -> str:
+    return f"{report.machine_text(content)}\n\n{report.table(head, rows)}\n"
+
+
+def current_text(content: Result) -> str:
+    """The figures of this build alone."""
+    return _page(content, ["load", "what", "per second", "spread", "p50 ms", "p99 ms", "CPU us",
+                           "kB written"],
+                 [[f"`{load.name}`", load.what, *_cells(content, load, OURS, ("rate",)),
+                   figures.percent_text(figures.spread(side(content, load, OURS, "rate"))),
+                   *_cells(content, load, OURS, ("p50", "p99", "cpu", "written"))]
+                  for load in _measured(content)])
+
+
+def postgres_text(content: Result) -> str:
+    return _page(content, ["load", "payledger/s", "PostgreSQL/s", "ratio", "payledger p99 ms",
+                           "PostgreSQL p99 ms"],
+                 [[load.what, *_cells(content, load, OURS, ("rate",)),
+                   *_cells(content, load, OTHER, ("rate",)),
+                   figures.ratio_text(figures.median(ratios(content, load, "rate"))),
+                   *_cells(content, load, OURS, ("p99",)), *_cells(content, load, OTHER, ("p99",))]
+                  for load in _measured(content)])
+
+
+def verdicts_text(content: Result) -> str:
+    """The other side's figures, the median ratios of the pairs, and the targets."""
+    rows = []
+    for load in _measured(content):
+        rates = ratios(content, load, "rate")
+        rows.append([load.name, *_cells(content, load, OTHER, ("rate", "p50", "p99")),
+                     *(figures.ratio_text(figures.median(ratios(content, load, name)))
+                       for name in ("rate", "p50", "p99", "cpu")),
+                     " ".join(map(figures.ratio_text, rates)),
+                     "; ".join(verdict(content, load, target) for target in load.targets)])
+    return report.table(["load", "other/s", "other p50", "other p99", "rate x", "p50 x", "p99 x",
+                         "CPU x", "rate x of each pair", "targets"], rows)

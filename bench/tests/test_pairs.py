@@ -1,0 +1,72 @@
+"""bench/run loads, postgres and scale: the order of rounds, ratios, verdicts and publishing."""
+
+import os
+import sys
+import tempfile
+import unittest
+from unittest import mock
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from compare import loads, pairs, publish, workspace  # noqa: E402
+
+MACHINE = {"cpu": "x", "cores": 2, "memory_mib": 1, "system": "Debian", "kernel": "6",
+           "disk": "ext4", "busy_share": 0.0, "versions": {}}
+
+
+def measured(names, ours, other):
+    """Runs three pairs on systems that return these rates; also returns who ran, in order."""
+    order = []
+    systems = {pairs.OURS: mock.Mock(rates=iter(ours)), pairs.OTHER: mock.Mock(rates=iter(other))}
+
+    def measure(_space, system, _load, **_options):
+        order.append(pairs.OURS if system is systems[pairs.OURS] else pairs.OTHER)
+        rate = next(system.rates)
+        return {"result": {"payments_per_s": rate, "latency_us": {"p50": 1e6 / rate, "p99": 9000}}}
+
+    content = {"kind": "loads", "pairs": 3, "seconds": 1, "rounds": [], "machine": MACHINE,
+               "command": "bench/run loads", "started": "today"}
+    with mock.patch("compare.rounds.measure", measure), mock.patch("compare.rounds.say"):
+        pairs.run(None, {which: (lambda one=one: one) for which, one in systems.items()},
+                  loads.chosen(loads.LOADS, names), content, lambda _: None)
+    for system in systems.values():
+        system.close.assert_called_once()
+    return content, order
+
+
+class Pairs(unittest.TestCase):
+    def test_sides_alternate_and_the_median_ratio_decides(self):
+        content, order = measured(["pool-8"], [400, 1000, 700], [100, 500, 200])
+        self.assertEqual(order, ["ours", "other", "other", "ours", "ours", "other"])
+        self.assertIn("rate >= 3 x: met (3.50)", pairs.verdicts_text(content))
+        content, _ = measured(["pool-2"], [400, 1000, 700], [100, 500, 200])
+        self.assertIn("rate >= 4.5 x: MISSED (3.50)", pairs.verdicts_text(content))
+
+    def test_latency_targets_are_upper_bounds(self):
+        content, _ = measured(["open-10k", "pay-list"], [200] * 6, [100] * 6)
+        self.assertIn("p50 <= 0.7 x: met (0.50)", pairs.verdicts_text(content))
+        self.assertIn("p99 <= 10 ms: met (9.00)", pairs.verdicts_text(content))
+
+    def test_a_polled_cluster_is_paired_with_itself(self):
+        content, order = measured(["polled"], [80, 100, 100, 80, 80, 100], [])
+        self.assertEqual(set(order), {"ours"})
+        self.assertIn("MISSED (0.80)", pairs.verdicts_text(content))
+
+    def test_an_unknown_load_is_named(self):
+        with self.assertRaisesRegex(workspace.Failed, "no load pool-3"):
+            loads.chosen(loads.LOADS, ["pool-3"])
+
+    def test_the_page_gets_only_the_current_figures(self):
+        content, _ = measured(["pool-8"], [777] * 3, [123] * 3)
+        with open(publish.PAGE, encoding="utf-8") as file:
+            page = publish.replace(file.read(), "scale", "stale figures")
+        with tempfile.NamedTemporaryFile("w+", encoding="utf-8") as file, \
+                mock.patch.object(publish, "PAGE", file.name), mock.patch("os.remove"):
+            file.write(page)
+            file.flush()
+            publish.publish({"loads": content})
+            file.seek(0)
+            page = file.read()
+        self.assertIn(" 777 |", page)
+        self.assertNotIn(" 123 |", page)
+        self.assertNotIn("stale figures", page)
