@@ -1,0 +1,15 @@
+# Link-time optimization for the two shipped programs. The libraries' objects also contain machine
+# code, and all other programs link that: tests link as fast as without it, and --wrap still works.
+# It is off with a compiler cache, which cannot cache the link step. gcc runs that step in parallel
+# only if make is installed.
+set(lto_default OFF)
+if(PAYLEDGER_HARDENED AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT CMAKE_C_COMPILER_LAUNCHER)
+    set(lto_default ON)
+endif()
+option(PAYLEDGER_LTO "link-time optimization of payledgerd and payledger (gcc)" ${lto_default})
+
+if(PAYLEDGER_LTO)
+    set(PAYLEDGER_LTO_COMPILE -flto -ffat-lto-objects)
+    set(PAYLEDGER_LTO_LINK -flto -flto=auto) # only the plain -flto cancels -fno-lto
+    add_link_options(-fno-lto)
+endif()
