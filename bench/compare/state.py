@@ -415,9 +415,9 @@ def copy_seen(system, number):
     while True:
         text = system.cluster.log_text(number).rpartition("--- start of node")[2]
         lines = text.splitlines()
-        begun = [line for line in lines if "copying the state of node" in line]
-        come = [line for line in lines if "all has come, and is checked now" in line]
-        ended = [line for line in lines if "the copy is sound" in line]
+        begun = [line for line in lines if "starting a state transfer from" in line]
+        come = [line for line in lines if "state transfer received" in line]
+        ended = [line for line in lines if "the transferred ledger is intact" in line]
         if begun and come and ended:
             return (*(figures.time_s(found[-1].split(" ", 1)[0])
                       for found in (begun, come, ended)), int(come[-1].rpartition("bytes=")[2]))

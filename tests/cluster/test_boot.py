@@ -131,12 +131,12 @@ async def a_hangup_reads_the_files_again(run):
     cluster.write_config(good.replace("workers = 2", "workers = two"))
     cluster.signal(1, signal.SIGHUP)
     await wait_until("the mistake to be told", 10,
-                     said(cluster, 1, r"error reload: .*workers.*two[^$]*everything stays"))
+                     said(cluster, 1, r"error reload: .*workers.*two[^$]*reload failed"))
     cluster.write_config(good.replace("workers = 2", 'workers = 3\nlog = "debug"'))
     os.rename(cluster.pki, cluster.pki + ".before")
     cluster.signal(1, signal.SIGHUP)
     await wait_until("the missing files to be told", 10,
-                     said(cluster, 1, r"ca\.pem[^$]*everything stays"))
+                     said(cluster, 1, r"ca\.pem[^$]*reload failed"))
 
     # Another CA, and the former one beside it as long as some nodes still have its certificates.
     cluster.tool("pki", "init", "--dir", cluster.pki, "--nodes", str(len(cluster.nodes)))

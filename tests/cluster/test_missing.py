@@ -248,7 +248,7 @@ async def what_was_paid_anew_under_another_id_is_told(run):
     assert any(first["id"] in line and "was refused in the old" in line for line in lines), found
     assert any("left out" in line and f'"id":"{second["id"]}"' in line for line in lines), found
     # One shop has one price: these are named, and come back.
-    alike = [line for line in lines if "both are due" in line]
+    alike = [line for line in lines if "whether both are due" in line]
     assert len(alike) == 1 and sold[0]["id"] in alike[0] and again["id"] in alike[0], found
     send(cluster, found.stdout, check=False)
     assert await posted(client, zoe) == 100

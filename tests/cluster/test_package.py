@@ -150,6 +150,6 @@ async def it_is_installed_updated_and_removed_without_loss(run):
                 timeout 20 systemctl start payledger
                 timeout 20 systemctl reload payledger
                 curl http://127.0.0.1:2347/readyz | grep 'waiting for a peer'""")
-            await machine.until(f"journalctl _PID={machine.unit('MainPID')} | grep 'read again'")
+            await machine.until(f"journalctl _PID={machine.unit('MainPID')} | grep reloaded")
             machine.sh("systemctl stop payledger")
             assert machine.unit("Result") == "success"

@@ -52,7 +52,7 @@ async def one_node_dies_and_comes_back(run):
 
     async def over():
         said = cluster.tool("status", check=False, env={"PAYLEDGER_NODES": witness}).stdout
-        return "was an error, gone since" in said and "ERROR" not in said
+        return "was an error, resolved at" in said and "ERROR" not in said
     await wait_until("status to say that it is over", 20, over, pause_s=0.3)
     await cluster.wait_leader()
     for number in numbers:
@@ -114,5 +114,5 @@ async def users_of_an_open_cluster_are_a_notice(run):
 
     async def over():
         now = await cluster.status(1)
-        return now["closed"] and all("gone since" in one["text"] for one in now["problems"])
+        return now["closed"] and all("resolved at" in one["text"] for one in now["problems"])
     await wait_until("the notice's end", 20, over)

@@ -52,7 +52,7 @@ async def a_flipped_bit_loses_no_payment(run):
     cluster.kill(3)  # the damage is still there at the next start
     begin = len(cluster.log_text(3))
     cluster.start(2, 3)
-    assert "is damaged behind byte" in await cluster.wait_new_life(3, begin)
+    assert "is corrupt after byte" in await cluster.wait_new_life(3, begin)
     cluster.kill(3)
     assert await posted(await run.client(cluster, await cluster.wait_leader()), account) == 13
 
@@ -76,7 +76,7 @@ async def torn_on_all_nodes_is_no_doubt_but_cut_short_is(run):
     cluster.kill(victim)
     cut(*written(cluster.data_dir(victim)))
     cluster.start(victim)
-    assert "is cut short behind byte" in await cluster.wait_new_life(victim)
+    assert "is truncated after byte" in await cluster.wait_new_life(victim)
 
 
 @case(60)
@@ -101,7 +101,7 @@ async def check_and_restore_refuse_a_damaged_survivor(run):
         assert done.returncode == status and re.search(words, done.stderr), done
         assert not done.stdout, done
 
-    for harm, words in ((flip, r"open-\d+ is corrupt"), (cut, r"open-\d+ is cut short"),
+    for harm, words in ((flip, r"open-\d+ is corrupt"), (cut, r"open-\d+ is truncated"),
                         (lambda path, _: os.truncate(max(path.parent.glob("0*")), 3), "3 bytes"),
                         (lose, "the log lost its tail")):
         harm(*written(folder))
