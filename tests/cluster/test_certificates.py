@@ -232,7 +232,7 @@ async def who_is_no_member_pays_nothing(run):
     link = await peer_says(cluster, 4, leader, LINK, struct.pack("<I", len(items)) + items)
 
     async def said():
-        return "node 4 forwarded a request that is refused" in cluster.log_text(leader)
+        return "node 4 forwarded a request that is rejected" in cluster.log_text(leader)
     await wait_until("the request to be refused", 10, said)
     link.close()
     await client.refused("payment.get", {"id": str(forged)}, "not_found")

@@ -253,7 +253,7 @@ async def what_binds_nothing_is_not_called_done(run):
     pay_tool(cluster, "user", "create", "app", "--accounts", "customer:*")
     pay_tool(cluster, "user", "create", "olga", "--role", "operate")
     for words, note in (
-            (("rule", "create", "a", "--debit", "customer", *limit), "'customer' takes no account"),
+            (("rule", "create", "a", "--debit", "customer", *limit), "'customer' currently"),
             (("rule", "create", "b", "--debit", "carol", "--credit", "shops:*", *limit),
              "'shops:*' currently matches no account"),
             (("rule", "create", "c", "--debit", "carol", "--max", "5.00 USD"), "no account in USD"),

@@ -127,7 +127,7 @@ async def the_files_of_a_node_are_tested(run):
     (pki / "revoked").write_text("\nnode 1\n")
     check(1, CONFIG, "revoked:2: must begin")
     (pki / "revoked").write_text(f"{'a' * 64}\n" * 65)
-    check(1, CONFIG, "revoked:65: there are too many")
+    check(1, CONFIG, "revoked:65: too many revoked")
     (pki / "revoked").unlink()
     cluster.tool("pki", "init", "--dir", str(pki / "other"), "--nodes", "1")
     shutil.copy(pki / "other/ca.pem", pki)
