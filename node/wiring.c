@@ -160,7 +160,7 @@ bool node_on_restore(void *data, const struct consensus_manifest *manifest)
              (unsigned long long)manifest->index, (unsigned long long)position.index);
     node_give_up(node);
     if (datadir_needs_state_write(node->dir, manifest) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file needs-state");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `needs-state`: check the disk");
     }
     node_restart(node);
 }

@@ -16,9 +16,9 @@ enum status scrub_user(struct scrub *scrub, const struct store_row *row, const v
         return scrub_wrong(scrub, row, "it was changed after the newest command");
     }
     enum status status = store_value(scrub->txn, TABLE_USER_IDS, id, &number);
-    status = scrub_referred(scrub, row, status, "his id is not in user_ids");
+    status = scrub_referred(scrub, row, status, "its id is not in user_ids");
     return status == STATUS_OK && number != user->number
-               ? scrub_wrong(scrub, row, "his id leads to another user")
+               ? scrub_wrong(scrub, row, "its id leads to another user")
                : status;
 }
 
@@ -56,7 +56,7 @@ static enum status user_reached(struct scrub *scrub, const struct store_row *row
     status = scrub_referred(scrub, row, status, "the user that it changed is missing");
     return status == STATUS_OK && user.changed_seq < seq
                ? scrub_damage(scrub, TABLE_USERS, key_of_number(&number),
-                              "the user is behind a change of his own")
+                              "the user's row lacks a recorded change")
                : status;
 }
 

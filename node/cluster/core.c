@@ -180,8 +180,8 @@ static void propose_entry(struct node *node, const struct ledger_event *event)
 /* Where nobody takes the leadership, this node goes on: standing still would help nobody. */
 static void outcome_differs(struct node *node)
 {
-    log_error(PART, "an outcome differs from the expected one, which is a bug: resigning as "
-                    "leader. Please report it");
+    log_error(PART, "a command's applied result differs from the leader's prediction: resigning "
+                    "if this node leads. This is a bug; please report it");
     if (node->role == ROLE_LEADER) {
         epoch_end(node);
         consensus_resign(node->consensus, "outcome difference");

@@ -21,7 +21,7 @@ static void fetch_note(struct node *node)
 {
     const struct consensus_manifest any = {.index = 0};
     if (datadir_needs_state_write(node->dir, &any) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file needs-state");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `needs-state`: check the disk");
     }
 }
 
@@ -29,10 +29,10 @@ static void log_index_note(struct node *node, uint64_t index)
 {
     uint64_t noted = 0;
     if (datadir_log_index_read(node->dir, &noted) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file log-index is corrupt");
+        fail_stop(EXIT_DATA, PART, "the marker file `log-index` is corrupt: replace this node");
     }
     if (index > noted && datadir_log_index_write(node->dir, index) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file log-index");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `log-index`: check the disk");
     }
 }
 
@@ -41,7 +41,7 @@ uint64_t damage_opened_index(struct node *node)
 {
     uint64_t copied = 0;
     if (datadir_copy_index_read(node->dir, &copied) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file copy-index is corrupt");
+        fail_stop(EXIT_DATA, PART, "the marker file `copy-index` is corrupt: replace this node");
     }
     return node->opened_index > copied ? node->opened_index : 0;
 }

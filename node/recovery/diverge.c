@@ -60,7 +60,7 @@ static void decide(struct node *node, bool last)
     }
     damage_log_note(node);
     if (datadir_needs_state_write(node->dir, &manifest) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file needs-state");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `needs-state`: check the disk");
     }
     fail_stop(EXIT_DIVERGED, PART,
               "the state at seq %llu differs from the majority's (same=%u other=%u): stopping; the "

@@ -64,7 +64,7 @@ enum status doubt_audit(struct node *node, char *error, size_t error_size)
     /* Nothing tells which of the two is wrong. The note outlasts the evidence, which goes with the
      * ledger. */
     if (datadir_doubt_write(node->dir) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file doubt");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `doubt`: check the disk");
     }
     node_damaged(node, error);
 }
@@ -78,7 +78,7 @@ void doubt_raise(struct node *node)
 {
     node_give_up(node);
     if (datadir_doubt_write(node->dir) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file doubt");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `doubt`: check the disk");
     }
     node_restart(node);
 }
@@ -122,7 +122,7 @@ uint64_t doubt_applied_index(struct node *node)
     const uint64_t opened = damage_opened_index(node);
     uint64_t had = 0;
     if (datadir_log_index_read(node->dir, &had) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file log-index is corrupt");
+        fail_stop(EXIT_DATA, PART, "the marker file `log-index` is corrupt: replace this node");
     }
     return opened > had ? opened : had;
 }
@@ -138,12 +138,12 @@ bool node_log_is_whole(struct node *node)
     uint64_t committed = node->opened_index;
     uint64_t copied = 0;
     if (datadir_copy_index_read(node->dir, &copied) != STATUS_OK) {
-        log_error(PART, "the marker file copy-index is corrupt");
+        log_error(PART, "the marker file `copy-index` is corrupt: replace this node");
         return false;
     }
     uint64_t had = 0;
     if (datadir_log_index_read(node->dir, &had) != STATUS_OK) {
-        log_error(PART, "the marker file log-index is corrupt");
+        log_error(PART, "the marker file `log-index` is corrupt: replace this node");
         return false;
     }
     if (last < had) {

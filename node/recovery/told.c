@@ -56,10 +56,10 @@ static void peers_noted_read(struct node *node)
     uint32_t count = 0;
     const enum status status = datadir_peers_read(node->dir, raft_ids, &count);
     if (status == STATUS_CORRUPT) {
-        log_error(PART, "the marker file peers is corrupt: it is rewritten once the peers respond");
+        log_error(PART, "the marker file `peers` is corrupt: this node will rebuild it");
         count = 0;
     } else if (status != STATUS_OK) {
-        fail_stop(datadir_exit(status), PART, "the marker file peers: %s", status_text(status));
+        fail_stop(datadir_exit(status), PART, "the file `peers`: %s", status_text(status));
     }
     for (uint32_t i = 0; i < count; i++) {
         struct peer_state *peer = node_peer(node, consensus_number(raft_ids[i]));
@@ -86,7 +86,7 @@ static void peer_note(struct node *node, struct peer_log *log)
         }
     }
     if (datadir_peers_write(node->dir, raft_ids, count) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file peers");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `peers`: check the disk");
     }
 }
 
@@ -257,7 +257,7 @@ static void judge(struct node *node, struct peer_state *peer, const struct conse
     const struct consensus_end end = own_end(node);
     struct consensus_end cut = {0};
     if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file log-cut is corrupt");
+        fail_stop(EXIT_DATA, PART, "the marker file `log-cut` is corrupt: replace this node");
     }
     peer->log.attests = !consensus_end_before(told, &node->loaded);
     /* That a log has begun is noted without a term, and a restored one begins in a late term. */
@@ -385,9 +385,9 @@ void told_on_cut(void *data, const struct consensus_end *end)
     struct node *node = data;
     struct consensus_end cut = {0};
     if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file log-cut is corrupt");
+        fail_stop(EXIT_DATA, PART, "the marker file `log-cut` is corrupt: replace this node");
     }
     if (consensus_end_before(&cut, end) && datadir_log_cut_write(node->dir, end) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file log-cut");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `log-cut`: check the disk");
     }
 }

@@ -36,7 +36,7 @@ const struct value *missing_answer(struct missing *missing)
     if (message_parse(missing->reader, answer, &root, &failure) != CODE_OK ||
         !reply_read(root, &reply) ||
         (reply.result == NULL && !text_equal(reply.code, TEXT("not_found")))) {
-        (void)fprintf(stderr, "payledgerd: %s:%u answers: %.*s\n", missing->host, missing->ask.port,
+        (void)fprintf(stderr, "payledgerd: %s:%u replied: %.*s\n", missing->host, missing->ask.port,
                       (int)answer.size, answer.data);
         missing->lacks_key = text_equal(reply.code, TEXT("login_required")) ||
                              text_equal(reply.code, text_of(code_info(CODE_KEY_UNKNOWN)->name)) ||

@@ -32,14 +32,14 @@ static enum exit_status history_check(struct ledger *ledger, const struct positi
     bool continues = false;
     enum status status = ledger_continues(ledger, 0, &none, &whole);
     if (status == STATUS_OK && !whole) {
-        log_warn(PART, "it is corrupt: its journal does not match its digest");
+        log_warn(PART, "the transferred ledger is corrupt: its journal does not match its digest");
         return EXIT_DATA;
     }
     if (status == STATUS_OK) {
         status = ledger_continues(ledger, own->seq, &own->digest, &continues);
     }
     if (status != STATUS_OK) {
-        log_warn(PART, "it cannot be read: %s", status_text(status));
+        log_warn(PART, "cannot read the transferred ledger: %s", status_text(status));
         return exit_of(status);
     }
     return continues ? EXIT_DONE : EXIT_DIVERGED;
@@ -64,7 +64,7 @@ enum exit_status copy_check(const char *dir, uint64_t map_bytes, const struct po
     enum exit_status found = EXIT_DONE;
     status = scrub_all(ledger, &position);
     if (status != STATUS_OK) {
-        log_warn(PART, "it is corrupt: %s: %s", status_text(status), ledger_damage(ledger));
+        log_warn(PART, "the copy is corrupt: %s: %s", status_text(status), ledger_damage(ledger));
         found = exit_of(status);
     } else {
         found = history_check(ledger, own);

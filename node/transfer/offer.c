@@ -74,7 +74,7 @@ bool offer_look(void *data, uint32_t id, const struct consensus_end *end)
     node_give_up(node);
     damage_log_note(node);
     if (datadir_offered_write(node->dir, end) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file offered");
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `offered`: check the disk");
     }
     node_restart(node);
 }
