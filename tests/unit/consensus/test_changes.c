@@ -89,6 +89,14 @@ static void cluster_make(unsigned count, unsigned voters)
     raft_configuration_close(&configuration);
 }
 
+static void cluster_close(void)
+{
+    for (unsigned i = 0; i < raft_fixture_n(&cluster.fixture); i++) {
+        guard_loaded_forget(&cluster.guarded[i].guard);
+    }
+    raft_fixture_close(&cluster.fixture);
+}
+
 static void cut(unsigned i, unsigned j)
 {
     raft_fixture_saturate(&cluster.fixture, i, j);
@@ -158,7 +166,7 @@ static void a_change_behind_other_entries_counts_as_committed(void **state)
         assert_int_equal(server(i)->configuration_uncommitted_index, 0);
         assert_int_equal(raft_last_applied(server(i)), raft_last_index(server(0)));
     }
-    raft_fixture_close(&cluster.fixture);
+    cluster_close();
 }
 
 /* The second of two changes is cut off again: the first one must stay. */
@@ -188,7 +196,7 @@ static void a_change_that_is_undone_leaves_the_one_before(void **state)
     pass(3000);
     assert_int_equal(server(1)->configuration.n, 6);
     assert_int_equal(server(1)->configuration_committed_index, index);
-    raft_fixture_close(&cluster.fixture);
+    cluster_close();
 }
 
 /* An entry that is on the disk already: with as many further members, or (0) an ordinary one. */
@@ -231,7 +239,7 @@ static void a_change_is_undone_after_a_start(void **state)
     assert_int_equal(server(1)->configuration.n, 4);
     assert_int_equal(server(1)->configuration_committed_index, 2);
     assert_int_equal(server(1)->configuration_committed.n, 4);
-    raft_fixture_close(&cluster.fixture);
+    cluster_close();
 }
 
 /* All were started anew: that the first change is committed they only hear once the second one is
@@ -253,7 +261,7 @@ static void a_change_does_not_wait_for_news_of_the_one_before(void **state)
         assert_int_equal(server(i)->configuration_committed.n, 5);
         assert_int_equal(raft_last_applied(server(i)), raft_last_index(server(0)));
     }
-    raft_fixture_close(&cluster.fixture);
+    cluster_close();
 }
 
 /* Both others are healthy; one of them has not heard that it may vote. */
@@ -276,7 +284,7 @@ static void a_leader_that_dies_as_a_vote_is_given_is_replaced(void **state)
     assert_true(leads(1, 20000));
     pass(1000);
     assert_int_equal(server(2)->configuration.servers[2].role, RAFT_VOTER);
-    raft_fixture_close(&cluster.fixture);
+    cluster_close();
 }
 
 /* While a leader is heard a standby stays out of elections, as everybody does. */
@@ -292,7 +300,7 @@ static void a_standby_with_a_leader_does_not_vote(void **state)
     changes_deliver(&cluster.guarded[2].guard, &ask);
     assert_int_equal(server(2)->current_term, term);
     assert_int_equal(server(2)->configuration.servers[2].role, RAFT_STANDBY);
-    raft_fixture_close(&cluster.fixture);
+    cluster_close();
 }
 
 int main(void)

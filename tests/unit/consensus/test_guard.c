@@ -408,6 +408,7 @@ static void loaded_entries_share_no_memory(void **state)
         raft_free(entries[i].buf.base);
     }
     raft_free(entries);
+    guard_loaded_forget(&fake->consensus.guard);
     free(fake);
 }
 
