@@ -2,6 +2,7 @@
 #include "cli/commands/verbs.h"
 
 #include "base/check.h"
+#include "cli/console/point.h"
 #include "ledger/model/level.h"
 
 #include <signal.h>
@@ -65,7 +66,9 @@ static enum client_exit run(const struct verb *verb, int count, char *const *arg
         return console_usage(&console, "unexpected argument '%.80s'",
                              console.args.words[verb->words_max]);
     }
+    char times[CLIENT_OPTIONS_MAX][TIME_TEXT_BYTES];
     enum client_exit end = console_open(&console, verb);
+    end = end == CLIENT_DONE ? points_check(&console, times) : end;
     if (end == CLIENT_DONE) {
         end = verb->run(&console);
     }

@@ -193,19 +193,37 @@ static int digits_at(struct text text, size_t at, size_t count)
     return value;
 }
 
-/* Whether the separators of YYYY-MM-DDTHH:MM:SS and the closing Z stand where they must. */
+/* Whether the separators of YYYY-MM-DDTHH:MM:SS stand where they must. */
 static bool separators_fit(struct text text)
 {
     const char *at = text.data;
-    return at[4] == '-' && at[7] == '-' && at[10] == 'T' && at[13] == ':' && at[16] == ':' &&
-           at[text.size - 1] == 'Z';
+    return at[4] == '-' && at[7] == '-' && (at[10] == 'T' || at[10] == 't') && at[13] == ':' &&
+           at[16] == ':';
 }
 
-/* The decimals of a whole text as nanoseconds; -1 where they are not 0 or 1 to 9 digits. */
+/* Takes the closing Z or +HH:MM off a text of six bytes or more. *seconds: east of UTC. */
+static bool offset_take(struct text *text, int *seconds)
+{
+    const char last = text->data[text->size - 1];
+    if (last == 'Z' || last == 'z') {
+        text->size -= 1;
+        return true;
+    }
+    const size_t at = text->size - (sizeof "+01:00" - 1);
+    const char sign = text->data[at];
+    const int hours = digits_at(*text, at + 1, 2);
+    const int minutes = digits_at(*text, at + 4, 2);
+    *seconds = (sign == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
+    text->size = at;
+    return (sign == '+' || sign == '-') && text->data[at + 3] == ':' && hours >= 0 && hours <= 23 &&
+           minutes >= 0 && minutes <= 59;
+}
+
+/* The decimals of a time without its offset as nanoseconds; -1 unless they are 0 to 9 digits. */
 static int decimals_of(struct text text)
 {
     enum { DOT_AT = 19, DECIMALS_MAX = 9 };
-    size_t size = text.size - DOT_AT - 1;
+    size_t size = text.size - DOT_AT;
     assert(size <= 1 + DECIMALS_MAX); /* time_parse refuses longer texts */
     if (size == 0) {
         return 0;
@@ -223,8 +241,10 @@ static int decimals_of(struct text text)
 bool time_parse(struct text text, int64_t *time_ns)
 {
     assert(time_ns != NULL);
-    if (text.size < sizeof "1970-01-01T00:00:00Z" - 1 || text.size >= TIME_TEXT_BYTES ||
-        !separators_fit(text)) {
+    const size_t whole_size = sizeof "1970-01-01T00:00:00" - 1;
+    int offset = 0;
+    if (text.size <= whole_size || !offset_take(&text, &offset) || text.size < whole_size ||
+        text.size >= TIME_TEXT_BYTES - 1 || !separators_fit(text)) {
         return false;
     }
     int year = digits_at(text, 0, 4);
@@ -246,9 +266,11 @@ bool time_parse(struct text text, int64_t *time_ns)
     for (int i = 1; i < month; i++) {
         days += month_days(year, i);
     }
-    int64_t seconds = days * SECONDS_PER_DAY + hour * 3600 + minute * 60 + second;
+    int64_t seconds = days * SECONDS_PER_DAY + hour * 3600 + minute * 60 + second - offset;
     int64_t parsed_ns = seconds * NS_PER_SECOND + decimals;
-    assert(parsed_ns >= 0 && parsed_ns <= TIME_NS_MAX);
+    if (parsed_ns < 0 || parsed_ns > TIME_NS_MAX) {
+        return false;
+    }
     *time_ns = parsed_ns;
     return true;
 }

@@ -37,8 +37,8 @@ enum { TIME_TEXT_BYTES = 31 };
 void time_format(int64_t time_ns, char text[TIME_TEXT_BYTES]);
 
 /*
- * Parses RFC 3339 with a Z, zero to nine decimals, years 1970 to 2261, real days only, no leap
- * second. False on anything else; *time_ns is then untouched.
+ * Parses RFC 3339 with a Z or an offset, zero to nine decimals, years 1970 to 2261, real days only,
+ * no leap second. False on anything else; *time_ns is then untouched.
  */
 bool time_parse(struct text text, int64_t *time_ns);
 

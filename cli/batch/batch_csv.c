@@ -1,12 +1,12 @@
 /*
- * A line of CSV: its columns by the names of the head, amounts as people write them. An amount has
- * all decimals of its currency: 500 might as well be minor units, 500.00 is nothing else.
+ * A line of CSV: its columns by the names of the header, amounts as people write them. An amount
+ * needs a decimal mark: 500 might as well be minor units, 500.0 is nothing else.
  */
 #include "cli/batch/batch_parse.h"
 
 #include "base/check.h"
-#include "base/system/clock.h"
 #include "cli/console/amount.h"
+#include "cli/console/zone.h"
 #include "ledger/model/reference.h"
 
 #include <stdio.h>
@@ -14,130 +14,145 @@
 
 static_assert(REFERENCE_BYTES_MAX == 128, "as said below");
 
-enum column {
-    COLUMN_ID,
-    COLUMN_DEBIT,
-    COLUMN_CREDIT,
-    COLUMN_AMOUNT,
-    COLUMN_CURRENCY,
-    COLUMN_REFERENCE,
-    COLUMN_VALID_UNTIL,
-    COLUMN_COUNT
-};
-
-static const char *const column_names[COLUMN_COUNT] = {
-    "id", "debit", "credit", "amount", "currency", "reference", "valid_until"};
-
-/* Copies one field without its quotes; *at ends at the comma behind it or at the line's end. */
-static bool csv_field(struct text line, size_t *at, struct buffer *out)
-{
-    const bool quoted = *at < line.size && line.data[*at] == '"';
-    *at += quoted ? 1 : 0;
-    while (*at < line.size) {
-        const char byte = line.data[*at];
-        if (!quoted && byte == ',') {
-            return true;
-        }
-        if (byte == '"') {
-            const bool twice = *at + 1 < line.size && line.data[*at + 1] == '"';
-            if (!quoted || !twice) {
-                *at += 1;
-                return quoted && (*at == line.size || line.data[*at] == ',');
-            }
-            *at += 1;
-        }
-        write_u8(out, (uint8_t)byte);
-        *at += 1;
-    }
-    return !quoted;
-}
-
-/* Splits one line (RFC 4180, without line breaks inside of fields). */
-static enum status csv_split(struct batch_parser *parser, struct text fields[CSV_FIELDS_MAX],
-                             uint32_t *count)
+static size_t blanks_skip(const struct batch_parser *parser, size_t at)
 {
     const struct text line = parser->text;
-    struct buffer *out = &parser->unquoted;
-    buffer_clear(out);
-    /* With room for the whole line the buffer does not move under the fields. */
-    if (!buffer_reserve(out, line.size + 1)) {
-        return STATUS_NO_MEMORY;
-    }
-    *count = 0;
-    size_t at = 0;
-    for (;;) {
-        const size_t begin = out->size;
-        if (*count == CSV_FIELDS_MAX) {
-            return batch_fail(parser, "more than %d fields", CSV_FIELDS_MAX);
-        }
-        if (!csv_field(line, &at, out)) {
-            return batch_fail(parser, "field %u: unbalanced quotes", *count + 1);
-        }
-        fields[*count] = (struct text){(const char *)out->data + begin, out->size - begin};
-        *count += 1;
-        if (at == line.size) {
-            return STATUS_OK;
-        }
+    while (at < line.size && line.data[at] != parser->separator &&
+           (line.data[at] == ' ' || line.data[at] == '\t')) {
         at += 1;
     }
+    return at;
 }
 
-enum status batch_csv_head(struct batch_parser *parser)
+/* Appends the file's next line to the present one. */
+static bool line_continue(struct batch_parser *parser)
 {
-    struct text fields[CSV_FIELDS_MAX];
-    uint32_t count = 0;
-    enum status status = csv_split(parser, fields, &count);
-    if (status != STATUS_OK) {
-        return status;
+    if (parser->rest.size == 0 || parser->text.size > MESSAGE_BYTES_MAX) {
+        return false;
     }
-    bool seen[COLUMN_COUNT] = {false};
-    for (uint32_t i = 0; i < count; i++) {
-        int column = 0;
-        while (column < COLUMN_COUNT && !text_equal(fields[i], text_of(column_names[column]))) {
-            column += 1;
-        }
-        if (column == COLUMN_COUNT || seen[column]) {
-            return batch_fail(parser, "column '%.*s' is %s", batch_shown(fields[i]), fields[i].data,
-                              column == COLUMN_COUNT
-                                  ? "unknown: use debit, credit, amount, currency, id, reference, "
-                                    "valid_until, separated by commas"
-                                  : "given twice");
-        }
-        seen[column] = true;
-        parser->columns[i] = (uint8_t)column;
-    }
-    for (int column = COLUMN_DEBIT; column <= COLUMN_CURRENCY; column++) {
-        if (!seen[column]) {
-            return batch_fail(parser, "column '%s' is missing in the header", column_names[column]);
-        }
-    }
-    parser->columns_count = count;
-    return STATUS_OK;
+    const struct text next = batch_line_take(&parser->rest);
+    parser->text.size = (size_t)(next.data - parser->text.data) + next.size;
+    parser->continued += 1;
+    return true;
 }
 
-static enum status amount_read(struct batch_parser *parser, struct text amount,
+/* Copies a quoted cell. *at starts at its opening quote, and ends after the closing one. */
+static bool quoted_copy(struct batch_parser *parser, bool multiline, size_t *at)
+{
+    const struct text *line = &parser->text;
+    for (*at += 1; *at < line->size || (multiline && line_continue(parser)); *at += 1) {
+        if (line->data[*at] == '"') {
+            *at += 1;
+            if (*at == line->size || line->data[*at] != '"') {
+                return true;
+            }
+        }
+        write_u8(&parser->unquoted, (uint8_t)line->data[*at]);
+    }
+    return false;
+}
+
+const char *batch_csv_split(struct batch_parser *parser, bool multiline, struct csv_row *row)
+{
+    const struct text *line = &parser->text;
+    struct buffer *out = &parser->unquoted; /* fully reserved, so it does not move */
+    buffer_clear(out);
+    row->count = 0;
+    for (size_t at = 0; at <= line->size; at++) {
+        const size_t begin = out->size;
+        at = blanks_skip(parser, at);
+        const bool quoted = at < line->size && line->data[at] == '"';
+        if (quoted && !quoted_copy(parser, multiline, &at)) {
+            return "unbalanced quotes";
+        }
+        for (at = blanks_skip(parser, at); at < line->size && line->data[at] != parser->separator;
+             at++) {
+            if (quoted || line->data[at] == '"') {
+                return "unbalanced quotes: put the whole cell in quotes, and double those inside "
+                       "it";
+            }
+            write_u8(out, (uint8_t)line->data[at]);
+        }
+        const struct text cell =
+            blanks_trim((struct text){(const char *)out->data + begin, out->size - begin});
+        if (out->failed || (row->count == CSV_FIELDS_MAX && cell.size > 0)) {
+            return out->failed ? "the cell is too long" : "too many columns";
+        }
+        if (row->count < CSV_FIELDS_MAX) {
+            row->cells[row->count++] = cell;
+        }
+        row->last_closed = quoted;
+    }
+    return NULL;
+}
+
+static bool has_byte(struct text text, char byte)
+{
+    return text.size > 0 && memchr(text.data, byte, text.size) != NULL;
+}
+
+/*
+ * Whether it ends with the file's usual decimal mark and all decimals. The other mark proves
+ * nothing, because 1.50 can be the start of 1.500,00.
+ */
+static bool amount_is_complete(struct text amount, uint8_t scale, enum amount_mark mark)
+{
+    const bool point = mark == AMOUNT_MARK_POINT || mark == AMOUNT_MARK_USUALLY_POINT;
+    return scale > 0 && mark != AMOUNT_MARK_UNKNOWN && amount.size > scale &&
+           amount.data[amount.size - scale - 1] == (point ? '.' : ',');
+}
+
+static enum amount_mark mark_of(const struct batch_parser *parser)
+{
+    const enum amount_mark given = parser->options->layout.mark;
+    return given != AMOUNT_MARK_UNKNOWN ? given
+           : parser->separator == ','   ? AMOUNT_MARK_USUALLY_POINT
+           : parser->separator == ';'   ? AMOUNT_MARK_USUALLY_COMMA
+                                        : AMOUNT_MARK_UNKNOWN;
+}
+
+/* A cell that is formatted as money repeats the line's currency. */
+static struct text number_of(struct text cell, struct text currency)
+{
+    char room[CURRENCY_CODE_BYTES_MAX];
+    struct text number;
+    struct text code;
+    if (cell.size > 0 && cell.data[0] == '$' && text_equal(currency, TEXT("USD"))) {
+        return blanks_trim((struct text){cell.data + 1, cell.size - 1});
+    }
+    const bool repeats =
+        money_split(cell, &number, &code) && text_equal(currency_upper(code, room), currency);
+    return repeats ? number : cell;
+}
+
+static enum status cell_amount(struct batch_parser *parser, struct text amount,
                                struct text currency, u128 *minor)
 {
+    const struct text number = number_of(amount, currency);
     uint8_t scale = 0;
-    char whole[AMOUNT_TEXT_BYTES];
     if (!parser->options->scale(parser->options->data, currency, &scale)) {
         return STATUS_AGAIN;
     }
-    enum amount_error error = amount_parse(amount, scale, minor);
+    const enum amount_error error = amount_typed(number, scale, mark_of(parser), minor);
     if (error != AMOUNT_OK) {
-        return batch_fail(parser, "amount '%.*s': %s (%.*s has %u)", batch_shown(amount),
-                          amount.data, amount_error_text(error), (int)currency.size, currency.data,
-                          (unsigned)scale);
+        return batch_fail(parser, "amount '%.*s': %s%s (%.*s has %u decimals)", batch_shown(amount),
+                          amount.data, amount_error_text(error),
+                          error == AMOUNT_AMBIGUOUS ? ", or use --decimal-mark" : "",
+                          (int)currency.size, currency.data, (unsigned)scale);
     }
     if (*minor == 0) {
         return batch_fail(parser, "amount '%.*s': must be greater than zero", batch_shown(amount),
                           amount.data);
     }
-    amount_format((i128)*minor, scale, whole);
-    const enum status status =
-        text_equal(amount, text_of(whole)) ? STATUS_OK : batch_excuse(parser);
+    const bool clear = scale == 0 || parser->options->layout.major_units ||
+                       number.size < amount.size || amount_has_mark(number, scale, mark_of(parser));
+    const enum status status = clear ? STATUS_OK : batch_excuse(parser);
     if (status == STATUS_NOT_FOUND) {
-        return batch_fail(parser, "amount '%.*s': %.*s has %u decimals, write %s",
+        char whole[AMOUNT_TEXT_BYTES];
+        amount_format((i128)*minor, scale, whole);
+        return batch_fail(parser,
+                          "amount '%.*s' could be minor units: %.*s has %u decimals, write %s or "
+                          "use --major-units",
                           batch_shown(amount), amount.data, (int)currency.size, currency.data,
                           (unsigned)scale, whole);
     }
@@ -148,14 +163,14 @@ static enum status values_check(struct batch_parser *parser, const struct text v
 {
     for (int column = COLUMN_DEBIT; column <= COLUMN_CREDIT; column++) {
         if (!account_id_valid(values[column])) {
-            return batch_fail(parser, "%s '%.*s': " ACCOUNT_ID_FORM, column_names[column],
+            return batch_fail(parser, "%s '%.*s': " ACCOUNT_ID_FORM, batch_column_names[column],
                               batch_shown(values[column]), values[column].data);
         }
     }
     int64_t ignored_ns = 0;
     const struct text valid_until = values[COLUMN_VALID_UNTIL];
-    if (valid_until.size > 0 && !time_parse(valid_until, &ignored_ns)) {
-        return batch_fail(parser, "valid_until '%.*s': must be like 2026-11-23T10:15:30Z",
+    if (valid_until.size > 0 && !time_read(valid_until, &ignored_ns)) {
+        return batch_fail(parser, "valid_until '%.*s': must be " TIME_FORMS,
                           batch_shown(valid_until), valid_until.data);
     }
     const struct text currency = values[COLUMN_CURRENCY];
@@ -164,11 +179,12 @@ static enum status values_check(struct batch_parser *parser, const struct text v
                           currency.data);
     }
     const struct text reference = values[COLUMN_REFERENCE];
-    const char *fault = !json_utf8_valid(reference)            ? "must be UTF-8"
-                        : reference.size > REFERENCE_BYTES_MAX ? "must have at most 128 bytes"
-                        : memchr(reference.data, 0, reference.size) != NULL
-                            ? "must not contain U+0000"
-                            : NULL;
+    /* A stray quote must not turn the following payments into a reference. */
+    const char *fault = reference.size > REFERENCE_BYTES_MAX ? "is too long: at most 128 bytes"
+                        : has_byte(reference, '\n')          ? "must not contain a line break"
+                        : !json_utf8_valid(reference)        ? "must be UTF-8"
+                        : has_byte(reference, '\0')          ? "must not contain U+0000"
+                                                             : NULL;
     if (fault != NULL) {
         return batch_fail(parser, "reference: %s", fault);
     }
@@ -191,32 +207,99 @@ static enum status values_identify(struct batch_parser *parser,
     return batch_content_end(parser, values[COLUMN_REFERENCE], item);
 }
 
+/*
+ * Could the line have lost its end without becoming invalid? Half a reference is another reference,
+ * so the complete file would pay the line again.
+ */
+static bool may_be_cut(const struct batch_parser *parser, const struct csv_row *row,
+                       struct text currency)
+{
+    const struct batch_options *options = parser->options;
+    if (options->is_prefix == NULL || parser->text.data + parser->text.size != parser->rest.data) {
+        return false;
+    }
+    for (uint32_t i = row->count; i < parser->columns_count; i++) {
+        if (parser->columns[i] < COLUMN_COUNT) {
+            return true;
+        }
+    }
+    const struct text cell = row->cells[row->count - 1];
+    const uint8_t column =
+        row->count <= parser->columns_count ? parser->columns[row->count - 1] : COLUMN_UNNAMED;
+    uint8_t scale = 0;
+    if (row->last_closed || column > COLUMN_COUNT) {
+        return false;
+    }
+    if (column == COLUMN_CURRENCY) {
+        return cell.size == 0 || options->is_prefix(options->data, currency);
+    }
+    if (column == COLUMN_AMOUNT) {
+        /* With an unknown currency the line fails anyway. */
+        return currency_code_valid(currency) && options->scale(options->data, currency, &scale) &&
+               !amount_is_complete(cell, scale, mark_of(parser));
+    }
+    return cell.size == 0 || (column != COLUMN_ID && column != COLUMN_VALID_UNTIL);
+}
+
+/* STATUS_NOT_FOUND: all cells are empty. */
+static enum status values_read(struct batch_parser *parser, const struct csv_row *row,
+                               struct text values[COLUMN_COUNT])
+{
+    bool empty = true;
+    for (int column = 0; column < COLUMN_COUNT; column++) {
+        const char *value = parser->options->layout.values[column];
+        values[column] = text_of(value != NULL ? value : "");
+    }
+    for (uint32_t i = 0; i < row->count; i++) {
+        const uint8_t column = i < parser->columns_count ? parser->columns[i] : COLUMN_UNNAMED;
+        empty = empty && row->cells[i].size == 0;
+        if (column < COLUMN_COUNT) {
+            values[column] = row->cells[i];
+        } else if (column == COLUMN_UNNAMED && row->cells[i].size > 0) {
+            return batch_fail(parser,
+                              "field %u, '%.*s', has no name in the header. A cell that contains "
+                              "the separator needs quotes",
+                              i + 1, batch_shown(row->cells[i]), row->cells[i].data);
+        }
+    }
+    /* Spreadsheets leave out empty cells at the end of a row. */
+    for (uint32_t i = row->count; i < parser->columns_count && !empty; i++) {
+        if (parser->columns[i] >= COLUMN_DEBIT && parser->columns[i] <= COLUMN_CURRENCY) {
+            return batch_fail(parser, "%u fields, but the header has %u", row->count,
+                              parser->columns_count);
+        }
+    }
+    return empty ? STATUS_NOT_FOUND : STATUS_OK;
+}
+
 enum status batch_csv_line(struct batch_parser *parser)
 {
-    struct text fields[CSV_FIELDS_MAX];
+    struct csv_row row;
     struct text values[COLUMN_COUNT];
-    uint32_t count = 0;
-    enum status status = csv_split(parser, fields, &count);
+    const char *fault = batch_csv_split(parser, true, &row);
+    if (fault != NULL) {
+        return batch_fail(parser, "field %u: %s", row.count + 1, fault);
+    }
+    enum status status = values_read(parser, &row, values);
     if (status != STATUS_OK) {
-        return status;
-    }
-    if (count != parser->columns_count) {
-        return batch_fail(parser, "%u fields, but the header has %u", count, parser->columns_count);
-    }
-    for (int column = 0; column < COLUMN_COUNT; column++) {
-        values[column] = TEXT("");
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        values[parser->columns[i]] = fields[i];
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     /* The same cell comes in another form from another machine. */
     char room[PLAIN_FORM_ROOM];
-    values[COLUMN_REFERENCE] = reference_to_send(values[COLUMN_REFERENCE], room);
+    char code[CURRENCY_CODE_BYTES_MAX];
+    if (json_utf8_valid(values[COLUMN_REFERENCE]) && !has_byte(values[COLUMN_REFERENCE], '\0')) {
+        values[COLUMN_REFERENCE] = reference_to_send(values[COLUMN_REFERENCE], room);
+    }
+    values[COLUMN_CURRENCY] = currency_upper(values[COLUMN_CURRENCY], code);
+    if (may_be_cut(parser, &row, values[COLUMN_CURRENCY])) {
+        return batch_fail(parser, "the last line has no newline, so the file may be truncated. If "
+                                  "it is complete, add a newline at the end");
+    }
     u128 minor = 0;
     struct batch_item item = {.offset = parser->file->json.size};
     status = values_check(parser, values);
     if (status == STATUS_OK) {
-        status = amount_read(parser, values[COLUMN_AMOUNT], values[COLUMN_CURRENCY], &minor);
+        status = cell_amount(parser, values[COLUMN_AMOUNT], values[COLUMN_CURRENCY], &minor);
     }
     if (status == STATUS_OK) {
         status = values_identify(parser, values, minor, &item);
@@ -233,10 +316,12 @@ enum status batch_csv_line(struct batch_parser *parser)
     json_field_text(&writer, "credit", values[COLUMN_CREDIT]);
     json_field_u128(&writer, "amount", minor);
     json_field_text(&writer, "currency", values[COLUMN_CURRENCY]);
-    for (int column = COLUMN_REFERENCE; column <= COLUMN_VALID_UNTIL; column++) {
-        if (values[column].size > 0) {
-            json_field_text(&writer, column_names[column], values[column]);
-        }
+    if (values[COLUMN_REFERENCE].size > 0) {
+        json_field_text(&writer, "reference", values[COLUMN_REFERENCE]);
+    }
+    int64_t until_ns = 0;
+    if (time_read(values[COLUMN_VALID_UNTIL], &until_ns)) {
+        json_field_time(&writer, "valid_until", until_ns);
     }
     json_object_close(&writer);
     return batch_item_end(parser, &item);

@@ -28,6 +28,9 @@ enum status batch_fail(struct batch_parser *parser, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(fault + used, BATCH_FAULT_BYTES - (size_t)used, format, arguments);
     va_end(arguments);
+    for (char *at = strchr(fault + used, '\n'); at != NULL; at = strchr(at, '\n')) {
+        *at = '?'; /* one line for each fault, whatever a cell holds */
+    }
     return STATUS_INVALID;
 }
 
@@ -243,47 +246,68 @@ static enum status items_number(struct batch_file *file)
 
 /* ---- the file ----------------------------------------------------------------------------- */
 
-static bool line_blank(struct text line)
-{
-    for (size_t i = 0; i < line.size; i++) {
-        if (line.data[i] != ' ' && line.data[i] != '\t') {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Whole documents, as most programs write JSON: says what makes lines of them. */
 static const char *document_fault(struct text line)
 {
-    if (line.data[0] == '[') {
+    const struct text rest = blanks_trim((struct text){line.data + 1, line.size - 1});
+    if (line.data[0] == '[' && (rest.size == 0 || rest.data[0] == '{')) {
         return "expected one JSON object per line, not an array: convert it with jq -c '.[]'";
     }
-    const struct text rest = {line.data + 1, line.size - 1};
-    return line.data[0] == '{' && line_blank(rest)
+    return line.data[0] == '{' && rest.size == 0
                ? "each JSON object must be on one line: convert it with jq -c ."
                : NULL;
 }
 
-static enum status line_read(struct batch_parser *parser)
+/* The first line that is not blank shows the file's format. */
+static enum status format_find(struct batch_parser *parser, struct text line)
 {
-    if (line_blank(parser->text)) {
-        return STATUS_OK;
-    }
-    const bool first = !parser->begun;
+    const char *fault = document_fault(line);
     parser->begun = true;
-    const char *fault = first ? document_fault(parser->text) : NULL;
+    parser->csv = line.data[0] != '{';
+    if (fault == NULL && parser->csv && parser->rest.size > 0 && parser->rest.data[0] == '{') {
+        fault = "is not a JSON object like the next line: delete titles and comments";
+    }
+    if (fault == NULL && !parser->csv && parser->options->layout.given) {
+        fault = "--column, --set, --ignore, --major-units and --decimal-mark apply only to CSV. "
+                "Amounts in JSON lines are always minor units";
+    }
     if (fault != NULL) {
         parser->hopeless = true;
         return batch_fail(parser, "%s", fault);
     }
-    if (first && parser->text.data[0] != '{' && parser->text.data[0] != ' ') {
-        parser->csv = true;
-        const enum status status = batch_csv_head(parser);
-        parser->hopeless = status != STATUS_OK;
+    return parser->csv && !buffer_reserve(&parser->unquoted, MESSAGE_BYTES_MAX) ? STATUS_NO_MEMORY
+                                                                                : STATUS_OK;
+}
+
+static enum status line_read(struct batch_parser *parser)
+{
+    if (parser->text.size >= MESSAGE_BYTES_MAX) {
+        return batch_fail(parser, "is too long: %zu bytes, and a payment must have less than %d",
+                          parser->text.size, MESSAGE_BYTES_MAX);
+    }
+    const struct text line = blanks_trim(parser->text);
+    if (line.size == 0) {
+        return STATUS_OK;
+    }
+    if (memchr(line.data, '\0', line.size) != NULL || !json_utf8_valid(line)) {
+        parser->hopeless = true;
+        return batch_fail(parser, "%s: save the file as UTF-8 text",
+                          json_utf8_valid(line) ? "contains a NUL byte" : "is not UTF-8");
+    }
+    enum status status = parser->begun ? STATUS_OK : format_find(parser, line);
+    if (status != STATUS_OK) {
         return status;
     }
-    return parser->csv ? batch_csv_line(parser) : batch_json_line(parser);
+    if (!parser->csv) {
+        parser->text = line;
+        return batch_json_line(parser);
+    }
+    if (parser->columns_count > 0) {
+        return batch_csv_line(parser);
+    }
+    status = batch_csv_head(parser);
+    parser->hopeless = status != STATUS_OK;
+    return status;
 }
 
 struct text batch_line_take(struct text *rest)
@@ -298,16 +322,13 @@ struct text batch_line_take(struct text *rest)
 
 static enum status lines_read(struct batch_parser *parser, struct text bytes)
 {
-    /* Some programs begin a file of UTF-8 with a byte order mark. */
-    const struct text mark = TEXT("\xef\xbb\xbf");
-    if (bytes.size >= mark.size && memcmp(bytes.data, mark.data, mark.size) == 0) {
-        bytes = (struct text){bytes.data + mark.size, bytes.size - mark.size};
-    }
     enum status status = STATUS_OK;
+    parser->rest = bytes;
     while ((status == STATUS_OK || status == STATUS_INVALID) && !parser->hopeless &&
-           bytes.size > 0) {
-        parser->line += 1;
-        parser->text = batch_line_take(&bytes);
+           parser->rest.size > 0) {
+        parser->line += 1 + parser->continued;
+        parser->continued = 0;
+        parser->text = batch_line_take(&parser->rest);
         if (parser->faults_count == BATCH_FAULTS_MAX) {
             return batch_fail(parser, "the rest of the file was not checked");
         }
@@ -339,7 +360,7 @@ enum status batch_file_parse(struct batch_file *file, struct text bytes,
     status = status == STATUS_OK ? items_number(file) : status;
     status = status == STATUS_OK ? items_compare(&parser) : status;
     if (status == STATUS_NO_MEMORY) {
-        (void)snprintf(error, BATCH_ERROR_BYTES, "too large");
+        (void)snprintf(error, BATCH_ERROR_BYTES, "out of memory: split the file into smaller ones");
     }
     if (status != STATUS_OK) {
         batch_file_deinit(file);

@@ -15,6 +15,7 @@
 #define CLIENT_BATCH_FILE_H
 
 #include "base/crypto/crypto.h"
+#include "cli/console/amount.h"
 #include "ledger/model/types.h"
 
 struct batch_item {
@@ -49,7 +50,37 @@ struct batch_file {
     struct batch_example example;
 };
 
+enum column {
+    COLUMN_ID,
+    COLUMN_DEBIT,
+    COLUMN_CREDIT,
+    COLUMN_AMOUNT,
+    COLUMN_CURRENCY,
+    COLUMN_REFERENCE,
+    COLUMN_VALID_UNTIL,
+    COLUMN_COUNT,   /* also: unknown */
+    COLUMN_IGNORED, /* by --ignore */
+    COLUMN_UNNAMED  /* must be empty */
+};
+
+#define BATCH_FIELDS "debit, credit, amount, currency, reference, id and valid_until"
+
+/* The field with this name, in any letter case; COLUMN_COUNT if there is none. */
+enum column batch_column_find(struct text name);
+
+/* What the user says about a CSV file. Zeroed: nothing. */
+struct batch_layout {
+    bool given;
+    const char *names[COLUMN_COUNT];  /* the file's name for a field, or NULL */
+    const char *values[COLUMN_COUNT]; /* a field's value in all lines, or NULL */
+    const char *ignored[CLIENT_OPTIONS_MAX];
+    uint32_t ignored_count;
+    bool major_units; /* 2300 is 2300.00 */
+    enum amount_mark mark;
+};
+
 struct batch_options {
+    struct batch_layout layout;
     const char *name; /* for derived ids: no payment has its own; NULL: every payment has */
     /* The scale of a currency; false after a message. */
     bool (*scale)(void *data, struct text currency, uint8_t *scale);
@@ -59,16 +90,20 @@ struct batch_options {
                             char code[CURRENCY_CODE_BYTES_MAX + 1]);
     /* Whether release ce315c18 has sent this file, as batch_old_find says it. NULL: it has not. */
     enum status (*is_old)(void *data);
+    /* Whether the code of another currency starts with this one. NULL: the text is known to be
+     * complete, so its last line needs no newline. */
+    bool (*is_prefix)(void *data, struct text currency);
     void *data;
 };
 
 enum {
     BATCH_FAULTS_MAX = 20, /* lines that are named at once: a screen, where a column is wrong */
-    BATCH_FAULT_BYTES = 512,
+    BATCH_FAULT_BYTES = 640,
     BATCH_ERROR_BYTES = (BATCH_FAULTS_MAX + 1) * BATCH_FAULT_BYTES
 };
 
 /*
+ * bytes: after encoding_decode.
  * STATUS_INVALID: `error` has a line for each line that is wrong; STATUS_AGAIN: a callback said no;
  * STATUS_NO_MEMORY.
  */

@@ -7,8 +7,10 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "base/text/nearest.h"
 #include "cli/console/amount.h"
 #include "gateway/methods/method.h"
+#include "ledger/model/commands.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -129,6 +131,27 @@ static void own_example(struct batch_parser *parser, const struct value *root)
     }
 }
 
+/* Names a misspelt field, before the line is blamed for what that field would have said. */
+static enum status fields_exist(struct batch_parser *parser, const struct value *root)
+{
+    const struct command_row *row = command_row(COMMAND_PAYMENT);
+    for (const struct value *field = value_first(root); field != NULL; field = value_next(field)) {
+        uint32_t i = 0;
+        while (i < row->fields_count && strcmp(row->fields[i].name, value_name(field)) != 0) {
+            i += 1;
+        }
+        if (i == row->fields_count) {
+            struct nearest nearest = {.given = text_of(value_name(field))};
+            for (i = 0; i < row->fields_count; i++) {
+                nearest_offer(&nearest, row->fields[i].name);
+            }
+            return batch_fail(parser, "there is no such field as '%.60s'%s", value_name(field),
+                              nearest.hint);
+        }
+    }
+    return STATUS_OK;
+}
+
 /* A field that is not known here might say what is paid: such a line must have its own id. */
 static enum status fields_known(struct batch_parser *parser, const struct value *root)
 {
@@ -156,7 +179,8 @@ static enum status content_read(struct batch_parser *parser, const struct value 
 {
     const struct value *legs = given(root, "legs");
     const uint32_t count = legs == NULL ? 1 : value_count(legs);
-    enum status status = batch_content_begin(parser, count);
+    enum status status = fields_exist(parser, root);
+    status = status == STATUS_OK ? batch_content_begin(parser, count) : status;
     status = status == STATUS_OK ? fields_known(parser, root) : status;
     if (status != STATUS_OK) {
         return status;

@@ -7,7 +7,7 @@
 #include "cli/batch/batch_file.h"
 #include "gateway/json/message.h"
 
-enum { CSV_FIELDS_MAX = 16 };
+enum { CSV_FIELDS_MAX = 256 };
 
 #define ACCOUNT_ID_FORM "must be 1-64 of [A-Za-z0-9:._-]"
 
@@ -16,7 +16,11 @@ struct batch_parser {
     const struct batch_options *options;
     struct message_reader *reader;
     uint64_t line;
-    struct text text; /* the line, without its end */
+    struct text text;     /* the line, without its end */
+    struct text rest;     /* of the file, after that line */
+    uint32_t continued;   /* further lines that the line's quoted cells took */
+    uint64_t header_line; /* 0: not looked for yet */
+    char separator;
     bool csv;
     bool begun;    /* its form is known */
     bool hopeless; /* the fault is the whole file's: each further line would have it, too */
@@ -63,7 +67,23 @@ enum status MUST_CHECK batch_content_end(struct batch_parser *parser, struct tex
 /* The item's JSON stands in file->json from item->offset to its end. */
 enum status MUST_CHECK batch_item_end(struct batch_parser *parser, struct batch_item *item);
 
+extern const char *const batch_column_names[COLUMN_COUNT];
+
+/* The cells are in parser->unquoted, without quotes and surrounding blanks. */
+struct csv_row {
+    struct text cells[CSV_FIELDS_MAX];
+    uint32_t count;
+    bool last_closed; /* the last cell ends with a quote */
+};
+
+/*
+ * Splits the line (RFC 4180). With `multiline` a quoted cell may continue in the rest of the file.
+ * Returns NULL, or what is wrong with the cell after those in the row.
+ */
+const char *batch_csv_split(struct batch_parser *parser, bool multiline, struct csv_row *row);
+
 enum status MUST_CHECK batch_json_line(struct batch_parser *parser);
+/* Takes the lines up to the header, which sets columns_count. */
 enum status MUST_CHECK batch_csv_head(struct batch_parser *parser);
 enum status MUST_CHECK batch_csv_line(struct batch_parser *parser);
 

@@ -17,4 +17,10 @@ enum client_exit rule_users_check(struct console *console, const char *ids);
 /* Afterwards: notes a pattern that takes no account in this currency (empty: in any). */
 void rule_accounts_note(struct console *console, struct text currency);
 
+/*
+ * Notes each --account and --user that matches nothing, so that a typing mistake does not
+ * look like an empty result. That is no error: an account can be opened later.
+ */
+enum client_exit filters_note(struct console *console);
+
 #endif

@@ -122,6 +122,10 @@ enum client_exit account_list_run(struct console *console)
     if (end == CLIENT_DONE && !console->json) {
         table_print(&table, console->out);
     }
+    if (end == CLIENT_DONE && !console->json && prefix != NULL &&
+        table.cells_count == table.columns) {
+        (void)console_fail(console, "there is no account that starts with '%s'", prefix);
+    }
     table_deinit(&table);
     buffer_deinit(&params);
     return end;
@@ -148,6 +152,7 @@ enum client_exit account_find(struct console *console, const char *id, struct ac
     (void)snprintf(found->currency, sizeof(found->currency), "%.*s", (int)currency.size,
                    currency.data);
     (void)snprintf(found->state, sizeof(found->state), "%.*s", (int)state.size, state.data);
+    found->scale = (uint8_t)member_integer(reply.result, "scale");
     found->changed_seq = member_integer(reply.result, "changed_seq");
     return CLIENT_DONE;
 }
@@ -157,6 +162,27 @@ void done_print(struct console *console, const struct value *result)
     (void)fprintf(console->out, "%s (seq %lld)\n",
                   member_boolean(result, "replayed") ? "it was so already" : "done",
                   (long long)member_integer(result, "seq"));
+}
+
+void account_not_empty_note(struct console *console, const struct reply *reply,
+                            const struct account_found *found)
+{
+    char posted[AMOUNT_TEXT_BYTES];
+    char held[AMOUNT_TEXT_BYTES];
+    if (console->json || !text_equal(reply->code, TEXT("account_not_empty")) ||
+        member(reply->data, "held") == NULL) {
+        return;
+    }
+    (void)fprintf(console->errors, "the balance is %s %s",
+                  member_amount(reply->data, "posted", found->scale, posted), found->currency);
+    if (!text_equal(member_text(reply->data, "held"), TEXT("0"))) {
+        (void)fprintf(console->errors,
+                      ", and %s %s are held for this account, in payments to or from it: see "
+                      "payledger holds --account %s, and payledger waiting",
+                      member_amount(reply->data, "held", found->scale, held), found->currency,
+                      console->args.words[0]);
+    }
+    (void)fputc('\n', console->errors);
 }
 
 /* Each undoes only what it says: `unfreeze` does not open a closed account. */
@@ -194,6 +220,9 @@ enum client_exit account_state_run(struct console *console)
     json_object_close(&writer);
     struct reply reply;
     end = console_call(console, "account.update", &reply);
+    if (end == CLIENT_REFUSED) {
+        account_not_empty_note(console, &reply, &found);
+    }
     if (end == CLIENT_DONE && !console_json(console, &reply)) {
         done_print(console, reply.result);
         account_print(console, reply.result);

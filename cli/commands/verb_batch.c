@@ -1,6 +1,7 @@
 /* batch FILE: reads a file of payments, sends it, and says what became of each line. */
 #include "base/check.h"
 #include "base/crypto/crc32c.h"
+#include "base/text/encoding.h"
 #include "base/text/plain_form.h"
 #include "cli/batch/batch_edits.h"
 #include "cli/batch/batch_send.h"
@@ -14,6 +15,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /* ---- the file ----------------------------------------------------------------------------- */
 
@@ -24,10 +26,13 @@ static enum client_exit file_read(struct console *console, const char *path, str
     if (in == NULL) {
         return console_fail(console, "%s: %s", path, strerror(errno));
     }
+    struct stat info;
+    bool large = fstat(fileno(in), &info) == 0 && info.st_size > CLIENT_FILE_BYTES_MAX;
     size_t count = 1;
-    while (count > 0 && buffer_reserve(bytes, STREAM_READ_BYTES)) {
+    while (count > 0 && !large && buffer_reserve(bytes, STREAM_READ_BYTES)) {
         count = fread(bytes->data + bytes->size, 1, STREAM_READ_BYTES, in);
         bytes->size += count;
+        large = bytes->size > CLIENT_FILE_BYTES_MAX;
     }
     const bool failed = ferror(in) != 0;
     const int reason = errno;
@@ -37,8 +42,42 @@ static enum client_exit file_read(struct console *console, const char *path, str
     if (failed) {
         return console_fail(console, "%s: %s", path, strerror(reason));
     }
-    if (bytes->failed) {
-        return console_fail(console, "%s: larger than %d bytes", path, CLIENT_FILE_BYTES_MAX);
+    if (large) {
+        return console_fail(console, "%s: larger than %d bytes: split it into smaller files", path,
+                            CLIENT_FILE_BYTES_MAX);
+    }
+    return bytes->failed ? console_fail(console, "%s: out of memory", path) : CLIENT_DONE;
+}
+
+static enum client_exit layout_read(struct console *console, struct batch_layout *layout)
+{
+    for (uint32_t i = 0; i < console->args.options_count; i++) {
+        const char *option = console->args.options[i].option->name;
+        const char *value = console->args.options[i].value;
+        if (strcmp(option, "--column") == 0 || strcmp(option, "--set") == 0) {
+            const size_t size = strcspn(value, "=");
+            const enum column column = batch_column_find((struct text){value, size});
+            const char **list = strcmp(option, "--set") == 0 ? layout->values : layout->names;
+            if (value[size] != '=' || column == COLUMN_COUNT || layout->names[column] != NULL ||
+                layout->values[column] != NULL) {
+                return console_usage(
+                    console, "%s %.80s: must be %s, once for each of the fields " BATCH_FIELDS,
+                    option, value, console->args.options[i].option->value);
+            }
+            list[column] = value + size + 1;
+        } else if (strcmp(option, "--ignore") == 0) {
+            layout->ignored[layout->ignored_count++] = value;
+        } else if (strcmp(option, "--major-units") == 0) {
+            layout->major_units = true;
+        } else if (strcmp(option, "--decimal-mark") == 0) {
+            if (strcmp(value, ".") != 0 && strcmp(value, ",") != 0) {
+                return console_usage(console, "--decimal-mark %.20s: must be '.' or ','", value);
+            }
+            layout->mark = value[0] == '.' ? AMOUNT_MARK_POINT : AMOUNT_MARK_COMMA;
+        } else {
+            continue;
+        }
+        layout->given = true;
     }
     return CLIENT_DONE;
 }
@@ -64,6 +103,19 @@ static bool scale_ask(void *data, struct text currency, uint8_t *scale)
     struct asker *asker = data;
     asker->end = console_scale(asker->console, currency, scale);
     return asker->end == CLIENT_DONE;
+}
+
+static bool prefix_ask(void *data, struct text currency)
+{
+    struct asker *asker = data;
+    const struct buffer *known = &asker->console->currencies;
+    asker->end = console_currencies(asker->console);
+    bool found = asker->end != CLIENT_DONE; /* ends the file */
+    for (size_t at = 0; at < known->size && !found; at += sizeof(struct currency_scale)) {
+        const char *code = ((const struct currency_scale *)(known->data + at))->code;
+        found = strlen(code) > currency.size && memcmp(code, currency.data, currency.size) == 0;
+    }
+    return found;
 }
 
 /* STATUS_NOT_FOUND; STATUS_AGAIN after a message. */
@@ -125,18 +177,22 @@ static enum client_exit batch_parse(struct asker *asker, struct batch_file *file
     struct console *console = asker->console;
     const char *path = console->args.words[0];
     char error[BATCH_ERROR_BYTES];
-    const struct batch_options options = {.name = name[0] != '\0' ? name : NULL,
-                                          .scale = scale_ask,
-                                          .currency = currency_ask,
-                                          .is_old = name[0] != '\0' ? old_ask : NULL,
-                                          .data = asker};
+    struct batch_options options = {.name = name[0] != '\0' ? name : NULL,
+                                    .scale = scale_ask,
+                                    .currency = currency_ask,
+                                    .is_old = name[0] != '\0' ? old_ask : NULL,
+                                    .is_prefix = prefix_ask,
+                                    .data = asker};
+    if (layout_read(console, &options.layout) != CLIENT_DONE) {
+        return CLIENT_USAGE;
+    }
     asker->accounts = calloc(ACCOUNTS_KNOWN_MAX, sizeof(*asker->accounts));
     if (asker->accounts == NULL) {
         return console_fail(console, "out of memory");
     }
     enum status status = batch_file_parse(file, asker->old.bytes, &options, error);
     free(asker->accounts);
-    if (status == STATUS_AGAIN) {
+    if (status != STATUS_OK && asker->end != CLIENT_DONE) {
         return asker->end;
     }
     if (status != STATUS_OK) {
@@ -150,16 +206,6 @@ static enum client_exit batch_parse(struct asker *asker, struct batch_file *file
         batch_file_deinit(file);
     }
     return asker->end;
-}
-
-/* The last line of a CSV has no end. What was cut off there may be most of its reference: the whole
- * file would then pay it again. Of JSON nothing can be missing. */
-static bool last_line_cut(struct text text)
-{
-    const struct text mark = TEXT("\xef\xbb\xbf");
-    const size_t begin =
-        text.size > mark.size && memcmp(text.data, mark.data, mark.size) == 0 ? mark.size : 0;
-    return text.size > begin && text.data[begin] != '{' && text.data[text.size - 1] != '\n';
 }
 
 enum { NAME_ROOM = PLAIN_FORM_ROOM + 1 };
@@ -193,24 +239,25 @@ static enum client_exit batch_read(struct console *console, struct batch_file *f
     const char *path = console->args.words[0];
     const char *given = args_value(&console->args, "--name", 0);
     struct buffer bytes;
-    buffer_init(&bytes, CLIENT_FILE_BYTES_MAX);
+    struct buffer decoded;
+    buffer_init(&bytes, (size_t)CLIENT_FILE_BYTES_MAX + STREAM_READ_BYTES);
+    buffer_init(&decoded, 2 * (size_t)CLIENT_FILE_BYTES_MAX);
     enum client_exit end = file_read(console, path, &bytes);
-    struct asker asker = {.console = console,
-                          .end = CLIENT_DONE,
-                          .old = {.console = console,
-                                  .name = text_of(given != NULL ? given : ""),
-                                  .bytes = {(const char *)bytes.data, bytes.size}}};
+    struct text text = {(const char *)bytes.data, bytes.size};
+    const char *fault = end == CLIENT_DONE ? encoding_decode(&text, &decoded) : NULL;
+    if (fault != NULL) {
+        end = console_fail(console, "%s: the file %s. Payments must be CSV or JSON lines in UTF-8",
+                           path, fault);
+    }
+    struct asker asker = {
+        .console = console,
+        .end = CLIENT_DONE,
+        .old = {.console = console, .name = text_of(given != NULL ? given : ""), .bytes = text}};
     name[0] = '\0';
     end = end == CLIENT_DONE && given != NULL ? name_read(&asker, name) : end;
-    if (end == CLIENT_DONE) {
-        end = !last_line_cut(asker.old.bytes)
-                  ? batch_parse(&asker, file, name)
-                  : console_fail(console,
-                                 "%s: the last line has no newline, so the file may be truncated. "
-                                 "If it is complete, add a newline at the end",
-                                 path);
-    }
+    end = end == CLIENT_DONE ? batch_parse(&asker, file, name) : end;
     batch_old_deinit(&asker.old);
+    buffer_deinit(&decoded);
     buffer_deinit(&bytes);
     return end;
 }

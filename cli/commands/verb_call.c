@@ -1,6 +1,7 @@
 /* call: passes requests through, one from the command line or those of a file. */
 #include "base/check.h"
 #include "cli/commands/verbs.h"
+#include "cli/console/amount.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -136,8 +137,13 @@ static enum client_exit lines_send(struct console *console, struct requests *req
     ssize_t size = 0;
     while (end == CLIENT_DONE && (size = getline(&line, &room, in)) >= 0) {
         requests->line++;
-        if (strspn(line, " \t\r\n") != (size_t)size) {
-            end = line_send(console, requests, (struct text){line, (size_t)size});
+        const struct text text =
+            blanks_trim((struct text){line, (size_t)size - (line[size - 1] == '\n' ? 1 : 0)});
+        if (!json_utf8_valid(text) || memchr(text.data, '\0', text.size) != NULL) {
+            end = console_fail(console, "line %llu is not UTF-8 text: save the file as UTF-8",
+                               (unsigned long long)requests->line);
+        } else if (text.size > 0) {
+            end = line_send(console, requests, text);
         }
     }
     free(line);

@@ -71,14 +71,8 @@ enum client_exit cluster_clock_run(struct console *console)
 {
     const bool set = args_has(&console->args, "--set");
     const char *advance_to = args_value(&console->args, "--advance-to", 0);
-    int64_t ignored_ns = 0;
     if (advance_to != NULL && set) {
         return console_usage(console, "--set and --advance-to cannot be used together");
-    }
-    if (advance_to != NULL && !time_parse(text_of(advance_to), &ignored_ns)) {
-        return console_usage(console,
-                             "--advance-to %.80s: must be a UTC time such as 2030-01-31T00:00:00Z",
-                             advance_to);
     }
     struct reply reply;
     enum client_exit end = clock_call(console, set, &reply);

@@ -139,6 +139,8 @@ static enum client_exit money_write(struct console *console, struct json_writer 
         json_field_string(writer, field->name, value);
         return CLIENT_DONE;
     }
+    char code[CURRENCY_CODE_BYTES_MAX];
+    currency = currency_upper(currency, code);
     /* The node reads the amount in the account's currency, whatever was meant here. */
     if (own.size > 0 && !text_equal(currency, own)) {
         return console_usage(console, "%s '%.60s': the account is in %.*s", label, value,
@@ -148,7 +150,7 @@ static enum client_exit money_write(struct console *console, struct json_writer 
     if (end != CLIENT_DONE) {
         return end;
     }
-    const enum amount_error error = amount_parse(number, scale, &minor);
+    const enum amount_error error = amount_typed(number, scale, AMOUNT_MARK_USUALLY_POINT, &minor);
     if (error != AMOUNT_OK) {
         return console_usage(console, "%s %.60s: %s", label, value, amount_error_text(error));
     }
@@ -198,14 +200,17 @@ static enum client_exit params_write(struct console *console, const struct comma
                                      const struct account_found *found)
 {
     struct text currency = text_of(found->currency);
+    char code[CURRENCY_CODE_BYTES_MAX];
     uint32_t word = 0;
     enum client_exit end = CLIENT_DONE;
     struct json_writer writer = console_params(console);
     for (uint32_t i = 0; i < row->fields_count && end == CLIENT_DONE; i++) {
         const struct field_spec *field = &row->fields[i];
         const char *value = field_argument(console, field, &word);
-        if (value != NULL) {
-            currency = field->type == TYPE_CURRENCY ? text_of(value) : currency;
+        if (value != NULL && field->type == TYPE_CURRENCY) {
+            currency = currency_upper(text_of(value), code);
+            json_field_text(&writer, field->name, currency);
+        } else if (value != NULL) {
             end = value_write(console, &writer, field, value, currency);
         } else if (field->number == FIELD_IF_SEQ && found->changed_seq != 0) {
             json_field_signed(&writer, field->name, found->changed_seq);
@@ -303,6 +308,9 @@ enum client_exit command_run(struct console *console)
     struct reply reply;
     if (end == CLIENT_DONE) {
         end = console_call(console, row->method, &reply);
+        if (end == CLIENT_REFUSED) {
+            account_not_empty_note(console, &reply, &found);
+        }
     }
     if (end == CLIENT_DONE && kind == COMMAND_CURRENCY_CREATE) {
         scale_warn(console, reply.result);

@@ -4,7 +4,9 @@
  */
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "cli/commands/rule_check.h"
 #include "cli/commands/verbs.h"
+#include "cli/console/escape.h"
 #include "cli/console/point.h"
 
 #include <string.h>
@@ -115,7 +117,7 @@ static void cursor_take(struct events *events, const struct value *result)
 
 static void event_print(struct console *console, struct text event)
 {
-    (void)fwrite(event.data, 1, event.size, console->out);
+    escape_json(console->out, event);
     (void)fputc('\n', console->out);
 }
 
@@ -223,6 +225,7 @@ enum client_exit events_run(struct console *console)
     if (events.follow) {
         console->options.notices = NULL; /* that nothing comes is no news */
     }
+    end = end == CLIENT_DONE ? filters_note(console) : end;
     if (end == CLIENT_DONE && !events.from_given) {
         end = events_last(console, &events);
     }

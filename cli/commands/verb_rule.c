@@ -140,6 +140,7 @@ enum client_exit rule_list_run(struct console *console)
 
 struct limit {
     struct text currency; /* empty: none was given */
+    char code[CURRENCY_CODE_BYTES_MAX];
     u128 max;
 };
 
@@ -159,11 +160,13 @@ static enum client_exit limit_read(struct console *console, struct limit *limit)
     if (!money_split(text_of(max), &number, &limit->currency)) {
         return console_usage(console, "--max '%.80s': must be like \"50.00 EUR\"", max);
     }
+    limit->currency = currency_upper(limit->currency, limit->code);
     const enum client_exit end = console_scale(console, limit->currency, &scale);
     if (end != CLIENT_DONE) {
         return end;
     }
-    const enum amount_error error = amount_parse(number, scale, &limit->max);
+    const enum amount_error error =
+        amount_typed(number, scale, AMOUNT_MARK_USUALLY_POINT, &limit->max);
     return error == AMOUNT_OK
                ? CLIENT_DONE
                : console_usage(console, "--max '%.80s': %s", max, amount_error_text(error));
@@ -293,8 +296,7 @@ static enum client_exit giving_read(struct console *console, struct giving *givi
     /* --for ends the mandate. The key stays, to ask what became of the last payments. */
     int64_t until_ns = giving->key.until_ns;
     if (until != NULL && (until_ns != 0 || !time_parse(text_of(until), &until_ns))) {
-        return console_usage(
-            console, "--until %.80s: must be like 2027-01-31T00:00:00Z, without --for", until);
+        return console_usage(console, "--until and --for cannot be used together");
     }
     if (until != NULL && until_ns <= clock_wall_ns(clock_system())) {
         return console_usage(console, "--until %.80s: is in the past", until);

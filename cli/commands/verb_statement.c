@@ -9,8 +9,13 @@
 
 #include <string.h>
 
+#define HEADS                                                                                      \
+    "|>debits|>credits|>balance|currency|with|>seq|payment|reference|original|original reference"
+
 struct statement {
     struct table table;
+    struct zone zone;
+    bool zoned; /* by --tz */
     uint8_t scale;
     char currency[CURRENCY_CODE_BYTES_MAX + 1];
     char closing[AMOUNT_TEXT_BYTES];
@@ -45,7 +50,14 @@ static void statement_line(void *data, const struct value *line)
     const struct text kind = member_text(line, "kind");
     char text[AMOUNT_TEXT_BYTES];
     table_cell(table, kind.size > 0 ? kind : TEXT("payment"));
-    table_cell(table, member_text(line, "time"));
+    int64_t time_ns = 0;
+    if (statement->zoned && time_parse(member_text(line, "time"), &time_ns)) {
+        char time[ZONE_TIME_BYTES];
+        zone_format(&statement->zone, time_ns, time);
+        table_string(table, time);
+    } else {
+        table_cell(table, member_text(line, "time"));
+    }
     table_string(table, member_amount(line, "debits", statement->scale, text));
     table_string(table, member_amount(line, "credits", statement->scale, text));
     table_string(table, member_amount(line, "posted", statement->scale, text));
@@ -59,7 +71,8 @@ static void statement_line(void *data, const struct value *line)
     table_cell(table, member_text(line, "original_reference"));
 }
 
-static enum client_exit span_write(struct console *console, struct json_writer *writer)
+static enum client_exit span_write(struct console *console, const struct zone *zone,
+                                   struct json_writer *writer)
 {
     const char *month = args_value(&console->args, "--month", 0);
     if (month == NULL) {
@@ -69,7 +82,7 @@ static enum client_exit span_write(struct console *console, struct json_writer *
     if (args_has(&console->args, "--from") || args_has(&console->args, "--to")) {
         return console_usage(console, "--month cannot be used with --from or --to");
     }
-    return month_write(writer, month)
+    return month_write(writer, zone, month)
                ? CLIENT_DONE
                : console_usage(console, "--month %.40s: must be like 2026-12", month);
 }
@@ -77,7 +90,7 @@ static enum client_exit span_write(struct console *console, struct json_writer *
 enum client_exit statement_run(struct console *console)
 {
     const char *id = console->args.words[0];
-    struct statement statement = {.scale = 0};
+    struct statement statement = {.zoned = args_has(&console->args, "--tz")};
     struct buffer params;
     if (!account_id_valid(text_of(id))) {
         return console_usage(console, "ACCOUNT %.80s: must be 1-64 of [A-Za-z0-9:._-]", id);
@@ -85,7 +98,8 @@ enum client_exit statement_run(struct console *console)
     buffer_init(&params, MESSAGE_BYTES_MAX);
     struct json_writer writer = json_writer_of(&params);
     json_field_string(&writer, "id", id);
-    enum client_exit end = span_write(console, &writer);
+    enum client_exit end = point_zone(console, &statement.zone);
+    end = end == CLIENT_DONE ? span_write(console, &statement.zone, &writer) : end;
     if (end == CLIENT_DONE) {
         const struct list list = {.method = "account.statement",
                                   .rows = "lines",
@@ -93,9 +107,7 @@ enum client_exit statement_run(struct console *console)
                                   .begin = statement_begin,
                                   .row = statement_line,
                                   .data = &statement};
-        table_init(&statement.table,
-                   "kind|time (UTC)|>debits|>credits|>balance|currency|with|>seq|payment|reference"
-                   "|original|original reference");
+        table_init(&statement.table, statement.zoned ? "kind|time" HEADS : "kind|time (UTC)" HEADS);
         table_csv(&statement.table,
                   args_has(&console->args, "--csv") && !console->json ? console->out : NULL);
         end = list_run(console, &list);

@@ -11,7 +11,8 @@ static const struct option common_options[] = {
     {"--node", "HOST:PORT", true,
      "node address; repeatable (default: PAYLEDGER_NODES, or 127.0.0.1:2346, 2347 and 2348)"},
     {"--tls", NULL, false, "use TLS; requires --ca"},
-    {"--ca", "FILE", false, "use TLS and verify the nodes with this CA certificate"},
+    {"--ca", "FILE", false,
+     "use TLS and verify the nodes with this CA certificate (default: PAYLEDGER_CA)"},
     {"--json", NULL, false, "print the result as JSON"},
     {"--timeout", "MS", false,
      "how long to retry a request (default 15000; 3000 if no node is listening)"},
@@ -55,12 +56,14 @@ static const struct option due_options[] = {
 
 static const struct option get_options[] = {
     {"--at", POINT_VALUE, false, "show the state at this point; a date means the end of that day"},
+    ZONE_OPTION,
     CONSOLE_READ_OPTIONS,
     OPTIONS_END};
 
 static const struct option accounts_options[] = {
     {"--prefix", "TEXT", false, "list only accounts with this id prefix, sorted by id"},
     {"--at", POINT_VALUE, false, "show the state at this point: 2026-12-31 means the end of 2026"},
+    ZONE_OPTION,
     {"--csv", NULL, false, "print all accounts as CSV"},
     {"--limit", "N", false, "maximum number of rows (default: all)"},
     CONSOLE_READ_OPTIONS,
@@ -79,8 +82,9 @@ static const struct option history_options[] = {
     OPTIONS_END};
 
 static const struct option statement_options[] = {
-    {"--month", "YYYY-MM", false, "cover one calendar month, in UTC"},
+    {"--month", "YYYY-MM", false, "cover one calendar month"},
     SPAN_OPTIONS,
+    ZONE_OPTION,
     {"--csv", NULL, false, "print all lines as CSV"},
     {"--limit", "N", false, "maximum number of lines (default: all)"},
     CONSOLE_READ_OPTIONS,
@@ -104,7 +108,7 @@ static const struct option pay_options[] = {
     {"--reference", "TEXT", false, "your own identifier, such as an order number; must be unique"},
     {"--metadata", "JSON", false, "JSON object to store with the payment"},
     {"--valid-until", "TIME", false,
-     "refuse the payment if it executes after this time (RFC 3339, UTC)"},
+     "refuse the payment if it executes after this time (RFC 3339)"},
     {"--effective-at", "TIME", false, "business time; stored, but has no effect on execution"},
     OPTIONS_END};
 
@@ -115,7 +119,7 @@ static const struct option hold_options[] = {
     {"--reference", "TEXT", false, "your own identifier, such as an order number; must be unique"},
     {"--metadata", "JSON", false, "JSON object to store with the payment"},
     {"--valid-until", "TIME", false,
-     "refuse the payment if it executes after this time (RFC 3339, UTC)"},
+     "refuse the payment if it executes after this time (RFC 3339)"},
     {"--effective-at", "TIME", false, "business time; stored, but has no effect on execution"},
     OPTIONS_END};
 
@@ -139,6 +143,11 @@ static const struct option batch_options[] = {
     {"--again", NULL, false, "retry refused lines; nothing is paid twice"},
     {"--as-new", NULL, false,
      "confirm that the unpaid lines are new payments, not edits of paid lines"},
+    {"--column", "FIELD=NAME", true, "CSV: read a field from the column with this name"},
+    {"--set", "FIELD=VALUE", true, "CSV: give a field without a column one value for all lines"},
+    {"--ignore", "NAME", true, "CSV: skip the column with this name"},
+    {"--major-units", NULL, false, "CSV: read 2300 as 2300.00, as spreadsheets write it"},
+    {"--decimal-mark", ".|,", false, "CSV: the decimal mark; the other one separates thousands"},
     {"--chunk", "N", false, "payments per request (default 1000)"},
     OPTIONS_END};
 
@@ -208,7 +217,7 @@ static const struct option mandate_options[] = {
     {"--per", "payment|day|month|total", false,
      "period that --max applies to, in UTC (default payment)"},
     {"--for", "SPAN", false, "expire the mandate after this time, such as 30m, 8h or 7d"},
-    {"--until", "TIME", false, "expire the mandate at this time (RFC 3339, UTC)"},
+    {"--until", "TIME", false, "expire the mandate at this time (RFC 3339)"},
     {"--id", "ID", false, "mandate id (default: generated)"},
     {"--maker", "USER", false,
      "confirm that the holder's parent user, who can act as the holder, is trusted too"},
@@ -292,7 +301,7 @@ static const struct verb verbs[] = {
      "The payment is permanently refused and its money is freed. The sender can also reject it.\n",
      no_options, 1, 1, approve_run},
     {"batch", "FILE", "send the payments in a file, each exactly once",
-     "FILE (- reads standard input) is CSV with a header, and amounts with all their decimals:\n"
+     "FILE (- reads standard input) is CSV with a header, and amounts with a decimal mark:\n"
      "    debit,credit,amount,currency,reference\n"
      "    bank,carol,500.00,EUR,salary carol\n"
      "or one JSON object per line, with the params of payment.create and amounts in minor units:\n"

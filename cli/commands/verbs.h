@@ -103,7 +103,12 @@ struct account_found {
     char currency[CURRENCY_CODE_BYTES_MAX + 1];
     char state[16];
     int64_t changed_seq;
+    uint8_t scale;
 };
+
+/* After a refusal: if the account was not empty, says what is in it. */
+void account_not_empty_note(struct console *console, const struct reply *reply,
+                            const struct account_found *found);
 
 /*
  * Whoever changes an account looks at it first, and says with the change when that was (`if_seq`):

@@ -5,7 +5,9 @@
 #include "cli/console/amount.h"
 
 #include "base/check.h"
+#include "base/text/json_text.h"
 
+#include <ctype.h>
 #include <string.h>
 
 enum amount_error amount_parse(struct text text, uint8_t scale, u128 *minor)
@@ -52,6 +54,113 @@ enum amount_error amount_parse(struct text text, uint8_t scale, u128 *minor)
     return AMOUNT_OK;
 }
 
+/* The size of the space, no-break space or narrow no-break space at `at`; 0 if there is none. */
+static size_t space_size(struct text text, size_t at)
+{
+    static const char *const spaces[] = {" ", "\xc2\xa0", "\xe2\x80\xaf"};
+    for (size_t i = 0; i < ARRAY_COUNT(spaces); i++) {
+        const size_t size = strlen(spaces[i]);
+        if (text.size - at >= size && memcmp(text.data + at, spaces[i], size) == 0) {
+            return size;
+        }
+    }
+    return 0;
+}
+
+/* Where the decimal mark is; text.size if there is none, and SIZE_MAX if that is ambiguous. */
+static size_t mark_find(struct text text, uint8_t scale, enum amount_mark mark)
+{
+    size_t digits = text.size; /* where the last run of digits starts */
+    while (digits > 0 && json_is_digit(text.data[digits - 1])) {
+        digits -= 1;
+    }
+    const size_t at = digits - 1;
+    if (digits == 0 || (text.data[at] != '.' && text.data[at] != ',')) {
+        return text.size;
+    }
+    const bool point = text.data[at] == '.';
+    if (mark == AMOUNT_MARK_POINT || mark == AMOUNT_MARK_COMMA) {
+        return point == (mark == AMOUNT_MARK_POINT) ? at : text.size;
+    }
+    if (memchr(text.data, text.data[at], at) != NULL) {
+        return text.size;
+    }
+    const bool may_group = text.size - digits == 3 && at >= 1 && at <= 3 && text.data[0] != '0';
+    const bool usual = mark == (point ? AMOUNT_MARK_USUALLY_POINT : AMOUNT_MARK_USUALLY_COMMA);
+    /* With fewer decimals, 1.234 is rejected as too precise, but 1.500 would pass as 1.50. */
+    return may_group && !(usual && (scale >= 3 || text.data[text.size - 1] != '0')) ? SIZE_MAX : at;
+}
+
+bool amount_has_mark(struct text text, uint8_t scale, enum amount_mark mark)
+{
+    return mark_find(text, scale, mark) < text.size;
+}
+
+/* Copies the digits of a whole number. Separators must be of one kind, and between thousands. */
+static bool whole_copy(struct text whole, char decimal_mark, char *out, size_t *size)
+{
+    size_t group = 0;
+    char separator = '\0';
+    for (size_t at = 0; at < whole.size; at++) {
+        const char byte = whole.data[at];
+        if (json_is_digit(byte)) {
+            out[*size] = byte;
+            *size += *size > 0 || byte != '0' ? 1 : 0;
+            group += 1;
+            continue;
+        }
+        const size_t space = space_size(whole, at);
+        const bool fits = separator == '\0' ? group >= 1 && group <= 3 && whole.data[0] != '0'
+                                            : group == 3 && byte == separator;
+        if (!fits || byte == decimal_mark ||
+            (space == 0 && byte != '.' && byte != ',' && byte != '\'')) {
+            return false;
+        }
+        at += space > 0 ? space - 1 : 0;
+        separator = byte;
+        group = 0;
+    }
+    return separator == '\0' || group == 3;
+}
+
+enum amount_error amount_typed(struct text text, uint8_t scale, enum amount_mark mark, u128 *minor)
+{
+    enum { TYPED_BYTES_MAX = 127 };
+    char plain[TYPED_BYTES_MAX + 2];
+    size_t size = 0;
+    if (text.size > 1 && text.data[0] == '+') {
+        text = (struct text){text.data + 1, text.size - 1};
+    }
+    if (text.size == 0 || text.size > TYPED_BYTES_MAX || !json_is_digit(text.data[text.size - 1])) {
+        return AMOUNT_SYNTAX;
+    }
+    const size_t found = mark_find(text, scale, mark);
+    const size_t at = found == SIZE_MAX ? text.size : found;
+    const bool decimals = at < text.size;
+    /* Exports pad minor units with zeros: 0001250. */
+    const bool padded = !decimals && text.size > 1 && text.data[0] == '0';
+    const char known = mark == AMOUNT_MARK_POINT ? '.' : mark == AMOUNT_MARK_COMMA ? ',' : '\0';
+    if (padded ||
+        !whole_copy((struct text){text.data, at}, decimals ? text.data[at] : known, plain, &size)) {
+        return AMOUNT_SYNTAX;
+    }
+    if (found == SIZE_MAX) {
+        return AMOUNT_AMBIGUOUS;
+    }
+    if (size == 0) {
+        plain[size++] = '0';
+    }
+    while (text.size > at + 1 && text.data[text.size - 1] == '0') {
+        text.size -= 1;
+    }
+    if (text.size > at + 1) {
+        memcpy(plain + size, text.data + at, text.size - at);
+        plain[size] = '.';
+        size += text.size - at;
+    }
+    return amount_parse((struct text){plain, size}, scale, minor);
+}
+
 const char *amount_error_text(enum amount_error error)
 {
     switch (error) {
@@ -61,6 +170,8 @@ const char *amount_error_text(enum amount_error error)
         return "an amount must be digits with at most one decimal point, like 19.99";
     case AMOUNT_TOO_PRECISE:
         return "more decimals than the currency has";
+    case AMOUNT_AMBIGUOUS:
+        return "the separator could mark thousands or decimals: write it like 1500.00 or 1.5";
     case AMOUNT_TOO_LARGE:
         return "too large: an amount must be below 2^112 minor units";
     }
@@ -68,39 +179,69 @@ const char *amount_error_text(enum amount_error error)
     return "";
 }
 
-static size_t blanks(struct text text, size_t at)
+/* Takes `affix` off the start or the end of a text. */
+static bool affix_take(struct text *text, const char *affix)
 {
-    size_t count = 0;
-    while (at + count < text.size && text.data[at + count] == ' ') {
-        count += 1;
+    const size_t size = strlen(affix);
+    const bool first = text->size >= size && memcmp(text->data, affix, size) == 0;
+    if (!first && (text->size < size || memcmp(text->data + text->size - size, affix, size) != 0)) {
+        return false;
     }
-    return count;
+    *text = (struct text){text->data + (first ? size : 0), text->size - size};
+    return true;
 }
 
-static size_t word(struct text text, size_t at)
+struct text blanks_trim(struct text text)
 {
-    size_t count = 0;
-    while (at + count < text.size && text.data[at + count] != ' ') {
-        count += 1;
+    static const char *const blanks[] = {" ",        "\t",           "\r",
+                                         "\xc2\xa0", "\xe2\x80\xaf", "\xef\xbb\xbf"};
+    size_t i = 0;
+    while (i < ARRAY_COUNT(blanks) && text.size > 0 &&
+           !(isgraph((uint8_t)text.data[0]) && isgraph((uint8_t)text.data[text.size - 1]))) {
+        i = affix_take(&text, blanks[i]) ? 0 : i + 1;
     }
-    return count;
+    return text;
 }
 
 bool money_split(struct text text, struct text *number, struct text *currency)
 {
-    size_t at = blanks(text, 0);
-    const struct text first = {text.data + at, word(text, at)};
-    at += first.size;
-    at += blanks(text, at);
-    const struct text second = {text.data + at, word(text, at)};
-    at += second.size;
-    at += blanks(text, at);
-    if (first.size == 0 || second.size == 0 || at != text.size) {
+    text = blanks_trim(text);
+    struct text code = affix_take(&text, "\xe2\x82\xac") ? TEXT("EUR")
+                       : affix_take(&text, "\xc2\xa3")   ? TEXT("GBP")
+                                                         : TEXT("");
+    size_t at = 0;
+    if (code.size == 0 && text.size > 0 && isalpha((uint8_t)text.data[0])) {
+        /* A code may end in a digit, so a space must follow it. */
+        while (at < text.size && space_size(text, at) == 0) {
+            at += 1;
+        }
+        code = (struct text){text.data, at};
+        text = (struct text){text.data + at, text.size - at};
+    } else if (code.size == 0) {
+        while (at < text.size && !isalpha((uint8_t)text.data[at])) {
+            at += 1;
+        }
+        code = (struct text){text.data + at, text.size - at};
+        text.size = at;
+    }
+    text = blanks_trim(text);
+    if (text.size == 0 || code.size == 0 || memchr(code.data, ' ', code.size) != NULL) {
         return false;
     }
-    *number = first;
-    *currency = second;
+    *number = text;
+    *currency = code;
     return true;
+}
+
+struct text currency_upper(struct text code, char room[CURRENCY_CODE_BYTES_MAX])
+{
+    if (code.size > CURRENCY_CODE_BYTES_MAX) {
+        return code;
+    }
+    for (size_t i = 0; i < code.size; i++) {
+        room[i] = (char)toupper((uint8_t)code.data[i]);
+    }
+    return (struct text){room, code.size};
 }
 
 bool i128_parse(struct text text, i128 *value)

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "cli/console/amount.h"
+#include "cli/console/escape.h"
 #include "ledger/model/types.h"
 
 #include <poll.h>
@@ -20,7 +21,10 @@ static __attribute__((format(printf, 2, 0))) void say(struct console *console, c
 {
     (void)fprintf(console->errors, "payledger%s%s: ", console->verb != NULL ? " " : "",
                   console->verb != NULL ? console->verb->name : "");
-    (void)vfprintf(console->errors, format, arguments);
+    char *text = NULL;
+    const int size = vasprintf(&text, format, arguments);
+    escape_message(console->errors, size >= 0 ? text_of(text) : TEXT("out of memory"));
+    free(size >= 0 ? text : NULL);
     (void)fputc('\n', console->errors);
 }
 
@@ -81,7 +85,7 @@ static void error_print_json(struct console *console, int64_t number, struct tex
     json_object_close(&writer);
     json_object_close(&writer);
     if (!out.failed) {
-        (void)fwrite(out.data, 1, out.size, console->out);
+        escape_json(console->out, (struct text){(const char *)out.data, out.size});
         (void)fputc('\n', console->out);
     }
     buffer_deinit(&out);
@@ -231,8 +235,7 @@ bool console_json(struct console *console, const struct reply *reply)
     if (!console->json) {
         return false;
     }
-    const struct text source = value_source(reply->result);
-    (void)fwrite(source.data, 1, source.size, console->out);
+    escape_json(console->out, value_source(reply->result));
     (void)fputc('\n', console->out);
     return true;
 }
@@ -395,9 +398,8 @@ enum client_exit console_scale(struct console *console, struct text code, uint8_
     if (scale_known(console, code, scale)) {
         return CLIENT_DONE;
     }
-    (void)fprintf(console->errors,
-                  "payledger %s: there is no currency '%.*s'; payledger currency list shows all\n",
-                  console->verb->name, (int)code.size, code.data);
+    (void)console_fail(console, "there is no currency '%.*s'; payledger currency list shows all",
+                       (int)code.size, code.data);
     return CLIENT_REFUSED;
 }
 
@@ -414,16 +416,21 @@ enum client_exit console_money(struct console *console, uint32_t word, struct mo
                              money->text);
     }
     struct text number;
-    if (size < 0 || (size_t)size >= sizeof(money->text) ||
-        !money_split(text_of(money->text), &number, &money->currency) ||
-        !currency_code_valid(money->currency)) {
+    /* A stray word must not become thousands: 1 "500 EUR". */
+    const char *gap = money->text + strnlen(args->words[word], sizeof(money->text));
+    const bool valid = size > 0 && (size_t)size < sizeof(money->text) &&
+                       money_split(text_of(money->text), &number, &money->currency) &&
+                       (number.data > gap || number.data + number.size <= gap);
+    money->currency = currency_upper(valid ? money->currency : TEXT(""), money->code);
+    if (!currency_code_valid(money->currency)) {
         return console_usage(console, "AMOUNT '%.80s': must be like \"19.99 EUR\"", money->text);
     }
     const enum client_exit end = console_scale(console, money->currency, &money->scale);
     if (end != CLIENT_DONE) {
         return end;
     }
-    const enum amount_error error = amount_parse(number, money->scale, &money->minor);
+    const enum amount_error error =
+        amount_typed(number, money->scale, AMOUNT_MARK_USUALLY_POINT, &money->minor);
     if (error != AMOUNT_OK) {
         return console_usage(console, "AMOUNT '%.80s': %s (%.*s has %u)", money->text,
                              amount_error_text(error), (int)money->currency.size,
@@ -552,7 +559,9 @@ enum client_exit console_open(struct console *console, const struct verb *verb)
     buffer_init(&console->params, MESSAGE_BYTES_MAX);
     buffer_init(&console->currencies, CLIENT_CURRENCIES_MAX * sizeof(struct currency_scale));
     console->json = args_has(&console->args, "--json");
-    console->options.ca_path = args_value(&console->args, "--ca", 0);
+    const char *ca = args_has(&console->args, "--ca") ? NULL : getenv("PAYLEDGER_CA");
+    console->options.ca_path =
+        ca != NULL && ca[0] != '\0' ? ca : args_value(&console->args, "--ca", 0);
     console->options.tls = args_has(&console->args, "--tls") || console->options.ca_path != NULL;
     if (console->options.tls && console->options.ca_path == NULL) {
         return console_usage(console, "--tls: needs --ca FILE, the CA certificate that signed the "

@@ -131,7 +131,8 @@ enum client_exit console_scale(struct console *console, struct text code, uint8_
 /* An amount with its currency, as people write it: "19.99 EUR", in one word or in two. */
 struct money {
     char text[128];
-    struct text currency; /* within text */
+    char code[CURRENCY_CODE_BYTES_MAX];
+    struct text currency; /* within code */
     uint8_t scale;
     u128 minor; /* never 0 */
 };

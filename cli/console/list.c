@@ -2,6 +2,7 @@
 #include "cli/console/list.h"
 
 #include "base/check.h"
+#include "cli/console/escape.h"
 
 #include <string.h>
 
@@ -108,7 +109,7 @@ static void list_print_json(FILE *out, const struct list *list, const struct pro
     json_object_close(&writer);
     (void)fprintf(out, "{%.*s\"%s\":[", (int)progress->head.size, (const char *)progress->head.data,
                   list->rows);
-    (void)fwrite(progress->rows.data, 1, progress->rows.size, out);
+    escape_json(out, (struct text){(const char *)progress->rows.data, progress->rows.size});
     (void)fprintf(out, "],%.*s\n", (int)tail.size - 1, (const char *)tail.data + 1);
     buffer_deinit(&tail);
 }

@@ -1,5 +1,5 @@
 /*
- * Reads dates, times and seqs; all times are UTC. From a date on means from its beginning; up to a
+ * Reads dates, times and seqs. From a date on means from its beginning; up to a
  * date, and at a date, with that day, as everybody means who asks for the end of a month.
  */
 #include "cli/console/point.h"
@@ -10,17 +10,59 @@
 
 #include <string.h>
 
-static const char midnight[] = "T00:00:00Z";
+enum { DATE_BYTES = 10, MONTH_BYTES = 7, TYPED_BYTES = 64, YEAR_DIGITS = 4 };
 
-enum { DATE_BYTES = 10, MONTH_BYTES = 7 };
+enum client_exit point_zone(struct console *console, struct zone *zone)
+{
+    const char *name = args_value(&console->args, "--tz", 0);
+    return zone_open(zone, name != NULL ? name : "UTC")
+               ? CLIENT_DONE
+               : console_usage(console,
+                               "--tz %.60s: unknown time zone. Use a name from the tzdata package, "
+                               "such as Europe/Berlin, or an offset such as +01:00",
+                               name);
+}
 
-static const int64_t DAY_NS = (int64_t)24 * 60 * 60 * 1000000000;
+/* Reads `value` followed by `suffix`. */
+static bool completed_read(const char *value, const char *suffix, int64_t *time_ns)
+{
+    char text[TYPED_BYTES];
+    (void)snprintf(text, sizeof(text), "%s%s", value, suffix);
+    return time_read(text_of(text), time_ns);
+}
+
+/* A date is the start of its day, or with `ends` the end. */
+static enum client_exit moment_read(struct console *console, const char *option, bool ends,
+                                    int64_t *time_ns)
+{
+    const char *value = args_value(&console->args, option, 0);
+    struct zone zone;
+    const enum client_exit end = point_zone(console, &zone);
+    if (end != CLIENT_DONE || time_read(text_of(value), time_ns)) {
+        return end;
+    }
+    if (strlen(value) == DATE_BYTES && completed_read(value, "T00:00:00Z", time_ns)) {
+        (void)zone_to_utc(&zone, ends ? time_next_day_ns(*time_ns) : *time_ns, time_ns);
+        return CLIENT_DONE;
+    }
+    if (!completed_read(value, "Z", time_ns)) {
+        return console_usage(
+            console, "%s %.60s: must be a date like 2026-12-31, a seq, or a time " TIME_FORMS,
+            option, value);
+    }
+    const bool zoned = args_has(&console->args, "--tz");
+    if (!zoned || !zone_to_utc(&zone, *time_ns, time_ns)) {
+        return console_usage(console, "%s %.60s: %s: add Z for UTC, or an offset such as +01:00",
+                             option, value,
+                             zoned ? "the clocks skip or repeat this time" : "has no time zone");
+    }
+    return CLIENT_DONE;
+}
 
 enum client_exit point_option(struct console *console, struct json_writer *writer,
                               const char *option, const char *field)
 {
     const char *value = args_value(&console->args, option, 0);
-    char time[TIME_TEXT_BYTES];
     int64_t time_ns = 0;
     uint64_t seq = 0;
     if (value == NULL) {
@@ -30,19 +72,11 @@ enum client_exit point_option(struct console *console, struct json_writer *write
         json_field_unsigned(writer, field, seq);
         return CLIENT_DONE;
     }
-    const bool is_date = strlen(value) == DATE_BYTES;
-    (void)snprintf(time, sizeof(time), "%s%s", value, is_date ? midnight : "");
-    if (strlen(value) >= sizeof(time) || !time_parse(text_of(time), &time_ns)) {
-        return console_usage(console,
-                             "%s %.60s: must be a date like 2026-12-31, a time in UTC like "
-                             "2026-12-31T18:00:00Z, or a seq",
-                             option, value);
+    const enum client_exit end = moment_read(console, option, strcmp(field, "from") != 0, &time_ns);
+    if (end == CLIENT_DONE) {
+        json_field_time(writer, field, time_ns);
     }
-    if (is_date && strcmp(field, "from") != 0) {
-        time_format(time_ns + DAY_NS, time);
-    }
-    json_field_string(writer, field, time);
-    return CLIENT_DONE;
+    return end;
 }
 
 bool span_parse(const char *text, uint64_t *seconds)
@@ -68,27 +102,145 @@ bool span_parse(const char *text, uint64_t *seconds)
     return false;
 }
 
-bool month_write(struct json_writer *writer, const char *month)
+static bool month_read(const struct zone *zone, const char *month, int64_t *from_ns, int64_t *to_ns)
 {
-    char first[TIME_TEXT_BYTES];
-    char next[TIME_TEXT_BYTES];
-    uint64_t year = 0;
-    uint64_t number = 0;
-    int64_t ignored_ns = 0;
-    if (strlen(month) != MONTH_BYTES) {
+    int64_t first_ns = 0;
+    if (strlen(month) != MONTH_BYTES || !completed_read(month, "-01T00:00:00Z", &first_ns)) {
         return false;
     }
-    (void)snprintf(first, sizeof(first), "%s-01%s", month, midnight);
-    if (!time_parse(text_of(first), &ignored_ns)) {
-        return false;
-    }
-    for (size_t i = 0; i < 4; i++) {
-        year = year * 10 + (uint64_t)(month[i] - '0');
-    }
-    number = (uint64_t)(month[5] - '0') * 10 + (uint64_t)(month[6] - '0');
-    (void)snprintf(next, sizeof(next), "%04u-%02u-01%s", (unsigned)(number == 12 ? year + 1 : year),
-                   (unsigned)(number == 12 ? 1 : number + 1), midnight);
-    json_field_string(writer, "from", first);
-    json_field_string(writer, "to", next);
+    (void)zone_to_utc(zone, first_ns, from_ns);
+    (void)zone_to_utc(zone, time_next_month_ns(first_ns), to_ns);
     return true;
+}
+
+bool month_write(struct json_writer *writer, const struct zone *zone, const char *month)
+{
+    int64_t from_ns = 0;
+    int64_t to_ns = 0;
+    if (!month_read(zone, month, &from_ns, &to_ns)) {
+        return false;
+    }
+    json_field_time(writer, "from", from_ns);
+    json_field_time(writer, "to", to_ns);
+    return true;
+}
+
+/* ---- points that are valid, and probably not what was meant --------------------------------- */
+
+/* The result has the ledger's seq and time. */
+static enum client_exit position_ask(struct console *console, struct reply *reply)
+{
+    struct json_writer writer = console_params(console);
+    json_field_unsigned(&writer, "limit", 1);
+    const enum client_exit end = console_read_mode(console, &writer);
+    json_object_close(&writer);
+    return end == CLIENT_DONE ? console_call(console, "currency.list", reply) : end;
+}
+
+static bool is_date(const char *year, const char *month, const char *day)
+{
+    char date[DATE_BYTES + 1];
+    int64_t ignored_ns = 0;
+    (void)snprintf(date, sizeof(date), "%.4s-%.2s-%.2s", year, month, day);
+    return completed_read(date, "T00:00:00Z", &ignored_ns);
+}
+
+/* 202612, 20261231, 31122026, 12312026, or 20261231 followed by a time. */
+static bool resembles_date(const char *digits)
+{
+    const size_t size = strlen(digits);
+    const char *fifth = digits + YEAR_DIGITS;
+    return (size == strlen("202612") && is_date(digits, fifth, "01")) ||
+           (size >= strlen("20261231") && is_date(digits, fifth, fifth + 2)) ||
+           (size == strlen("31122026") &&
+            (is_date(fifth, digits + 2, digits) || is_date(fifth, digits, digits + 2)));
+}
+
+/* A seq in the future means now, and scripts rely on that. So only a likely date is rejected. */
+static enum client_exit seq_check(struct console *console, const struct args_option *given,
+                                  uint64_t seq)
+{
+    struct reply reply;
+    if (args_has(&console->args, "--follow")) {
+        console->options.notices = NULL; /* as events sets it, but before the first request */
+    }
+    if (strlen(given->value) < YEAR_DIGITS) {
+        return CLIENT_DONE;
+    }
+    const enum client_exit end = position_ask(console, &reply);
+    const int64_t last = end == CLIENT_DONE ? member_integer(reply.result, "seq") : 0;
+    const bool exists = (int64_t)seq <= last;
+    const bool date = resembles_date(given->value);
+    if (end != CLIENT_DONE || (exists && !date)) {
+        return end;
+    }
+    (void)console_fail(console,
+                       "%s%s %s is read as a seq%s (the last is %lld). Write a date like "
+                       "2026-12-31",
+                       date && !exists ? "" : "warning: ", given->option->name, given->value,
+                       exists ? "" : ", and there is no such seq", (long long)last);
+    return date && !exists ? CLIENT_USAGE : CLIENT_DONE;
+}
+
+static enum client_exit ending_check(struct console *console, int64_t end_ns)
+{
+    struct reply reply;
+    int64_t ledger_ns = 0;
+    if (end_ns <= clock_wall_ns(clock_system())) {
+        return CLIENT_DONE;
+    }
+    const enum client_exit end = position_ask(console, &reply);
+    if (end == CLIENT_DONE &&
+        !(time_parse(member_text(reply.result, "time"), &ledger_ns) && end_ns <= ledger_ns)) {
+        (void)fprintf(console->errors, "warning: the period has not ended: these are the balances "
+                                       "so far, and they can still change\n");
+    }
+    return end;
+}
+
+static enum client_exit point_check(struct console *console, const struct args_option *given)
+{
+    const char *name = given->option->name;
+    const bool closes =
+        strcmp(name, "--at") == 0 ||
+        (strcmp(name, "--to") == 0 && strcmp(console->verb->name, "statement") == 0);
+    int64_t from_ns = 0;
+    int64_t end_ns = 0;
+    uint64_t seq = 0;
+    struct zone zone;
+    enum client_exit end = CLIENT_DONE;
+    if (strcmp(name, "--month") == 0) {
+        end = point_zone(console, &zone);
+        (void)month_read(&zone, given->value, &from_ns, &end_ns);
+    } else if (strstr(given->option->value, POINT_VALUE) == NULL) {
+        return CLIENT_DONE;
+    } else if (number_parse(given->value, SEQ_MAX, &seq)) {
+        return seq_check(console, given, seq);
+    } else if (closes) {
+        end = moment_read(console, name, true, &end_ns);
+    }
+    return end == CLIENT_DONE ? ending_check(console, end_ns) : end;
+}
+
+enum client_exit points_check(struct console *console,
+                              char times[CLIENT_OPTIONS_MAX][TIME_TEXT_BYTES])
+{
+    enum client_exit end = CLIENT_DONE;
+    for (uint32_t i = 0; i < console->args.options_count && end == CLIENT_DONE; i++) {
+        struct args_option *given = &console->args.options[i];
+        int64_t time_ns = 0;
+        if (given->value == NULL) {
+            continue;
+        }
+        if (strcmp(given->option->value, "TIME") != 0) {
+            end = point_check(console, given);
+        } else if (time_read(text_of(given->value), &time_ns)) {
+            time_format(time_ns, times[i]);
+            given->value = times[i];
+        } else {
+            end = console_usage(console, "%s %.80s: must be " TIME_FORMS, given->option->name,
+                                given->value);
+        }
+    }
+    return end;
 }

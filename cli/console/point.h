@@ -1,20 +1,38 @@
 /*
- * Moments as people write them: 2026-12-01 (midnight in UTC), 2026-12-01T08:00:00Z, or a seq.
+ * Moments as people write them: 2026-12-01, 2026-12-01T08:00:00+01:00, or a seq. Dates and months
+ * are in the zone of --tz, or else in UTC.
  */
 #ifndef CLIENT_POINT_H
 #define CLIENT_POINT_H
 
 #include "cli/console/console.h"
+#include "cli/console/zone.h"
 
 /* What options that take one show in help. */
 #define POINT_VALUE "DATE|TIME|SEQ"
+
+#define ZONE_OPTION                                                                                \
+    {                                                                                              \
+        "--tz", "ZONE", false, "time zone of dates, such as Europe/Berlin or +01:00 (default UTC)" \
+    }
+
+/* The zone of --tz. Prints what is wrong. */
+enum client_exit point_zone(struct console *console, struct zone *zone);
 
 /* Appends the field where the option is given. */
 enum client_exit point_option(struct console *console, struct json_writer *writer,
                               const char *option, const char *field);
 
 /* "2026-12": `from` and `to` of that month. False where it is none. */
-bool month_write(struct json_writer *writer, const char *month);
+bool month_write(struct json_writer *writer, const struct zone *zone, const char *month);
+
+/*
+ * Checks a command's options before it runs. Each TIME is replaced by its text in UTC, which is
+ * stored in `times`. A seq that was probably meant as a date is rejected, and a period that has not
+ * ended gets a warning.
+ */
+enum client_exit points_check(struct console *console,
+                              char times[CLIENT_OPTIONS_MAX][TIME_TEXT_BYTES]);
 
 /* "7d", "36h", "90m", "30s"; at most 400 days. */
 bool span_parse(const char *text, uint64_t *seconds);

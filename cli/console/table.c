@@ -45,11 +45,17 @@ void table_deinit(struct table *table)
     buffer_deinit(&table->cells);
 }
 
-/* Would a spreadsheet compute it? Payers write references. Columns of numbers are our own. */
-static bool is_formula(const struct table *table, struct text cell)
+/*
+ * Would a spreadsheet compute a cell that starts at `at`? Payers write references. Columns of
+ * numbers are our own.
+ */
+static bool is_formula(const struct table *table, struct text cell, size_t at)
 {
-    return !table->right[table->cells_count % table->columns] && cell.size > 0 &&
-           strchr("=+-@", cell.data[0]) != NULL;
+    while (at < cell.size && (cell.data[at] == ' ' || cell.data[at] == '"')) {
+        at += 1;
+    }
+    return !table->right[table->cells_count % table->columns] && at < cell.size &&
+           strchr("=+-@", cell.data[at]) != NULL;
 }
 
 /* Cells with a quote, or with what some spreadsheet parts cells by, stand in quotes. */
@@ -59,8 +65,10 @@ static void csv_write(struct table *table, struct text cell)
                         memchr(cell.data, ';', cell.size) != NULL ||
                         memchr(cell.data, '"', cell.size) != NULL;
     (void)fputs(quoted ? "\"" : "", table->csv);
-    (void)fputs(is_formula(table, cell) ? "'" : "", table->csv);
     for (size_t i = 0; i < cell.size; i++) {
+        /* A reader that splits at semicolons does not see the quotes around the cell. */
+        const bool starts = i == 0 || cell.data[i - 1] == ';';
+        (void)fputs(starts && is_formula(table, cell, i) ? "'" : "", table->csv);
         (void)fputs(cell.data[i] == '"' ? "\"" : "", table->csv);
         (void)fputc(cell.data[i], table->csv);
     }

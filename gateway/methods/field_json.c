@@ -299,7 +299,7 @@ const struct field_json field_json[TYPE_COUNT] = {
                   max_fill, amount_write, "AMOUNT"},
     [TYPE_TIME] = {"Time",
                    "{\"type\":\"string\",\"format\":\"date-time\","
-                   "\"description\":\"RFC 3339 in Z, zero to nine decimals\"}",
+                   "\"description\":\"RFC 3339, zero to nine decimals\"}",
                    time_fill, time_write, "TIME"},
     [TYPE_TIME_NULL] =
         {"TimeOrNull",

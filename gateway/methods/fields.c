@@ -346,7 +346,7 @@ void fields_point(struct fields *fields, uint32_t index, struct point *point)
         read = (struct point){.kind = POINT_SEQ, .seq = (uint64_t)seq};
     } else if (!time_parse(value_text(value), &read.time_ns)) {
         fields_fail(fields, index, CODE_TIMESTAMP_INVALID,
-                    "must be a seq such as 120, or a UTC time such as \"2026-12-01T00:00:00Z\"");
+                    "must be a seq such as 120, or a time such as \"2026-12-01T00:00:00Z\"");
         return;
     }
     *point = read;

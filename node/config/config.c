@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/net/address.h"
+#include "base/text/encoding.h"
 #include "node/config/config_path.h"
 #include "node/config/config_scan.h"
 
@@ -507,7 +508,17 @@ enum status config_load(struct config *config, const char *path, uint32_t node_i
         status = STATUS_IO;
         goto close;
     }
-    status = config_parse(config, (struct text){bytes, size}, path, node_id, error, error_size);
+    struct text text = {bytes, size};
+    struct buffer decoded;
+    buffer_init(&decoded, 2 * (size_t)CONFIG_BYTES_MAX);
+    /* Of a larger file only the start was read, and config_parse rejects it. */
+    const char *fault = size <= CONFIG_BYTES_MAX ? encoding_decode(&text, &decoded) : NULL;
+    if (fault != NULL) {
+        (void)snprintf(error, error_size, "%s: the file %s", path, fault);
+    }
+    status = fault != NULL ? STATUS_INVALID
+                           : config_parse(config, text, path, node_id, error, error_size);
+    buffer_deinit(&decoded);
 close:
     free(bytes);
     (void)fclose(file);

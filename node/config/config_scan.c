@@ -5,6 +5,8 @@
 #include "node/config/config_scan.h"
 
 #include "base/check.h"
+#include "base/text/json_text.h"
+#include "base/text/plain_form.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -132,6 +134,29 @@ static enum status scanner_string(struct scanner *scanner, struct token *token)
                         "a string is not closed before the end of the line");
 }
 
+/* Word processors and web pages put in characters that look like the right ones, or like none. */
+static enum status scanner_stray(struct scanner *scanner, size_t at)
+{
+    const char *begin = scanner->text.data + at;
+    const char *end = scanner->text.data + scanner->text.size;
+    size_t size = 0;
+    if ((unsigned char)*begin >= 0x80 && json_utf8_sequence(begin, end) == 0) {
+        return scanner_fail(scanner, scanner->line,
+                            "byte 0x%02x outside of a string is not UTF-8: retype the line",
+                            (unsigned)(unsigned char)*begin);
+    }
+    const uint32_t character = json_utf8_character(begin, end, &size);
+    const char *name = json_is_control(character)        ? "a control character"
+                       : plain_form_is_hidden(character) ? "an invisible character"
+                       : plain_form_is_blank(character)  ? "a no-break or other special space"
+                       : character >= 0x2010 && character <= 0x2015 ? "a typographic dash"
+                       : character >= 0x2018 && character <= 0x201F ? "a typographic quote"
+                                                                    : "a non-ASCII character";
+    return scanner_fail(scanner, scanner->line,
+                        "%s (U+%04X) outside of a string: retype it in plain ASCII, or delete it",
+                        name, character);
+}
+
 static enum status scanner_next(struct scanner *scanner, struct token *token)
 {
     const struct text text = scanner->text;
@@ -154,8 +179,7 @@ static enum status scanner_next(struct scanner *scanner, struct token *token)
     while (at < text.size && !is_mark(text.data[at]) && !is_blank(text.data[at]) &&
            text.data[at] != '"' && text.data[at] != '#') {
         if (text.data[at] <= ' ' || text.data[at] >= 0x7f) {
-            return scanner_fail(scanner, scanner->line, "unexpected byte 0x%02x outside a string",
-                                (unsigned)(unsigned char)text.data[at]);
+            return scanner_stray(scanner, at);
         }
         at += 1;
     }

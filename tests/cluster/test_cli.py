@@ -54,7 +54,7 @@ async def payments_in_the_currencys_scale(run):
     account = as_json(cluster, "account", "get", alice, node=3)
     assert account["posted"] == "80001" and account["entries"] == 2, account
     assert as_json(cluster, "account", "get", shop)["overdraft"] == "10000"
-    for amount in ("1.001", "0", "0.00", "-1", "1e3", "1,5", "01", ""):
+    for amount in ("1.001", "0", "0.00", "-1", "1e3", "1,500", "01", ""):
         done = pay_tool(cluster, "pay", "--", alice, shop, f"{amount} {code}", status=USAGE)
         assert "AMOUNT" in done.stderr, done.stderr
     done = pay_tool(cluster, "pay", alice, shop, "1.00 NOPE", status=REFUSED)

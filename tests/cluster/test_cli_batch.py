@@ -392,7 +392,7 @@ async def a_payment_says_its_id_before_it_is_sent(run):
 @case()
 async def no_silent_hundredfold(run):
     batch = Batch(await run.common()).setup()
-    for row, told in ((batch.row("500"), "write 500.00"), (batch.row("0.5"), "write 0.50")):
+    for row, told in ((batch.row("500"), "write 500.00"), (batch.row("0500"), "must be digits")):
         batch.write(row)
         done = batch.run("batch", batch.path, "--name", batch.name, status=USAGE)
         assert told in done.stderr, done.stderr

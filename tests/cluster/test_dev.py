@@ -255,7 +255,7 @@ async def advance_to_is_checked_and_has_a_command_line_option(run):
                               "fields_exclusive")):
             await client.refused("cluster.clock", params, code, param="advance_to")
         done = node.tool("cluster", "clock", "--advance-to", "7d")
-        assert done.returncode == 2 and "must be a UTC time" in done.stderr, done
+        assert done.returncode == 2 and "must be like 2026" in done.stderr, done
         done = node.tool("cluster", "clock", "--advance-to", "2090-06-01T00:00:00Z")
         assert done.returncode == 0 and "sure 2090-06-01T00:" in done.stdout, done
 

@@ -1,6 +1,7 @@
 /* Any bytes as a file of payments: refused with a sentence, or items that are whole. */
 #include "cli/batch/batch_file.h"
 
+#include "base/text/encoding.h"
 #include "gateway/json/json.h"
 #include "tests/support/check.h"
 
@@ -24,6 +25,12 @@ static enum status currency_of(void *data, struct text debit, struct text credit
     return STATUS_OK;
 }
 
+static bool is_prefix(void *data, struct text currency)
+{
+    (void)data;
+    return currency.size < 3;
+}
+
 static void items_check(const struct batch_file *file)
 {
     struct json_scan scan;
@@ -41,19 +48,37 @@ static void items_check(const struct batch_file *file)
     json_scan_deinit(&scan);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void parse(struct text text, const struct batch_options *options)
 {
-    const struct batch_options options = {
-        .name = "fuzz", .scale = scale_of, .currency = currency_of};
     struct batch_file file;
     char error[BATCH_ERROR_BYTES];
-    const enum status status =
-        batch_file_parse(&file, (struct text){(const char *)data, size}, &options, error);
+    const enum status status = batch_file_parse(&file, text, options, error);
     if (status != STATUS_OK) {
         assert(status == STATUS_INVALID && error[0] != '\0');
-        return 0;
+        return;
     }
     items_check(&file);
     batch_file_deinit(&file);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct batch_options options = {
+        .name = "fuzz", .scale = scale_of, .currency = currency_of, .is_prefix = is_prefix};
+    struct text text = {(const char *)data, size};
+    struct buffer decoded;
+    buffer_init(&decoded, MESSAGE_BYTES_MAX);
+    if (encoding_decode(&text, &decoded) == NULL) {
+        parse(text, &options);
+        options.layout = (struct batch_layout){.given = true,
+                                               .names = {[COLUMN_CREDIT] = "payee"},
+                                               .values = {[COLUMN_DEBIT] = "bank"},
+                                               .ignored = {"note"},
+                                               .ignored_count = 1,
+                                               .major_units = true,
+                                               .mark = AMOUNT_MARK_COMMA};
+        parse(text, &options);
+    }
+    buffer_deinit(&decoded);
     return 0;
 }

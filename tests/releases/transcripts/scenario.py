@@ -21,7 +21,7 @@ PAYMENTS = {
     "other currency": {"currency": "USD"}, "no funds": LEG, "both forms": {"legs": [LEG]},
     "expired": {"valid_until": "2001-01-01T00:00:00Z"}, "bad time": {"valid_until": "today"},
     "late time": {"effective_at": "2261-12-31T23:59:59.5Z"},
-    "time with offset": {"effective_at": "2026-01-01T00:00:00+01:00"},
+    "time with bad offset": {"effective_at": "2026-01-01T00:00:00+24:00"},
     "metadata": {"metadata": {"a": [1.5, None, "\u00e9\t"]}}, "empty metadata": {"metadata": {}},
     "long metadata": {"metadata": {"a": "x" * 4096}}, "reference": {"reference": "order 7"},
     "reference again": {"reference": "order 7"}, "long reference": {"reference": "x" * 129},

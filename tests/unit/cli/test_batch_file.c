@@ -75,7 +75,7 @@ static void test_csv_amounts_become_minor_units(void **state)
     check_json(0, 2,
                "{\"id\":\"" ID "\",\"debit\":\"alice\",\"credit\":\"shop\",\"amount\":\"1999\","
                "\"currency\":\"EUR\",\"reference\":\"a \\\"b\\\", c\","
-               "\"valid_until\":\"2026-11-23T10:15:30Z\"}");
+               "\"valid_until\":\"2026-11-23T10:15:30.000000000Z\"}");
     check_json(1, 4,
                "{\"id\":\"" OTHER_ID
                "\",\"debit\":\"alice\",\"credit\":\"shop\",\"amount\":\"700\","
@@ -311,16 +311,15 @@ static void test_errors_name_the_line(void **state)
         const char *row;
         const char *what;
     } rows[] = {{"a,b,1.001,EUR", "line 2: amount '1.001': more decimals"},
-                {"a,b,500,EUR", "line 2: amount '500': EUR has 2 decimals, write 500.00"},
-                {"a,b,0.5,EUR", "line 2: amount '0.5': EUR has 2 decimals, write 0.50"},
+                {"a,b,500,EUR", "line 2: amount '500' could be minor units"},
                 {"a,b,0,EUR", "line 2: amount '0': must be greater than zero"},
                 {"a,b,-1,EUR", "line 2: amount '-1'"},
                 {"a,b,1e3,EUR", "line 2: amount '1e3'"},
                 {"a b,b,1,EUR", "line 2: debit 'a b'"},
                 {"a,,1,EUR", "line 2: credit ''"},
-                {"a,b,1,eur", "line 2: currency 'eur'"},
+                {"a,b,1,e r", "line 2: currency 'E R'"},
                 {"a,b,1", "line 2: 3 fields, but the header has 4"},
-                {"a,b,1,EUR,", "line 2: 5 fields"},
+                {"a,b,1,EUR,x", "line 2: field 5, 'x', has no name"},
                 {"a,\"b,1,EUR", "line 2: field 2: unbalanced quotes"},
                 {"a,\"b\"x,1,EUR", "line 2: field 2: unbalanced quotes"},
                 {"a,b\"c,1,EUR", "line 2: field 2: unbalanced quotes"}};
@@ -328,15 +327,15 @@ static void test_errors_name_the_line(void **state)
         (void)snprintf(text, sizeof(text), "%s%s", head, rows[i].row);
         check_refused(text, rows[i].what);
     }
-    check_refused(CSV_HEAD "a,b,1.00,EUR,\xff", "line 2: reference: must be UTF-8");
-    check_refused("debit,credit,amount\na,b,1", "line 1: column 'currency' is missing");
-    check_refused("debit,credit,amount,currency,colour\n", "line 1: column 'colour' is unknown");
+    check_refused(CSV_HEAD "a,b,1.00,EUR,\xff", "line 2: is not UTF-8");
+    check_refused("debit,credit,amount\na,b,1", "line 1: missing in the header: 'currency'");
+    check_refused("debit,credit,amount,currency,colour\n", "line 1: unknown columns: 'colour'");
     check_refused("debit,debit,credit,amount,currency\n", "line 1: column 'debit' is given twice");
     check_named(OWN(ID) "\n{\"id\":5}\n", NULL, "line 2: id ''");
     check_named(OWN(ID) "\n{\"a\":01}\n", NULL, "line 2:");
     check_named(OWN(ID) "\n{\"a\":1,\"a\":2}\n", NULL, "line 2:");
     check_named(OWN(ID) "\n[1]\n", NULL, "line 2: must be a JSON object");
-    check_status(parse("{\"a\":1}", NULL), STATUS_INVALID);
+    check_status(parse("{" PAYS "}", NULL), STATUS_INVALID);
     assert_non_null(strstr(error, "line 1: the payment has no id"));
     check_refused("{}\n", "line 1: must be a JSON object");
     check_refused("[{\"a\":1}]", "line 1: expected one JSON object per line, not an array");
@@ -356,7 +355,7 @@ static void test_all_wrong_lines_are_named_at_once(void **state)
 {
     (void)state;
     check_refused("debit,credit,amount,currency\na,b,5,EUR\na,b,5.00,EUR\na,b\n",
-                  "write 5.00\nline 4: 2 fields");
+                  "write 5.00 or use --major-units\nline 4: 2 fields");
     check_refused("{\"debit\":1}\nno head\n", "\nline 2: ");
     /* What is wrong with all of them is said once. */
     check_named("debit,credit,amount,currency\na,b,5.00,EUR\na,b,6.00,EUR\n", NULL, "no id");

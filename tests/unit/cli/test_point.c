@@ -11,7 +11,7 @@ static bool month_is(const char *month, const char *wanted)
 {
     buffer_clear(&out);
     struct json_writer writer = json_writer_of(&out);
-    const bool done = month_write(&writer, month);
+    const bool done = month_write(&writer, &(struct zone){0}, month);
     return done && out.size == strlen(wanted) && memcmp(out.data, wanted, out.size) == 0;
 }
 
@@ -19,15 +19,15 @@ static void a_month_ends_where_the_next_begins(void **state)
 {
     (void)state;
     buffer_init(&out, 1024);
-    assert_true(month_is("2026-11", "\"from\":\"2026-11-01T00:00:00Z\","
-                                    "\"to\":\"2026-12-01T00:00:00Z\""));
-    assert_true(month_is("2026-12", "\"from\":\"2026-12-01T00:00:00Z\","
-                                    "\"to\":\"2027-01-01T00:00:00Z\""));
+    assert_true(month_is("2026-11", "\"from\":\"2026-11-01T00:00:00.000000000Z\","
+                                    "\"to\":\"2026-12-01T00:00:00.000000000Z\""));
+    assert_true(month_is("2026-12", "\"from\":\"2026-12-01T00:00:00.000000000Z\","
+                                    "\"to\":\"2027-01-01T00:00:00.000000000Z\""));
     static const char *const others[] = {"2026-13", "2026-00",    "2026-1", "202612",
                                          "",        "2026-12-01", "abcd-ef"};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         struct json_writer writer = json_writer_of(&out);
-        assert_false(month_write(&writer, others[i]));
+        assert_false(month_write(&writer, &(struct zone){0}, others[i]));
     }
     buffer_deinit(&out);
 }
@@ -59,16 +59,20 @@ static void a_date_is_that_whole_day(void **state)
     (void)state;
     char text[128];
     assert_int_equal(point_of("from", "2026-12-31", text, sizeof(text)), CLIENT_DONE);
-    assert_string_equal(text, "\"from\":\"2026-12-31T00:00:00Z\"");
+    assert_string_equal(text, "\"from\":\"2026-12-31T00:00:00.000000000Z\"");
     assert_int_equal(point("2026-12-31", text, sizeof(text)), CLIENT_DONE);
     assert_string_equal(text, "\"at\":\"2027-01-01T00:00:00.000000000Z\"");
     assert_int_equal(point("2027-01-01T08:00:00.5Z", text, sizeof(text)), CLIENT_DONE);
-    assert_string_equal(text, "\"at\":\"2027-01-01T08:00:00.5Z\"");
+    assert_string_equal(text, "\"at\":\"2027-01-01T08:00:00.500000000Z\"");
     assert_int_equal(point("120", text, sizeof(text)), CLIENT_DONE);
     assert_string_equal(text, "\"at\":120");
     assert_int_equal(point("yesterday", text, sizeof(text)), CLIENT_USAGE);
     assert_int_equal(point("2027-02-30", text, sizeof(text)), CLIENT_USAGE);
-    assert_int_equal(point("2027-01-01T08:00:00+01:00", text, sizeof(text)), CLIENT_USAGE);
+    assert_int_equal(point("2027-01-01T08:00:00", text, sizeof(text)), CLIENT_USAGE);
+    assert_int_equal(point("2027-01-01T08:00:00+01:00", text, sizeof(text)), CLIENT_DONE);
+    assert_string_equal(text, "\"at\":\"2027-01-01T07:00:00.000000000Z\"");
+    assert_int_equal(point("2261-12-31", text, sizeof(text)), CLIENT_DONE);
+    assert_string_equal(text, "\"at\":\"2261-12-31T23:59:59.999999999Z\"");
 }
 
 int main(void)

@@ -290,7 +290,11 @@ static void test_bytes_are_checked(void **state)
                               sizeof(error)),
                  STATUS_INVALID);
     assert_non_null(strstr(error, "NUL"));
-    check_refused(TOP NODES TLS "\xc3\xa4 = 1", "etc/cluster.conf:7:", "byte 0xc3");
+    check_refused(TOP NODES TLS "\xc3\xa4 = 1",
+                  "etc/cluster.conf:7:", "a non-ASCII character (U+00E4)");
+    check_refused(TOP NODES TLS "\xc2\xa0", "etc/cluster.conf:7:", "no-break");
+    check_refused(TOP NODES TLS "\xe2\x80\x9c", "etc/cluster.conf:7:", "typographic quote");
+    check_refused(TOP NODES TLS "\xe4", "etc/cluster.conf:7:", "is not UTF-8");
     check_ok(parse("# \xc3\xa4\n" TOP NODES TLS, 1));
     char *large = malloc(CONFIG_BYTES_MAX + 2);
     assert_non_null(large);

@@ -1,0 +1,211 @@
+/*
+ * Finds the header of a CSV file, its separator, and the field that each column holds. A column is
+ * never dropped unasked: a misspelt `reference` would give every line another id.
+ */
+#include "cli/batch/batch_parse.h"
+
+#include "cli/console/amount.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { SEARCH_ENDS_SCORE = 4 * CSV_FIELDS_MAX, TITLE_LINES_MAX = 30, NAMES_BYTES = 400 };
+
+const char *const batch_column_names[COLUMN_COUNT] = {
+    "id", "debit", "credit", "amount", "currency", "reference", "valid_until"};
+
+static const char separators[] = ",;\t|";
+
+static int folded(char byte)
+{
+    return byte == ' ' || byte == '-' ? '_' : tolower((unsigned char)byte);
+}
+
+static bool name_same(struct text a, struct text b)
+{
+    for (size_t i = 0; i < a.size && a.size == b.size; i++) {
+        if (folded(a.data[i]) != folded(b.data[i])) {
+            return false;
+        }
+    }
+    return a.size == b.size;
+}
+
+enum column batch_column_find(struct text name)
+{
+    int column = 0;
+    while (column < COLUMN_COUNT && !name_same(name, text_of(batch_column_names[column]))) {
+        column += 1;
+    }
+    return (enum column)column;
+}
+
+static enum column column_of(const struct batch_layout *layout, struct text name)
+{
+    for (int column = 0; column < COLUMN_COUNT; column++) {
+        if (layout->names[column] != NULL && name_same(name, text_of(layout->names[column]))) {
+            return (enum column)column;
+        }
+    }
+    enum column column = batch_column_find(name);
+    if (column != COLUMN_COUNT && layout->names[column] != NULL) {
+        column = COLUMN_COUNT;
+    }
+    for (uint32_t i = 0; i < layout->ignored_count; i++) {
+        if (name_same(name, text_of(layout->ignored[i]))) {
+            return COLUMN_IGNORED;
+        }
+    }
+    return name.size == 0 ? COLUMN_UNNAMED : column;
+}
+
+/* Greater for a better header: more known columns, and then more cells. */
+static uint32_t header_score(struct batch_parser *parser)
+{
+    struct csv_row row;
+    uint32_t known = 0;
+    uint32_t score = 0;
+    if (batch_csv_split(parser, false, &row) != NULL) {
+        return 0;
+    }
+    for (uint32_t i = 0; i < row.count; i++) {
+        const enum column column = column_of(&parser->options->layout, row.cells[i]);
+        if (column < COLUMN_COUNT && (known >> column & 1) == 0) {
+            known |= 1U << column;
+            score += CSV_FIELDS_MAX;
+        }
+        score += row.cells[i].size > 0 ? 1 : 0;
+    }
+    return score;
+}
+
+/* Sets the separator. Returns the header's line, which is the present one or a later one. */
+static uint64_t header_find(struct batch_parser *parser)
+{
+    const struct text first = parser->text;
+    struct text rest = parser->rest;
+    uint64_t line = parser->line;
+    uint32_t best = 0;
+    char best_separator = ',';
+    for (uint32_t i = 0; i <= TITLE_LINES_MAX && best < SEARCH_ENDS_SCORE; i++) {
+        for (const char *separator = separators; *separator != '\0'; separator++) {
+            parser->separator = *separator;
+            const uint32_t score = header_score(parser);
+            if (score > best) {
+                best = score;
+                best_separator = *separator;
+                line = parser->line + i;
+            }
+        }
+        parser->text = rest.size > 0 ? batch_line_take(&rest) : TEXT("");
+    }
+    parser->text = first;
+    parser->separator = best_separator;
+    return line;
+}
+
+static bool resembles_payment(struct batch_parser *parser)
+{
+    struct csv_row row;
+    uint32_t needed = 0;
+    uint32_t filled = 0;
+    bool has_number = false;
+    for (int column = COLUMN_DEBIT; column <= COLUMN_CURRENCY; column++) {
+        needed += parser->options->layout.values[column] == NULL ? 1 : 0;
+    }
+    (void)batch_csv_split(parser, false, &row);
+    for (uint32_t i = 0; i < row.count; i++) {
+        struct text number = row.cells[i];
+        struct text currency;
+        u128 minor = 0;
+        (void)money_split(number, &number, &currency);
+        filled += row.cells[i].size > 0 ? 1 : 0;
+        has_number = has_number || amount_typed(number, CURRENCY_SCALE_MAX, AMOUNT_MARK_UNKNOWN,
+                                                &minor) != AMOUNT_SYNTAX;
+    }
+    return filled >= needed && has_number;
+}
+
+/* A line above the header is a title, unless it could be a payment, as in a sorted file. */
+static enum status title_check(struct batch_parser *parser)
+{
+    const char separator = parser->separator;
+    bool payment = false;
+    for (const char *other = separators; *other != '\0' && !payment; other++) {
+        parser->separator = *other;
+        payment = resembles_payment(parser);
+    }
+    parser->separator = separator;
+    if (payment) {
+        return batch_fail(parser,
+                          "looks like a payment, but is above the header in line %llu: move the "
+                          "header to the top, or delete the line",
+                          (unsigned long long)parser->header_line);
+    }
+    return STATUS_OK;
+}
+
+static void name_append(char list[NAMES_BYTES], struct text name)
+{
+    const size_t used = strlen(list);
+    (void)snprintf(list + used, NAMES_BYTES - used, "%s'%.*s'", used > 0 ? ", " : "",
+                   batch_shown(name), name.data);
+}
+
+static enum status columns_read(struct batch_parser *parser, const struct csv_row *row)
+{
+    const struct batch_layout *layout = &parser->options->layout;
+    bool seen[COLUMN_COUNT] = {false};
+    char unknown[NAMES_BYTES] = "";
+    char missing[NAMES_BYTES] = "";
+    for (uint32_t i = 0; i < row->count; i++) {
+        const enum column column = column_of(layout, row->cells[i]);
+        parser->columns[i] = (uint8_t)column;
+        if (column == COLUMN_COUNT) {
+            name_append(unknown, row->cells[i]);
+        } else if (column < COLUMN_COUNT && (seen[column] || layout->values[column] != NULL)) {
+            return batch_fail(parser, "column '%.*s' is given twice%s", batch_shown(row->cells[i]),
+                              row->cells[i].data, seen[column] ? "" : ": here and by --set");
+        } else if (column < COLUMN_COUNT) {
+            seen[column] = true;
+        }
+    }
+    for (int column = 0; column < COLUMN_COUNT; column++) {
+        const char *name = layout->names[column];
+        const bool required = name != NULL || (column >= COLUMN_DEBIT && column <= COLUMN_CURRENCY);
+        if (required && !seen[column] && layout->values[column] == NULL) {
+            name_append(missing, text_of(name != NULL ? name : batch_column_names[column]));
+        }
+    }
+    enum status status = STATUS_OK;
+    if (unknown[0] != '\0') {
+        status = batch_fail(parser,
+                            "unknown columns: %s. The fields are " BATCH_FIELDS
+                            ". Map a column with --column FIELD=NAME, "
+                            "or skip it with --ignore NAME",
+                            unknown);
+    }
+    if (missing[0] != '\0') {
+        status = batch_fail(parser,
+                            "missing in the header: %s. Map a column with --column FIELD=NAME, or "
+                            "give all lines one value with --set FIELD=VALUE",
+                            missing);
+    }
+    parser->columns_count = row->count;
+    return status;
+}
+
+enum status batch_csv_head(struct batch_parser *parser)
+{
+    struct csv_row row;
+    if (parser->header_line == 0) {
+        parser->header_line = header_find(parser);
+    }
+    if (parser->line < parser->header_line) {
+        return title_check(parser);
+    }
+    const char *fault = batch_csv_split(parser, false, &row);
+    return fault != NULL ? batch_fail(parser, "field %u: %s", row.count + 1, fault)
+                         : columns_read(parser, &row);
+}

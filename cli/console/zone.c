@@ -1,0 +1,100 @@
+#include "cli/console/zone.h"
+
+#include "base/limits.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#define SECOND_NS INT64_C(1000000000)
+
+enum { DATE_BYTES = 10, MINUTE_BYTES = 16, TYPED_BYTES = 48, DAY_S = 86400 };
+
+bool time_read(struct text text, int64_t *time_ns)
+{
+    char typed[TYPED_BYTES];
+    char full[3 * TYPED_BYTES];
+    if (text.size <= MINUTE_BYTES || text.size >= sizeof(typed) ||
+        memchr(text.data, '\0', text.size) != NULL) {
+        return false;
+    }
+    (void)snprintf(typed, sizeof(typed), "%.*s", (int)text.size, text.data);
+    if (typed[DATE_BYTES] == ' ') {
+        typed[DATE_BYTES] = 'T';
+    }
+    const size_t clock = MINUTE_BYTES + strspn(typed + MINUTE_BYTES, "0123456789:.");
+    const char *offset = typed + clock + (typed[clock] == ' ' ? 1 : 0);
+    offset = strcasecmp(offset, "UTC") == 0 ? "Z" : offset;
+    const size_t size = strlen(offset);
+    const bool compact = size == strlen("+01") || size == strlen("+0100");
+    (void)snprintf(full, sizeof(full), "%.*s%s%.3s%s%s", (int)clock, typed,
+                   clock == MINUTE_BYTES ? ":00" : "", offset, compact ? ":" : "",
+                   size > 3 ? offset + 3 : (compact ? "00" : ""));
+    return time_parse(text_of(full), time_ns);
+}
+
+/* The C library takes an unknown zone for UTC, so the zone's file is checked here. */
+static bool zone_exists(const char *path)
+{
+    char signature[4] = "";
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return false;
+    }
+    const size_t size = fread(signature, 1, sizeof(signature), file);
+    (void)fclose(file);
+    return text_equal((struct text){signature, size}, TEXT("TZif"));
+}
+
+bool zone_open(struct zone *zone, const char *name)
+{
+    char text[PATH_BYTES_MAX];
+    int64_t time_ns = 0;
+    *zone = (struct zone){.named = false};
+    (void)snprintf(text, sizeof(text), "1970-01-02T00:00:00 %s", name);
+    if (time_read(text_of(text), &time_ns)) {
+        zone->offset_s = DAY_S - time_ns / SECOND_NS;
+        return true;
+    }
+    const char *directory = getenv("TZDIR");
+    (void)snprintf(text, sizeof(text), ":%s/%s",
+                   directory != NULL ? directory : "/usr/share/zoneinfo", name);
+    zone->named = zone_exists(text + 1) && setenv("TZ", text, 1) == 0;
+    tzset();
+    return zone->named;
+}
+
+static int64_t offset_at(const struct zone *zone, int64_t seconds)
+{
+    const time_t time = (time_t)seconds;
+    struct tm local;
+    return zone->named && localtime_r(&time, &local) != NULL ? local.tm_gmtoff : zone->offset_s;
+}
+
+static int64_t clamped(int64_t time_ns)
+{
+    return time_ns < 0 ? 0 : time_ns > TIME_NS_MAX ? TIME_NS_MAX : time_ns;
+}
+
+bool zone_to_utc(const struct zone *zone, int64_t local_ns, int64_t *time_ns)
+{
+    const int64_t local_s = local_ns / SECOND_NS;
+    const int64_t before = offset_at(zone, local_s - DAY_S);
+    const int64_t after = offset_at(zone, local_s + DAY_S);
+    const bool before_fits = offset_at(zone, local_s - before) == before;
+    const bool after_fits = offset_at(zone, local_s - after) == after;
+    *time_ns = clamped(local_ns - (after_fits && !before_fits ? after : before) * SECOND_NS);
+    return before == after || before_fits != after_fits;
+}
+
+void zone_format(const struct zone *zone, int64_t time_ns, char text[ZONE_TIME_BYTES])
+{
+    const int64_t offset_s = offset_at(zone, time_ns / SECOND_NS);
+    const unsigned minutes = (unsigned)(llabs(offset_s) / 60);
+    const size_t end = TIME_TEXT_BYTES - sizeof("Z");
+    time_format(clamped(time_ns + offset_s * SECOND_NS), text);
+    (void)snprintf(text + end, ZONE_TIME_BYTES - end, "%c%02u:%02u", offset_s < 0 ? '-' : '+',
+                   minutes / 60 % 24, minutes % 60);
+}

@@ -1,0 +1,38 @@
+/*
+ * Times as people type them, and time zones.
+ */
+#ifndef CLIENT_ZONE_H
+#define CLIENT_ZONE_H
+
+#include "base/system/clock.h"
+
+/* What a message says of a time that time_read rejects. */
+#define TIME_FORMS "like 2026-11-23T10:15:30Z, or with a UTC offset like 2026-11-23T11:15:30+01:00"
+
+/*
+ * RFC 3339, and what else has one meaning: a space for the T, no seconds, and an offset written as
+ * +01, +0100 or UTC. A time without an offset is rejected.
+ */
+bool time_read(struct text text, int64_t *time_ns);
+
+/* Zeroed: UTC. */
+struct zone {
+    bool named;       /* the process's zone, which zone_open has set */
+    int64_t offset_s; /* otherwise this fixed offset, east of UTC */
+};
+
+/* "Europe/Berlin" from the system's zone database, "UTC" or "+01:00". False if it is unknown. */
+bool zone_open(struct zone *zone, const char *name);
+
+/*
+ * The first instant at which the zone's clocks show a time, given as if it were UTC. The result is
+ * clamped to 0..TIME_NS_MAX. False if the clocks skip that time or show it twice.
+ */
+bool zone_to_utc(const struct zone *zone, int64_t local_ns, int64_t *time_ns);
+
+enum { ZONE_TIME_BYTES = TIME_TEXT_BYTES + 8 };
+
+/* "2026-11-23T11:15:30.201000001+01:00" */
+void zone_format(const struct zone *zone, int64_t time_ns, char text[ZONE_TIME_BYTES]);
+
+#endif

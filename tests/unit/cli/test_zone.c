@@ -1,0 +1,65 @@
+#include "cli/console/zone.h"
+
+#include "tests/support/check.h"
+
+static int64_t utc(const char *text)
+{
+    int64_t time_ns = 0;
+    assert_true(time_parse(text_of(text), &time_ns));
+    return time_ns;
+}
+
+static void test_typed_times(void **state)
+{
+    (void)state;
+    static const char *const same[] = {"2026-11-23 10:15:00Z",      "2026-11-23T10:15Z",
+                                       "2026-11-23 11:15:00+01",    "2026-11-23 04:45:00.0 -0530",
+                                       "2026-11-23T11:15:00+01:00", "2026-11-23 10:15 UTC"};
+    static const char *const wrong[] = {"2026-11-23 10:15:00", "2026-11-23 10:15 CET",
+                                        "2026-11-23 10:15+1", "23.11.2026 10:15:00Z"};
+    int64_t time_ns = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(same); i++) {
+        assert_true(time_read(text_of(same[i]), &time_ns));
+        assert_int_equal(time_ns, utc("2026-11-23T10:15:00Z"));
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
+        assert_false(time_read(text_of(wrong[i]), &time_ns));
+    }
+}
+
+static void check(const char *name, const char *local, const char *wanted, bool unique)
+{
+    struct zone zone;
+    int64_t time_ns = 0;
+    assert_true(zone_open(&zone, name));
+    assert_int_equal(zone_to_utc(&zone, utc(local), &time_ns), unique);
+    assert_int_equal(time_ns, utc(wanted));
+}
+
+static void test_zones(void **state)
+{
+    (void)state;
+    check("-05:30", "2024-01-01T00:00:00Z", "2024-01-01T05:30:00Z", true);
+    check("+01:00", "1970-01-01T00:00:00Z", "1970-01-01T00:00:00Z", true);
+    check("Europe/Berlin", "2024-03-31T00:00:00Z", "2024-03-30T23:00:00Z", true);
+    check("Europe/Berlin", "2024-04-01T00:00:00Z", "2024-03-31T22:00:00Z", true);
+    check("Europe/Berlin", "2024-10-27T02:30:00Z", "2024-10-27T00:30:00Z", false);
+    /* That day had no midnight, and began at one o'clock. */
+    check("America/Sao_Paulo", "2018-11-04T00:00:00Z", "2018-11-04T03:00:00Z", false);
+    struct zone zone;
+    char text[ZONE_TIME_BYTES];
+    assert_false(zone_open(&zone, "Europe/Berln"));
+    assert_false(zone_open(&zone, "Europe"));
+    assert_true(zone_open(&zone, "America/St_Johns"));
+    zone_format(&zone, utc("2024-01-01T00:00:00Z"), text);
+    assert_string_equal(text, "2023-12-31T20:30:00.000000000-03:30");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_typed_times),
+        cmocka_unit_test(test_zones),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
