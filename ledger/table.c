@@ -230,5 +230,26 @@ const struct table_kind table_kinds[] = {
                         .encode = in_force_row_write,
                         .decode = in_force_row_read,
                         .scrub = scrub_in_force},
+    /* Two indexes by account (ledger/storage/store_parties.h). */
+    [TABLE_ACCOUNT_EVENTS] = {.name = "account_events",
+                              .key = KEY_BYTES,
+                              .once = true,
+                              .value_bytes = sizeof(uint64_t),
+                              .encode = number_encode,
+                              .decode = number_decode,
+                              .scrub = scrub_account_event},
+    [TABLE_ACCOUNT_DUE] = {.name = "account_due",
+                           .key = KEY_BYTES,
+                           .once = true,
+                           .ordered = true,
+                           .value_bytes = sizeof(uint64_t),
+                           .encode = number_encode,
+                           .decode = number_decode,
+                           .scrub = scrub_account_due},
+    [TABLE_ID_RUNS] = {.name = "id_runs", .key = KEY_BYTES},
+    [TABLE_OLD_IDS] = {.name = "old_ids", .key = KEY_BYTES},
+    [TABLE_REFERENCE_RUNS] = {.name = "reference_runs", .key = KEY_BYTES},
+    [TABLE_OLD_REFERENCES] = {.name = "old_references", .key = KEY_BYTES},
+    [TABLE_ACCOUNT_CHANGES] = {.name = "account_changes", .key = KEY_NUMBER},
 };
-static_assert(ARRAY_COUNT(table_kinds) == TABLE_COUNT, "each table has its row");
+static_assert(ARRAY_COUNT(table_kinds) == STORE_TABLE_COUNT, "each table has its row");

@@ -70,7 +70,7 @@ enum status ledger_replay(struct ledger *ledger, struct text bytes)
     if (view->error != STATUS_OK || !text_equal(written, bytes)) {
         return view->error != STATUS_OK ? view->error : STATUS_CORRUPT;
     }
-    records_add(ledger, &record.decision);
+    records_add(ledger, &command, &record.decision);
     position->term = record.decision.term;
     return STATUS_OK;
 }

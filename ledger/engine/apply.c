@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "base/system/log.h"
 #include "ledger/rules/group.h"
+#include "ledger/storage/store_parties.h"
 
 /* An entry on its way into the store. */
 struct application {
@@ -51,13 +52,15 @@ static bool counts_as_payment(const struct decision *decision)
     return decision->kind == COMMAND_PAYMENT && decision_recorded(decision) && !decision->shares_id;
 }
 
-void records_add(struct ledger *ledger, const struct decision *decision)
+void records_add(struct ledger *ledger, const struct command *command,
+                 const struct decision *decision)
 {
     struct view *view = &ledger->store_view.view;
     if (!code_stored(decision->code)) {
         view_fail(view, STATUS_CORRUPT); /* the state is not the one that put it into the log */
         return;
     }
+    account_events_put(view, command, decision);
     hasher_add(ledger->hasher, view->record.data, view->record.size);
     const bool one_leg = decision->sides_count == 2;
     tail_add(ledger->tail,
@@ -118,11 +121,10 @@ static void command_executed(void *data, uint32_t number, const struct entry_ite
                              const struct command *command, const struct decision *decision)
 {
     (void)number;
-    (void)command;
     struct application *application = data;
     struct ledger *ledger = application->ledger;
     application->executed++;
-    records_add(ledger, decision);
+    records_add(ledger, command, decision);
     count_outcome(application, decision);
     if (changes_access(decision)) {
         application->access_seq = decision->seq;

@@ -108,7 +108,8 @@ enum status MUST_CHECK ledger_begin(struct ledger *ledger);
  * them can compute it, whatever log they came through. The view's errors.
  */
 void records_begin(struct ledger *ledger);
-void records_add(struct ledger *ledger, const struct decision *decision);
+void records_add(struct ledger *ledger, const struct command *command,
+                 const struct decision *decision);
 enum status MUST_CHECK records_end(struct ledger *ledger);
 
 /* ---- login.c ------------------------------------------------------------------------------- */

@@ -28,7 +28,16 @@ enum table {
     TABLE_GIVEN_IDS,
     TABLE_COUNTERS,
     TABLE_IN_FORCE,
-    TABLE_COUNT
+    TABLE_ACCOUNT_EVENTS,
+    TABLE_ACCOUNT_DUE,
+    TABLE_COUNT,
+    /* The store keeps parts of the tables above in these. Only ledger/storage/ uses them. */
+    TABLE_ID_RUNS = TABLE_COUNT,
+    TABLE_OLD_IDS,
+    TABLE_REFERENCE_RUNS,
+    TABLE_OLD_REFERENCES,
+    TABLE_ACCOUNT_CHANGES,
+    STORE_TABLE_COUNT
 };
 
 enum key_kind {
@@ -37,7 +46,8 @@ enum key_kind {
     KEY_BYTES   /* 1 to KEY_BYTES_MAX, ordered byte by byte; a shorter one before a longer one */
 };
 
-enum { KEY_BYTES_MAX = REFERENCE_BYTES_MAX };
+/* The store's own tables put a number before a key. */
+enum { KEY_BYTES_MAX = REFERENCE_BYTES_MAX, STORE_KEY_BYTES_MAX = 8 + KEY_BYTES_MAX };
 
 struct scrub;
 struct store_row;
@@ -70,7 +80,7 @@ struct table_kind {
 /* No row, and no value of a fixed kind, is longer. */
 enum { ROW_BYTES_MAX = 1024 };
 
-extern const struct table_kind table_kinds[]; /* TABLE_COUNT */
+extern const struct table_kind table_kinds[]; /* STORE_TABLE_COUNT */
 
 /* A hold's end and its seq, so that what ends first stands first. */
 enum { DUE_KEY_BYTES = 16 };
@@ -94,9 +104,10 @@ int key_compare(enum table table, struct text a, struct text b);
 
 static inline bool key_valid(enum table table, struct text key)
 {
-    assert(table < TABLE_COUNT);
+    assert(table < STORE_TABLE_COUNT);
+    const size_t size_max = table < TABLE_COUNT ? KEY_BYTES_MAX : STORE_KEY_BYTES_MAX;
     return table_kinds[table].key != KEY_BYTES ? key.size == sizeof(uint64_t)
-                                               : key.size >= 1 && key.size <= KEY_BYTES_MAX;
+                                               : key.size >= 1 && key.size <= size_max;
 }
 
 /* ---- the scrub's functions of the rows ------------------------------------------------------ */
@@ -114,6 +125,9 @@ enum status scrub_digest(struct scrub *scrub, const struct store_row *row, const
 enum status scrub_meta(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_followed(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_due(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_account_event(struct scrub *scrub, const struct store_row *row,
+                                const void *value);
+enum status scrub_account_due(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_held(struct scrub *scrub);
 enum status scrub_user(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_user_id(struct scrub *scrub, const struct store_row *row, const void *value);

@@ -7,7 +7,7 @@
 
 int key_compare(enum table table, struct text a, struct text b)
 {
-    assert(table < TABLE_COUNT);
+    assert(table < STORE_TABLE_COUNT);
     if (table_kinds[table].key != KEY_BYTES) {
         const uint64_t left = number_of(a);
         const uint64_t right = number_of(b);

@@ -1,7 +1,7 @@
 /*
  * Queries about what happened: one event for each seq, in their order or backwards. Records are
- * walked and filtered; there is no index, so a page may find little and end all the same, with the
- * seq that it came to.
+ * walked and filtered, so a page may find little and end all the same, with the seq that it came
+ * to. If the filters name only a few accounts, the walk skips the records of all others (trail.h).
  *
  * What is not in the ledger's file yet comes from the tail (ledger/storage/tail.h), with the names
  * of the accounts that were opened meanwhile. Where it lacks anything the page ends before it: a
@@ -13,15 +13,9 @@
 #include "ledger/model/access.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/record.h"
+#include "ledger/read/trail.h"
 
 #include <string.h>
-
-/* An account that an event is of. */
-struct party {
-    struct ref *ref; /* in the command; NULL: the name of a new one */
-    uint64_t number; /* 0: nobody had the name */
-    struct text id;  /* empty: not looked up yet */
-};
 
 /* An event before anybody is told. */
 struct happened {
@@ -36,36 +30,16 @@ struct happened {
 
 /* ---- who it is of --------------------------------------------------------------------------- */
 
-static void party_add(struct happened *happened, struct ref *ref)
-{
-    if (ref->number != 0 || ref->text.size > 0) {
-        happened->parties[happened->parties_count++] =
-            (struct party){.ref = ref, .number = ref->number, .id = ref->text};
-    }
-}
-
-/* A payment is of all accounts that it names, also one that was refused. */
 static void parties_collect(struct happened *happened)
 {
-    struct command *command = &happened->command;
-    happened->parties_count = 0;
-    if (command->kind == COMMAND_PAYMENT) {
-        for (uint32_t i = 0; i < command->payment.legs_count; i++) {
-            party_add(happened, &command->payment.legs[i].debit);
-            party_add(happened, &command->payment.legs[i].credit);
-        }
-        return;
-    }
-    const struct command_row *row = command_row(command->kind);
-    for (uint32_t i = 0; i < row->fields_count; i++) {
-        const struct field_spec *field = &row->fields[i];
-        if (field->type == TYPE_ACCOUNT) {
-            party_add(happened, field_at(field, command_body(command)));
-        } else if (field->type == TYPE_ACCOUNT_ID && row->shown == SHOWN_ACCOUNT) {
-            happened->parties[happened->parties_count++] =
-                (struct party){.id = field_text(field, command_body(command))};
-        }
-    }
+    happened->parties_count = command_parties(&happened->command, happened->parties);
+}
+
+/* The party's place in the command, for writing. */
+static struct ref *party_ref(struct happened *happened, const struct party *party)
+{
+    char *command = (char *)&happened->command;
+    return (struct ref *)(void *)(command + ((const char *)party->ref - command));
 }
 
 static enum status parties_name(struct run *run, struct happened *happened)
@@ -77,7 +51,7 @@ static enum status parties_name(struct run *run, struct happened *happened)
         if (party->id.size == 0) {
             status =
                 store_referred(store_account_id(run->txn, party->number, &party->id, &ignored));
-            party->ref->text = party->id;
+            party_ref(happened, party)->text = party->id;
         }
     }
     return status;
@@ -312,7 +286,7 @@ static bool names_find(const struct run *run, struct happened *happened)
             return false;
         }
         party->id = (struct text){.data = happened->ids[i], .size = size};
-        *party->ref = (struct ref){.text = party->id};
+        *party_ref(happened, party) = (struct ref){.text = party->id};
         for (uint32_t k = 0; is_payment && k < payment->legs_count; k++) {
             struct leg *leg = &payment->legs[k];
             if (party->ref == &leg->debit && leg->currency.text.size == 0 &&
@@ -476,13 +450,62 @@ static enum status begin_find(struct run *run, struct event_cursor *begin)
 
 /* ---- the list ------------------------------------------------------------------------------- */
 
-static enum status oldest_first(struct run *run, struct event_cursor *last)
+/* Whether the filters take only events of a few named accounts. Those must be in the viewer's
+ * sight: the end of a page would otherwise tell him how many events another account has. */
+static bool trail_serves(const struct run *run)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < run->query->filters_count; i++) {
+        const struct event_filter *filter = run->query->filters[i];
+        if (filter == NULL || filter->accounts_count == 0) {
+            return false;
+        }
+        count += filter->accounts_count;
+        for (uint32_t k = 0; k < filter->accounts_count; k++) {
+            const struct text id = pattern_of(&filter->accounts[k]);
+            if (count > TRAIL_ACCOUNTS_MAX || !account_id_valid(id) ||
+                !sight_account(filter->viewer != NULL ? filter->viewer : run->viewer, id)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+/* The trail stays empty if every record is to be read. That is cheaper near the end of a feed. */
+static enum status trail_open(const struct run *run, uint64_t from, struct trail *trail)
+{
+    const struct query *query = run->query;
+    const bool serves =
+        (!query->live || from + LIST_RECORDS_MAX < run->head.seq) && trail_serves(run);
+    enum status status = STATUS_OK;
+    trail_init(trail, run->txn, query->oldest_first);
+    for (uint32_t i = 0; serves && i < query->filters_count; i++) {
+        const struct event_filter *filter = query->filters[i];
+        for (uint32_t k = 0; k < filter->accounts_count && status == STATUS_OK; k++) {
+            status = trail_add(trail, pattern_of(&filter->accounts[k]), filter->accounts[k].number);
+        }
+    }
+    return status;
+}
+
+/* Looks at the next record beyond `from` that a filter may take, or else at the one at `end`. */
+static enum status event_look_beyond(struct run *run, struct trail *trail, uint64_t from,
+                                     uint64_t end, struct event_cursor *last)
+{
+    uint64_t seq = trail->forward ? from + 1 : from - 1;
+    const enum status status = trail->count > 0 ? trail_next(trail, from, &seq) : STATUS_OK;
+    const bool within = seq != 0 && (trail->forward ? seq < end : seq > end);
+    return status == STATUS_OK ? event_look(run, within ? seq : end, last) : status;
+}
+
+static enum status oldest_first(struct run *run, struct trail *trail, struct event_cursor *last)
 {
     enum status status = STATUS_OK;
     const uint64_t until_seq = run->query->live ? run->query->until_seq : SEQ_MAX;
-    while (status == STATUS_OK && last->seq < run->head.seq && last->seq < until_seq &&
-           !run_full(run)) {
-        status = event_look(run, last->seq + 1, last);
+    const uint64_t end = run->head.seq < until_seq ? run->head.seq : until_seq;
+    while (status == STATUS_OK && last->seq < end && !run_full(run)) {
+        status = event_look_beyond(run, trail, last->seq, end, last);
     }
     if (status == STATUS_OK && run->query->live && last->seq >= run->head.seq) {
         status = tail_tell_on(run, last);
@@ -497,7 +520,7 @@ static enum status oldest_first(struct run *run, struct event_cursor *last)
 }
 
 /* Back from the cursor, or from the end of the span, to its beginning. */
-static enum status newest_first(struct run *run, struct event_cursor *last)
+static enum status newest_first(struct run *run, struct trail *trail, struct event_cursor *last)
 {
     uint64_t from_seq = 0;
     uint64_t next = run->query->has_after ? last->seq : run->head.seq + 1;
@@ -506,8 +529,8 @@ static enum status newest_first(struct run *run, struct event_cursor *last)
         status = past_seq(run->txn, run->position, &run->query->from, &from_seq);
     }
     while (status == STATUS_OK && next > from_seq + 1 && !run_full(run)) {
-        next--;
-        status = event_look(run, next, last);
+        status = event_look_beyond(run, trail, next, from_seq + 1, last);
+        next = last->seq;
     }
     run->head.cursor = next > from_seq + 1 ? next : 0;
     return status;
@@ -524,8 +547,13 @@ static enum status events_walk(struct run *run, struct event_cursor *last)
             status = filter_resolve(run, query->filters[i]);
         }
     }
+    struct trail trail;
     if (status == STATUS_OK) {
-        status = query->oldest_first ? oldest_first(run, last) : newest_first(run, last);
+        status = trail_open(run, last->seq, &trail);
+    }
+    if (status == STATUS_OK) {
+        status =
+            query->oldest_first ? oldest_first(run, &trail, last) : newest_first(run, &trail, last);
     }
     buffer_deinit(&run->takers);
     return status;

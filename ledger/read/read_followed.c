@@ -1,7 +1,7 @@
 /*
  * Queries about what became of payments: those that followed one, and holds that have not ended.
  * Each record of a payment that follows another leads to the one before it, and table `due` has
- * holds in the order of their ends: no index is kept for this.
+ * holds in the order of their ends. Table `account_due` has the same for each account.
  */
 #include "ledger/read/read_internal.h"
 
@@ -9,6 +9,9 @@
 #include "ledger/model/record.h"
 #include "ledger/read/read_wait.h"
 #include "ledger/rules/hold.h"
+#include "ledger/storage/store_parties.h"
+
+#include <string.h>
 
 /* The posted payment that took seq; of a step, its first record. STATUS_NOT_FOUND where none did.
  */
@@ -103,33 +106,30 @@ static enum status due_place(struct run *run, uint64_t seq, struct row_key *plac
 }
 
 /* The next hold behind the place, which becomes its own. STATUS_NOT_FOUND: there are no more. */
-static enum status due_next(struct run *run, struct row_key *place, uint64_t *seq)
+static enum status due_next(struct run *run, uint64_t party, struct row_key *place, uint64_t *seq)
 {
+    const bool indexed = party != 0 || run->query->pending;
+    const size_t prefix = indexed ? ACCOUNT_DUE_PREFIX_BYTES : 0;
+    struct row_key key = *place;
     struct store_row row = {0};
-    const enum status status = store_next(run->txn, TABLE_DUE, row_key_text(place), &row);
-    if (status != STATUS_OK) {
-        return status;
+    if (indexed) {
+        account_due_key(&key, run->query->pending, party, row_key_text(place));
     }
-    row_key_set(place, row.key);
-    return table_kinds[TABLE_DUE].decode(row.key, row.value, seq);
-}
-
-/* Adds it where this account pays it or is paid by it. */
-static enum status party_add(struct run *run, uint64_t seq, uint64_t party)
-{
-    struct record record;
-    const enum status status = store_referred(store_record(run->txn, seq, &record));
-    run->looked++;
-    for (uint32_t i = 0; status == STATUS_OK && i < record.decision.sides_count; i++) {
-        if (record.decision.sides[i].account == party) {
-            return run_payment_add(run, seq);
-        }
+    const enum status status =
+        store_next(run->txn, indexed ? TABLE_ACCOUNT_DUE : TABLE_DUE, row_key_text(&key), &row);
+    if (status != STATUS_OK || row.key.size != prefix + DUE_KEY_BYTES) {
+        return status == STATUS_OK ? STATUS_CORRUPT : status;
     }
-    return status;
+    if (memcmp(row.key.data, key.bytes, prefix) != 0) {
+        return STATUS_NOT_FOUND;
+    }
+    row_key_set(place, (struct text){row.key.data + prefix, DUE_KEY_BYTES});
+    *seq = key_seq(row.key);
+    return STATUS_OK;
 }
 
 /* Holds and waits share the table: only of a wait that is due there is a row in `followed`. */
-static enum status due_add(struct run *run, uint64_t seq, uint64_t party)
+static enum status due_add(struct run *run, uint64_t seq)
 {
     struct followed followed;
     const enum status status = store_followed(run->txn, seq, &followed);
@@ -140,7 +140,7 @@ static enum status due_add(struct run *run, uint64_t seq, uint64_t party)
         run->looked++;
         return STATUS_OK;
     }
-    return party == 0 ? run_payment_add(run, seq) : party_add(run, seq, party);
+    return run_payment_add(run, seq);
 }
 
 /* Goes on behind the last one listed, also where that has ended meanwhile. */
@@ -163,13 +163,13 @@ enum status run_hold_list(struct run *run)
         }
     }
     if (status == STATUS_OK) {
-        status = due_next(run, &place, &next);
+        status = due_next(run, party, &place, &next);
     }
     while (status == STATUS_OK && !run_full(run)) {
         listed = next;
-        status = due_add(run, listed, party);
+        status = due_add(run, listed);
         if (status == STATUS_OK) {
-            status = due_next(run, &place, &next);
+            status = due_next(run, party, &place, &next);
         }
     }
     run->head.cursor = status == STATUS_OK ? listed : 0;

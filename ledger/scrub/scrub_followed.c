@@ -92,17 +92,18 @@ enum status scrub_hold(struct scrub *scrub, const struct store_row *row)
 enum status scrub_is_due(struct scrub *scrub, const struct store_row *row, bool due)
 {
     const struct decision *decision = &scrub->record.decision;
-    const enum status status =
-        store_due(scrub->txn, due_ns(&scrub->command.payment, decision), decision->seq);
+    const int64_t ends_ns = due_ns(&scrub->command.payment, decision);
+    const enum status status = store_due(scrub->txn, ends_ns, decision->seq);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
     if (status == STATUS_OK) {
         scrub_owns(scrub, TABLE_DUE, decision->seq);
     }
-    return (status == STATUS_OK) == due
-               ? STATUS_OK
-               : scrub_wrong(scrub, row, "the hold has ended and is due, or neither");
+    if ((status == STATUS_OK) != due) {
+        return scrub_wrong(scrub, row, "the hold has ended and is due, or neither");
+    }
+    return due ? scrub_due_indexed(scrub, row, ends_ns) : STATUS_OK;
 }
 
 enum status scrub_due(struct scrub *scrub, const struct store_row *row, const void *value)

@@ -69,6 +69,11 @@ enum status MUST_CHECK scrub_wait_row(struct scrub *scrub, const struct store_ro
 enum status MUST_CHECK scrub_hold(struct scrub *scrub, const struct store_row *row);
 /* Of the posted payment in `record` and `command`, which follows another one: does that know it? */
 enum status MUST_CHECK scrub_follower(struct scrub *scrub, const struct store_row *row);
+/* Of the record in `record` and `command`: does it have its rows in the indexes by account? */
+enum status MUST_CHECK scrub_events_indexed(struct scrub *scrub, const struct store_row *row,
+                                            uint64_t seq);
+enum status MUST_CHECK scrub_due_indexed(struct scrub *scrub, const struct store_row *row,
+                                         int64_t ends_ns);
 /* Of the payment in `record` and `command`: have the counters that it moved come so far? */
 enum status MUST_CHECK scrub_counted(struct scrub *scrub, const struct store_row *row);
 

@@ -165,22 +165,17 @@ enum status scrub_meta(struct scrub *scrub, const struct store_row *row, const v
 
 /* ---- payments ------------------------------------------------------------------------------ */
 
-/* The account of a side of the payment: how many entries it has. */
+/* The account of a side of the payment: how many entries it has, or at least `enough`. */
 static enum status entries_of(struct scrub *scrub, const struct store_row *row, uint64_t number,
-                              uint64_t *entries)
+                              uint64_t enough, uint64_t *entries)
 {
     /* The walk through the accounts was in this transaction, and found all of them. */
     if (scrub->entries != NULL && number >= 1 && number <= scrub->begin.accounts_count) {
         *entries = scrub->entries[number];
         return STATUS_OK;
     }
-    struct account account;
-    enum status status = store_account(scrub->txn, number, &account);
-    status = scrub_referred(scrub, row, status, "an account of it is missing");
-    if (status == STATUS_OK) {
-        *entries = account.entries_count;
-    }
-    return status;
+    const enum status status = store_account_entries(scrub->txn, number, enough, entries);
+    return scrub_referred(scrub, row, status, "an account of it is missing");
 }
 
 /* No account may be behind an entry: that would be an old page in place of a new one. */
@@ -190,7 +185,7 @@ static enum status sides_reached(struct scrub *scrub, const struct store_row *ro
     for (uint32_t i = 0; i < decision->sides_count; i++) {
         const struct entry_side *side = &decision->sides[i];
         uint64_t entries = 0;
-        const enum status status = entries_of(scrub, row, side->account, &entries);
+        const enum status status = entries_of(scrub, row, side->account, side->number, &entries);
         if (status != STATUS_OK) {
             return status;
         }
@@ -347,7 +342,9 @@ enum status scrub_payment(struct scrub *scrub, const struct store_row *row, cons
     if (record_read_full(row->value, seq, &scrub->record, &scrub->command) != STATUS_OK) {
         return scrub_wrong(scrub, row, "the record makes no sense");
     }
-    return command_row(scrub->record.decision.kind)->scrub(scrub, row, seq);
+    const enum status status = scrub_events_indexed(scrub, row, seq);
+    return status == STATUS_OK ? command_row(scrub->record.decision.kind)->scrub(scrub, row, seq)
+                               : status;
 }
 
 enum status scrub_payment_at(struct scrub *scrub, const struct store_row *row, uint64_t seq)

@@ -18,10 +18,18 @@
 static_assert(sizeof(size_t) == 8, "numbers are MDB_INTEGERKEY keys of 8 bytes");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "keys are little-endian on disk");
 
-/* Format 9 had 19 tables. Each further one makes a new format by itself: else an older file, which
+/* Format 10 has 26 tables. Each further one makes a new format by itself: else an older file, which
  * lacks it, would be taken for damaged. */
-enum { STORE_FORMAT_VERSION = 9 + (TABLE_COUNT - 19) + NEXT_FORMATS };
+enum { STORE_FORMAT_VERSION = 10 + (STORE_TABLE_COUNT - 26) + NEXT_FORMATS };
 enum { STORE_FILE_MODE = 0600, NEEDS_BYTES = 80 };
+
+struct store_sizes store_sizes = {.run_keys = KEY_RUN_KEYS,
+                                  .drain_runs = KEY_DRAIN_RUNS,
+                                  .key_block_bytes = KEY_BLOCK_BYTES,
+                                  .accounts_min = CHANGES_ACCOUNTS_MIN,
+                                  .change_block_bytes = CHANGES_BLOCK_BYTES,
+                                  .accounts_per_block = CHANGES_ACCOUNTS_PER_BLOCK,
+                                  .slice_blocks = CHANGES_SLICE_BLOCKS};
 
 static const char store_format_key[] = "format";
 static const char store_position_key[] = "position";
@@ -86,7 +94,7 @@ static int table_open(struct store *store, MDB_txn *txn, enum table table, unsig
 static enum status tables_open(struct store *store, MDB_txn *txn, unsigned flags)
 {
     int result = MDB_SUCCESS;
-    for (int table = 0; table < TABLE_COUNT && result == MDB_SUCCESS; table++) {
+    for (int table = 0; table < STORE_TABLE_COUNT && result == MDB_SUCCESS; table++) {
         result = table_open(store, txn, (enum table)table, flags);
     }
     return store_status(result);
@@ -179,7 +187,7 @@ static int environment_open(struct store *store, const struct store_options *opt
         store->env = NULL;
         return result;
     }
-    if ((result = mdb_env_set_maxdbs(store->env, TABLE_COUNT)) != MDB_SUCCESS ||
+    if ((result = mdb_env_set_maxdbs(store->env, STORE_TABLE_COUNT)) != MDB_SUCCESS ||
         (result = mdb_env_set_maxreaders(store->env, STORE_READERS_MAX)) != MDB_SUCCESS ||
         (result = mdb_env_set_mapsize(store->env, options->map_bytes)) != MDB_SUCCESS) {
         return result;
@@ -193,6 +201,20 @@ static int environment_open(struct store *store, const struct store_options *opt
     /* Readers of a process that was killed would keep old pages from being used again. */
     int dead = 0;
     return mdb_reader_check(store->env, &dead);
+}
+
+static enum status filters_build(struct store *store)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(store, &txn);
+    if (status == STATUS_OK) {
+        status = keys_load(txn, TABLE_PAYMENT_IDS);
+    }
+    if (status == STATUS_OK) {
+        status = keys_load(txn, TABLE_REFERENCES);
+    }
+    store_read_end(txn);
+    return status;
 }
 
 enum status store_open(struct store **store, const struct store_options *options, char *error,
@@ -210,6 +232,9 @@ enum status store_open(struct store **store, const struct store_options *options
     opened->write.store = opened;
     store_cache_init(opened);
     store_news_init(opened);
+    for (int i = 0; i < KEY_INDEXES; i++) {
+        key_filter_init(&opened->keys[i].filter, store_sizes.run_keys);
+    }
     int result = environment_open(opened, options);
     if (result == MDB_SUCCESS && store_readers_inherited(opened)) {
         mdb_env_close(opened->env);
@@ -223,6 +248,8 @@ enum status store_open(struct store **store, const struct store_options *options
     }
     if (status == STATUS_OK && created) {
         status = store_sync(opened);
+    } else if (status == STATUS_OK && !opened->records_only) {
+        status = filters_build(opened);
     }
     if (status == STATUS_NEWER) {
         char needs[NEEDS_BYTES];
@@ -266,6 +293,9 @@ void store_close(struct store *store)
     }
     store_cache_clear(store);
     store_news_deinit(store);
+    for (int i = 0; i < KEY_INDEXES; i++) {
+        key_filter_deinit(&store->keys[i].filter);
+    }
     free(store);
 }
 
@@ -278,6 +308,11 @@ enum status store_write_begin(struct store *store, struct store_txn **txn)
         if (result != MDB_SUCCESS) {
             store->write.txn = NULL;
             return store_status(result);
+        }
+        const enum status status = store_cache_load(&store->write);
+        if (status != STATUS_OK) {
+            store_write_abort(store);
+            return status;
         }
     }
     *txn = &store->write;
@@ -325,6 +360,7 @@ void store_write_abort(struct store *store)
         store->write.txn = NULL;
     }
     memset(store->rows_put, 0, sizeof(store->rows_put));
+    store->due_unindexed.size = 0;
     store_cache_clear(store);
     store_news_clear(store);
 }
@@ -335,8 +371,9 @@ uint64_t store_write_pages(struct store *store)
     if (store->write.txn == NULL) {
         return 0;
     }
-    static const enum table scattered[] = {TABLE_ACCOUNTS, TABLE_ACCOUNT_IDS, TABLE_PAYMENT_IDS,
-                                           TABLE_REFERENCES};
+    static const enum table scattered[] = {
+        TABLE_ACCOUNTS, TABLE_ACCOUNT_IDS,    TABLE_PAYMENT_IDS,    TABLE_REFERENCES,
+        TABLE_OLD_IDS,  TABLE_OLD_REFERENCES, TABLE_ACCOUNT_EVENTS, TABLE_ACCOUNT_DUE};
     uint64_t pages = 0;
     for (size_t i = 0; i < ARRAY_COUNT(scattered); i++) {
         const enum table table = scattered[i];

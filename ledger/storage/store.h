@@ -144,6 +144,9 @@ bool store_news_many(const struct store *store);
 enum status MUST_CHECK store_access(struct store_txn *txn, struct access_rules *rules);
 enum status MUST_CHECK store_account(struct store_txn *txn, uint64_t number,
                                      struct account *account);
+/* Its number of entries, or an earlier one that is at least `enough`, which is cheaper to read. */
+enum status MUST_CHECK store_account_entries(struct store_txn *txn, uint64_t number,
+                                             uint64_t enough, uint64_t *entries);
 /* Only its currency's number, which never changes. */
 enum status MUST_CHECK store_account_currency(struct store_txn *txn, uint64_t number,
                                               uint32_t *currency);
@@ -196,6 +199,10 @@ enum status MUST_CHECK store_walk_next(struct store_txn *txn, struct store_walk 
  */
 enum status MUST_CHECK store_next(struct store_txn *txn, enum table table, struct text key,
                                   struct store_row *row);
+
+/* The last row before a key, likewise. Not for the tables of payment ids and references. */
+enum status MUST_CHECK store_previous(struct store_txn *txn, enum table table, struct text key,
+                                      struct store_row *row);
 
 /* The highest key of a table whose keys are numbers; 0: it has no rows. */
 enum status MUST_CHECK store_newest(struct store_txn *txn, enum table table, uint64_t *number);

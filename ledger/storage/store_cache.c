@@ -6,10 +6,15 @@
  *
  * Only counters and histories may be newer here than in LMDB: a new account or currency is written
  * at once, and its name never changes.
+ *
+ * A large ledger writes changed accounts to the change log (store_changes.h). Every account in that
+ * log stays here, so the writer reads the log only once, at its start. The log is therefore used
+ * only while all accounts fit into the cache.
  */
 #include "ledger/storage/store_internal.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/row.h"
 
 #include <stdlib.h>
@@ -22,7 +27,8 @@
 struct held_account {
     uint8_t *bytes; /* own memory; NULL: never used */
     uint32_t size;
-    uint32_t capacity;
+    uint16_t capacity;
+    bool logged; /* the change log has a row of it */
 };
 
 /* One for each number that there may be; a power of two. */
@@ -36,6 +42,9 @@ static_assert((long long)ACCOUNTS_CACHED_MAX *
                       (long long)(ACCOUNT_ROW_BYTES_MAX + HELD_STEP_BYTES + HELD_OVERHEAD_BYTES) <=
                   320 * 1024 * 1024,
               "even with the longest rows the cache stays below the memory of a node");
+
+static_assert(SLICE_ACCOUNTS * CHANGES_SLICES == ACCOUNTS_CACHED_MAX,
+              "the change log covers the accounts that never share a slot");
 
 void store_cache_init(struct store *store)
 {
@@ -52,6 +61,7 @@ void store_cache_clear(struct store *store)
     }
     cache_clear(&store->accounts);
     cache_clear(&store->currencies);
+    store->changes_cached = false;
     memset(store->users, 0, sizeof(store->users));
 }
 
@@ -88,18 +98,115 @@ static enum status account_hold(struct held_account *held, struct text row)
             return STATUS_NO_MEMORY;
         }
         held->bytes = bytes;
-        held->capacity = (uint32_t)capacity;
+        held->capacity = (uint16_t)capacity;
     }
     memcpy(held->bytes, row.data, row.size);
     held->size = (uint32_t)row.size;
     return STATUS_OK;
 }
 
+/* ---- the change log ------------------------------------------------------------------------ */
+
+static enum status change_cache(struct store_txn *txn, uint64_t number, struct text row)
+{
+    struct account account;
+    if (row.size > ACCOUNT_ROW_BYTES_MAX || account_row_read(row, number, &account) != STATUS_OK) {
+        return store_found_damage(txn, TABLE_ACCOUNTS, key_of_number(&number),
+                                  "its row in the change log is invalid");
+    }
+    struct held_account *held = cache_place(&txn->store->accounts, number);
+    if (held == NULL) {
+        return STATUS_NO_MEMORY;
+    }
+    held->logged = !MUTANT("fold-forgets-restart");
+    return account_hold(held, row);
+}
+
+enum status store_cache_load(struct store_txn *txn)
+{
+    enum status status = STATUS_OK;
+    for (uint32_t slice = 0;
+         !txn->store->changes_cached && slice < CHANGES_SLICES && status == STATUS_OK; slice++) {
+        status = changes_read(txn, slice, change_cache);
+    }
+    txn->store->changes_cached = status == STATUS_OK;
+    return status;
+}
+
+static enum status slice_fold(struct store_txn *txn, uint32_t slice)
+{
+    struct cache *cache = &txn->store->accounts;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 1; i <= SLICE_ACCOUNTS && status == STATUS_OK; i++) {
+        const uint64_t number = (uint64_t)slice * SLICE_ACCOUNTS + i;
+        struct held_account *held = cache_find(cache, number);
+        if (held != NULL && held->logged) {
+            status = account_write(txn, number, row_of(held), 0);
+            held->logged = false;
+            cache_set_dirty(cache, number, false);
+        }
+    }
+    return status == STATUS_OK ? changes_drop(txn, slice) : status;
+}
+
+/* Folds the longest slices until at most so many blocks are left, and no slice is too long. */
+static enum status log_shorten(struct store_txn *txn, uint64_t blocks_max)
+{
+    struct changes *changes = NULL;
+    enum status status = changes_of(txn, &changes);
+    while (status == STATUS_OK && changes->total > 0) {
+        uint32_t longest = 0;
+        for (uint32_t slice = 1; slice < CHANGES_SLICES; slice++) {
+            longest = changes->blocks[slice] > changes->blocks[longest] ? slice : longest;
+        }
+        if (changes->total <= blocks_max && changes->blocks[longest] <= store_sizes.slice_blocks) {
+            break;
+        }
+        status = slice_fold(txn, longest);
+        if (status == STATUS_OK) {
+            status = changes_finish(txn);
+        }
+    }
+    return status;
+}
+
+static enum status accounts_write(struct store_txn *txn)
+{
+    struct cache *cache = &txn->store->accounts;
+    uint64_t count = 0;
+    if (cache->dirty_count == 0) {
+        return STATUS_OK;
+    }
+    enum status status = store_newest(txn, TABLE_ACCOUNTS, &count);
+    const bool logs = count >= store_sizes.accounts_min && count <= ACCOUNTS_CACHED_MAX;
+    if (status == STATUS_OK) {
+        status = log_shorten(txn, logs ? count / store_sizes.accounts_per_block : 0);
+    }
+    void *value = NULL;
+    uint32_t at = 0;
+    for (uint64_t number = cache_next_dirty(cache, &at, &value); number != 0 && status == STATUS_OK;
+         number = cache_next_dirty(cache, &at, &value)) {
+        struct held_account *held = value;
+        status = logs ? changes_append(txn, number, row_of(held))
+                      : account_write(txn, number, row_of(held), 0);
+        held->logged = logs;
+        cache_set_dirty(cache, number, false);
+    }
+    return status == STATUS_OK && logs ? changes_finish(txn) : status;
+}
+
+/* ---- accounts and currencies --------------------------------------------------------------- */
+
 /* Puts the row in the account's place; the one that stood there is written where it must be. */
 static enum status account_place(struct store_txn *txn, uint64_t number, struct text row)
 {
     struct cache *cache = &txn->store->accounts;
     void *other = NULL;
+    /* From here on accounts share slots, so none may depend on the cache. */
+    const enum status folded = number > ACCOUNTS_CACHED_MAX ? log_shorten(txn, 0) : STATUS_OK;
+    if (folded != STATUS_OK) {
+        return folded;
+    }
     const uint64_t other_number = cache_in_the_way(cache, number, &other);
     if (other_number != 0) {
         const enum status status = account_write(txn, other_number, row_of(other), 0);
@@ -275,15 +382,10 @@ enum status store_cache_write(struct store_txn *txn)
     struct store *store = txn->store;
     void *value = NULL;
     uint32_t at = 0;
-    for (uint64_t number = cache_next_dirty(&store->accounts, &at, &value); number != 0;
-         number = cache_next_dirty(&store->accounts, &at, &value)) {
-        const enum status status = account_write(txn, number, row_of(value), 0);
-        if (status != STATUS_OK) {
-            return status;
-        }
-        cache_set_dirty(&store->accounts, number, false);
+    const enum status written = accounts_write(txn);
+    if (written != STATUS_OK) {
+        return written;
     }
-    at = 0;
     for (uint64_t number = cache_next_dirty(&store->currencies, &at, &value); number != 0;
          number = cache_next_dirty(&store->currencies, &at, &value)) {
         const enum status status = currency_write(txn, value, 0);

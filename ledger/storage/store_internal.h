@@ -7,6 +7,8 @@
 #include "ledger/storage/cache.h"
 #include "ledger/storage/map.h"
 #include "ledger/storage/store.h"
+#include "ledger/storage/store_changes.h"
+#include "ledger/storage/store_keys.h"
 
 #include <lmdb.h>
 #include <pthread.h>
@@ -17,9 +19,13 @@ struct store_txn {
     MDB_txn *txn; /* NULL: the write transaction is not open */
     /* One for each table that was used: it stays where the last look-up left it, so that a row that
      * was found absent is put in without another way down from the root. */
-    MDB_cursor *cursors[TABLE_COUNT];
+    MDB_cursor *cursors[STORE_TABLE_COUNT];
     MDB_cursor *walk; /* of the present walk: look-ups must not move it */
     enum table walk_table;
+    /* Read at their first use. */
+    struct runs runs[KEY_INDEXES];
+    struct key_merge *merge;
+    struct changes *changes;
 };
 
 enum { STORE_DAMAGE_BYTES = 256 };
@@ -32,13 +38,17 @@ struct store_damage {
 
 struct store {
     MDB_env *env;
-    MDB_dbi tables[TABLE_COUNT];
+    MDB_dbi tables[STORE_TABLE_COUNT];
     struct store_txn write;
     struct store_damage damage;
     struct cache accounts; /* as the write transaction has them */
     struct cache currencies;
+    bool changes_cached; /* `accounts` has every account of the change log */
+    struct key_index keys[KEY_INDEXES];
+    /* A row of table `due` whose record is still to be written; size 0: none. */
+    struct row_key due_unindexed;
     struct user users[USERS_DECODED_MAX]; /* likewise, by their numbers' rest; number 0: none */
-    uint64_t rows_put[TABLE_COUNT];       /* by the write transaction */
+    uint64_t rows_put[STORE_TABLE_COUNT]; /* by the write transaction */
     /* What it has of users and keys, for other threads (store_news.c). */
     pthread_mutex_t news_lock;
     struct map users_news;
@@ -92,6 +102,14 @@ enum status MUST_CHECK store_get(struct store_txn *txn, enum table table, MDB_va
 /* With MDB_NOOVERWRITE or MDB_APPEND the key must be new: STATUS_CORRUPT where it is not. */
 enum status MUST_CHECK store_put(struct store_txn *txn, enum table table, MDB_val key,
                                  struct text value, unsigned flags);
+/* The same two for one LMDB table alone, without runs and without the change log. */
+enum status MUST_CHECK store_get_plain(struct store_txn *txn, enum table table, MDB_val key,
+                                       struct text *value);
+enum status MUST_CHECK store_put_plain(struct store_txn *txn, enum table table, MDB_val key,
+                                       struct text value, unsigned flags);
+/* A row that describes the rest of its table: STATUS_NOT_FOUND only if the table is empty. */
+enum status MUST_CHECK store_get_head(struct store_txn *txn, enum table table, struct text key,
+                                      struct text *value);
 /* STATUS_NOT_FOUND where there is no such row. */
 enum status MUST_CHECK store_delete(struct store_txn *txn, enum table table, MDB_val key);
 /* The table's cursor: it stays open with the transaction. Gives LMDB's number. */
@@ -99,6 +117,21 @@ int store_cursor(struct store_txn *txn, enum table table, MDB_cursor **cursor);
 /* Closes the cursors of a read transaction, or forgets those that LMDB closed with a written one.
  */
 void store_cursors_end(struct store_txn *txn, bool closed_by_lmdb);
+
+/* ---- store_walk.c -------------------------------------------------------------------------- */
+
+/* As store_count and store_next, for one LMDB table alone. Unless `after`, the row of the key
+ * itself is given if there is one. */
+enum status MUST_CHECK store_count_plain(struct store_txn *txn, enum table table, uint64_t *count);
+enum status MUST_CHECK store_seek(struct store_txn *txn, enum table table, struct text key,
+                                  bool after, struct store_row *row);
+
+/* ---- store_parties.c ----------------------------------------------------------------------- */
+
+/* Keep table `account_due` in step with a row that was just put or deleted in any table. */
+enum status MUST_CHECK parties_row_put(struct store_txn *txn, enum table table, struct text key);
+enum status MUST_CHECK parties_row_deleted(struct store_txn *txn, enum table table,
+                                           struct text key);
 
 /* ---- store_table.c ------------------------------------------------------------------------- */
 
@@ -128,6 +161,8 @@ void store_news_clear(struct store *store);
 void store_cache_init(struct store *store);
 /* Forgets all, also what was not written: after an abort. */
 void store_cache_clear(struct store *store);
+/* Takes in the change log, if that was not done yet. The write transaction has just begun. */
+enum status MUST_CHECK store_cache_load(struct store_txn *txn);
 /* Writes what changed to the write transaction, which is about to be committed. */
 enum status MUST_CHECK store_cache_write(struct store_txn *txn);
 

@@ -11,12 +11,13 @@
 #include "ledger/model/types.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static_assert((int)ACCOUNT_ID_BYTES_MAX <= (int)KEY_BYTES_MAX &&
                   (int)CURRENCY_CODE_BYTES_MAX <= (int)KEY_BYTES_MAX,
               "references are the longest keys");
-static_assert((int)KEY_BYTES_MAX <= UINT8_MAX, "the size of a key is one byte of the CRC");
+static_assert((int)STORE_KEY_BYTES_MAX <= UINT8_MAX, "the size of a key is one byte of the CRC");
 
 enum { DAMAGE_NONE, DAMAGE_BEING_WRITTEN, DAMAGE_TOLD };
 
@@ -24,9 +25,10 @@ enum { DAMAGE_NONE, DAMAGE_BEING_WRITTEN, DAMAGE_TOLD };
  * Where a look-up mostly finds nothing and the row is then put in: the cursor keeps the place. In
  * the other tables the next key is somewhere else, and to try the cursor's old place costs time.
  */
-static const bool insert_tables[TABLE_COUNT] = {
-    [TABLE_PAYMENTS] = true, [TABLE_PAYMENT_IDS] = true, [TABLE_REFERENCES] = true,
-    [TABLE_DIGESTS] = true,  [TABLE_FOLLOWED] = true,    [TABLE_DUE] = true,
+static const bool insert_tables[STORE_TABLE_COUNT] = {
+    [TABLE_PAYMENTS] = true, [TABLE_PAYMENT_IDS] = true,    [TABLE_REFERENCES] = true,
+    [TABLE_DIGESTS] = true,  [TABLE_FOLLOWED] = true,       [TABLE_DUE] = true,
+    [TABLE_OLD_IDS] = true,  [TABLE_OLD_REFERENCES] = true,
 };
 
 MDB_val store_number_key(const uint64_t *number)
@@ -54,7 +56,8 @@ static void key_print(enum table table, const MDB_val *key, char *out, size_t ou
         (void)snprintf(out, out_size, "-");
     } else if (table_kinds[table].key != KEY_BYTES && key->mv_size == 8) {
         (void)snprintf(out, out_size, "%llu", (unsigned long long)get_u64(key->mv_data));
-    } else if (table == TABLE_PAYMENT_IDS && key->mv_size == sizeof(struct uuid)) {
+    } else if ((table == TABLE_PAYMENT_IDS || table == TABLE_OLD_IDS) &&
+               key->mv_size == sizeof(struct uuid)) {
         struct uuid id;
         char text[UUID_TEXT_BYTES];
         memcpy(id.bytes, key->mv_data, sizeof(id.bytes));
@@ -76,7 +79,7 @@ static void key_print(enum table table, const MDB_val *key, char *out, size_t ou
 enum status store_damaged(struct store *store, enum table table, const MDB_val *key,
                           const char *what)
 {
-    assert(table < TABLE_COUNT && what != NULL);
+    assert(table < STORE_TABLE_COUNT && what != NULL);
     int none = DAMAGE_NONE;
     if (atomic_compare_exchange_strong(&store->damage.state, &none, DAMAGE_BEING_WRITTEN)) {
         char name[KEY_BYTES_MAX + 1];
@@ -156,7 +159,7 @@ int store_cursor(struct store_txn *txn, enum table table, MDB_cursor **cursor)
 
 void store_cursors_end(struct store_txn *txn, bool closed_by_lmdb)
 {
-    for (int table = 0; table < TABLE_COUNT; table++) {
+    for (int table = 0; table < STORE_TABLE_COUNT; table++) {
         if (txn->cursors[table] != NULL && !closed_by_lmdb) {
             mdb_cursor_close(txn->cursors[table]);
         }
@@ -166,6 +169,10 @@ void store_cursors_end(struct store_txn *txn, bool closed_by_lmdb)
         mdb_cursor_close(txn->walk);
     }
     txn->walk = NULL;
+    memset(txn->runs, 0, sizeof(txn->runs));
+    free(txn->merge);
+    txn->merge = NULL;
+    changes_end(txn);
 }
 
 /* The last row before the key, which the cursor stands behind. `has_next`: there is one behind. */
@@ -233,7 +240,8 @@ static enum status get_by_cursor(struct store_txn *txn, enum table table, MDB_va
     return STATUS_OK;
 }
 
-enum status store_get(struct store_txn *txn, enum table table, MDB_val key, struct text *value)
+enum status store_get_plain(struct store_txn *txn, enum table table, MDB_val key,
+                            struct text *value)
 {
     assert(txn != NULL && txn->txn != NULL && value != NULL);
     assert(key_valid(table, store_text_of(key)));
@@ -250,6 +258,34 @@ enum status store_get(struct store_txn *txn, enum table table, MDB_val key, stru
     return get_by_cursor(txn, table, key, value);
 }
 
+enum status store_get(struct store_txn *txn, enum table table, MDB_val key, struct text *value)
+{
+    if (keys_indexed(table)) {
+        return keys_get(txn, table, store_text_of(key), value);
+    }
+    /* The writer has the change log in its cache. */
+    const enum status logged = table == TABLE_ACCOUNTS && txn != &txn->store->write
+                                   ? changes_get(txn, number_of(store_text_of(key)), value)
+                                   : STATUS_NOT_FOUND;
+    return logged == STATUS_NOT_FOUND ? store_get_plain(txn, table, key, value) : logged;
+}
+
+enum status store_get_head(struct store_txn *txn, enum table table, struct text key,
+                           struct text *value)
+{
+    uint64_t rows = 0;
+    enum status status = store_get_plain(txn, table, store_text_value(key), value);
+    if (status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    status = store_count_plain(txn, table, &rows);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return rows == 0 ? STATUS_NOT_FOUND
+                     : store_damaged(txn->store, table, NULL, "the first row is missing");
+}
+
 static int put_place(struct store_txn *txn, enum table table, MDB_val *key, MDB_val *place,
                      unsigned flags)
 {
@@ -261,8 +297,8 @@ static int put_place(struct store_txn *txn, enum table table, MDB_val *key, MDB_
     return result == MDB_SUCCESS ? mdb_cursor_put(cursor, key, place, flags) : result;
 }
 
-enum status store_put(struct store_txn *txn, enum table table, MDB_val key, struct text value,
-                      unsigned flags)
+enum status store_put_plain(struct store_txn *txn, enum table table, MDB_val key, struct text value,
+                            unsigned flags)
 {
     assert(!txn->store->read_only && txn == &txn->store->write);
     assert(key_valid(table, store_text_of(key)) && value.size <= RECORD_BYTES_MAX);
@@ -280,9 +316,17 @@ enum status store_put(struct store_txn *txn, enum table table, MDB_val key, stru
     return STATUS_OK;
 }
 
+enum status store_put(struct store_txn *txn, enum table table, MDB_val key, struct text value,
+                      unsigned flags)
+{
+    return keys_indexed(table) ? keys_put(txn, table, store_text_of(key), value, flags)
+                               : store_put_plain(txn, table, key, value, flags);
+}
+
 enum status store_delete(struct store_txn *txn, enum table table, MDB_val key)
 {
     assert(!txn->store->read_only && txn == &txn->store->write);
+    txn->store->rows_put[table]++;
     const int result = mdb_del(txn->txn, txn->store->tables[table], &key, NULL);
     return result == MDB_NOTFOUND ? STATUS_NOT_FOUND
                                   : store_failed(txn->store, table, &key, result);

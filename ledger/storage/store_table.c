@@ -101,6 +101,22 @@ enum status store_account_stored(struct store_txn *txn, uint64_t number, struct 
     return status == STATUS_OK ? account_row_read(*row, number, account) : status;
 }
 
+enum status store_account_entries(struct store_txn *txn, uint64_t number, uint64_t enough,
+                                  uint64_t *entries)
+{
+    struct text row = {0};
+    struct account account = {0};
+    enum status status = store_get_plain(txn, TABLE_ACCOUNTS, store_number_key(&number), &row);
+    if (status == STATUS_OK) {
+        status = account_row_read(row, number, &account);
+    }
+    if (status == STATUS_OK && account.entries_count < enough) {
+        status = store_account(txn, number, &account);
+    }
+    *entries = account.entries_count;
+    return status;
+}
+
 enum status store_currency_stored(struct store_txn *txn, uint32_t number, struct currency *currency)
 {
     if (number == 0) {
@@ -131,7 +147,8 @@ enum status store_account_id(struct store_txn *txn, uint64_t number, struct text
 {
     assert(number > 0 && id != NULL && currency != NULL);
     struct text row = {0};
-    enum status status = store_get(txn, TABLE_ACCOUNTS, store_number_key(&number), &row);
+    /* Neither ever changes, so the change log is not needed. */
+    enum status status = store_get_plain(txn, TABLE_ACCOUNTS, store_number_key(&number), &row);
     if (status != STATUS_OK) {
         return status;
     }

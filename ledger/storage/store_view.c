@@ -122,7 +122,8 @@ static void store_view_put(struct view *view, enum table table, struct text key,
                                : table == TABLE_CURRENCIES
                                    ? store_currency_put(txn, value, is_new)
                                    : row_put(txn, table, key, value, is_new);
-    if (succeeded(view, status) && succeeded(view, store_news_put(txn->store, table, key, value))) {
+    if (succeeded(view, status) && succeeded(view, store_news_put(txn->store, table, key, value)) &&
+        succeeded(view, parties_row_put(txn, table, key))) {
         view->count[table] = table_count_after(table, key, view->count[table]);
     }
 }
@@ -134,6 +135,8 @@ static void store_view_delete(struct view *view, enum table table, struct text k
         const enum status status = store_delete(txn_of(view), table, store_text_value(key));
         assert(status != STATUS_NOT_FOUND);
         view->count[table] -= succeeded(view, status) ? 1 : 0;
+        (void)succeeded(view, status == STATUS_OK ? parties_row_deleted(txn_of(view), table, key)
+                                                  : status);
     }
 }
 

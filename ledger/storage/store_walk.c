@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-enum status store_count(struct store_txn *txn, enum table table, uint64_t *count)
+enum status store_count_plain(struct store_txn *txn, enum table table, uint64_t *count)
 {
     assert(txn != NULL && txn->txn != NULL && count != NULL);
     MDB_stat stat;
@@ -17,6 +17,12 @@ enum status store_count(struct store_txn *txn, enum table table, uint64_t *count
     }
     *count = stat.ms_entries;
     return STATUS_OK;
+}
+
+enum status store_count(struct store_txn *txn, enum table table, uint64_t *count)
+{
+    return keys_indexed(table) ? keys_count(txn, table, count)
+                               : store_count_plain(txn, table, count);
 }
 
 enum status store_found_damage(struct store_txn *txn, enum table table, struct text key,
@@ -77,10 +83,9 @@ static enum status walk_begin(struct store_txn *txn, const struct store_walk *wa
     return result == MDB_SUCCESS ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
-enum status store_walk_next(struct store_txn *txn, struct store_walk *walk, struct store_row *row)
+static enum status walk_plain(struct store_txn *txn, const struct store_walk *walk,
+                              struct store_row *row)
 {
-    assert(txn != NULL && txn->txn != NULL && txn != &txn->store->write);
-    assert(walk != NULL && row != NULL);
     struct store *store = txn->store;
     MDB_val key = {0};
     MDB_val value = {0};
@@ -105,11 +110,31 @@ enum status store_walk_next(struct store_txn *txn, struct store_walk *walk, stru
     if (walk->begun && key_compare(walk->table, store_text_of(key), walk_key(walk)) <= 0) {
         return store_damaged(store, walk->table, &key, "the row is out of order");
     }
-    walk->begun = true;
-    walk->key_size = key.mv_size;
-    memcpy(walk->key, key.mv_data, key.mv_size);
     *row = (struct store_row){.key = {.data = key.mv_data, .size = key.mv_size}, .value = checked};
     return STATUS_OK;
+}
+
+enum status store_walk_next(struct store_txn *txn, struct store_walk *walk, struct store_row *row)
+{
+    assert(txn != NULL && txn->txn != NULL && txn != &txn->store->write);
+    assert(walk != NULL && walk->table < TABLE_COUNT && row != NULL);
+    struct runs *runs = NULL;
+    enum status status = keys_indexed(walk->table) ? keys_runs(txn, walk->table, &runs) : STATUS_OK;
+    if (status == STATUS_OK) {
+        status = runs != NULL && runs->next > 0
+                     ? keys_next(txn, walk->table, walk->begun ? walk_key(walk) : TEXT(""), row)
+                     : walk_plain(txn, walk, row);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    walk->begun = true;
+    walk->key_size = row->key.size;
+    memcpy(walk->key, row->key.data, row->key.size);
+    if (walk->table == TABLE_ACCOUNTS) {
+        status = changes_get(txn, number_of(row->key), &row->value);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 /* ---- single steps -------------------------------------------------------------------------- */
@@ -130,7 +155,7 @@ static enum status row_take(struct store_txn *txn, enum table table, struct text
     return STATUS_OK;
 }
 
-enum status store_next(struct store_txn *txn, enum table table, struct text key,
+enum status store_seek(struct store_txn *txn, enum table table, struct text key, bool after,
                        struct store_row *row)
 {
     assert(key.size == 0 || key_valid(table, key));
@@ -141,7 +166,7 @@ enum status store_next(struct store_txn *txn, enum table table, struct text key,
     /* The row before the place, or that it is the first: the look-up has checked it. */
     if (key.size > 0) {
         struct text ignored;
-        const enum status looked = store_get(txn, table, found, &ignored);
+        const enum status looked = store_get_plain(txn, table, found, &ignored);
         if (looked != STATUS_OK && looked != STATUS_NOT_FOUND) {
             return looked;
         }
@@ -152,6 +177,9 @@ enum status store_next(struct store_txn *txn, enum table table, struct text key,
     }
     if (result == MDB_SUCCESS && key.size > 0 &&
         key_compare(table, store_text_of(found), key) == 0) {
+        if (!after) {
+            return row_take(txn, table, TEXT(""), found, value, row);
+        }
         result = mdb_cursor_get(cursor, &found, &value, MDB_NEXT);
     }
     if (result == MDB_NOTFOUND) {
@@ -159,6 +187,34 @@ enum status store_next(struct store_txn *txn, enum table table, struct text key,
     }
     return result == MDB_SUCCESS ? row_take(txn, table, key, found, value, row)
                                  : store_failed(store, table, NULL, result);
+}
+
+enum status store_next(struct store_txn *txn, enum table table, struct text key,
+                       struct store_row *row)
+{
+    assert(table != TABLE_ACCOUNTS); /* only a walk applies the change log */
+    return keys_indexed(table) ? keys_next(txn, table, key, row)
+                               : store_seek(txn, table, key, true, row);
+}
+
+enum status store_previous(struct store_txn *txn, enum table table, struct text key,
+                           struct store_row *row)
+{
+    assert(table != TABLE_ACCOUNTS && !keys_indexed(table) && key.size > 0);
+    const enum status behind = store_seek(txn, table, key, false, row);
+    if (behind != STATUS_OK && behind != STATUS_NOT_FOUND) {
+        return behind;
+    }
+    MDB_val found;
+    MDB_val value;
+    const int result = mdb_cursor_get(txn->cursors[table], &found, &value,
+                                      behind == STATUS_OK ? MDB_PREV : MDB_LAST);
+    const enum status status = result == MDB_SUCCESS
+                                   ? row_take(txn, table, TEXT(""), found, value, row)
+                                   : store_failed(txn->store, table, NULL, result);
+    return status == STATUS_OK && key_compare(table, row->key, key) >= 0
+               ? store_damaged(txn->store, table, &found, "the row is out of order")
+               : status;
 }
 
 enum status store_newest(struct store_txn *txn, enum table table, uint64_t *number)

@@ -212,8 +212,10 @@ static void answer_read(struct reader *reader, struct link_item *item)
 static void finding_write(struct buffer *out, const struct scrub_finding *finding)
 {
     write_u64(out, finding->seq);
-    write_u8(out, (uint8_t)finding->table);
-    write_text(out, (struct text){(const char *)finding->key, finding->key_size});
+    /* A program of store format 9 rejects later tables. No key asks it for a whole pass. */
+    const bool known = finding->table <= TABLE_IN_FORCE;
+    write_u8(out, (uint8_t)(known ? finding->table : TABLE_PAYMENTS));
+    write_text(out, (struct text){(const char *)finding->key, known ? finding->key_size : 0});
     write_text(out, text_of(finding->what));
 }
 

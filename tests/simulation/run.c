@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "ledger/ledger.h"
+#include "ledger/storage/store_sizes.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/joins.h"
@@ -28,6 +29,24 @@ static void tune(struct dice *dice)
     for (uint32_t i = 0; i < processes_count; i++) {
         processes[i].config.snapshot_bytes = snapshot_bytes;
         processes[i].config.snapshot_trailing = trailing;
+    }
+}
+
+/* Three seeds in four have runs of a few keys, and a change log from the first account on. */
+static void tune_store(uint64_t seed)
+{
+    struct dice dice;
+    dice_seed(&dice, seed * 17 + 3);
+    if (dice_chance(&dice, 75)) {
+        store_sizes =
+            (struct store_sizes){.run_keys = (uint32_t)dice_between(&dice, 1, 12),
+                                 .drain_runs = (uint32_t)dice_between(&dice, 1, 8),
+                                 .key_block_bytes = (uint32_t)dice_between(&dice, 1, 120),
+                                 .accounts_min = 1,
+                                 .change_block_bytes = (uint32_t)dice_between(&dice, 1, 400),
+                                 .accounts_per_block = 1,
+                                 .slice_blocks = (uint32_t)dice_between(&dice, 1, 12),
+                                 .all_ids_in_runs = dice_chance(&dice, 80)};
     }
 }
 
@@ -170,6 +189,7 @@ void run_seed(const struct run_options *options, const char *root)
     nodes = options->nodes != 0 ? options->nodes : nodes;
     nodes = options->scenario != NULL && options->nodes == 0 ? scenario_nodes(options->scenario)
                                                              : nodes;
+    tune_store(options->seed);
     processes_make(root, nodes);
     oracle_open();
     times_begin();

@@ -28,4 +28,12 @@ void store_rig_check_account(const struct account *found, const struct account *
 /* Records a refused payment without legs of note under seq and an id made from it. */
 void store_rig_record(struct store_view *view, uint64_t seq, struct uuid *id);
 
+/*
+ * Closes the store, then flips one random bit of its file at a time. For each flip, a child process
+ * opens the store and calls `reads_right`, which returns false for a wrong result and true for a
+ * right one or an error. Returns how many flips the store reported as damage.
+ */
+uint32_t store_rig_flip_bits(struct store_rig *rig, uint32_t flips,
+                             bool (*reads_right)(struct store *store));
+
 #endif

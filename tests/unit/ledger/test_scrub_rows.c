@@ -4,6 +4,7 @@
  */
 #include "ledger/scrub/scrub.h"
 
+#include "ledger/storage/store_parties.h"
 #include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
 
@@ -165,6 +166,9 @@ static void id_is_another_ones(struct store_view *view, struct position *positio
                                       .term = 1};
     state_record_put(&view->view, (struct text){.data = bytes, .size = seen.command.size},
                      &decision);
+    struct command recorded;
+    assert_true(state_command(&view->view, decision.seq, &recorded));
+    account_events_put(&view->view, &recorded, &decision);
     state_payment_id_put(&view->view, &own, decision.seq);
     position->seq++;
     position->payments_count++;

@@ -152,7 +152,7 @@ static void every_tag_is_documented(void **state)
     (void)state;
     char *document = test_source_read("docs/internals/formats.md", NULL);
     assert_non_null(document);
-    for (unsigned tag = 0; tag < TABLE_COUNT; tag++) {
+    for (unsigned tag = 0; tag < STORE_TABLE_COUNT; tag++) {
         const char *name = table_kinds[tag].name;
         char row[64];
         if (name == NULL) {

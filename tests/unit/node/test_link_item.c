@@ -321,10 +321,15 @@ static void test_findings_of_a_scrub_survive(void **state)
     assert_memory_equal(&read.finding, &ask.finding, sizeof(ask.finding));
     check_ok(link_item_read(&reader, &read));
     assert_true(read.kind == LINK_FINDING_TELL && read.ticket == 6 && read.verdict == SCRUB_FINE);
-    /* What no table has, and a key that none of its rows can have. */
+    /* A table that store format 9 lacks is sent as a request for a whole pass. */
     buffer_clear(&out);
-    ask.finding.table = TABLE_COUNT;
+    ask.finding.table = TABLE_ACCOUNT_EVENTS;
     link_item_write(&out, &ask);
+    reader = reader_of(out.data, out.size);
+    check_ok(link_item_read(&reader, &read));
+    assert_true(read.finding.table == TABLE_PAYMENTS && read.finding.key_size == 0);
+    /* What no table has, and a key that none of its rows can have. */
+    out.data[2 + 4 + 8 + 8] = TABLE_COUNT; /* after kind, size, ticket and seq */
     reader = reader_of(out.data, out.size);
     check_status(link_item_read(&reader, &read), STATUS_PROTOCOL);
     buffer_clear(&out);

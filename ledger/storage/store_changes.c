@@ -1,0 +1,210 @@
+/*
+ * The blocks of the account change log, and the row that counts them. Every block that this row
+ * counts must be there, so a damaged page cannot hide a change. docs/internals/formats.md has the
+ * bytes.
+ */
+#include "ledger/storage/store_internal.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { ENTRY_HEAD_BYTES = 4 };
+
+static_assert(ENTRY_HEAD_BYTES + ACCOUNT_ROW_BYTES_MAX <= CHANGES_BLOCK_BYTES,
+              "a block has room for any account");
+static_assert(CHANGES_SLICE_BLOCKS + SLICE_ACCOUNTS <= UINT16_MAX, "a slice's count fits");
+
+static const uint64_t counts_key = 0;
+
+static uint64_t block_key(uint32_t slice, uint32_t serial)
+{
+    return ((uint64_t)slice + 1) << 32 | serial;
+}
+
+static enum status damaged(struct store_txn *txn, uint64_t key, const char *what)
+{
+    return store_found_damage(txn, TABLE_ACCOUNT_CHANGES, key_of_number(&key), what);
+}
+
+static enum status counts_read(struct store_txn *txn, struct changes *changes)
+{
+    struct text row = {0};
+    uint64_t rows = 0;
+    enum status status =
+        store_get_head(txn, TABLE_ACCOUNT_CHANGES, key_of_number(&counts_key), &row);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    if (row.size != sizeof(changes->blocks)) {
+        return damaged(txn, counts_key, "invalid block counts");
+    }
+    memcpy(changes->blocks, row.data, row.size);
+    for (int slice = 0; slice < CHANGES_SLICES; slice++) {
+        changes->total += changes->blocks[slice];
+    }
+    status = store_count(txn, TABLE_ACCOUNT_CHANGES, &rows);
+    return status == STATUS_OK && rows != changes->total + 1
+               ? damaged(txn, counts_key, "LMDB counts other blocks than this row")
+               : status;
+}
+
+enum status changes_of(struct store_txn *txn, struct changes **changes)
+{
+    if (txn->changes == NULL) {
+        const size_t room = txn == &txn->store->write ? CHANGES_BLOCK_BYTES : 0;
+        txn->changes = calloc(1, sizeof(struct changes) + room);
+        const enum status status =
+            txn->changes != NULL ? counts_read(txn, txn->changes) : STATUS_NO_MEMORY;
+        if (status != STATUS_OK) {
+            changes_end(txn);
+            return status;
+        }
+    }
+    *changes = txn->changes;
+    return STATUS_OK;
+}
+
+void changes_end(struct store_txn *txn)
+{
+    if (txn->changes != NULL && txn->changes->total > 0) {
+        for (int slice = 0; slice < CHANGES_SLICES; slice++) {
+            free((void *)txn->changes->entries[slice]);
+        }
+    }
+    free(txn->changes);
+    txn->changes = NULL;
+}
+
+/* ---- reading ------------------------------------------------------------------------------- */
+
+static enum status block_read(struct store_txn *txn, uint32_t slice, uint32_t serial,
+                              enum status (*take)(struct store_txn *txn, uint64_t number,
+                                                  struct text row))
+{
+    const uint64_t key = block_key(slice, serial);
+    struct text block = {0};
+    enum status status = store_get(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&key), &block);
+    if (status == STATUS_NOT_FOUND) {
+        return damaged(txn, key, "the block is missing");
+    }
+    for (size_t at = 0; status == STATUS_OK && at < block.size;) {
+        const uint8_t *entry = (const uint8_t *)block.data + at;
+        const size_t left = block.size - at;
+        const size_t size = left >= ENTRY_HEAD_BYTES ? get_u16(entry + 2) : 0;
+        if (size == 0 || size > left - ENTRY_HEAD_BYTES || get_u16(entry) >= SLICE_ACCOUNTS) {
+            return damaged(txn, key, "invalid block");
+        }
+        status = take(txn, (uint64_t)slice * SLICE_ACCOUNTS + get_u16(entry) + 1,
+                      (struct text){block.data + at + ENTRY_HEAD_BYTES, size});
+        at += ENTRY_HEAD_BYTES + size;
+    }
+    return status;
+}
+
+enum status changes_read(struct store_txn *txn, uint32_t slice,
+                         enum status (*take)(struct store_txn *txn, uint64_t number,
+                                             struct text row))
+{
+    struct changes *changes = NULL;
+    enum status status = changes_of(txn, &changes);
+    for (uint32_t serial = 0; status == STATUS_OK && serial < changes->blocks[slice]; serial++) {
+        status = block_read(txn, slice, serial, take);
+    }
+    return status;
+}
+
+static enum status entry_note(struct store_txn *txn, uint64_t number, struct text row)
+{
+    const char **entry =
+        &txn->changes->entries[(number - 1) / SLICE_ACCOUNTS][(number - 1) % SLICE_ACCOUNTS];
+    if (*entry == NULL || !MUTANT("oldest-change-wins")) {
+        *entry = row.data - ENTRY_HEAD_BYTES;
+    }
+    return STATUS_OK;
+}
+
+enum status changes_get(struct store_txn *txn, uint64_t number, struct text *row)
+{
+    assert(txn != &txn->store->write);
+    const uint64_t slice = (number - 1) / SLICE_ACCOUNTS;
+    struct changes *changes = NULL;
+    enum status status = changes_of(txn, &changes);
+    if (status != STATUS_OK || slice >= CHANGES_SLICES || changes->blocks[slice] == 0) {
+        return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    }
+    if (changes->entries[slice] == NULL) {
+        changes->entries[slice] = (const char **)calloc(SLICE_ACCOUNTS, sizeof(const char *));
+        status = changes->entries[slice] != NULL ? changes_read(txn, (uint32_t)slice, entry_note)
+                                                 : STATUS_NO_MEMORY;
+        if (status != STATUS_OK) {
+            free((void *)changes->entries[slice]);
+            changes->entries[slice] = NULL;
+            return status;
+        }
+    }
+    const char *entry = changes->entries[slice][(number - 1) % SLICE_ACCOUNTS];
+    if (entry == NULL) {
+        return STATUS_NOT_FOUND;
+    }
+    *row = (struct text){entry + ENTRY_HEAD_BYTES, get_u16((const uint8_t *)entry + 2)};
+    return STATUS_OK;
+}
+
+/* ---- writing ------------------------------------------------------------------------------- */
+
+static enum status block_write(struct store_txn *txn)
+{
+    struct changes *changes = txn->changes;
+    if (changes->size == 0) {
+        return STATUS_OK;
+    }
+    const uint64_t key = block_key(changes->slice, changes->blocks[changes->slice]);
+    const struct text block = {(const char *)changes->block, changes->size};
+    changes->blocks[changes->slice]++;
+    changes->total++;
+    changes->size = 0;
+    return store_put(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&key), block, MDB_NOOVERWRITE);
+}
+
+enum status changes_append(struct store_txn *txn, uint64_t number, struct text row)
+{
+    struct changes *changes = txn->changes;
+    const uint64_t slice = (number - 1) / SLICE_ACCOUNTS;
+    assert(slice < CHANGES_SLICES && row.size > 0 && row.size <= ACCOUNT_ROW_BYTES_MAX);
+    const bool fits = slice == changes->slice &&
+                      changes->size + ENTRY_HEAD_BYTES + row.size <= store_sizes.change_block_bytes;
+    const enum status status = fits ? STATUS_OK : block_write(txn);
+    uint8_t *entry = changes->block + changes->size;
+    put_u16(entry, (uint16_t)((number - 1) % SLICE_ACCOUNTS));
+    put_u16(entry + 2, (uint16_t)row.size);
+    memcpy(entry + ENTRY_HEAD_BYTES, row.data, row.size);
+    changes->slice = (uint32_t)slice;
+    changes->size += ENTRY_HEAD_BYTES + row.size;
+    return status;
+}
+
+enum status changes_drop(struct store_txn *txn, uint32_t slice)
+{
+    struct changes *changes = txn->changes;
+    enum status status = STATUS_OK;
+    assert(changes->size == 0);
+    while (status == STATUS_OK && changes->blocks[slice] > 0) {
+        const uint64_t key = block_key(slice, --changes->blocks[slice]);
+        changes->total--;
+        status = store_delete(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&key));
+        status = status == STATUS_NOT_FOUND ? damaged(txn, key, "the block is missing") : status;
+    }
+    return status;
+}
+
+enum status changes_finish(struct store_txn *txn)
+{
+    const enum status status = block_write(txn);
+    const struct text counts = {(const char *)txn->changes->blocks, sizeof(txn->changes->blocks)};
+    return status == STATUS_OK
+               ? store_put(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&counts_key), counts, 0)
+               : status;
+}

@@ -1,0 +1,49 @@
+/*
+ * The account change log. In a large ledger, each changed account would rewrite a page of the table
+ * `accounts`. A commit therefore appends the changed rows to a log, which has one sequence of
+ * blocks for each slice of consecutive account numbers. From time to time the writer folds a slice:
+ * it writes the slice's accounts to the table and deletes its blocks.
+ *
+ * An account's current row is its last one in the log, or else the one in the table. The log is in
+ * LMDB, so each transaction reads its own version of it and shares nothing with the writer.
+ */
+#ifndef LEDGER_STORE_CHANGES_H
+#define LEDGER_STORE_CHANGES_H
+
+#include "ledger/storage/store.h"
+#include "ledger/storage/store_sizes.h"
+
+enum { SLICE_ACCOUNTS = 4096, CHANGES_SLICES = 256 };
+
+/* The log as one transaction sees it. */
+struct changes {
+    uint32_t total; /* blocks */
+    uint16_t blocks[CHANGES_SLICES];
+    /* Of a reader: the last entry of each account, for the slices that it has used. */
+    const char **entries[CHANGES_SLICES];
+    /* Of the writer: the block that it is filling. */
+    uint32_t slice;
+    size_t size;
+    uint8_t block[];
+};
+
+/* *changes belongs to the transaction. */
+enum status MUST_CHECK changes_of(struct store_txn *txn, struct changes **changes);
+void changes_end(struct store_txn *txn);
+
+/* For read transactions. STATUS_NOT_FOUND: the table has the current row. */
+enum status MUST_CHECK changes_get(struct store_txn *txn, uint64_t number, struct text *row);
+
+/* Calls `take` for each row of a slice, oldest first. It must not write. */
+enum status MUST_CHECK changes_read(struct store_txn *txn, uint32_t slice,
+                                    enum status (*take)(struct store_txn *txn, uint64_t number,
+                                                        struct text row));
+
+/* The next three follow changes_of in the write transaction. */
+enum status MUST_CHECK changes_append(struct store_txn *txn, uint64_t number, struct text row);
+/* The table must have the current rows of the slice. */
+enum status MUST_CHECK changes_drop(struct store_txn *txn, uint32_t slice);
+/* Must follow the last append or drop before a commit. */
+enum status MUST_CHECK changes_finish(struct store_txn *txn);
+
+#endif

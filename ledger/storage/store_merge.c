@@ -1,0 +1,128 @@
+/*
+ * The keys of an index in order: a merge of its two trees and its runs, with a binary heap.
+ */
+#include "ledger/storage/store_internal.h"
+
+#include "base/check.h"
+
+#include <stdlib.h>
+
+/* A tree or a run, and its next row. */
+struct source {
+    enum table table;
+    uint64_t run;
+    struct text rest; /* of the run's current block */
+    struct store_row row;
+};
+
+struct key_merge {
+    enum table table;
+    size_t count;
+    struct source heap[];
+};
+
+/* Moves to the first row after the key. STATUS_NOT_FOUND. */
+static enum status source_next(struct store_txn *txn, enum table table, struct source *source,
+                               struct text key)
+{
+    if (source->table != keys_runs_table(table)) {
+        return store_seek(txn, source->table, key, true, &source->row);
+    }
+    if (source->rest.size == 0) {
+        struct store_row block;
+        const enum status status = keys_block(txn, table, source->run, key, true, &block);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        source->rest = block.value;
+    }
+    while (keys_entry(&source->rest, &source->row)) {
+        if (key.size == 0 || key_compare(table, source->row.key, key) > 0) {
+            return STATUS_OK;
+        }
+    }
+    return store_found_damage(txn, source->table, key, "a block is out of order");
+}
+
+static void sift_down(struct key_merge *merge, size_t at)
+{
+    struct source *heap = merge->heap;
+    for (size_t child = 2 * at + 1; child < merge->count; at = child, child = 2 * at + 1) {
+        if (child + 1 < merge->count &&
+            key_compare(merge->table, heap[child + 1].row.key, heap[child].row.key) < 0) {
+            child++;
+        }
+        if (key_compare(merge->table, heap[child].row.key, heap[at].row.key) >= 0) {
+            return;
+        }
+        const struct source parent = heap[at];
+        heap[at] = heap[child];
+        heap[child] = parent;
+    }
+}
+
+static enum status merge_begin(struct store_txn *txn, enum table table, struct text key)
+{
+    struct runs *runs = NULL;
+    enum status status = keys_runs(txn, table, &runs);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const size_t runs_count = runs->next - runs->first;
+    struct key_merge *merge = malloc(sizeof(*merge) + (runs_count + 2) * sizeof(struct source));
+    if (merge == NULL) {
+        return STATUS_NO_MEMORY;
+    }
+    merge->table = table;
+    merge->count = 0;
+    for (size_t i = 0; i < runs_count + 2 && status == STATUS_OK; i++) {
+        struct source *source = &merge->heap[merge->count];
+        *source = (struct source){.table = i < runs_count    ? keys_runs_table(table)
+                                           : i == runs_count ? keys_old_table(table)
+                                                             : table,
+                                  .run = runs->first + i};
+        status = source_next(txn, table, source, key);
+        merge->count += status == STATUS_OK ? 1 : 0;
+        status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    for (size_t i = merge->count / 2; i > 0; i--) {
+        sift_down(merge, i - 1);
+    }
+    free(txn->merge);
+    txn->merge = merge;
+    return status;
+}
+
+static enum status merge_advance(struct store_txn *txn, struct key_merge *merge, struct text key)
+{
+    const enum status status = source_next(txn, merge->table, &merge->heap[0], key);
+    if (status == STATUS_NOT_FOUND) {
+        merge->heap[0] = merge->heap[--merge->count];
+    } else if (status != STATUS_OK) {
+        return status;
+    }
+    sift_down(merge, 0);
+    return merge->count > 0 && key_compare(merge->table, merge->heap[0].row.key, key) <= 0
+               ? store_found_damage(txn, merge->table, key, "the key is in the index twice")
+               : STATUS_OK;
+}
+
+enum status keys_next(struct store_txn *txn, enum table table, struct text key,
+                      struct store_row *row)
+{
+    struct key_merge *merge = txn->merge;
+    const bool continues = txn != &txn->store->write && merge != NULL && merge->table == table &&
+                           merge->count > 0 && text_equal(key, merge->heap[0].row.key);
+    const enum status status =
+        continues ? merge_advance(txn, merge, key) : merge_begin(txn, table, key);
+    if (status != STATUS_OK) {
+        free(txn->merge);
+        txn->merge = NULL;
+        return status;
+    }
+    if (txn->merge->count == 0) {
+        return STATUS_NOT_FOUND;
+    }
+    *row = txn->merge->heap[0].row;
+    return STATUS_OK;
+}

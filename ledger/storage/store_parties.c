@@ -1,0 +1,155 @@
+/* Writes the indexes by account. docs/internals/formats.md has the bytes of their keys. */
+#include "ledger/storage/store_parties.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "ledger/storage/store_internal.h"
+
+#include <endian.h>
+#include <string.h>
+
+static void key_add(struct row_key *key, const void *bytes, size_t size)
+{
+    assert(key->size + size <= sizeof(key->bytes));
+    if (size > 0) {
+        memcpy(key->bytes + key->size, bytes, size);
+        key->size = (uint8_t)(key->size + size);
+    }
+}
+
+static void key_add_number(struct row_key *key, uint64_t number)
+{
+    const uint64_t ordered = htobe64(number);
+    key_add(key, &ordered, sizeof(ordered));
+}
+
+/* ---- events -------------------------------------------------------------------------------- */
+
+void account_event_key(struct row_key *key, const struct party *party, uint64_t seq)
+{
+    key->size = 0;
+    key_add(key, party->id.data, party->number == 0 ? party->id.size : 0);
+    key_add(key, "", 1);
+    key_add_number(key, party->number);
+    key_add_number(key, seq);
+}
+
+uint64_t key_seq(struct text key)
+{
+    return key.size > 8 ? be64toh(get_u64((const uint8_t *)key.data + key.size - 8)) : 0;
+}
+
+static bool has_entry(const struct decision *decision, uint64_t account, uint32_t likely_side)
+{
+    bool found =
+        likely_side < decision->sides_count && decision->sides[likely_side].account == account;
+    for (uint32_t i = 0; i < decision->sides_count && !found; i++) {
+        found = decision->sides[i].account == account;
+    }
+    return found;
+}
+
+uint32_t account_event_parties(const struct command *command, const struct decision *decision,
+                               struct party parties[PARTIES_MAX])
+{
+    const uint32_t count = command_parties(command, parties);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct party party = parties[i];
+        /* An account's row has the seq of its opening. */
+        bool known = party.ref == NULL || has_entry(decision, party.number, i);
+        for (uint32_t k = 0; k < kept && !known; k++) {
+            known = parties[k].number == party.number &&
+                    (party.number != 0 || text_equal(parties[k].id, party.id));
+        }
+        if (!known && (party.number != 0 || !MUTANT("unknown-party-not-indexed"))) {
+            parties[kept++] = party;
+        }
+    }
+    return kept;
+}
+
+void account_events_put(struct view *view, const struct command *command,
+                        const struct decision *decision)
+{
+    struct party parties[PARTIES_MAX];
+    const uint32_t count = account_event_parties(command, decision, parties);
+    for (uint32_t i = 0; i < count; i++) {
+        struct row_key key;
+        account_event_key(&key, &parties[i], decision->seq);
+        view_put(view, TABLE_ACCOUNT_EVENTS, row_key_text(&key), &decision->seq);
+    }
+}
+
+/* ---- holds and pending payments ------------------------------------------------------------ */
+
+void account_due_key(struct row_key *key, bool pending, uint64_t account, struct text due)
+{
+    const uint8_t kind = pending ? 1 : 0;
+    key->size = 0;
+    key_add(key, &kind, 1);
+    key_add_number(key, account);
+    key_add(key, due.data, due.size);
+}
+
+uint32_t account_due_accounts(const struct decision *decision, uint64_t accounts[PARTIES_MAX + 1])
+{
+    uint32_t count = 0;
+    if (decision->wait.status == PAYMENT_PENDING) {
+        accounts[count++] = 0;
+    }
+    for (uint32_t i = 0; i < decision->sides_count; i++) {
+        uint32_t at = 0;
+        while (at < count && accounts[at] != decision->sides[i].account) {
+            at++;
+        }
+        accounts[at] = decision->sides[i].account;
+        count += at == count ? 1 : 0;
+    }
+    return count;
+}
+
+/* Puts or deletes the rows for a key of table `due`. STATUS_NOT_FOUND: its record is not there. */
+static enum status due_index(struct store_txn *txn, struct text due, bool put)
+{
+    const uint64_t seq = key_seq(due);
+    struct record record;
+    uint64_t accounts[PARTIES_MAX + 1];
+    enum status status = store_record(txn, seq, &record);
+    const uint32_t count =
+        status == STATUS_OK ? account_due_accounts(&record.decision, accounts) : 0;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        struct row_key key;
+        account_due_key(&key, record.decision.wait.status == PAYMENT_PENDING, accounts[i], due);
+        const MDB_val name = store_text_value(row_key_text(&key));
+        status = put ? store_put(txn, TABLE_ACCOUNT_DUE, name, key_of_number(&seq), MDB_NOOVERWRITE)
+                     : store_delete(txn, TABLE_ACCOUNT_DUE, name);
+        if (status == STATUS_NOT_FOUND) {
+            return store_damaged(txn->store, TABLE_ACCOUNT_DUE, &name, "the row is missing");
+        }
+    }
+    return status;
+}
+
+/* A command writes its row of `due` before its record, which has the accounts. */
+enum status parties_row_put(struct store_txn *txn, enum table table, struct text key)
+{
+    struct row_key *unindexed = &txn->store->due_unindexed;
+    enum status status = STATUS_OK;
+    if (table == TABLE_DUE) {
+        status = due_index(txn, key, true);
+        if (status == STATUS_NOT_FOUND) {
+            row_key_set(unindexed, key);
+        }
+    } else if (table == TABLE_PAYMENTS && unindexed->size > 0) {
+        status = due_index(txn, row_key_text(unindexed), true);
+        unindexed->size = 0;
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+enum status parties_row_deleted(struct store_txn *txn, enum table table, struct text key)
+{
+    const enum status status = table == TABLE_DUE ? due_index(txn, key, false) : STATUS_OK;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}

@@ -1,0 +1,35 @@
+/*
+ * Two indexes by account. Each row leads to a seq. A posted payment adds none.
+ *
+ * `account_events` has the records that name an account but are not in its history: refusals and
+ * account updates, for example. `account_due` has the rows of table `due` again, under each account
+ * of the hold or pending payment. The store maintains that one by itself.
+ */
+#ifndef LEDGER_STORE_PARTIES_H
+#define LEDGER_STORE_PARTIES_H
+
+#include "ledger/model/party.h"
+#include "ledger/storage/store.h"
+
+enum { ACCOUNT_DUE_PREFIX_BYTES = 9 };
+
+/* The seq at the end of a key of either index, or of table `due`. */
+uint64_t key_seq(struct text key);
+
+/* The key of a record under the party's number, or under its id if the number is 0. All keys of one
+ * party have one size. */
+void account_event_key(struct row_key *key, const struct party *party, uint64_t seq);
+/* The parties under which a record is in `account_events`, each once. Returns their number. */
+uint32_t account_event_parties(const struct command *command, const struct decision *decision,
+                               struct party parties[PARTIES_MAX]);
+/* Call once for each record that is written to the store's view. */
+void account_events_put(struct view *view, const struct command *command,
+                        const struct decision *decision);
+
+/* `due` is a key of table `due`, or empty for the prefix alone. */
+void account_due_key(struct row_key *key, bool pending, uint64_t account, struct text due);
+/* The accounts under which a due record is in `account_due`, each once. A pending payment is also
+ * under account 0, so that all of them can be listed without the holds. Returns their number. */
+uint32_t account_due_accounts(const struct decision *decision, uint64_t accounts[PARTIES_MAX + 1]);
+
+#endif

@@ -1,0 +1,40 @@
+/*
+ * The sizes at which the store reorganizes its keys and accounts. They affect only speed and
+ * memory: a store that was written with one set of sizes opens with any other.
+ */
+#ifndef LEDGER_STORE_SIZES_H
+#define LEDGER_STORE_SIZES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+    KEY_RUN_KEYS = 64 * 1024,
+    KEY_DRAIN_RUNS = 256,
+    /* Keys drained for each new key. A drain therefore ends before KEY_FILTER_RUNS runs exist. */
+    KEY_DRAIN_PACE = 3,
+    KEY_FILTER_RUNS = 384,
+    KEY_FILTER_BITS = 24,  /* for each key: at most 72 MiB for each of the two indexes */
+    KEY_BLOCK_BYTES = 960, /* four blocks of ids fill a page */
+
+    CHANGES_ACCOUNTS_MIN = 64 * 1024,
+    CHANGES_BLOCK_BYTES = 4076, /* with its checksum, one overflow page */
+    CHANGES_ACCOUNTS_PER_BLOCK = 48,
+    CHANGES_SLICE_BLOCKS = 512
+};
+
+struct store_sizes {
+    uint32_t run_keys;           /* recent keys that become one run */
+    uint32_t drain_runs;         /* runs that are drained together */
+    uint32_t key_block_bytes;    /* at most KEY_BLOCK_BYTES; a block has at least one key */
+    uint32_t accounts_min;       /* a ledger with fewer accounts has no change log */
+    uint32_t change_block_bytes; /* at most CHANGES_BLOCK_BYTES; a block has at least one row */
+    uint32_t accounts_per_block; /* the change log may have one block for so many accounts */
+    uint32_t slice_blocks;       /* a slice with more blocks is folded */
+    bool all_ids_in_runs;        /* also those that are ordered by time */
+};
+
+/* The constants above. Only tests change them, and only while no store is open. */
+extern struct store_sizes store_sizes;
+
+#endif

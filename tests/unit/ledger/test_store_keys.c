@@ -1,0 +1,303 @@
+/* The indexes of ids and references against an array, with runs of a few keys. */
+#include "base/check.h"
+#include "ledger/storage/store_internal.h"
+#include "tests/support/store_rig.h"
+
+#include <string.h>
+
+enum { KEYS = 3000, READERS = 3 };
+
+/* Sorted. A model has the value of each, or 0. */
+static struct row_key keys[KEYS];
+static enum table table;
+static uint64_t dice;
+
+static uint64_t below(uint64_t bound)
+{
+    return test_random(&dice) % bound;
+}
+
+static int keys_order(const void *a, const void *b)
+{
+    return key_compare(table, row_key_text(a), row_key_text(b));
+}
+
+/* References have all sizes and long common prefixes. The last two bytes make each key unique. */
+static void keys_make(enum table of)
+{
+    table = of;
+    for (int i = 0; i < KEYS; i++) {
+        const bool id = table == TABLE_PAYMENT_IDS;
+        const size_t size = id ? 16 : 2 + below(below(8) == 0 ? KEY_BYTES_MAX - 1 : 12);
+        for (size_t k = 0; k < size; k++) {
+            keys[i].bytes[k] = (uint8_t)(id ? below(256) : 255 * (below(10) == 0 ? 1U : 0U));
+        }
+        put_u16(keys[i].bytes + size - 2, (uint16_t)i);
+        keys[i].size = (uint8_t)size;
+    }
+    qsort(keys, KEYS, sizeof(keys[0]), keys_order);
+}
+
+static void reopen(struct store_rig *rig)
+{
+    store_close(rig->store);
+    rig->store = store_rig_open(rig->dir, 4 * (uint64_t)STORE_RIG_MAP_BYTES, false);
+}
+
+static void sizes_set(struct store_rig *rig, uint32_t run_keys, uint32_t drain_runs)
+{
+    store_sizes.run_keys = run_keys;
+    store_sizes.drain_runs = drain_runs;
+    store_sizes.key_block_bytes = 100;
+    reopen(rig);
+}
+
+static struct store_txn *writer(struct store_rig *rig)
+{
+    struct store_txn *txn = NULL;
+    check_ok(store_write_begin(rig->store, &txn));
+    return txn;
+}
+
+static void commit(struct store_rig *rig)
+{
+    check_ok(store_write_commit(rig->store, &(struct position){.level = 1}));
+}
+
+static enum status put(struct store_txn *txn, uint64_t at, uint64_t value, unsigned flags)
+{
+    return store_put(txn, table, store_text_value(row_key_text(&keys[at])), key_of_number(&value),
+                     flags);
+}
+
+/* 0: absent. UINT64_MAX: an error. */
+static uint64_t get(struct store_txn *txn, uint64_t at)
+{
+    uint64_t value = 0;
+    const enum status status = store_value(txn, table, row_key_text(&keys[at]), &value);
+    return status == STATUS_OK ? value : status == STATUS_NOT_FOUND ? 0 : UINT64_MAX;
+}
+
+static void check_next(struct store_txn *txn, const uint64_t *model, uint64_t at)
+{
+    struct store_row row;
+    const enum status status = store_next(txn, table, row_key_text(&keys[at]), &row);
+    do {
+        at++;
+    } while (at < KEYS && model[at] == 0);
+    check_status(status, at < KEYS ? STATUS_OK : STATUS_NOT_FOUND);
+    assert_true(at == KEYS || text_equal(row.key, row_key_text(&keys[at])));
+}
+
+static void check_all(struct store_txn *txn, const uint64_t *model)
+{
+    struct store_walk walk = {.table = table};
+    struct store_row row;
+    uint64_t count = 0;
+    check_ok(store_count(txn, table, &count));
+    for (uint64_t at = 0; at < KEYS; at++) {
+        assert_int_equal(get(txn, at), model[at]);
+        if (model[at] != 0) {
+            check_ok(store_walk_next(txn, &walk, &row));
+            assert_true(text_equal(row.key, row_key_text(&keys[at])));
+            assert_int_equal(number_of(row.value), model[at]);
+            count--;
+        }
+        if (below(500) == 0) {
+            check_next(txn, model, below(KEYS));
+        }
+    }
+    check_status(store_walk_next(txn, &walk, &row), STATUS_NOT_FOUND);
+    assert_int_equal(count, 0);
+}
+
+static struct reader_state {
+    struct store_txn *txn;
+    uint64_t model[KEYS];
+} readers[READERS];
+
+static void reader_end(struct reader_state *reader)
+{
+    if (reader->txn != NULL) {
+        check_all(reader->txn, reader->model);
+        store_read_end(reader->txn);
+        reader->txn = NULL;
+    }
+}
+
+static void readers_end(void)
+{
+    for (int i = 0; i < READERS; i++) {
+        reader_end(&readers[i]);
+    }
+}
+
+static void write_one(struct store_txn *txn, uint64_t *model, uint64_t value)
+{
+    const uint64_t at = below(KEYS);
+    if (below(4) != 0) { /* a put relies on a look-up just before it, if there was one */
+        assert_int_equal(get(txn, at), model[at]);
+    }
+    if (model[at] != 0 && table == TABLE_PAYMENT_IDS) {
+        check_status(put(txn, at, value, MDB_NOOVERWRITE), STATUS_CORRUPT);
+        return;
+    }
+    check_ok(put(txn, at, value, table == TABLE_PAYMENT_IDS ? MDB_NOOVERWRITE : 0));
+    model[at] = value;
+    assert_int_equal(get(txn, at), value);
+}
+
+static void run_model(struct store_rig *rig, enum table of, uint32_t run_keys, uint32_t drain_runs)
+{
+    static uint64_t model[KEYS];
+    static uint64_t committed[KEYS];
+    memset(model, 0, sizeof(model));
+    memset(committed, 0, sizeof(committed));
+    keys_make(of);
+    sizes_set(rig, run_keys, drain_runs);
+    for (uint64_t round = 1; round <= 100; round++) {
+        for (uint64_t i = below(100); i > 0; i--) {
+            write_one(writer(rig), model, round * 100 + i);
+        }
+        check_next(writer(rig), model, below(KEYS));
+        const uint64_t end = below(20);
+        if (end == 0) {
+            readers_end();
+            reopen(rig);
+        } else if (end < 3) {
+            store_write_abort(rig->store);
+        } else {
+            commit(rig);
+            memcpy(committed, model, sizeof(model));
+        }
+        memcpy(model, committed, sizeof(model));
+        if (below(8) == 0) {
+            struct reader_state *reader = &readers[below(READERS)];
+            reader_end(reader);
+            check_ok(store_read_begin(rig->store, &reader->txn));
+            memcpy(reader->model, model, sizeof(model));
+        }
+    }
+    readers_end();
+    reopen(rig);
+    struct store_txn *txn = NULL;
+    struct runs *runs = NULL;
+    check_ok(store_read_begin(rig->store, &txn));
+    check_all(txn, model);
+    check_ok(keys_runs(txn, table, &runs));
+    assert_true(runs->first > 0); /* some were drained */
+    assert_true(runs->next - runs->first <= drain_runs + drain_runs / KEY_DRAIN_PACE + 2);
+    store_read_end(txn);
+}
+
+static void runs_of_some_blocks_agree_with_the_model(void **state)
+{
+    run_model(*state, TABLE_PAYMENT_IDS, 20, 8);
+    run_model(*state, TABLE_REFERENCES, 30, 4);
+}
+
+static void the_most_runs_agree_with_the_model(void **state)
+{
+    run_model(*state, TABLE_PAYMENT_IDS, 2, KEY_DRAIN_RUNS);
+    run_model(*state, TABLE_REFERENCES, 1, KEY_DRAIN_RUNS);
+}
+
+static void fill(struct store_rig *rig, uint64_t *model, uint64_t from, uint64_t to)
+{
+    for (uint64_t i = from; i < to; i++) {
+        const uint64_t at = i * 7 % KEYS;
+        check_ok(put(writer(rig), at, i + 1, 0));
+        model[at] = i + 1;
+    }
+    commit(rig);
+}
+
+static void an_old_reader_outlives_the_filters_of_its_runs(void **state)
+{
+    struct store_rig *rig = *state;
+    static uint64_t model[KEYS];
+    keys_make(TABLE_REFERENCES);
+    sizes_set(rig, 2, 16);
+    fill(rig, model, 0, 30);
+    check_ok(store_read_begin(rig->store, &readers[0].txn));
+    memcpy(readers[0].model, model, sizeof(model));
+    fill(rig, model, 30, 4 * KEY_FILTER_RUNS);
+    readers_end();
+}
+
+static void ids_in_time_order_make_only_one_run(void **state)
+{
+    struct store_rig *rig = *state;
+    struct runs *runs = NULL;
+    keys_make(TABLE_PAYMENT_IDS);
+    sizes_set(rig, 10, 16);
+    for (uint64_t at = 0; at < KEYS; at++) {
+        check_ok(put(writer(rig), at, at + 1, MDB_NOOVERWRITE));
+    }
+    check_ok(keys_runs(writer(rig), table, &runs));
+    assert_int_equal(runs->next, 1);
+    for (uint64_t at = 0; at < KEYS; at++) {
+        assert_int_equal(get(writer(rig), at), at + 1);
+    }
+}
+
+static void a_filter_has_few_false_positives(void **state)
+{
+    (void)state;
+    enum { COUNT = 4096 };
+    struct key_filter filter;
+    uint32_t hits = 0;
+    key_filter_init(&filter, COUNT);
+    assert_true(key_filter_begin(&filter, 0));
+    for (uint64_t i = 0; i < COUNT; i++) {
+        key_filter_add(&filter, key_of_number(&i));
+    }
+    key_filter_end(&filter, 0);
+    for (uint64_t i = 0; i < 100 * (uint64_t)COUNT; i++) {
+        const uint64_t hash = key_filter_hash(&filter, key_of_number(&i));
+        const uint64_t runs = key_filter_runs(&filter, hash, 0, 0, 1);
+        assert_true(i >= COUNT || runs == 1);
+        hits += (uint32_t)runs;
+    }
+    assert_true(hits < COUNT + COUNT / 10); /* one in a thousand of the others */
+    key_filter_deinit(&filter);
+}
+
+static uint64_t flipped_model[KEYS];
+
+static bool keys_read_right(struct store *store)
+{
+    struct store_txn *txn = NULL;
+    bool right = true;
+    const bool begun = store_read_begin(store, &txn) == STATUS_OK;
+    for (uint64_t at = 0; begun && right && at < KEYS; at++) {
+        const uint64_t value = flipped_model[at] != 0 ? get(txn, at) : UINT64_MAX;
+        right = value == flipped_model[at] || value == UINT64_MAX;
+    }
+    return right;
+}
+
+static void a_flipped_bit_never_hides_a_key_of_a_run(void **state)
+{
+    keys_make(TABLE_REFERENCES);
+    sizes_set(*state, 100, 16);
+    fill(*state, flipped_model, 0, 500);
+    assert_true(store_rig_flip_bits(*state, 300, keys_read_right) > 30);
+}
+
+#define STORE_TEST(test)                                                                           \
+    cmocka_unit_test_setup_teardown(test, store_rig_set_up, store_rig_tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORE_TEST(runs_of_some_blocks_agree_with_the_model),
+        STORE_TEST(the_most_runs_agree_with_the_model),
+        STORE_TEST(an_old_reader_outlives_the_filters_of_its_runs),
+        STORE_TEST(ids_in_time_order_make_only_one_run),
+        cmocka_unit_test(a_filter_has_few_false_positives),
+        STORE_TEST(a_flipped_bit_never_hides_a_key_of_a_run),
+    };
+    dice = test_seed();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
