@@ -39,6 +39,17 @@ const struct field_spec leg_fields[LEG_FIELDS] = {
     {"amount", TYPE_AMOUNT, true, "minor units", FIELD_AMOUNT, offsetof(struct leg, amount)},
     {"currency", TYPE_CURRENCY, false, "must be the currency of both accounts", FIELD_CURRENCY,
      offsetof(struct leg, currency)},
+    {"up_to", TYPE_BOOLEAN, false, "amount is a ceiling: take what the source has, up to it",
+     FIELD_UP_TO, offsetof(struct leg, up_to), .level = LEVEL_PAYMENT_EXTRAS},
+};
+
+const struct field_spec condition_fields[CONDITION_FIELDS] = {
+    {"account", TYPE_ACCOUNT, true, "an account of the legs", FIELD_ACCOUNT},
+    {"min", TYPE_BALANCE, false, "afterwards, posted minus held is at least this", FIELD_MIN},
+    {"max", TYPE_BALANCE, false, "afterwards, posted plus incoming holds is at most this",
+     FIELD_MAX},
+    {"entries", TYPE_INTEGER, false, "beforehand, the account has exactly this many entries",
+     FIELD_ENTRIES},
 };
 
 /* The short form writes the first leg. */
@@ -85,6 +96,20 @@ static const struct field_spec payment_fields[] = {
     {"force", TYPE_BOOLEAN, false,
      "with refund: ignore freezes and overdraft limits; administrators only", FIELD_FORCE,
      offsetof(struct payment, force)},
+    {"up_to", TYPE_BOOLEAN, false, "short form: amount is a ceiling; take what the source has",
+     FIELD_UP_TO, offsetof(struct payment, up_to), .shorthand = true,
+     .level = LEVEL_PAYMENT_EXTRAS},
+    {"total", TYPE_AMOUNT, false, "with up_to legs: the exact sum of all legs", FIELD_TOTAL,
+     offsetof(struct payment, total), .has = offsetof(struct payment, has_total),
+     .level = LEVEL_PAYMENT_EXTRAS},
+    {"conditions", TYPE_CONDITIONS, false, "1 to 8 tests of accounts that must all pass",
+     FIELD_CONDITIONS, offsetof(struct payment, conditions),
+     .has = offsetof(struct payment, has_conditions), .level = LEVEL_PAYMENT_EXTRAS},
+    {"keep", TYPE_BOOLEAN, false, "with capture and an amount: the rest stays held", FIELD_KEEP,
+     offsetof(struct payment, keep), .level = LEVEL_PAYMENT_EXTRAS},
+    {"raise", TYPE_UUID, false, "id of a hold: adds amounts to it, or extends it by hold_seconds",
+     FIELD_RAISE, offsetof(struct payment, original), .has = offsetof(struct payment, kind),
+     .is = KIND_RAISE, .level = LEVEL_PAYMENT_EXTRAS},
 };
 
 static const struct field_spec account_update_fields[] = {
@@ -425,6 +450,11 @@ const char *field_name(enum field field)
             if (rows[kind].fields[i].number == field) {
                 return rows[kind].fields[i].name;
             }
+        }
+    }
+    for (uint32_t i = 0; i < CONDITION_FIELDS; i++) {
+        if (condition_fields[i].number == field) {
+            return condition_fields[i].name;
         }
     }
     assert(field == FIELD_NONE);

@@ -263,6 +263,7 @@ void world_payment(struct world *world, struct micro_names *names, struct comman
     struct payment *payment = &command->payment;
     payment->id = world_uuid(world);
     payment->kind = KIND_PLAIN;
+    payment->extras = 0;
     payment->step = STEP_NONE;
     payment->short_form = true;
     payment->has_valid_until = false;

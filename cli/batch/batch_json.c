@@ -97,6 +97,12 @@ static enum status leg_read(struct batch_parser *parser, const struct value *leg
                               batch_shown(id), id.data);
         }
     }
+    if (given(leg, "up_to") != NULL) {
+        return batch_fail(
+            parser,
+            "%sup_to: a payment with this field needs its own id, and is sent without --name",
+            path);
+    }
     const struct value *amount = given(leg, "amount");
     if (amount == NULL) {
         return batch_fail(parser, "%samount is missing", path);

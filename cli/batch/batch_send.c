@@ -24,7 +24,8 @@ const char *batch_state_name(enum batch_state state)
     static const char *const names[] = {
         [BATCH_OPEN] = "unsent",     [BATCH_POSTED] = "posted",     [BATCH_PENDING] = "pending",
         [BATCH_HELD] = "held",       [BATCH_CAPTURED] = "captured", [BATCH_RELEASED] = "released",
-        [BATCH_EXPIRED] = "expired", [BATCH_REFUSED] = "refused",   [BATCH_UNKNOWN] = "unknown"};
+        [BATCH_EXPIRED] = "expired", [BATCH_REFUSED] = "refused",   [BATCH_UNKNOWN] = "unknown",
+        [BATCH_RAISED] = "raised"};
     return names[state < ARRAY_COUNT(names) ? state : BATCH_OPEN];
 }
 

@@ -22,6 +22,7 @@ enum batch_state {
     /* A hold as it stands now, or its release: */
     BATCH_HELD,
     BATCH_CAPTURED,
+    BATCH_RAISED,
     BATCH_RELEASED,
     BATCH_EXPIRED,
     BATCH_REFUSED,

@@ -1,5 +1,5 @@
 /*
- * refund, capture and release: each looks the payment up first, so that an amount in another
+ * refund, capture, release and raise: each looks the payment up first, so that an amount in another
  * currency than it was paid in is noticed here. Who names a hold to be refunded means what was
  * captured of it. Then one request goes out, under one id: it may be sent again.
  */
@@ -7,6 +7,7 @@
 #include "base/system/clock.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
+#include "cli/console/point.h"
 #include "cli/console/table.h"
 #include "cli/rpc/identifier.h"
 
@@ -17,6 +18,7 @@ struct follow {
     struct uuid original;
     bool has_money; /* else all that is left */
     struct money money;
+    uint64_t hold_seconds; /* of a raise; 0: the end stays */
 };
 
 static void uuid_write(struct json_writer *writer, const char *name, const struct uuid *id)
@@ -24,6 +26,33 @@ static void uuid_write(struct json_writer *writer, const char *name, const struc
     char text[UUID_TEXT_BYTES];
     uuid_format(id, text);
     json_field_string(writer, name, text);
+}
+
+/* The ledger divides one amount over several legs only if they have the same payer. */
+static bool is_divisible(const struct console *console, const struct value *legs)
+{
+    bool is = strcmp(console->verb->name, "raise") != 0;
+    for (const struct value *leg = value_first(legs); is && leg != NULL; leg = value_next(leg)) {
+        is = text_equal(member_text(leg, "debit"), member_text(value_first(legs), "debit"));
+    }
+    return is;
+}
+
+/* A hold stands for its capture only while it has just one. */
+static enum client_exit capture_find(struct console *console, struct uuid *original)
+{
+    struct captures captures;
+    const enum client_exit end = payment_captures(console, original, &captures);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    if (captures.count > 1 || captures.more) {
+        return console_usage(console,
+                             "PAYMENT: the hold was captured in parts. Refund each capture "
+                             "by its own id, which `payledger payment get` shows");
+    }
+    *original = captures.ids[0];
+    return CLIENT_DONE;
 }
 
 /*
@@ -46,7 +75,7 @@ static enum client_exit original_look(struct console *console, struct follow *fo
         strcmp(console->verb->name, "refund") == 0 && payment_captured(reply.result);
     const struct value *legs = member(reply.result, "legs");
     const uint32_t legs_count = legs == NULL ? 0 : value_count(legs);
-    if (follow->has_money && legs_count > 1) {
+    if (follow->has_money && legs_count > 1 && !is_divisible(console, legs)) {
         return console_usage(console,
                              "AMOUNT '%.80s': the payment has %u legs, each with its own amount: "
                              "omit AMOUNT, or pass `amounts` to payment.create",
@@ -62,8 +91,7 @@ static enum client_exit original_look(struct console *console, struct follow *fo
         }
     }
     if (captured) {
-        const struct uuid hold = follow->original;
-        const enum client_exit found = payment_capture(console, &hold, &follow->original);
+        const enum client_exit found = capture_find(console, &follow->original);
         if (found != CLIENT_DONE) {
             return found;
         }
@@ -81,6 +109,17 @@ static enum client_exit follow_read(struct console *console, struct follow *foll
         return console_usage(console, "--id %.80s: must be a UUID. Omit --id to generate one", id);
     }
     follow->has_money = args->words_count > 1;
+    const char *span = args_value(args, "--for", 0);
+    if (span != NULL && !span_parse(span, &follow->hold_seconds)) {
+        return console_usage(console, "--for %.80s: must be like 7d, 36h, 90m or 30s, at most 400d",
+                             span);
+    }
+    if (strcmp(console->verb->name, "raise") == 0 && span == NULL && !follow->has_money) {
+        return console_usage(console, "give an AMOUNT to add, --for to extend the hold, or both");
+    }
+    if (args_has(args, "--keep") && !follow->has_money) {
+        return console_usage(console, "--keep needs the AMOUNT to capture");
+    }
     const enum client_exit end =
         follow->has_money ? console_money(console, 1, &follow->money) : CLIENT_DONE;
     return end == CLIENT_DONE ? original_look(console, follow) : end;
@@ -95,6 +134,12 @@ static enum client_exit follow_write(struct console *console, const struct follo
         json_field_u128(&writer, "amount", follow->money.minor);
     }
     const enum client_exit end = notes_write(console, &writer);
+    if (follow->hold_seconds > 0) {
+        json_field_unsigned(&writer, "hold_seconds", follow->hold_seconds);
+    }
+    if (args_has(&console->args, "--keep")) {
+        json_field_boolean(&writer, "keep", true);
+    }
     if (args_has(&console->args, "--force")) {
         json_field_boolean(&writer, "force", true);
     }
@@ -125,6 +170,7 @@ static const char *done_text(const char *verb)
 {
     return strcmp(verb, "refund") == 0    ? "refunded"
            : strcmp(verb, "capture") == 0 ? "captured"
+           : strcmp(verb, "raise") == 0   ? "raised"
                                           : "released";
 }
 
@@ -151,6 +197,10 @@ enum client_exit follow_run(struct console *console)
                   payment_pending(reply.result) ? "pending" : done_text(console->verb->name),
                   before ? " before" : "", (long long)member_integer(reply.result, "seq"),
                   (int)time.size, time.data);
+    if (text_equal(member_text(reply.result, "status"), TEXT("raised"))) {
+        const struct text ends = member_time(reply.result, "ends_at");
+        (void)fprintf(console->out, "the hold expires at %.*s UTC\n", (int)ends.size, ends.data);
+    }
     legs_print(console, member(reply.result, "legs"));
     return payment_end(console, reply.result);
 }

@@ -1,6 +1,7 @@
 /* pay FROM TO "19.99 EUR"; hold, the same with an end */
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "cli/commands/pay_legs.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
 #include "cli/console/point.h"
@@ -15,7 +16,8 @@ struct pay {
     const char *from;
     const char *to;
     struct money money;
-    uint64_t hold_seconds; /* 0: it is paid at once */
+    uint64_t hold_seconds;  /* 0: it is paid at once */
+    struct command command; /* all of the above, with the legs and conditions of the options */
 };
 
 static const struct {
@@ -94,20 +96,26 @@ enum client_exit notes_write(struct console *console, struct json_writer *writer
     return CLIENT_DONE;
 }
 
+static enum client_exit pay_shape(struct console *console, struct pay *pay)
+{
+    pay->command.kind = COMMAND_PAYMENT;
+    pay->command.payment = (struct payment){.id = pay->id,
+                                            .short_form = true,
+                                            .kind = pay->hold_seconds > 0 ? KIND_HOLD : KIND_PLAIN,
+                                            .hold_seconds = pay->hold_seconds,
+                                            .legs_count = 1,
+                                            .legs = {{.debit.text = text_of(pay->from),
+                                                      .credit.text = text_of(pay->to),
+                                                      .currency.text = pay->money.currency,
+                                                      .amount = pay->money.minor}}};
+    return pay_legs_read(console, &pay->command.payment);
+}
+
 static enum client_exit pay_write(struct console *console, const struct pay *pay)
 {
     const struct args *args = &console->args;
-    char id[UUID_TEXT_BYTES];
-    uuid_format(&pay->id, id);
     struct json_writer writer = console_params(console);
-    json_field_string(&writer, "id", id);
-    json_field_string(&writer, "debit", pay->from);
-    json_field_string(&writer, "credit", pay->to);
-    json_field_u128(&writer, "amount", pay->money.minor);
-    json_field_text(&writer, "currency", pay->money.currency);
-    if (pay->hold_seconds > 0) {
-        json_field_unsigned(&writer, "hold_seconds", pay->hold_seconds);
-    }
+    pay_legs_write(&writer, &pay->command);
     const enum client_exit end = notes_write(console, &writer);
     if (end != CLIENT_DONE) {
         return end;
@@ -122,18 +130,44 @@ static enum client_exit pay_write(struct console *console, const struct pay *pay
     return CLIENT_DONE;
 }
 
+/* decided: the first leg of the result, if it has legs. */
+static void further_legs_print(struct console *console, const struct payment *payment,
+                               const struct value *decided)
+{
+    for (uint32_t i = 1; i < payment->legs_count; i++) {
+        const struct leg *leg = &payment->legs[i];
+        char amount[AMOUNT_TEXT_BYTES];
+        uint8_t scale = 0;
+        (void)console_scale(console, leg->currency.text, &scale);
+        amount_format((i128)leg->amount, scale, amount);
+        decided = decided != NULL ? value_next(decided) : NULL;
+        if (decided != NULL) {
+            (void)member_amount(decided, "amount", scale, amount);
+        }
+        (void)fprintf(console->out, "and %.*s to %.*s, %s %.*s\n", (int)leg->debit.text.size,
+                      leg->debit.text.data, (int)leg->credit.text.size, leg->credit.text.data,
+                      amount, (int)leg->currency.text.size, leg->currency.text.data);
+    }
+}
+
 static void pay_print(struct console *console, const struct pay *pay, const struct value *result)
 {
     const struct text time = member_text(result, "time");
     /* Not where this very call had to be sent again. */
     const bool before = member_boolean(result, "replayed") && !caller_doubtful(console->caller);
     char amount[AMOUNT_TEXT_BYTES];
-    amount_format((i128)pay->money.minor, pay->money.scale, amount);
+    const struct payment *payment = &pay->command.payment;
+    const struct value *decided = member(result, "legs");
+    amount_format((i128)payment->legs[0].amount, pay->money.scale, amount);
+    if (decided != NULL) {
+        (void)member_amount(value_first(decided), "amount", pay->money.scale, amount);
+    }
     const struct text status = member_text(result, "status");
     (void)fprintf(console->out, "%.*s%s: %s to %s, %s %.*s (seq %lld, %.*s)\n", (int)status.size,
                   status.data, before ? " before" : "", pay->from, pay->to, amount,
                   (int)pay->money.currency.size, pay->money.currency.data,
                   (long long)member_integer(result, "seq"), (int)time.size, time.data);
+    further_legs_print(console, payment, decided != NULL ? value_first(decided) : NULL);
     if (text_equal(status, TEXT("held"))) {
         const struct text ends = member_time(result, "ends_at");
         (void)fprintf(console->out, "the hold expires at %.*s UTC\n", (int)ends.size, ends.data);
@@ -146,11 +180,14 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
         char text[AMOUNT_TEXT_BYTES];
         const struct value *available = member(row, "available");
         const bool unlimited = available != NULL && value_kind(available) == VALUE_NULL;
+        const struct text currency = pay_legs_currency(payment, member_text(row, "account"));
+        uint8_t scale = 0;
+        (void)console_scale(console, currency, &scale);
         table_cell(&table, member_text(row, "account"));
-        table_string(&table, member_amount(row, "posted", pay->money.scale, text));
-        table_string(&table, unlimited ? "unlimited"
-                                       : member_amount(row, "available", pay->money.scale, text));
-        table_cell(&table, pay->money.currency);
+        table_string(&table, member_amount(row, "posted", scale, text));
+        table_string(&table,
+                     unlimited ? "unlimited" : member_amount(row, "available", scale, text));
+        table_cell(&table, currency);
     }
     if (rows != NULL && value_count(rows) > 0) { /* an agent sees none */
         table_print(&table, console->out);
@@ -162,6 +199,9 @@ enum client_exit pay_run(struct console *console)
 {
     struct pay pay = {.from = NULL};
     enum client_exit end = pay_read(console, &pay);
+    if (end == CLIENT_DONE) {
+        end = pay_shape(console, &pay);
+    }
     if (end == CLIENT_DONE) {
         end = pay_write(console, &pay);
     }

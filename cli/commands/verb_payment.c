@@ -11,15 +11,23 @@ struct shown {
     bool waiting; /* the list is of payments that wait for approval */
 };
 
-/* from|to|>amount|currency; the currencies are known already. Returns the scale. */
-static uint8_t leg_cells(struct shown *shown, const struct value *leg)
+static i128 minor_of(const struct value *leg, const char *name)
+{
+    i128 minor = 0;
+    return i128_parse(member_text(leg, name), &minor) ? minor : 0;
+}
+
+/* from|to|>amount|currency; the currencies are known already. The amount of a hold includes its
+ * raises. Returns the scale. */
+static uint8_t leg_cells(struct shown *shown, const struct value *leg, i128 less)
 {
     char amount[AMOUNT_TEXT_BYTES];
     uint8_t scale = 0;
     (void)console_scale(shown->console, member_text(leg, "currency"), &scale);
     table_cell(&shown->table, member_text(leg, "debit"));
     table_cell(&shown->table, member_text(leg, "credit"));
-    table_string(&shown->table, member_amount(leg, "amount", scale, amount));
+    amount_format(minor_of(leg, "amount") + minor_of(leg, "raised") - less, scale, amount);
+    table_string(&shown->table, amount);
     table_cell(&shown->table, member_text(leg, "currency"));
     return scale;
 }
@@ -58,12 +66,17 @@ enum client_exit payment_look(struct console *console, struct reply *reply)
 
 bool payment_captured(const struct value *payment)
 {
-    return text_equal(member_text(payment, "kind"), TEXT("hold")) &&
-           text_equal(member_text(payment, "status"), TEXT("captured"));
+    const struct value *legs = member(payment, "legs");
+    bool captured = false;
+    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+         leg = value_next(leg)) {
+        captured = captured || member(leg, "captured") != NULL;
+    }
+    return captured || text_equal(member_text(payment, "status"), TEXT("captured"));
 }
 
-enum client_exit payment_capture(struct console *console, const struct uuid *hold,
-                                 struct uuid *capture)
+enum client_exit payment_captures(struct console *console, const struct uuid *hold,
+                                  struct captures *captures)
 {
     char id[UUID_TEXT_BYTES];
     struct reply reply;
@@ -78,10 +91,16 @@ enum client_exit payment_capture(struct console *console, const struct uuid *hol
     if (end != CLIENT_DONE) {
         return end;
     }
-    /* A hold ends once: nothing else follows it. */
     const struct value *rows = member(reply.result, "payments");
-    const struct value *row = rows == NULL ? NULL : value_first(rows);
-    return row != NULL && uuid_parse(member_text(row, "id"), capture)
+    *captures = (struct captures){.more = member_text(reply.result, "cursor").size > 0};
+    for (const struct value *row = rows == NULL ? NULL : value_first(rows);
+         row != NULL && captures->count < CAPTURES_SHOWN_MAX; row = value_next(row)) {
+        if (text_equal(member_text(row, "kind"), TEXT("capture")) &&
+            uuid_parse(member_text(row, "id"), &captures->ids[captures->count])) {
+            captures->count++;
+        }
+    }
+    return captures->count > 0 || captures->more
                ? CLIENT_DONE
                : console_fail(console, "the node's response has no capture of %s", id);
 }
@@ -116,7 +135,7 @@ static void legs_print(struct shown *shown, const struct value *payment)
     for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
          leg = value_next(leg)) {
         char taken[AMOUNT_TEXT_BYTES];
-        const uint8_t scale = leg_cells(shown, leg);
+        const uint8_t scale = leg_cells(shown, leg, 0);
         table_string(&shown->table,
                      member_amount(leg, is_hold ? "captured" : "refunded", scale, taken));
     }
@@ -128,13 +147,14 @@ static void follower_row(void *data, const struct value *payment)
 {
     struct shown *shown = data;
     const struct text status = member_text(payment, "status");
-    const bool done = text_equal(status, TEXT("posted")) || text_equal(status, TEXT("released"));
+    const bool done = text_equal(status, TEXT("posted")) || text_equal(status, TEXT("released")) ||
+                      text_equal(status, TEXT("raised"));
     const struct value *legs = member(payment, "legs");
     for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
          leg = value_next(leg)) {
         table_cell(&shown->table, member_time(payment, "time"));
         table_cell(&shown->table, done ? member_text(payment, "kind") : status);
-        (void)leg_cells(shown, leg);
+        (void)leg_cells(shown, leg, 0);
         table_cell(&shown->table, member_text(payment, "id"));
         table_cell(&shown->table, member_text(payment, "reference"));
     }
@@ -158,14 +178,14 @@ static enum client_exit followers_add(struct shown *shown, const struct uuid *or
  * did. */
 static enum client_exit followers_print(struct shown *shown, const struct uuid *id, bool captured)
 {
-    struct uuid capture;
+    struct captures captures = {0};
     enum client_exit end = CLIENT_DONE;
     table_init(&shown->table, "then (UTC)|what|from|to|>amount|currency|id|reference");
     if (captured) {
-        end = payment_capture(shown->console, id, &capture);
+        end = payment_captures(shown->console, id, &captures);
     }
-    if (end == CLIENT_DONE && captured) {
-        end = followers_add(shown, &capture);
+    for (uint32_t i = 0; end == CLIENT_DONE && i < captures.count; i++) {
+        end = followers_add(shown, &captures.ids[i]);
     }
     if (end == CLIENT_DONE) {
         end = followers_add(shown, id);
@@ -221,7 +241,7 @@ static void hold_row(void *data, const struct value *hold)
     for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
          leg = value_next(leg)) {
         table_cell(&shown->table, member_time(hold, "ends_at"));
-        (void)leg_cells(shown, leg);
+        (void)leg_cells(shown, leg, minor_of(leg, "captured"));
         table_cell(&shown->table, member_text(hold, "id"));
         table_cell(&shown->table, member_text(hold, "reference"));
         if (shown->waiting) {

@@ -2,6 +2,7 @@
 #include "cli/commands/verbs.h"
 
 #include "base/check.h"
+#include "cli/commands/pay_legs.h"
 #include "cli/console/point.h"
 #include "ledger/model/commands.h"
 
@@ -110,6 +111,7 @@ static const struct option pay_options[] = {
     {"--valid-until", "TIME", false,
      "refuse the payment if it executes after this time (RFC 3339)"},
     {"--effective-at", "TIME", false, "business time; stored, but has no effect on execution"},
+    PAY_LEGS_OPTIONS,
     OPTIONS_END};
 
 static const struct option hold_options[] = {
@@ -121,6 +123,7 @@ static const struct option hold_options[] = {
     {"--valid-until", "TIME", false,
      "refuse the payment if it executes after this time (RFC 3339)"},
     {"--effective-at", "TIME", false, "business time; stored, but has no effect on execution"},
+    PAY_LEGS_OPTIONS,
     OPTIONS_END};
 
 static const struct option refund_options[] = {
@@ -131,10 +134,22 @@ static const struct option refund_options[] = {
      "force a chargeback, even from a frozen account or beyond its overdraft limit"},
     OPTIONS_END};
 
-static const struct option follow_options[] = {
-    {"--id", "UUID", false, "id of the new payment, a UUID (default: generated)"},
-    {"--reference", "TEXT", false, "your own identifier, such as an order number; must be unique"},
-    {"--metadata", "JSON", false, "JSON object to store with the payment"},
+#define FOLLOW_OPTIONS                                                                             \
+    {"--id", "UUID", false, "id of the new payment, a UUID (default: generated)"},                 \
+        {"--reference", "TEXT", false,                                                             \
+         "your own identifier, such as an order number; must be unique"},                          \
+    {                                                                                              \
+        "--metadata", "JSON", false, "JSON object to store with the payment"                       \
+    }
+
+static const struct option follow_options[] = {FOLLOW_OPTIONS, OPTIONS_END};
+
+static const struct option capture_options[] = {
+    FOLLOW_OPTIONS, {"--keep", NULL, false, "keep the rest held, for later captures"}, OPTIONS_END};
+
+static const struct option raise_options[] = {
+    {"--for", "SPAN", false, "hold for at least this long from now: 30s, 90m, 36h, 7d"},
+    FOLLOW_OPTIONS,
     OPTIONS_END};
 
 static const struct option batch_options[] = {
@@ -279,9 +294,12 @@ static const struct verb verbs[] = {
      "it.\n"
      "Otherwise it becomes available again when the hold expires.\n",
      hold_options, 3, 4, pay_run},
-    {"capture", "HOLD [\"AMOUNT CURRENCY\"]", "post all or part of a hold",
-     "A hold can be captured once. The uncaptured remainder is released.\n", follow_options, 1, 3,
+    {"capture", "HOLD [\"AMOUNT CURRENCY\"] [--keep]", "post a hold, in full or in part",
+     "Without --keep, the hold ends and the rest is released.\n", capture_options, 1, 3,
      follow_run},
+    {"raise", "HOLD [\"AMOUNT CURRENCY\"] [--for SPAN]", "add to a hold, or extend it",
+     "A hold is never shortened, and ends at most 400 days after it was made.\n", raise_options, 1,
+     3, follow_run},
     {"release", "HOLD", "cancel a hold and free its money", "", follow_options, 1, 1, follow_run},
     {"payment get", "PAYMENT", "show a payment and its status",
      "PAYMENT is an id or a reference. Linked refunds, captures and releases are listed after the\n"

@@ -123,9 +123,18 @@ void patterns_write(struct json_writer *writer, const char *name, const char *va
 enum client_exit payment_look(struct console *console, struct reply *reply);
 /* Whether it is a hold of which something was captured. */
 bool payment_captured(const struct value *payment);
-/* Asks for the capture of such a hold. */
-enum client_exit payment_capture(struct console *console, const struct uuid *hold,
-                                 struct uuid *capture);
+
+enum { CAPTURES_SHOWN_MAX = 64 };
+
+/* The newest captures of a hold. */
+struct captures {
+    uint32_t count;
+    bool more; /* there may be older ones */
+    struct uuid ids[CAPTURES_SHOWN_MAX];
+};
+
+enum client_exit payment_captures(struct console *console, const struct uuid *hold,
+                                  struct captures *captures);
 
 /* "done (seq 7)", or that it was so already. */
 void done_print(struct console *console, const struct value *result);

@@ -20,12 +20,13 @@ static void options_print(FILE *out, const char *head, const struct option *opti
 }
 
 /* The overview's groups, everyday ones first, each with the first words of its commands. */
-enum { TOPIC_WORDS_MAX = 8 };
+enum { TOPIC_WORDS_MAX = 9 };
 static const struct {
     const char *title;
     const char *words[TOPIC_WORDS_MAX + 1];
 } topics[] = {
-    {"payments", {"pay", "payment", "refund", "hold", "capture", "release", "holds", "batch"}},
+    {"payments",
+     {"pay", "payment", "refund", "hold", "capture", "raise", "release", "holds", "batch"}},
     {"accounts and currencies", {"account", "currency"}},
     {"reports", {"history", "statement", "totals", "events"}},
     {"limits and approvals", {"waiting", "approve", "reject", "mandate", "rule"}},

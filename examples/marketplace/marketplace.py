@@ -16,6 +16,7 @@ CURRENCY, SCALE = "EUR", 2
 FEE_PERCENT = 10
 TAX_PERCENT = 19  # of the fee
 HOLD_SECONDS = 7 * 24 * 3600
+PAYOUT_CENTS_MAX = 10_000_000
 
 
 @dataclass(frozen=True)
@@ -108,6 +109,13 @@ class Marketplace:
         name = f"payout {seller} {period}"
         self._client.pay(id=self._id(name, attempt), reference=name, debit=f"seller:{seller}",
                          credit="bank", amount=parse_amount(amount, SCALE))
+
+    def pay_out_all(self, seller: str, period: str, attempt: int = 1) -> str:
+        """Takes all of a seller's earnings, up to the bank's limit, and returns the amount."""
+        name = f"payout {seller} {period}"
+        paid = self._client.pay(id=self._id(name, attempt), reference=name, up_to=True,
+                                debit=f"seller:{seller}", credit="bank", amount=PAYOUT_CENTS_MAX)
+        return format_amount(paid["legs"][0]["amount"], SCALE)
 
     def _id(self, name: str, attempt: int) -> str:
         return id_from(self._namespace, f"{name}:{attempt}")

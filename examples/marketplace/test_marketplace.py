@@ -92,6 +92,12 @@ class MarketplaceTest(unittest.TestCase):
             self.shop.pay_out("sam", "2040-01", "70.55")
         self.assertEqual(caught.exception.data["available"], 7054)
 
+    def test_a_full_payout_takes_what_is_there(self) -> None:
+        self.shop.sell(ORDER)
+        for _ in range(2):
+            self.assertEqual(self.shop.pay_out_all("sam", "2040-01"), "70.54")
+        self.assertEqual(self.shop.available("seller:sam"), "0.00")
+
     def test_the_timeline_survives_a_crash(self) -> None:
         self.shop.sell(ORDER)
         self.assertEqual(self.timeline(), ["paid"])

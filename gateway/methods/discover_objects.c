@@ -26,6 +26,8 @@ static const struct field_spec leg_result[] = {
     {"credit_entry", TYPE_INTEGER, false, "number of this entry in the credited account"},
     {"debit_held", TYPE_BALANCE, false, "in events: what the debited account has on hold"},
     {"credit_held", TYPE_BALANCE, false, "in events: what the credited account has on hold"},
+    {"asked", TYPE_AMOUNT, false, "the ceiling of an up_to leg"},
+    {"raised", TYPE_AMOUNT, false, "the sum of the raises of a hold"},
     {"captured", TYPE_AMOUNT, false, "the part of a hold that was captured"},
     {"refunded", TYPE_AMOUNT, false, "the part that has been refunded"},
 };

@@ -118,9 +118,10 @@ static const struct {
     const char *name;
     const char *schema;
 } values[] = {
-    {"PaymentKind", "{\"type\":\"string\",\"enum\":[\"hold\",\"capture\",\"release\",\"refund\"]}"},
+    {"PaymentKind",
+     "{\"type\":\"string\",\"enum\":[\"hold\",\"capture\",\"release\",\"refund\",\"raise\"]}"},
     {"PaymentStatus", "{\"type\":\"string\",\"enum\":[\"posted\",\"pending\",\"refused\",\"held\","
-                      "\"captured\",\"released\",\"expired\"]}"},
+                      "\"captured\",\"released\",\"expired\",\"raised\"]}"},
     {"LegAccount", "{\"type\":\"string\",\"pattern\":\"^[A-Za-z0-9:._-]{0,64}$\",\"description\":"
                    "\"empty in a refused refund or capture whose legs match no original\"}"},
     {"ClockState", "{\"type\":\"string\",\"enum\":[\"none\",\"sure\",\"held\",\"guess\"]}"},
@@ -309,6 +310,8 @@ void schemas_write(struct json_writer *writer)
     error_codes_write(writer);
     request_array_write(writer, TYPE_LEGS, LEGS_MAX,
                         &(struct schema_object){"Leg", leg_fields, LEG_FIELDS});
+    request_array_write(writer, TYPE_CONDITIONS, CONDITIONS_MAX,
+                        &(struct schema_object){"Condition", condition_fields, CONDITION_FIELDS});
     request_array_write(
         writer, TYPE_ITEMS, BATCH_ITEMS_MAX,
         &(struct schema_object){"BatchItem", payment->fields, payment->fields_count});

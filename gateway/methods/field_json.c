@@ -318,6 +318,7 @@ const struct field_json field_json[TYPE_COUNT] = {
     [TYPE_METADATA] = {"Metadata", "{\"type\":\"object\",\"description\":\"at most 4096 bytes\"}",
                        metadata_fill, metadata_write, "JSON"},
     [TYPE_LEGS] = {"Legs", NULL},
+    [TYPE_CONDITIONS] = {"Conditions", NULL},
     [TYPE_AMOUNTS] = {"Amounts", "{\"type\":\"array\",\"minItems\":1,\"maxItems\":64,"
                                  "\"items\":{\"$ref\":\"#/components/schemas/Max\"}}"},
     [TYPE_ITEMS] = {"Items", NULL},

@@ -24,7 +24,8 @@ void parent_path(struct parent parent, const char *name, char *path, size_t path
         (void)snprintf(item, sizeof item, "items[%d]", (int)parent.item);
     }
     if (parent.leg >= 0) {
-        (void)snprintf(leg, sizeof leg, "%slegs[%d]", item[0] != '\0' ? "." : "", (int)parent.leg);
+        (void)snprintf(leg, sizeof leg, "%s%s[%d]", item[0] != '\0' ? "." : "",
+                       parent.of_conditions ? "conditions" : "legs", (int)parent.leg);
     }
     const char *dot = name[0] != '\0' && (item[0] != '\0' || leg[0] != '\0') ? "." : "";
     /* Keys of the client may be long; the path is cut then (failure_set cuts it at a character). */

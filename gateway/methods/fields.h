@@ -17,11 +17,12 @@
 struct parent {
     int32_t item;
     int32_t leg;
+    bool of_conditions; /* `leg` is an index into conditions */
 };
 
 #define PARENT_NONE ((struct parent){.item = -1, .leg = -1})
 
-enum { FIELDS_MAX = 16 };
+enum { FIELDS_MAX = 21 };
 
 struct fields {
     enum code code; /* CODE_OK, or the first failure (then *failure is set) */

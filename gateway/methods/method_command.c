@@ -20,7 +20,8 @@ static const struct field_spec payment_results[] = {
      "per account: account, posted, held, available; a replay has no held and available",
      .schema = "AccountBalance"},
     {"legs", TYPE_ARRAY, false,
-     "capture, release, refund: per leg: debit, credit, amount, currency", .schema = "LegResult"},
+     "capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency",
+     .schema = "LegResult"},
 };
 
 static const struct field_spec account_results[] = {

@@ -3,6 +3,8 @@
  */
 #include "base/check.h"
 #include "gateway/methods/method_table.h"
+#include "gateway/methods/payment_conditions.h"
+#include "ledger/model/extras.h"
 
 #include <string.h>
 
@@ -19,7 +21,12 @@ enum {
     PAYMENT_HOLD_SECONDS = 12,
     PAYMENT_CAPTURE = 13,
     PAYMENT_RELEASE = 14,
-    PAYMENT_FORCE = 15
+    PAYMENT_FORCE = 15,
+    PAYMENT_UP_TO = 16,
+    PAYMENT_TOTAL = 17,
+    PAYMENT_CONDITIONS = 18,
+    PAYMENT_KEEP = 19,
+    PAYMENT_RAISES = 20
 };
 
 /* ---- one payment ---------------------------------------------------------------------------- */
@@ -29,7 +36,8 @@ static void follower_check(struct fields *fields)
 {
     static const uint32_t others[] = {PAYMENT_DEBIT, PAYMENT_CREDIT, PAYMENT_CURRENCY, PAYMENT_LEGS,
                                       PAYMENT_HOLD_SECONDS};
-    static const uint32_t kinds[] = {PAYMENT_REFUND, PAYMENT_CAPTURE, PAYMENT_RELEASE};
+    static const uint32_t kinds[] = {PAYMENT_REFUND, PAYMENT_CAPTURE, PAYMENT_RELEASE,
+                                     PAYMENT_RAISES};
     uint32_t given = 0;
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
         given += fields_has(fields, kinds[i]) ? 1 : 0;
@@ -39,11 +47,13 @@ static void follower_check(struct fields *fields)
         }
         if (given > 1) {
             fields_fail(fields, kinds[i], CODE_FIELDS_EXCLUSIVE,
-                        "refund, capture and release cannot be used together");
+                        "refund, capture, release and raise cannot be used together");
         }
     }
     for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
-        if (fields_has(fields, others[i])) {
+        const bool extends =
+            others[i] == PAYMENT_HOLD_SECONDS && fields_has(fields, PAYMENT_RAISES);
+        if (fields_has(fields, others[i]) && !extends) {
             fields_fail(fields, others[i], CODE_FIELDS_EXCLUSIVE,
                         "not allowed here: the accounts are those of the original payment");
         }
@@ -82,13 +92,13 @@ static void form_check(struct fields *fields)
         fields_fail(fields, PAYMENT_FORCE, CODE_FIELDS_EXCLUSIVE, "force requires refund");
     }
     if (fields_has(fields, PAYMENT_REFUND) || fields_has(fields, PAYMENT_CAPTURE) ||
-        fields_has(fields, PAYMENT_RELEASE)) {
+        fields_has(fields, PAYMENT_RELEASE) || fields_has(fields, PAYMENT_RAISES)) {
         follower_check(fields);
         return;
     }
     if (fields_has(fields, PAYMENT_AMOUNTS)) {
         fields_fail(fields, PAYMENT_AMOUNTS, CODE_FIELDS_EXCLUSIVE,
-                    "amounts requires refund or capture");
+                    "amounts requires refund, capture or raise");
         return;
     }
     if (!fields_has(fields, PAYMENT_LEGS)) {
@@ -143,6 +153,7 @@ static void legs_parse(struct fields *fields, struct payment *payment)
         if (fields->code != CODE_OK) {
             return;
         }
+        payment->up_to = payment->up_to || payment->legs[parent.leg].up_to;
         parent.leg++;
     }
 }
@@ -182,6 +193,51 @@ static void amounts_parse(struct fields *fields, struct payment *payment)
     }
 }
 
+/* Which fields of level 2 go with which others. */
+static void extras_check(struct fields *fields)
+{
+    const bool raises = fields_has(fields, PAYMENT_RAISES);
+    const bool captures = fields_has(fields, PAYMENT_CAPTURE);
+    const bool has_amount =
+        fields_has(fields, PAYMENT_AMOUNT) || fields_has(fields, PAYMENT_AMOUNTS);
+    const bool follows = raises || captures || fields_has(fields, PAYMENT_REFUND) ||
+                         fields_has(fields, PAYMENT_RELEASE);
+    for (uint32_t i = PAYMENT_UP_TO; follows && i <= PAYMENT_CONDITIONS; i++) {
+        if (fields_has(fields, i)) {
+            fields_fail(fields, i, CODE_FIELDS_EXCLUSIVE, "only a payment or a hold can have it");
+        }
+    }
+    if (fields_has(fields, PAYMENT_UP_TO) && fields_has(fields, PAYMENT_LEGS)) {
+        fields_fail(fields, PAYMENT_UP_TO, CODE_FIELDS_EXCLUSIVE,
+                    "with legs, set up_to in each leg");
+    }
+    if (fields_has(fields, PAYMENT_KEEP) && !captures) {
+        fields_fail(fields, PAYMENT_KEEP, CODE_FIELDS_EXCLUSIVE, "keep needs capture");
+    }
+    if (raises && !has_amount && !fields_has(fields, PAYMENT_HOLD_SECONDS)) {
+        fields_fail(fields, PAYMENT_AMOUNT, CODE_MISSING_FIELD,
+                    "raise needs amount, amounts or hold_seconds");
+    }
+}
+
+/* Reads what depends on the legs, or on the amounts. */
+static void extras_parse(struct fields *fields, struct payment *payment)
+{
+    payment->extends = payment->kind == KIND_RAISE && fields_has(fields, PAYMENT_HOLD_SECONDS);
+    if (payment->keep && !payment->has_amounts) {
+        fields_fail(fields, PAYMENT_AMOUNT, CODE_MISSING_FIELD, "keep needs amount or amounts");
+    }
+    if (payment->has_total && !payment_total_fits(payment)) {
+        fields_fail(fields, PAYMENT_TOTAL, CODE_FIELD_INVALID,
+                    payment->up_to
+                        ? "must be above the sum of the fixed legs, and at most the sum of all legs"
+                        : "needs a leg with up_to");
+    }
+    if (fields_has(fields, PAYMENT_CONDITIONS)) {
+        conditions_parse(fields, PAYMENT_CONDITIONS, payment);
+    }
+}
+
 enum code payment_parse(const struct value *object, int32_t item, bool oversized,
                         char metadata[METADATA_BYTES_MAX], struct payment *payment,
                         struct failure *failure)
@@ -193,7 +249,17 @@ enum code payment_parse(const struct value *object, int32_t item, bool oversized
     fields.metadata_room = metadata;
     fields.oversized = oversized;
     form_check(&fields);
+    bool has_extras = false;
+    for (uint32_t i = PAYMENT_UP_TO; i < fields.count; i++) {
+        has_extras = has_extras || fields.values[i] != NULL;
+    }
+    if (has_extras) {
+        extras_check(&fields);
+    } else {
+        fields.count = PAYMENT_UP_TO; /* fields_fill has less to visit */
+    }
     hold_check(&fields);
+    payment->extras = 0;
     payment->kind = KIND_PLAIN;
     payment->step = STEP_NONE;
     fields_fill(&fields, payment);
@@ -202,12 +268,16 @@ enum code payment_parse(const struct value *object, int32_t item, bool oversized
     }
     if (payment_follows(payment)) {
         amounts_parse(&fields, payment);
-        return fields.code;
+    } else {
+        payment->short_form = !fields_has(&fields, PAYMENT_LEGS);
+        payment->legs_count = 1;
+        payment->legs[0].up_to = payment->up_to;
+        if (!payment->short_form) {
+            legs_parse(&fields, payment);
+        }
     }
-    payment->short_form = !fields_has(&fields, PAYMENT_LEGS);
-    payment->legs_count = 1;
-    if (!payment->short_form) {
-        legs_parse(&fields, payment);
+    if (has_extras && fields.code == CODE_OK) {
+        extras_parse(&fields, payment);
     }
     return fields.code;
 }
@@ -241,6 +311,8 @@ static const struct field_spec get_results[] = {
     {"balances", TYPE_ARRAY, false, "posted: per account: account, posted",
      .schema = "AccountBalance"},
     {"error", TYPE_OBJECT, false, "refused: the recorded error", .schema = "RpcError"},
+    {"total", TYPE_AMOUNT, false, "as given in the request"},
+    {"conditions", TYPE_CONDITIONS, false, "as given, on the accounts that the user sees"},
     {"valid_until", TYPE_TIME, false, "as given in the request"},
     {"effective_at", TYPE_TIME, false, "as given in the request"},
     {"reference", TYPE_REFERENCE, false, "as given in the request"},

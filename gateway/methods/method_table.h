@@ -87,16 +87,19 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
 
 /* Of a payment that is not a plain one. */
 #define FIELDS_KIND                                                                                \
-    {"kind", TYPE_STRING, false, "hold, capture, release or refund; omitted for a plain payment",  \
+    {"kind", TYPE_STRING, false,                                                                   \
+     "hold, capture, release, refund or raise; omitted for a plain payment",                       \
      .schema = "PaymentKind"},                                                                     \
-        {"original", TYPE_UUID, false, "capture, release, refund: id of the original payment"},    \
+        {"original", TYPE_UUID, false,                                                             \
+         "capture, release, refund, raise: id of the original payment"},                           \
         {"force", TYPE_BOOLEAN, false,                                                             \
          "true: a forced refund, which ignores freezes and overdraft limits"},                     \
+        {"keep", TYPE_BOOLEAN, false, "true: a capture that leaves the rest held"},                \
         {"pending_seq", TYPE_INTEGER, false, "seq at which the payment became pending approval"},  \
         {"approvals", TYPE_ARRAY, false, "per rule that required approval: rule, need, by",        \
          .schema = "Approval"},                                                                    \
     {                                                                                              \
-        "ends_at", TYPE_TIME, false, "hold or pending payment: when it expires"                    \
+        "ends_at", TYPE_TIME, false, "hold, raise or pending payment: when it expires"             \
     }
 
 /* Fields of an account as account.get shows it; `now`: not as it was at a point. */

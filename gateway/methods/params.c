@@ -2,6 +2,7 @@
 #include "gateway/methods/params.h"
 
 #include "gateway/methods/field_json.h"
+#include "gateway/methods/payment_conditions.h"
 
 static void field_write(struct json_writer *writer, const struct field_spec *field,
                         const void *object, bool always)
@@ -42,9 +43,13 @@ static void in_legs_write(struct json_writer *writer, const struct field_spec *f
     if (field->type == TYPE_LEGS && !follows && !payment->short_form) {
         json_key(writer, field->name);
         legs_write(writer, payment);
+    } else if (field->type == TYPE_AMOUNTS && payment->divided) {
+        json_field_u128(writer, "amount", payment->total);
     } else if (field->type == TYPE_AMOUNTS && follows && payment->has_amounts) {
         json_key(writer, field->name);
         amounts_write(writer, payment);
+    } else if (field->type == TYPE_CONDITIONS) {
+        conditions_json_write(writer, payment);
     }
 }
 
@@ -65,6 +70,9 @@ void command_fields_write(struct json_writer *writer, const struct command *comm
         } else if ((short_form || !field->shorthand) && !(defaults && field->retry_free)) {
             field_write(writer, field, &command->payment, defaults && field_has_default(field));
         }
+    }
+    if (command->kind == COMMAND_PAYMENT && command->payment.extends) {
+        json_field_unsigned(writer, "hold_seconds", command->payment.hold_seconds);
     }
 }
 

@@ -184,6 +184,7 @@ static void about_fill(const struct outcome *outcome, struct error_shown *error)
         error->status =
             outcome->status == PAYMENT_PLAIN ? NULL : payment_status_text(outcome->status);
         break;
+    case CODE_CONDITION_FAILED:
     case CODE_ACCOUNT_FROZEN:
     case CODE_ACCOUNT_CLOSED:
         error->account = outcome->subject;

@@ -54,7 +54,8 @@ const char *payment_status_text(enum payment_status status)
         [PAYMENT_HELD] = "held",         [PAYMENT_CAPTURED] = "captured",
         [PAYMENT_RELEASED] = "released", [PAYMENT_EXPIRED] = "expired",
         [PAYMENT_PENDING] = "pending",   [PAYMENT_APPROVED] = "posted",
-        [PAYMENT_REFUSED] = "refused",   [PAYMENT_LAPSED] = "refused"};
+        [PAYMENT_REFUSED] = "refused",   [PAYMENT_LAPSED] = "refused",
+        [PAYMENT_RAISED] = "raised"};
     return texts[status];
 }
 
@@ -72,13 +73,18 @@ void kind_write(struct json_writer *writer, const struct payment *payment)
     if (payment->force) {
         json_field_boolean(writer, "force", true);
     }
+    if (payment->keep) {
+        json_field_boolean(writer, "keep", true);
+    }
 }
 
 void payment_status_write(struct json_writer *writer, const struct outcome *outcome,
                           const struct payment *payment)
 {
     json_field_string(writer, "status", payment_status_text(outcome->status));
-    if (payment != NULL && payment->kind == KIND_HOLD) {
+    if (payment != NULL && payment->has_end) {
+        json_field_time(writer, "ends_at", payment->ends_ns);
+    } else if (payment != NULL && payment->kind == KIND_HOLD) {
         json_field_time(writer, "ends_at", hold_ends_ns(payment, outcome->time_ns));
     }
 }
@@ -88,12 +94,15 @@ void leg_write(struct json_writer *writer, const struct leg *leg)
     json_field_text(writer, "debit", leg->debit.text);
     json_field_text(writer, "credit", leg->credit.text);
     json_field_u128(writer, "amount", leg->amount);
+    if (leg->up_to) {
+        json_field_u128(writer, "asked", leg->asked);
+    }
     if (leg->currency.text.size > 0) {
         json_field_text(writer, "currency", leg->currency.text);
     }
 }
 
-/* The legs that it has from its original. */
+/* The legs that it has from its original, or whose amounts the ledger decided. */
 static void legs_write(struct json_writer *writer, const struct payment *payment)
 {
     json_key(writer, "legs");
@@ -135,7 +144,8 @@ static bool payment_result_write(struct json_writer *writer, const struct outcom
     if (!terse) {
         balances_write(writer, outcome);
     }
-    if (!terse && !plain && payment_follows(&payment) && payment.legs_count > 0) {
+    if (!terse && !plain && (payment_follows(&payment) || payment.up_to) &&
+        payment.legs_count > 0) {
         legs_write(writer, &payment);
     }
     json_object_close(writer);

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "gateway/methods/method_table.h"
+#include "gateway/methods/payment_conditions.h"
 #include "gateway/render/render_parts.h"
 #include "ledger/api/query.h"
 
@@ -116,6 +117,9 @@ static void legs_write(struct json_writer *writer, const struct payment_shown *v
         if (payment_shown_has_entries(view)) {
             entries_write(writer, &view->entries[2 * i], held == NULL ? NULL : &held[2 * i]);
         }
+        if (view->outcome.code == CODE_OK && payment_shown_raised(view, i) != 0) {
+            json_field_u128(writer, "raised", view->raised[i]);
+        }
         if (view->outcome.code == CODE_OK && view->taken[i] != 0) {
             json_field_u128(writer, view->payment.kind == KIND_HOLD ? "captured" : "refunded",
                             view->taken[i]);
@@ -152,6 +156,10 @@ static void payment_head_write(struct json_writer *writer, const struct payment_
 /* What its client said of it. */
 static void payment_tail_write(struct json_writer *writer, const struct payment *payment)
 {
+    if (payment->has_total) {
+        json_field_u128(writer, "total", payment->total);
+    }
+    conditions_json_write(writer, payment);
     if (payment->has_valid_until) {
         json_field_time(writer, "valid_until", payment->valid_until_ns);
     }

@@ -17,6 +17,7 @@ static const char *const payment_types[] = {
     [EVENT_REFUSED - EVENT_HELD] = "payment.refused",
     [EVENT_PENDING - EVENT_HELD] = "payment.pending",
     [EVENT_APPROVED - EVENT_HELD] = "payment.approved",
+    [EVENT_RAISED - EVENT_HELD] = "payment.raised",
 };
 
 const char *event_type_name(uint32_t type)
@@ -47,11 +48,12 @@ uint32_t event_type_of(const struct decision *decision, const struct payment *pa
     if (decision->wait.status == PAYMENT_PENDING) {
         return payment->step == STEP_NONE ? EVENT_PENDING : EVENT_APPROVED;
     }
-    return decision->code != CODE_OK    ? EVENT_REFUSED
-           : payment->kind == KIND_HOLD ? EVENT_HELD
-           : payment->kind == KIND_END  ? EVENT_EXPIRED
-           : payment_releases(payment)  ? EVENT_RELEASED
-                                        : COMMAND_PAYMENT;
+    return decision->code != CODE_OK     ? EVENT_REFUSED
+           : payment->kind == KIND_HOLD  ? EVENT_HELD
+           : payment->kind == KIND_RAISE ? EVENT_RAISED
+           : payment->kind == KIND_END   ? EVENT_EXPIRED
+           : payment_releases(payment)   ? EVENT_RELEASED
+                                         : COMMAND_PAYMENT;
 }
 
 /* ---- cursors -------------------------------------------------------------------------------- */

@@ -20,6 +20,7 @@ enum event_type {
     EVENT_REFUSED,
     EVENT_PENDING,
     EVENT_APPROVED, /* and waits on */
+    EVENT_RAISED,
     EVENT_TYPES
 };
 

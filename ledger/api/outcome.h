@@ -118,7 +118,8 @@ struct payment_shown {
     struct outcome outcome; /* code, seq, term, time, detail; rows as recorded (posted only) */
     struct payment payment; /* as it was asked for, with names */
     struct entry_shown entries[2 * LEGS_MAX]; /* if it made any: leg 0 debit, leg 0 credit ... */
-    u128 taken[LEGS_MAX]; /* posted only, of each leg: refunded since, or captured of a hold */
+    u128 taken[LEGS_MAX];  /* posted only, of each leg: refunded since, or captured of a hold */
+    u128 raised[LEGS_MAX]; /* only of a hold with payment.has_end */
     struct text original_reference; /* of what it follows, posted only; empty: none, or an event */
     struct sender_shown by;
     struct wait_shown wait; /* where its status says that it waited */
@@ -127,6 +128,11 @@ struct payment_shown {
 static inline bool payment_shown_has_entries(const struct payment_shown *view)
 {
     return payment_makes_entries(&view->payment, view->outcome.code, view->outcome.status);
+}
+
+static inline u128 payment_shown_raised(const struct payment_shown *view, uint32_t leg)
+{
+    return view->payment.has_end && view->payment.kind == KIND_HOLD ? view->raised[leg] : 0;
 }
 
 /* An outcome; for a CODE_OK of account.open or currency.create the view follows it directly. */

@@ -153,7 +153,8 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
     assert(outcome != NULL && out != NULL);
     const struct code_info *info = code_info(outcome->code);
     assert(info != NULL);
-    if (outcome->code == CODE_INSUFFICIENT_FUNDS && outcome->subject.size > 0) {
+    if (outcome->code == CODE_INSUFFICIENT_FUNDS && outcome->subject.size > 0 &&
+        outcome->needed != 0) {
         char available[U128_TEXT_BYTES];
         char needed[U128_TEXT_BYTES];
         i128_format(outcome->available, available);
@@ -201,9 +202,29 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
     }
 }
 
+/* False: the refusal is about neither a condition nor the right to raise a hold. */
+static bool extras_message(const struct outcome *outcome, struct buffer *out)
+{
+    const bool barred = outcome->code == CODE_NOT_ALLOWED;
+    if (barred && outcome->field == FIELD_ACCOUNT) {
+        write_format(out, "a condition needs read access to its account");
+    } else if (barred && outcome->field == FIELD_RAISE) {
+        write_format(out, "raising or extending a hold needs the right to pay its legs");
+    } else if (outcome->code == CODE_CONDITION_FAILED && outcome->subject.size > 0) {
+        write_format(out, "%.*s %s", (int)outcome->subject.size, outcome->subject.data,
+                     outcome->field == FIELD_MIN ? "would fall below the condition's minimum"
+                     : outcome->field == FIELD_MAX
+                         ? "would exceed the condition's maximum"
+                         : "has another number of entries than the condition expects");
+    } else {
+        return false;
+    }
+    return true;
+}
+
 void outcome_message(const struct outcome *outcome, struct buffer *out)
 {
-    if (outcome->code == CODE_LIMIT_EXCEEDED && outcome->subject.size > 0) {
+    if (outcome->code == CODE_LIMIT_EXCEEDED && outcome->subject.size > 0 && outcome->needed != 0) {
         limit_message(outcome, out);
     } else if (outcome->status == PAYMENT_LAPSED) {
         write_format(out, "the payment was not approved in time");
@@ -212,7 +233,8 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
                      outcome->subject.data);
     } else if (outcome->code == CODE_NOT_FOUND && outcome->kind == COMMAND_PAYMENT) {
         write_format(out, "there is no such payment");
-    } else if (!rule_message(outcome, out) && !user_message(outcome, out)) {
+    } else if (!extras_message(outcome, out) && !rule_message(outcome, out) &&
+               !user_message(outcome, out)) {
         other_message(outcome, out);
     }
 }
@@ -221,7 +243,8 @@ static bool belongs_to_leg(const struct outcome *outcome)
 {
     return outcome->kind == COMMAND_PAYMENT &&
            (outcome->field == FIELD_DEBIT || outcome->field == FIELD_CREDIT ||
-            outcome->field == FIELD_AMOUNT || outcome->field == FIELD_CURRENCY);
+            outcome->field == FIELD_AMOUNT || outcome->field == FIELD_CURRENCY ||
+            outcome->field == FIELD_UP_TO);
 }
 
 void outcome_path(const struct outcome *outcome, const char *prefix, struct buffer *out)
@@ -234,6 +257,9 @@ void outcome_path(const struct outcome *outcome, const char *prefix, struct buff
     if (outcome->field == FIELD_AMOUNTS && outcome->short_form) {
         write_format(out, "amount"); /* the same, of one leg */
         return;
+    }
+    if (outcome->code == CODE_CONDITION_FAILED || outcome->field == FIELD_ACCOUNT) {
+        write_format(out, "conditions[%u].", outcome->leg);
     }
     if (belongs_to_leg(outcome) && !outcome->short_form) {
         write_format(out, "legs[%u].", outcome->leg);

@@ -49,19 +49,20 @@ enum status ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text
 }
 
 enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id, uint64_t *seq,
-                               enum payment_status *now)
+                               enum payment_status *now, bool *changed)
 {
     struct store_txn *txn = NULL;
     enum status status = store_read_begin(ledger->store, &txn);
     if (status != STATUS_OK) {
         return status;
     }
-    struct outcome outcome = {.status = PAYMENT_HELD};
+    struct payment_shown shown = {.outcome.status = PAYMENT_HELD};
     status = store_payment_seq(txn, id, seq);
     if (status == STATUS_OK) {
-        status = read_outcome(txn, *seq, false, &outcome);
+        status = read_payment(txn, *seq, &shown);
     }
     store_read_end(txn);
-    *now = outcome.status;
+    *now = shown.outcome.status;
+    *changed = shown.payment.has_end;
     return store_referred(status);
 }

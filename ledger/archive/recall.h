@@ -24,8 +24,9 @@ enum status MUST_CHECK ledger_recall_later(struct ledger *ledger, uint64_t seq, 
                                            recall_use use, void *data);
 
 /* The seq of a hold that was made, and whether it is held, captured, released or expired at the end
- * of this ledger. Any thread. STATUS_CORRUPT, STATUS_IO. */
+ * of this ledger. *changed: it was raised or captured with `keep`. Any thread. STATUS_CORRUPT,
+ * STATUS_IO. */
 enum status MUST_CHECK ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
-                                          uint64_t *seq, enum payment_status *now);
+                                          uint64_t *seq, enum payment_status *now, bool *changed);
 
 #endif

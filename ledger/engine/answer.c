@@ -299,6 +299,7 @@ static enum status special_add(struct ledger *ledger, const struct item *item, u
         payment->has_amounts = false;
         payment->has_legs = false;
         payment->short_form = false;
+        payment->divided = false;
         payment->legs_count = 0;
     }
     outcome_add(item->request, outcome);

@@ -10,6 +10,7 @@
 #include "ledger/rules/resolve.h"
 #include "ledger/rules/rights.h"
 #include "ledger/rules/sight.h"
+#include "ledger/rules/sweep.h"
 
 /* What its answer names. */
 void item_identify(struct item *item, const struct command *command)
@@ -19,7 +20,7 @@ void item_identify(struct item *item, const struct command *command)
     if (command->kind == COMMAND_PAYMENT) {
         item->id = command->payment.id;
         item->short_form = command->payment.short_form;
-        item->plain = payment_is_plain(&command->payment);
+        item->plain = payment_is_plain(&command->payment) && !command->payment.up_to;
         return;
     }
     item->subject = command_text(command, (enum field)command_row(command->kind)->fields[0].number);
@@ -38,6 +39,9 @@ static void resolve_new(struct view *view, struct command *command)
         return;
     }
     resolve_drop_own_currencies(view, command);
+    if (command->kind == COMMAND_PAYMENT && command->payment.up_to) {
+        sweep_resolve(view, &command->payment);
+    }
 }
 
 void classify(struct view *view, struct command *command, struct item *item)

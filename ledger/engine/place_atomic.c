@@ -6,6 +6,7 @@
 #include "ledger/engine/internal.h"
 
 #include "base/check.h"
+#include "ledger/model/extras.h"
 #include "ledger/rules/group.h"
 #include "ledger/rules/limit.h"
 #include "ledger/rules/original.h"
@@ -17,7 +18,36 @@ struct survey {
     uint32_t wide_legs;
     bool hopeless; /* a mismatch, or a replay of a payment that is refused or waits */
     bool too_large;
+    /* An up_to amount depends on the effects of the items before it. A survey that meets a payment
+     * with extras therefore starts again, and then executes each item on the trial overlay. */
+    bool wants_effects;
+    bool executes;
+    bool refused; /* an executed item was: the effects of the others no longer matter */
 };
+
+/* Makes the id of a new payment known to the trial overlay, and what later items depend on. */
+static void trial_add(struct ledger *ledger, const struct execution *execution,
+                      const struct command *command, struct text form, struct survey *survey)
+{
+    struct view *view = &ledger->trial.view;
+    const struct payment *payment = &command->payment;
+    const uint64_t seq = ledger->next_seq + survey->count;
+    struct decision decision;
+    if (survey->executes && !survey->refused) {
+        struct execution item = *execution;
+        item.atomic = true;
+        ledger_execute(view, &item, seq, command, form, &decision);
+        survey->refused = decision.code != CODE_OK;
+        if (code_stored(decision.code)) {
+            return;
+        }
+    }
+    ledger_refuse(view, execution, seq, command, form, CODE_BATCH_ABORTED, &decision);
+    state_payment_id_put(view, &payment->id, seq);
+    if (!survey->executes && payment_follows(payment) && payment->has_legs) {
+        original_follow(view, payment, &decision); /* for "all left" */
+    }
+}
 
 /* Encodes a new payment into scratch and makes its id known to the trial overlay. */
 static bool survey_new(struct ledger *ledger, const struct execution *execution,
@@ -34,13 +64,12 @@ static bool survey_new(struct ledger *ledger, const struct execution *execution,
     }
     const struct text form = {.data = (const char *)scratch->data + form_at,
                               .size = scratch->size - form_at};
-    struct decision ignored;
-    ledger_refuse(&ledger->trial.view, execution, ledger->next_seq + survey->count, command, form,
-                  CODE_BATCH_ABORTED, &ignored);
-    state_payment_id_put(&ledger->trial.view, &command->payment.id, ignored.seq);
-    if (payment_follows(&command->payment) && command->payment.has_legs) {
-        original_follow(&ledger->trial.view, &command->payment, &ignored); /* for "all left" */
+    const uint32_t legs = survey->sides / 2 + command->payment.legs_count;
+    if (survey->executes && limits_counters_max(&ledger->trial.view, legs) > OVERLAY_KEYS_MAX) {
+        survey->too_large = true;
+        return true;
     }
+    trial_add(ledger, execution, command, form, survey);
     ledger->end_next_ns = payment_holds(&command->payment) ? 0 : ledger->end_next_ns;
     survey->count++;
     survey->sides += 2 * command->payment.legs_count;
@@ -64,6 +93,10 @@ static bool survey_batch(struct ledger *ledger, struct pending *pending,
         struct command command;
         const enum status status = command_read(&rest, &command, NULL);
         assert(status == STATUS_OK && command.kind == COMMAND_PAYMENT); /* see ledger_submit */
+        if (!survey->executes && payment_has_extras(&command.payment)) {
+            survey->wants_effects = true;
+            return true;
+        }
         classify(view, &command, item);
         classify_sender(view, execution->time_ns, &command, item);
         if (view->error != STATUS_OK) {
@@ -81,6 +114,23 @@ static bool survey_batch(struct ledger *ledger, struct pending *pending,
         }
     }
     return true;
+}
+
+static bool survey_run(struct ledger *ledger, struct pending *pending,
+                       const struct execution *execution, struct ledger_request *request,
+                       struct survey *survey)
+{
+    const uint32_t items_before = pending->items_count;
+    bool surveyed = true;
+    do { /* at most twice */
+        *survey = (struct survey){.executes = survey->wants_effects};
+        pending->items_count = items_before;
+        buffer_clear(&ledger->scratch);
+        overlay_clear(&ledger->trial, &ledger->overlay.view);
+        surveyed = survey_batch(ledger, pending, execution, request, survey);
+    } while (surveyed && survey->wants_effects);
+    overlay_clear(&ledger->trial, &ledger->overlay.view);
+    return surveyed;
 }
 
 struct expectation {
@@ -180,11 +230,7 @@ enum place place_atomic(struct ledger *ledger, struct pending *pending,
         return PLACE_FULL;
     }
     struct survey survey = {0};
-    buffer_clear(&ledger->scratch);
-    overlay_clear(&ledger->trial, &ledger->overlay.view);
-    const bool surveyed = survey_batch(ledger, pending, execution, request, &survey);
-    overlay_clear(&ledger->trial, &ledger->overlay.view);
-    if (!surveyed) {
+    if (!survey_run(ledger, pending, execution, request, &survey)) {
         return PLACE_FAILED;
     }
     const size_t size = ledger->scratch.size + HEAD_BYTES_MAX;

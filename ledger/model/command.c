@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "ledger/model/codec.h"
 #include "ledger/model/commands.h"
+#include "ledger/model/extras.h"
 #include "ledger/model/level.h"
 #include "ledger/model/reference.h"
 
@@ -26,7 +27,7 @@ enum {
     SHORT_FORM = 16,
     IS_SPECIAL = 32, /* a second byte of flags, and what it says, stand before the legs */
     HAS_STEP = 64,   /* a byte behind the number of legs says which */
-    FLAGS_ALL = 127,
+    HAS_EXTRAS = 128 /* ledger/model/extras.h */
 };
 
 /* The second byte, which a plain payment has not. */
@@ -35,7 +36,7 @@ enum {
     HAS_CAPTURE = 2,
     HAS_RELEASE = 4,
     HAS_REFUND = 8,
-    KINDS_ALL = 15,   /* exactly one of them */
+    KINDS_ALL = 15,   /* exactly one of them; a raise has HAS_HOLD and HAS_CAPTURE */
     HAS_AMOUNTS = 16, /* the client gave them */
     HAS_LEGS = 32,    /* legs are whole, else amounts alone */
     IS_END = 64,      /* a release that the leader made */
@@ -49,6 +50,7 @@ const struct payment_kind_row payment_kinds[KIND_COUNT] = {
     [KIND_RELEASE] = {"release", FIELD_RELEASE, PAYMENT_RELEASED, HAS_RELEASE},
     [KIND_END] = {"release", FIELD_RELEASE, PAYMENT_EXPIRED, HAS_RELEASE | IS_END},
     [KIND_REFUND] = {"refund", FIELD_REFUND, PAYMENT_POSTED, HAS_REFUND},
+    [KIND_RAISE] = {"raise", FIELD_RAISE, PAYMENT_RAISED, HAS_HOLD | HAS_CAPTURE},
 };
 
 /* Of terms: an account's side and its overdraft. */
@@ -154,12 +156,12 @@ bool terms_read(struct reader *reader, bool *debit_normal, enum overdraft_kind *
            (*kind == OVERDRAFT_UNLIMITED || read_limit(reader, limit));
 }
 
-static void leg_write(struct buffer *out, const struct leg *leg)
+static void leg_write(struct buffer *out, const struct leg *leg, u128 amount)
 {
     ref_write(out, &leg->debit);
     ref_write(out, &leg->credit);
     leg_currency_write(out, &leg->currency);
-    write_varint128(out, leg->amount);
+    write_varint128(out, amount);
 }
 
 static void follower_write(struct buffer *out, const struct payment *payment)
@@ -170,19 +172,19 @@ static void follower_write(struct buffer *out, const struct payment *payment)
     write_uuid(out, &payment->original);
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         if (payment->has_legs) {
-            leg_write(out, &payment->legs[i]);
+            leg_write(out, &payment->legs[i], payment->legs[i].amount);
         } else {
             write_varint128(out, payment->legs[i].amount);
         }
     }
 }
 
-void payment_write(struct buffer *out, const struct payment *payment)
+static void payment_base_write(struct buffer *out, const struct payment *payment)
 {
     const bool follows = payment_follows(payment);
     assert((payment->legs_count >= 1 || follows || payment->step != STEP_NONE) &&
            payment->legs_count <= LEGS_MAX);
-    assert(IMPLIES(payment->short_form, payment->legs_count == 1));
+    assert(IMPLIES(payment->short_form, payment->legs_count == 1 || payment->divided));
     write_uuid(out, &payment->id);
     write_u8(out, (uint8_t)((payment->has_valid_until ? HAS_VALID_UNTIL : 0) |
                             (payment->has_effective_at ? HAS_EFFECTIVE_AT : 0) |
@@ -190,6 +192,7 @@ void payment_write(struct buffer *out, const struct payment *payment)
                             (payment->has_metadata ? HAS_METADATA : 0) |
                             (payment->short_form ? SHORT_FORM : 0) |
                             (payment->step != STEP_NONE ? HAS_STEP : 0) |
+                            (payment_has_extras(payment) ? HAS_EXTRAS : 0) |
                             (payment_is_plain(payment) ? 0 : IS_SPECIAL)));
     write_u8(out, (uint8_t)payment->legs_count);
     if (payment->step != STEP_NONE) {
@@ -220,8 +223,17 @@ void payment_write(struct buffer *out, const struct payment *payment)
         write_varint(out, payment->hold_seconds);
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
-        assert(payment->legs[i].amount > 0 && payment->legs[i].amount < STORED_AMOUNT_LIMIT);
-        leg_write(out, &payment->legs[i]);
+        const u128 amount = payment_ceiling(payment, i);
+        assert(amount > 0 && amount < STORED_AMOUNT_LIMIT);
+        leg_write(out, &payment->legs[i], amount);
+    }
+}
+
+void payment_write(struct buffer *out, const struct payment *payment)
+{
+    payment_base_write(out, payment);
+    if (payment_has_extras(payment)) {
+        extras_write(out, payment);
     }
 }
 
@@ -235,7 +247,8 @@ static bool step_read(struct reader *reader, uint8_t flags, struct payment *paym
 }
 
 /* What stands before the legs. Fields that are not there come out as zero and empty. */
-static enum status payment_head_read(struct reader *reader, struct payment *payment, bool *special)
+static enum status payment_head_read(struct reader *reader, struct payment *payment,
+                                     uint8_t *options)
 {
     if (!read_uuid(reader, &payment->id)) {
         return STATUS_INVALID;
@@ -249,16 +262,15 @@ static enum status payment_head_read(struct reader *reader, struct payment *paym
     payment->has_metadata = (flags & HAS_METADATA) != 0;
     payment->kind = KIND_PLAIN;
     payment->force = false;
-    *special = (flags & IS_SPECIAL) != 0;
-    if (!reader->failed && flags > FLAGS_ALL) {
-        return STATUS_NEWER;
-    }
+    payment->extras = 0;
+    *options = flags;
     payment->step = STEP_NONE;
     if ((flags & HAS_STEP) != 0 && !step_read(reader, flags, payment)) {
         return STATUS_INVALID;
     }
     if (reader->failed || (payment->legs_count < 1 && (flags & (IS_SPECIAL | HAS_STEP)) == 0) ||
-        payment->legs_count > LEGS_MAX || (payment->short_form && payment->legs_count != 1)) {
+        payment->legs_count > LEGS_MAX ||
+        (payment->short_form && payment->legs_count != 1 && (flags & HAS_EXTRAS) == 0)) {
         return STATUS_INVALID;
     }
     payment->valid_until_ns = payment->has_valid_until ? read_time(reader) : 0;
@@ -273,6 +285,7 @@ static enum status payment_head_read(struct reader *reader, struct payment *paym
 
 static bool leg_read(struct reader *reader, struct leg *leg)
 {
+    leg->up_to = false;
     return account_ref_read(reader, &leg->debit) && account_ref_read(reader, &leg->credit) &&
            leg_currency_read(reader, &leg->currency);
 }
@@ -333,11 +346,11 @@ static enum status follower_read(struct reader *reader, struct payment *payment,
 }
 
 /* Fills the payment's used legs only: the struct is large, and this runs for every payment. */
-enum status payment_read(struct reader *reader, struct payment *payment)
+static enum status payment_base_read(struct reader *reader, struct payment *payment,
+                                     uint8_t *options)
 {
-    bool special = false;
-    enum status status = payment_head_read(reader, payment, &special);
-    if (special && status == STATUS_OK) {
+    enum status status = payment_head_read(reader, payment, options);
+    if ((*options & IS_SPECIAL) != 0 && status == STATUS_OK) {
         uint8_t flags = 0;
         status = special_read(reader, payment, &flags);
         if (status == STATUS_OK && payment->kind != KIND_HOLD) {
@@ -355,6 +368,19 @@ enum status payment_read(struct reader *reader, struct payment *payment)
         }
     }
     return STATUS_OK;
+}
+
+enum status payment_read(struct reader *reader, struct payment *payment)
+{
+    uint8_t options = 0;
+    const enum status status = payment_base_read(reader, payment, &options);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if ((options & HAS_EXTRAS) != 0) {
+        return extras_read(reader, payment);
+    }
+    return payment->kind == KIND_RAISE ? STATUS_INVALID : STATUS_OK;
 }
 
 bool payment_accounts_peek(struct reader *reader, struct ref accounts[2])

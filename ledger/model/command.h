@@ -74,6 +74,14 @@ enum field {
     FIELD_APPROVERS = 36,
     FIELD_NEED = 37,
     FIELD_WITHIN_SECONDS = 38,
+    FIELD_UP_TO = 39,
+    FIELD_TOTAL = 40,
+    FIELD_CONDITIONS = 41,
+    FIELD_KEEP = 42,
+    FIELD_RAISE = 43,
+    FIELD_ACCOUNT = 44,
+    FIELD_MIN = 45,
+    FIELD_ENTRIES = 46,
     FIELD_COUNT
 };
 
@@ -99,7 +107,20 @@ enum command_kind {
 struct leg {
     struct ref debit, credit;
     struct ref currency; /* neither number nor text: the accounts' own */
-    u128 amount;         /* 0 < amount < 2^112 */
+    bool up_to;          /* the client's amount is a ceiling (ledger/rules/sweep.h) */
+    bool from_credit;    /* of a decided up_to leg: its source is the credit account */
+    u128 amount;         /* 0 < amount < 2^112; an amount that the leader decided may be 0 */
+    u128 asked;          /* of a decided up_to leg: the ceiling */
+};
+
+enum { CONDITIONS_MAX = 8 }; /* of one payment */
+
+/* Tests of one account of a payment's legs (ledger/rules/condition.h). Absent bounds are 0. */
+struct condition {
+    uint8_t side; /* the first that names the account: 2 * leg, plus 1 for the credit account */
+    bool has_min, has_max, has_entries;
+    uint64_t entries;
+    i128 min, max;
 };
 
 /* From KIND_CAPTURE on a payment follows an earlier one, and has its legs
@@ -111,6 +132,7 @@ enum payment_kind {
     KIND_RELEASE,
     KIND_END, /* a release that the leader made, since the hold ran out: its id is the hold's */
     KIND_REFUND,
+    KIND_RAISE, /* adds to a hold, extends it, or both */
     KIND_COUNT
 };
 
@@ -138,6 +160,22 @@ struct payment {
     bool force;
     /* And: the legs are whole, as the leader found them. Else only their amounts mean anything. */
     bool has_legs;
+    /* The features of level 2 (ledger/model/extras.h). A plain payment only tests `extras`. */
+    union {
+        uint64_t extras;
+        struct {
+            bool up_to;   /* at least one leg is */
+            bool decided; /* the leader has fixed the amounts of those legs */
+            bool has_total;
+            bool divided; /* the leader has divided the client's one amount, now `total` */
+            bool has_conditions;
+            bool keep;    /* of a capture: the rest stays held */
+            bool extends; /* of a raise: it has hold_seconds */
+            bool has_end; /* only in responses, of a raise or a hold that has changed */
+        };
+    };
+    int64_t ends_ns;
+    u128 total;
     int64_t valid_until_ns;
     int64_t effective_at_ns;
     struct text reference;
@@ -146,7 +184,21 @@ struct payment {
     struct uuid original;  /* of one that follows: the payment that it names */
     uint32_t legs_count;   /* 1..LEGS_MAX; 0 where it follows and nothing is known yet */
     struct leg legs[LEGS_MAX];
+    uint32_t conditions_count;
+    struct condition conditions[CONDITIONS_MAX];
 };
+
+static inline const struct ref *payment_side(const struct payment *payment, uint32_t side)
+{
+    return side % 2 == 0 ? &payment->legs[side / 2].debit : &payment->legs[side / 2].credit;
+}
+
+/* The amount of a leg before the leader decided it: the ceiling of an up_to leg. */
+static inline u128 payment_ceiling(const struct payment *payment, uint32_t leg)
+{
+    const struct leg *of = &payment->legs[leg];
+    return payment->decided && of->up_to ? of->asked : of->amount;
+}
 
 /* Does it name an earlier payment? */
 static inline bool payment_follows(const struct payment *payment)
@@ -164,6 +216,12 @@ static inline bool payment_releases(const struct payment *payment)
 static inline bool payment_holds(const struct payment *payment)
 {
     return payment->kind != KIND_PLAIN && payment->kind != KIND_REFUND;
+}
+
+/* Does it add its amounts to what is held? */
+static inline bool payment_reserves(const struct payment *payment)
+{
+    return payment->kind == KIND_HOLD || payment->kind == KIND_RAISE;
 }
 
 /* Has it the id of an earlier record, and so is no payment of its own? */
@@ -189,12 +247,13 @@ enum payment_status {
     PAYMENT_APPROVED = 7, /* and posted */
     PAYMENT_REFUSED = 8,  /* its code says why */
     PAYMENT_LAPSED = 9,   /* refused by its deadline */
+    PAYMENT_RAISED = 10,
     PAYMENT_STATUS_COUNT
 };
 
 static inline bool payment_waited(enum payment_status status)
 {
-    return status >= PAYMENT_PENDING;
+    return status >= PAYMENT_PENDING && status <= PAYMENT_LAPSED;
 }
 
 static inline bool payment_turned_down(enum payment_status status)
@@ -230,6 +289,14 @@ extern const struct payment_kind_row payment_kinds[KIND_COUNT];
 static inline enum field payment_kind_field(const struct payment *payment)
 {
     return payment_kinds[payment->kind].field;
+}
+
+/* The status that an accepted payment begins with. Any but PAYMENT_PLAIN makes the response carry
+ * the payment, which is how the client learns decided amounts. */
+static inline enum payment_status payment_first_status(const struct payment *payment)
+{
+    return payment_is_plain(payment) && payment->up_to ? PAYMENT_POSTED
+                                                       : payment_kinds[payment->kind].status;
 }
 
 struct currency_create {

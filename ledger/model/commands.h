@@ -44,8 +44,8 @@ struct plan {
     uint8_t side_account[2 * LEGS_MAX]; /* index into accounts */
     uint8_t leg_currency[LEGS_MAX];     /* index into currencies */
     i128 posted_before[2 * LEGS_MAX];
-    /* Only where the payment changes what is held: before it, of each account; and the amounts of
-     * the hold that a capture or release ends. */
+    /* Only where the payment changes what is held: before it, of each account; and the hold's
+     * amounts, as original_allows() gives them. */
     u128 held_before[2 * LEGS_MAX];
     u128 held[LEGS_MAX];
     struct account accounts[2 * LEGS_MAX];
@@ -129,8 +129,12 @@ struct text command_text(const struct command *command, enum field field);
 const char *field_name(enum field field);
 
 /* The fields of one leg, whose offsets are those of struct leg. */
-enum { LEG_FIELDS = 4 };
+enum { LEG_FIELDS = 5 };
 extern const struct field_spec leg_fields[LEG_FIELDS];
+
+/* The fields of one condition. They have names and numbers, but no offsets. */
+enum { CONDITION_ACCOUNT, CONDITION_MIN, CONDITION_MAX, CONDITION_ENTRIES, CONDITION_FIELDS };
+extern const struct field_spec condition_fields[CONDITION_FIELDS];
 
 /* ---- the functions of the rows -------------------------------------------------------------- */
 

@@ -37,6 +37,7 @@ enum field_type {
     TYPE_DIGEST,        /* struct digest */
     TYPE_LEGS,          /* struct leg[LEGS_MAX]; payments only, which have a codec of their own */
     TYPE_AMOUNTS,       /* the amounts of these legs alone */
+    TYPE_CONDITIONS,    /* struct condition[CONDITIONS_MAX], on the accounts of these legs */
     TYPE_BALANCE,       /* any amount, also negative or zero */
     TYPE_BALANCE_NULL,  /* or null (available of an unlimited account) */
     TYPE_TURNOVER,      /* sums that only grow (results) */
@@ -105,7 +106,8 @@ struct overdraft {
 /* What stands in the legs of a payment has no value by itself. */
 static inline bool field_in_legs(const struct field_spec *field)
 {
-    return field->type == TYPE_LEGS || field->type == TYPE_AMOUNTS;
+    return field->type == TYPE_LEGS || field->type == TYPE_AMOUNTS ||
+           field->type == TYPE_CONDITIONS;
 }
 
 static inline uint32_t field_choices_count(const struct field_spec *field)

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "ledger/model/codec.h"
 #include "ledger/model/commands.h"
+#include "ledger/model/extras.h"
 
 /*
  * The second byte: which parts follow, and what needs none. The other bits of the third are kept
@@ -32,8 +33,8 @@ enum { MORE_HAS_WAIT = 1, MORE_KEEPS_ID = 2 };
 /* The longest entry form: head, reference, metadata, 64 legs with texts. */
 enum {
     FORM_LEG_BYTES_MAX = 2 * (2 + ACCOUNT_ID_BYTES_MAX) + (2 + CURRENCY_CODE_BYTES_MAX) + 19,
-    FORM_BYTES_MAX =
-        80 + REFERENCE_BYTES_MAX + METADATA_BYTES_MAX + LEGS_MAX * (int)FORM_LEG_BYTES_MAX
+    FORM_BYTES_MAX = 80 + REFERENCE_BYTES_MAX + METADATA_BYTES_MAX +
+                     LEGS_MAX * (int)FORM_LEG_BYTES_MAX + EXTRAS_BYTES_MAX
 };
 
 /* Balances take up to 19 bytes, the three numbers up to 10 each; the head less than 96. */
@@ -176,6 +177,9 @@ void record_write(struct buffer *out, struct text form, const struct decision *d
             write_varint128(out, side->held_after);
         }
     }
+    if (decision->ends_ns != 0) {
+        write_time(out, decision->ends_ns);
+    }
 }
 
 /* What stands beside the code. A part that is there says something: one value, one form. */
@@ -187,6 +191,7 @@ static bool parts_read(struct reader *reader, uint8_t flags, struct decision *de
     decision->needed = 0;
     decision->payment = (struct uuid){0};
     decision->follower_before = 0;
+    decision->ends_ns = 0;
     decision->shares_id = false;
     decision->rule = 0;
     decision->counted.count = 0;
@@ -287,6 +292,25 @@ static bool wait_fits(const struct decision *decision, const struct payment *pay
                : wait->first_seq < decision->seq && (refused || payment->step == STEP_APPROVE);
 }
 
+/* A refusal names one of the legs, or one of the conditions. */
+static bool place_fits(const struct decision *decision, const struct payment *payment)
+{
+    return decision->code == CODE_CONDITION_FAILED
+               ? payment->has_conditions && decision->leg < payment->conditions_count
+               : decision->leg == 0 || decision->leg < payment->legs_count;
+}
+
+/* The record of an accepted raise ends with the new end of the hold. */
+static bool end_read(struct reader *reader, const struct payment *payment,
+                     struct decision *decision)
+{
+    if (payment->kind != KIND_RAISE) {
+        return true;
+    }
+    decision->ends_ns = read_time(reader);
+    return decision->ends_ns > 0;
+}
+
 enum status record_read_full(struct text bytes, uint64_t seq, struct record *record,
                              struct command *command)
 {
@@ -306,7 +330,7 @@ enum status record_read_full(struct text bytes, uint64_t seq, struct record *rec
         record->id = (struct uuid){0};
     } else {
         record->id = command->payment.id;
-        if (decision->leg > 0 && decision->leg >= command->payment.legs_count) {
+        if (!place_fits(decision, &command->payment)) {
             return STATUS_INVALID;
         }
         const bool follows = payment_follows(&command->payment);
@@ -328,6 +352,9 @@ enum status record_read_full(struct text bytes, uint64_t seq, struct record *rec
             }
         }
         decision->sides_count = 2 * command->payment.legs_count;
+        if (!end_read(&reader, &command->payment, decision)) {
+            return STATUS_INVALID;
+        }
     }
     return holds == sides_hold(decision) && reader_left(&reader) == 0 && !reader.failed
                ? STATUS_OK

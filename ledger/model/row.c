@@ -368,6 +368,9 @@ enum { FOLLOWED_STATUS_SHIFT = 56 };
 
 /* In the first word: a second amount of each leg follows the first ones. */
 #define FOLLOWED_HAS_PENDING ((uint64_t)1 << 63)
+/* The same with the raises as second amounts, followed by the end and two seqs. */
+#define FOLLOWED_HAS_RAISES ((uint64_t)1 << 62)
+enum { FOLLOWED_TAIL_BYTES = 24 };
 
 static bool has_pending(const struct followed *followed)
 {
@@ -382,14 +385,33 @@ size_t followed_row_write(uint8_t row[FOLLOWED_ROW_BYTES_MAX], const struct foll
 {
     const size_t count = followed->legs_count;
     const bool pending = has_pending(followed);
-    assert(followed->newest_seq > 0 && count <= LEGS_MAX);
+    const bool raises = followed->ends_ns != 0;
+    assert(followed->newest_seq > 0 && count <= LEGS_MAX && !(pending && raises));
     put_u64(row, followed->newest_seq | (uint64_t)followed->status << FOLLOWED_STATUS_SHIFT |
-                     (pending ? FOLLOWED_HAS_PENDING : 0));
+                     (pending ? FOLLOWED_HAS_PENDING : 0) | (raises ? FOLLOWED_HAS_RAISES : 0));
     for (size_t i = 0; i < count; i++) {
         put_u128(row + 8 + 16 * i, followed->taken[i]);
-        put_u128(row + 8 + 16 * (count + i), followed->pending[i]);
+        put_u128(row + 8 + 16 * (count + i), raises ? followed->raised[i] : followed->pending[i]);
     }
-    return 8 + (pending ? 32 : 16) * count;
+    if (!raises) {
+        return 8 + (pending ? 32 : 16) * count;
+    }
+    uint8_t *tail = row + 8 + 32 * count;
+    put_u64(tail, (uint64_t)followed->ends_ns);
+    put_u64(tail + 8, followed->capture_seq);
+    put_u64(tail + 16, followed->raise_seq);
+    return 8 + 32 * count + FOLLOWED_TAIL_BYTES;
+}
+
+/* tail NULL: the row has none. */
+static bool followed_tail_read(const uint8_t *tail, struct followed *followed)
+{
+    followed->ends_ns = tail == NULL ? 0 : (int64_t)get_u64(tail);
+    followed->capture_seq = tail == NULL ? 0 : get_u64(tail + 8);
+    followed->raise_seq = tail == NULL ? 0 : get_u64(tail + 16);
+    return tail == NULL || (followed->ends_ns > 0 && !payment_waited(followed->status) &&
+                            followed->capture_seq <= followed->newest_seq &&
+                            followed->raise_seq <= followed->newest_seq);
 }
 
 enum status followed_row_read(struct text row, struct followed *followed)
@@ -398,26 +420,30 @@ enum status followed_row_read(struct text row, struct followed *followed)
     const uint8_t *at = (const uint8_t *)row.data;
     const uint64_t head = row.size < 8 ? 0 : get_u64(at);
     const bool pending = (head & FOLLOWED_HAS_PENDING) != 0;
-    const size_t leg_bytes = pending ? 32 : 16;
-    const size_t count = row.size / leg_bytes;
-    if (count < 1 || count > LEGS_MAX || row.size % leg_bytes != 8) {
+    const bool raises = (head & FOLLOWED_HAS_RAISES) != 0;
+    const size_t leg_bytes = pending || raises ? 32 : 16;
+    const size_t fixed_bytes = raises ? 8 + FOLLOWED_TAIL_BYTES : 8;
+    const size_t count = row.size < fixed_bytes ? 0 : (row.size - fixed_bytes) / leg_bytes;
+    if (count < 1 || count > LEGS_MAX || row.size != fixed_bytes + count * leg_bytes ||
+        (pending && raises)) {
         return STATUS_CORRUPT;
     }
     followed->newest_seq = head & (((uint64_t)1 << FOLLOWED_STATUS_SHIFT) - 1);
     followed->status =
-        (enum payment_status)((head & ~FOLLOWED_HAS_PENDING) >> FOLLOWED_STATUS_SHIFT);
+        (enum payment_status)((head & (FOLLOWED_HAS_RAISES - 1)) >> FOLLOWED_STATUS_SHIFT);
     followed->legs_count = (uint32_t)count;
     for (size_t i = 0; i < count; i++) {
         followed->taken[i] = get_u128(at + 8 + 16 * i);
         followed->pending[i] = pending ? get_u128(at + 8 + 16 * (count + i)) : 0;
-        if (followed->taken[i] >= STORED_AMOUNT_LIMIT ||
+        followed->raised[i] = raises ? get_u128(at + 8 + 16 * (count + i)) : 0;
+        if (followed->taken[i] >= STORED_AMOUNT_LIMIT || followed->raised[i] >= AMOUNT_LIMIT ||
             followed->pending[i] > followed->taken[i]) {
             return STATUS_CORRUPT;
         }
     }
-    const bool ended =
-        followed->status >= PAYMENT_CAPTURED && followed->status < PAYMENT_STATUS_COUNT;
-    return followed->newest_seq > 0 && followed->newest_seq <= SEQ_MAX &&
+    const bool ended = followed->status >= PAYMENT_CAPTURED && followed->status <= PAYMENT_LAPSED;
+    return followed_tail_read(raises ? at + 8 + 32 * count : NULL, followed) &&
+                   followed->newest_seq > 0 && followed->newest_seq <= SEQ_MAX &&
                    (followed->status == PAYMENT_PLAIN || ended) && pending == has_pending(followed)
                ? STATUS_OK
                : STATUS_CORRUPT;

@@ -31,7 +31,7 @@ enum {
     CURRENCY_ROW_FIXED_BYTES = 136,                     /* then the code */
     CURRENCY_ROW_BYTES_MAX = CURRENCY_ROW_FIXED_BYTES + CURRENCY_CODE_BYTES_MAX,
     POSITION_ROW_BYTES = 88,
-    FOLLOWED_ROW_BYTES_MAX = 8 + 32 * LEGS_MAX
+    FOLLOWED_ROW_BYTES_MAX = 32 + 32 * LEGS_MAX
 };
 
 /* Gives the size of the row. */

@@ -26,7 +26,20 @@ struct followed {
     uint32_t legs_count;
     u128 taken[LEGS_MAX];   /* of each leg */
     u128 pending[LEGS_MAX]; /* of that: by refunds that wait for approval */
+    /* Of a hold that was raised, extended or captured with `keep`; else all are 0. */
+    int64_t ends_ns;      /* its present end */
+    uint64_t capture_seq; /* of the newest capture; 0: none */
+    uint64_t raise_seq;   /* of the newest raise; 0: none */
+    u128 raised[LEGS_MAX];
 };
+
+/* What is left of a leg: its amount, plus raises, minus captures or refunds. */
+static inline u128 followed_left(const struct followed *followed, const struct payment *original,
+                                 uint32_t leg)
+{
+    const u128 whole = original->legs[leg].amount + followed->raised[leg];
+    return followed->taken[leg] < whole ? whole - followed->taken[leg] : 0;
+}
 
 /* One side of one leg of a posted payment. */
 struct entry_side {
@@ -78,8 +91,9 @@ struct decision {
     uint64_t rule;       /* seq of the mandate or rule that refused it (code_names_rule); else 0 */
     /* Of a payment that follows one: who did so before; 0: nobody. */
     uint64_t follower_before;
-    bool shares_id; /* payment_shares_id */
-    bool keeps_id;  /* batch_aborted, yet its id is consumed: only in imports of store format 3 */
+    int64_t ends_ns; /* of an accepted raise: the new end of its hold; else 0 */
+    bool shares_id;  /* payment_shares_id */
+    bool keeps_id;   /* batch_aborted, yet its id is consumed: only in imports of store format 3 */
     struct wait wait;
     uint32_t sides_count;                  /* 2 * legs or 0: payment_makes_entries */
     struct entry_side sides[2 * LEGS_MAX]; /* leg 0 debit, leg 0 credit, leg 1 debit ... */

@@ -35,7 +35,7 @@ bool wait_part_read(struct reader *reader, uint64_t seq, struct wait *wait)
 {
     const uint8_t status = read_u8(reader);
     wait->count = read_u8(reader);
-    if (status < PAYMENT_PENDING || status >= PAYMENT_STATUS_COUNT || wait->count < 1 ||
+    if (!payment_waited((enum payment_status)status) || wait->count < 1 ||
         wait->count > IN_FORCE_MAX || !read_number(reader, seq, &wait->first_seq) ||
         !read_number(reader, USER_LOCAL + NODE_ID_MAX, &wait->sender)) {
         return false;

@@ -5,6 +5,7 @@
 #include "ledger/read/read.h"
 
 #include "base/check.h"
+#include "ledger/model/extras.h"
 #include "ledger/model/record.h"
 #include "ledger/read/read_rules.h"
 #include "ledger/read/read_wait.h"
@@ -132,6 +133,9 @@ static void rows_fill(const struct decision *decision, const struct payment_show
 /* The account, currency or reference that a refusal is about. */
 static struct text subject_of(const struct decision *decision, const struct payment_shown *view)
 {
+    if (decision->code == CODE_CONDITION_FAILED) {
+        return payment_side(&view->payment, view->payment.conditions[decision->leg].side)->text;
+    }
     assert(decision->leg == 0 || decision->leg < view->payment.legs_count);
     const struct leg *leg = &view->payment.legs[decision->leg];
     if (decision->field == FIELD_DEBIT) {
@@ -208,38 +212,72 @@ static enum status mismatch_fill(struct store_txn *txn, const struct leg *leg,
         store_currency_code(txn, is_debit ? debit_currency : credit_currency, &outcome->currency));
 }
 
-/* How a hold stands now; one whose end nobody has come to yet is still held. */
-static enum status hold_status(struct store_txn *txn, uint64_t seq, enum payment_status *now)
+/* How a hold stands now; one whose end nobody has come to yet is still held. *ends_ns is 0 unless
+ * the hold has been raised or captured in parts. */
+static enum status hold_status(struct store_txn *txn, uint64_t seq, enum payment_status *now,
+                               int64_t *ends_ns)
 {
     struct followed followed;
     const enum status status = store_followed(txn, seq, &followed);
-    *now = status == STATUS_OK ? followed.status : PAYMENT_HELD;
+    *now = status == STATUS_OK && followed.status != PAYMENT_PLAIN ? followed.status : PAYMENT_HELD;
+    *ends_ns = status == STATUS_OK ? followed.ends_ns : 0;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status ended_fill(struct store_txn *txn, const struct decision *decision,
+                              const struct payment *payment, struct outcome *outcome)
+{
+    uint64_t seq = 0;
+    int64_t ends_ns = 0;
+    enum status status = store_payment_seq(txn, &payment->original, &seq);
+    outcome->status = PAYMENT_HELD;
+    if (status == STATUS_OK) {
+        status = hold_status(txn, seq, &outcome->status, &ends_ns);
+    }
+    /* Held, and ended by a payment: both are items of an atomic batch of which nothing
+     * happened, or the end is. Else it ran out, and its end was not in the log yet. */
+    if (!uuid_valid(&decision->payment)) {
+        outcome->status = outcome->status == PAYMENT_HELD ? PAYMENT_EXPIRED : outcome->status;
+        outcome->misfit.ended_ns = ends_ns != 0 ? ends_ns : outcome->misfit.ended_ns;
+    } else if (outcome->status == PAYMENT_HELD && ends_ns != 0 && decision->time_ns >= ends_ns) {
+        outcome->status = PAYMENT_CAPTURED;
+    }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 static enum status status_fill(struct store_txn *txn, const struct decision *decision,
-                               const struct payment *payment, struct outcome *outcome)
+                               struct payment_shown *view)
 {
+    struct payment *payment = &view->payment;
     if (decision->code == CODE_HOLD_ENDED) {
-        uint64_t seq = 0;
-        enum status status = store_payment_seq(txn, &payment->original, &seq);
-        outcome->status = PAYMENT_HELD;
-        if (status == STATUS_OK) {
-            status = hold_status(txn, seq, &outcome->status);
-        }
-        /* Held, and ended by a payment: both are items of an atomic batch of which nothing
-         * happened, or the end is. Else it ran out, and its end was not in the log yet. */
-        if (outcome->status == PAYMENT_HELD && !uuid_valid(&decision->payment)) {
-            outcome->status = PAYMENT_EXPIRED;
-        }
-        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+        return ended_fill(txn, decision, payment, &view->outcome);
     }
-    if (decision->code != CODE_OK || payment_is_plain(payment)) {
+    if (decision->code != CODE_OK) {
         return STATUS_OK;
     }
-    outcome->status = payment_kinds[payment->kind].status;
-    return payment->kind == KIND_HOLD ? hold_status(txn, decision->seq, &outcome->status)
-                                      : STATUS_OK;
+    view->outcome.status = payment_first_status(payment);
+    if (payment->kind != KIND_HOLD) {
+        return STATUS_OK;
+    }
+    const enum status status =
+        hold_status(txn, decision->seq, &view->outcome.status, &payment->ends_ns);
+    payment->has_end = payment->ends_ns != 0;
+    return status;
+}
+
+/* A refused sweep shows its ceilings only: the decided amounts would give balances away. */
+static void extras_fill(const struct decision *decision, const struct payment *recorded,
+                        struct payment *shown)
+{
+    if (recorded->has_conditions) {
+        shown->conditions_count = recorded->conditions_count;
+        memcpy(shown->conditions, recorded->conditions, sizeof(shown->conditions));
+    }
+    if (recorded->decided && !decision_has_effect(decision)) {
+        payment_as_asked(shown);
+    }
+    shown->has_end = decision->ends_ns != 0;
+    shown->ends_ns = decision->ends_ns;
 }
 
 /* All that its record tells; the status is the caller's. */
@@ -250,6 +288,9 @@ static enum status payment_fill(struct store_txn *txn, const struct record *reco
     /* Only the legs that there are: the struct is large. */
     memcpy(&view->payment, payment,
            offsetof(struct payment, legs) + payment->legs_count * sizeof(struct leg));
+    if (payment_has_extras(payment)) {
+        extras_fill(decision, payment, &view->payment);
+    }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const enum status status = name_leg(txn, &view->payment.legs[i]);
         if (status != STATUS_OK) {
@@ -269,7 +310,9 @@ static enum status payment_fill(struct store_txn *txn, const struct record *reco
         view->outcome.payment = payment->original;
     }
     if (decision->code == CODE_CURRENCY_MISMATCH) {
-        return mismatch_fill(txn, &payment->legs[decision->leg], named, &view->outcome);
+        return mismatch_fill(txn, &payment->legs[decision->leg],
+                             decision->field == FIELD_TOTAL ? &view->payment.legs[0] : named,
+                             &view->outcome);
     }
     return decision->rule != 0 ? read_rule_refusal(txn, decision, &view->outcome) : STATUS_OK;
 }
@@ -305,9 +348,7 @@ static enum status recorded_fill(struct store_txn *txn, uint64_t seq, struct pay
     if (status == STATUS_OK && code_has_misfit(record.decision.code)) {
         status = misfit_find(txn, &record.decision, &command.payment, &view->outcome.misfit);
     }
-    return status == STATUS_OK
-               ? status_fill(txn, &record.decision, &command.payment, &view->outcome)
-               : status;
+    return status == STATUS_OK ? status_fill(txn, &record.decision, view) : status;
 }
 
 /* As this very payment left it. */
@@ -317,7 +358,7 @@ static enum payment_status status_then(const struct decision *decision,
     if (decision->code == CODE_HOLD_ENDED && !uuid_valid(&decision->payment)) {
         return PAYMENT_EXPIRED; /* else it was captured or released, by the payment that it names */
     }
-    return decision->code == CODE_OK ? payment_kinds[payment->kind].status : PAYMENT_PLAIN;
+    return decision->code == CODE_OK ? payment_first_status(payment) : PAYMENT_PLAIN;
 }
 
 enum status read_payment_then(struct store_txn *txn, const struct record *record,
@@ -349,6 +390,7 @@ static enum status taken_fill(struct store_txn *txn, uint64_t seq, struct paymen
     }
     for (uint32_t i = 0; i < legs_count; i++) {
         view->taken[i] = status == STATUS_OK ? followed.taken[i] - followed.pending[i] : 0;
+        view->raised[i] = status == STATUS_OK ? followed.raised[i] : 0;
     }
     return STATUS_OK;
 }

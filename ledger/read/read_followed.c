@@ -90,17 +90,25 @@ enum status run_follower_list(struct run *run)
 
 /* ---- open holds ----------------------------------------------------------------------------- */
 
-/* Where a hold stands, or stood, in table `due`. STATUS_NOT_FOUND: no hold took seq. */
+/* Where the hold or raise that took seq put its row in table `due`. STATUS_NOT_FOUND: none did. */
 static enum status due_place(struct run *run, uint64_t seq, struct row_key *place)
 {
     struct record record;
     struct command command;
     uint8_t key[DUE_KEY_BYTES];
-    const enum status status = posted_read(run, seq, &record, &command);
-    if (status != STATUS_OK || due_ns(&command.payment, &record.decision) == 0) {
+    enum status status = posted_read(run, seq, &record, &command);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    int64_t ends_ns = due_ns(&command.payment, &record.decision);
+    if (command.payment.kind == KIND_RAISE) {
+        ends_ns = record.decision.ends_ns;
+        status = store_referred(store_payment_seq(run->txn, &command.payment.original, &seq));
+    }
+    if (status != STATUS_OK || ends_ns == 0) {
         return status == STATUS_OK ? STATUS_NOT_FOUND : status;
     }
-    due_key_write(key, due_ns(&command.payment, &record.decision), seq);
+    due_key_write(key, ends_ns, seq);
     row_key_set(place, (struct text){.data = (const char *)key, .size = sizeof(key)});
     return STATUS_OK;
 }
@@ -128,15 +136,17 @@ static enum status due_next(struct run *run, uint64_t party, struct row_key *pla
     return STATUS_OK;
 }
 
-/* Holds and waits share the table: only of a wait that is due there is a row in `followed`. */
-static enum status due_add(struct run *run, uint64_t seq)
+/* Holds and waits share the table. *cursor is the record that set the row's present end: a later
+ * extension of this hold must not make the next page skip others. */
+static enum status due_add(struct run *run, uint64_t seq, uint64_t *cursor)
 {
     struct followed followed;
     const enum status status = store_followed(run->txn, seq, &followed);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
-    if ((status == STATUS_OK) != run->query->pending) {
+    *cursor = status == STATUS_OK && followed.raise_seq != 0 ? followed.raise_seq : seq;
+    if ((status == STATUS_OK && payment_waited(followed.status)) != run->query->pending) {
         run->looked++;
         return STATUS_OK;
     }
@@ -166,8 +176,7 @@ enum status run_hold_list(struct run *run)
         status = due_next(run, party, &place, &next);
     }
     while (status == STATUS_OK && !run_full(run)) {
-        listed = next;
-        status = due_add(run, listed);
+        status = due_add(run, next, &listed);
         if (status == STATUS_OK) {
             status = due_next(run, party, &place, &next);
         }

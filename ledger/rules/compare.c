@@ -90,6 +90,27 @@ static bool same_value(const struct field_spec *field, const struct command *req
            (!given || field_same(field, &request->payment, &seen->payment));
 }
 
+static bool same_conditions(const struct payment *request, const struct payment *seen)
+{
+    bool same = request->has_conditions == seen->has_conditions &&
+                (!seen->has_conditions || request->conditions_count == seen->conditions_count);
+    for (uint32_t i = 0; same && seen->has_conditions && i < seen->conditions_count; i++) {
+        const struct condition *a = &request->conditions[i];
+        const struct condition *b = &seen->conditions[i];
+        same = a->side == b->side && a->has_min == b->has_min && a->min == b->min &&
+               a->has_max == b->has_max && a->max == b->max && a->has_entries == b->has_entries &&
+               a->entries == b->entries;
+    }
+    return same;
+}
+
+/* The row of hold_seconds describes a hold; a raise has the field too. */
+static bool same_extension(const struct payment *request, const struct payment *seen)
+{
+    return request->extends == seen->extends &&
+           (!seen->extends || request->hold_seconds == seen->hold_seconds);
+}
+
 struct difference compare_command(struct view *view, const struct command *request,
                                   const struct command *seen)
 {
@@ -106,9 +127,16 @@ struct difference compare_command(struct view *view, const struct command *reque
             if (difference.field != FIELD_NONE) {
                 return difference;
             }
+        } else if (field->type == TYPE_CONDITIONS) {
+            if (!same_conditions(&request->payment, &seen->payment)) {
+                return (struct difference){.field = FIELD_CONDITIONS};
+            }
         } else if (!field->shorthand && !field->retry_free && !same_value(field, request, seen)) {
             return (struct difference){.field = (enum field)field->number};
         }
+    }
+    if (request->kind == COMMAND_PAYMENT && !same_extension(&request->payment, &seen->payment)) {
+        return (struct difference){.field = FIELD_HOLD_SECONDS};
     }
     return (struct difference){.field = FIELD_NONE};
 }

@@ -27,6 +27,7 @@ static void decision_begin(struct decision *decision, const struct execution *ex
     decision->needed = 0;
     decision->payment = (struct uuid){0};
     decision->follower_before = 0;
+    decision->ends_ns = 0;
     decision->rule = 0;
     decision->counted.count = 0;
     decision->shares_id = command->kind == COMMAND_PAYMENT && payment_shares_id(&command->payment);

@@ -5,8 +5,8 @@
  *
  * The order of checks is a contract with clients (docs/reference/protocol.md): id seen before,
  * original, accounts exist, currency, accounts differ, closed accounts, preconditions (reference),
- * valid_until, overflow, frozen accounts, balance limits, mandates, rules; each check runs over all
- * legs before the next check begins.
+ * valid_until, up_to amounts, overflow, frozen accounts, balance limits, conditions, mandates,
+ * rules; each check runs over all legs before the next check begins.
  */
 #ifndef LEDGER_EXECUTE_H
 #define LEDGER_EXECUTE_H

@@ -44,12 +44,13 @@ struct change {
 static struct change change_of(const struct payment *payment, const struct plan *plan, uint32_t leg)
 {
     const u128 amount = payment->legs[leg].amount;
-    const bool keeps = payment->kind == KIND_CAPTURE && MUTANT("capture-keeps-the-rest");
+    const bool keeps =
+        payment->keep || (payment->kind == KIND_CAPTURE && MUTANT("capture-keeps-the-rest"));
     return (struct change){.posted = payment->kind == KIND_CAPTURE ? amount : 0,
-                           .held = payment->kind == KIND_HOLD ? amount : 0,
-                           .given_back = payment->kind == KIND_HOLD ? 0
-                                         : keeps                    ? amount
-                                                                    : plan->held[leg]};
+                           .held = payment_reserves(payment) ? amount : 0,
+                           .given_back = payment_reserves(payment) ? 0
+                                         : keeps                   ? amount
+                                                                   : plan->held[leg]};
 }
 
 static struct change change_of_wait(enum payment_status status, u128 amount)
@@ -111,6 +112,20 @@ static u128 added(const struct payment *payment, const struct plan *plan, uint32
     return sum;
 }
 
+/* A leg's amount plus all its raises is still an amount. */
+static bool raises_fit(const struct payment *payment, const struct plan *plan,
+                       struct decision *decision)
+{
+    for (uint32_t leg = 0; payment->kind == KIND_RAISE && leg < payment->legs_count; leg++) {
+        if (plan->held[leg] + payment->legs[leg].amount >= AMOUNT_LIMIT) {
+            decision->needed = payment->legs[leg].amount;
+            decision->available = (i128)(AMOUNT_LIMIT - 1 - plan->held[leg]);
+            return refuse(decision, CODE_OVERFLOW, FIELD_AMOUNT, leg);
+        }
+    }
+    return true;
+}
+
 /* Counters of what is held stay below the limit of balances. */
 static bool counters_fit(const struct payment *payment, const struct plan *plan,
                          struct decision *decision)
@@ -143,8 +158,9 @@ static bool none_frozen(const struct payment *payment, const struct plan *plan,
                         struct decision *decision)
 {
     for (uint32_t side = 0; side < 2 * payment->legs_count; side++) {
-        if (plan->accounts[plan->side_account[side]].state == ACCOUNT_FROZEN &&
-            promised(plan, side) > 0) {
+        const struct account *account = &plan->accounts[plan->side_account[side]];
+        const bool held_longer = payment->extends && (side % 2 == 1) == account->debit_normal;
+        if (account->state == ACCOUNT_FROZEN && (held_longer || promised(plan, side) > 0)) {
             return refuse(decision, CODE_ACCOUNT_FROZEN, side % 2 == 1 ? FIELD_CREDIT : FIELD_DEBIT,
                           side / 2);
         }
@@ -157,7 +173,8 @@ bool hold_allows(const struct payment *payment, const struct plan *plan, struct 
     if (payment->force) {
         return counters_fit(payment, plan, decision);
     }
-    if (!counters_fit(payment, plan, decision) || !none_frozen(payment, plan, decision)) {
+    if (!raises_fit(payment, plan, decision) || !counters_fit(payment, plan, decision) ||
+        !none_frozen(payment, plan, decision)) {
         return false;
     }
     for (uint32_t side = 0; side < 2 * payment->legs_count; side++) {

@@ -37,7 +37,7 @@ static uint64_t legs_covered(const struct rule *rule, const struct payment *paym
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const struct account *debit = &plan->accounts[plan->side_account[2 * i]];
         const struct account *credit = &plan->accounts[plan->side_account[2 * i + 1]];
-        if (payment->legs[i].amount > 0 && debit->currency == rule->currency &&
+        if (debit->currency == rule->currency &&
             pattern_takes(name_text(&rule->debit), (struct text){debit->id, debit->id_size}) &&
             pattern_takes(name_text(&rule->credit), (struct text){credit->id, credit->id_size})) {
             legs |= leg_bit(i);
@@ -46,12 +46,29 @@ static uint64_t legs_covered(const struct rule *rule, const struct payment *paym
     return legs;
 }
 
+static uint64_t legs_moving(const struct payment *payment)
+{
+    uint64_t legs = 0;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        legs |= payment->legs[i].amount > 0 ? leg_bit(i) : 0;
+    }
+    return legs;
+}
+
 /* One mandate or rule against the legs that it covers. False: it refuses them. */
 static bool rule_allows(struct view *view, const struct rule *rule, const struct payment *payment,
-                        uint64_t legs, struct decision *decision, struct beyond *beyond)
+                        const struct plan *plan, uint64_t legs, struct decision *decision,
+                        struct beyond *beyond)
 {
+    /* A limit per payment applies to a hold with all its raises. */
+    const bool whole_hold = payment->kind == KIND_RAISE && rule->per == PERIOD_PAYMENT;
+    legs &= whole_hold ? UINT64_MAX : legs_moving(payment);
     for (uint64_t rest = rule->has_max ? legs : 0; rest != 0;) {
-        const struct share share = share_take(rule, payment, &rest);
+        const uint64_t before = rest;
+        struct share share = share_take(rule, payment, &rest);
+        for (uint32_t i = 0; whole_hold && share.amount > 0 && i < payment->legs_count; i++) {
+            share.amount += (before & ~rest & leg_bit(i)) != 0 ? plan->held[i] : 0;
+        }
         struct counter counter = {0};
         if (rule->per != PERIOD_PAYMENT) {
             state_counter(view, rule->seq, share.account, &counter);
@@ -94,7 +111,7 @@ bool limits_allow(struct view *view, const struct payment *payment, const struct
          i++) {
         const struct cover *cover = &plan->mandates.list[i];
         if (state_rule_of(view, TABLE_MANDATES, cover->seq, &rule) &&
-            !rule_allows(view, &rule, payment, cover->legs, decision, beyond)) {
+            !rule_allows(view, &rule, payment, plan, cover->legs, decision, beyond)) {
             return false;
         }
     }
@@ -104,7 +121,7 @@ bool limits_allow(struct view *view, const struct payment *payment, const struct
     (void)state_in_force(view, 0, &rules);
     for (uint32_t i = 0; i < rules.count; i++) {
         if (state_rule_of(view, TABLE_RULES, rules.seqs[i], &rule) &&
-            !rule_allows(view, &rule, payment, legs_covered(&rule, payment, plan), decision,
+            !rule_allows(view, &rule, payment, plan, legs_covered(&rule, payment, plan), decision,
                          beyond)) {
             return false;
         }
@@ -132,9 +149,10 @@ bool limits_were_passed(struct view *view, const struct payment *payment, uint64
         uint64_t legs = mandates->list[i].legs;
         passed = state_rule_of(view, TABLE_MANDATES, mandates->list[i].seq, &mandate);
         if (passed && mandate.has_max) {
-            passed = mandate.per == PERIOD_PAYMENT
-                         ? share_take(&mandate, payment, &legs).amount <= mandate.max
-                         : (legs & ~legs_counted(&counted, mandate.seq)) == 0;
+            passed =
+                mandate.per == PERIOD_PAYMENT
+                    ? share_take(&mandate, payment, &legs).amount <= mandate.max
+                    : (legs & legs_moving(payment) & ~legs_counted(&counted, mandate.seq)) == 0;
         }
     }
     return passed;
@@ -169,6 +187,9 @@ static void share_count(struct view *view, const struct rule *rule, const struct
 
 void limits_count(struct view *view, const struct payment *payment, const struct decision *decision)
 {
+    if (payment->kind == KIND_RAISE && MUTANT("raise-not-counted")) {
+        return;
+    }
     for (uint32_t i = 0; i < decision->counted.count; i++) {
         const struct cover *cover = &decision->counted.list[i];
         struct rule rule;

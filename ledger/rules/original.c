@@ -6,6 +6,9 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "ledger/model/extras.h"
+#include "ledger/model/level.h"
+#include "ledger/rules/divide.h"
 #include "ledger/rules/hold.h"
 
 struct original {
@@ -33,11 +36,15 @@ static bool original_find(struct view *view, const struct payment *payment,
     original->code =
         seen.code == CODE_APPROVAL_NEEDED && MUTANT("pending-is-followed") ? CODE_OK : seen.code;
     original->time_ns = seen.time_ns;
+    if (original->code != CODE_OK && original->command.payment.decided) {
+        /* The refusal of what follows a refused sweep must not show its decided amounts. */
+        payment_as_asked(&original->command.payment);
+    }
     state_followed(view, seen.now_seq, original->command.payment.legs_count, &original->followed);
     return view->error == STATUS_OK;
 }
 
-/* Payments and captures are refunded, once and for all; holds are captured and released. */
+/* Payments and captures are refunded, once and for all; holds are captured, released and raised. */
 static bool is_of_kind(const struct payment *payment, const struct payment *original)
 {
     return payment->kind == KIND_REFUND
@@ -56,9 +63,55 @@ static struct leg leg_of(const struct payment *payment, const struct payment *or
 
 static u128 amount_left(const struct original *original, uint32_t leg)
 {
-    const u128 posted = original->command.payment.legs[leg].amount;
-    const u128 taken = original->followed.taken[leg];
-    return taken < posted ? posted - taken : 0;
+    return followed_left(&original->followed, &original->command.payment, leg);
+}
+
+static int64_t end_of(const struct original *hold)
+{
+    return hold_ends_now_ns(&hold->followed, hold_ends_ns(&hold->command.payment, hold->time_ns));
+}
+
+/* What a payment that names no amount takes of a leg. */
+static u128 amount_implied(const struct payment *payment, const struct original *original,
+                           uint32_t leg)
+{
+    if (payment->kind == KIND_RAISE) {
+        return 0;
+    }
+    /* The refusal of a hold that has ended shows the hold's own amounts. */
+    return payment->kind == KIND_REFUND || original->followed.status == PAYMENT_PLAIN
+               ? amount_left(original, leg)
+               : original->command.payment.legs[leg].amount;
+}
+
+/* One amount stands for several legs if they share their debit account, and so their currency. */
+static bool is_divisible(struct view *view, const struct payment *payment,
+                         const struct payment *first)
+{
+    bool is = payment->short_form && payment->kind != KIND_RAISE && first->legs_count > 1 &&
+              view_level(view) >= LEVEL_PAYMENT_EXTRAS;
+    for (uint32_t i = 0; is && i < first->legs_count; i++) {
+        is = first->legs[i].debit.number == first->legs[0].debit.number &&
+             first->legs[i].amount < AMOUNT_LIMIT;
+    }
+    return is;
+}
+
+/* Returns what is left of all legs. A total above that goes to the first leg, and is refused. */
+static u128 shares_find(const struct original *original, u128 total, u128 shares[LEGS_MAX])
+{
+    const uint32_t count = original->command.payment.legs_count;
+    u128 left[LEGS_MAX] = {0};
+    u128 sum = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        left[i] = amount_left(original, i);
+        sum += left[i];
+        shares[i] = i == 0 ? total : 0;
+    }
+    if (total <= sum) {
+        divide_total(total, left, count, shares);
+    }
+    return sum;
 }
 
 void original_resolve(struct view *view, struct payment *payment)
@@ -69,8 +122,9 @@ void original_resolve(struct view *view, struct payment *payment)
         return;
     }
     const struct payment *first = &original.command.payment;
+    const bool divides = is_divisible(view, payment, first);
     if (!is_of_kind(payment, first) || first->legs_count == 0 ||
-        (payment->has_amounts && payment->legs_count != first->legs_count)) {
+        (payment->has_amounts && payment->legs_count != first->legs_count && !divides)) {
         return;
     }
     for (uint32_t i = 0; i < first->legs_count; i++) {
@@ -78,10 +132,16 @@ void original_resolve(struct view *view, struct payment *payment)
             return; /* it was refused: there was no such account, or payment */
         }
     }
+    u128 shares[LEGS_MAX];
+    if (divides) {
+        payment->divided = true;
+        payment->total = payment->legs[0].amount;
+        (void)shares_find(&original, payment->total, shares);
+    }
     for (uint32_t i = 0; i < first->legs_count; i++) {
-        const u128 amount = payment->has_amounts           ? payment->legs[i].amount
-                            : payment->kind == KIND_REFUND ? amount_left(&original, i)
-                                                           : first->legs[i].amount;
+        const u128 amount = divides                ? shares[i]
+                            : payment->has_amounts ? payment->legs[i].amount
+                                                   : amount_implied(payment, &original, i);
         payment->legs[i] = leg_of(payment, first, i);
         payment->legs[i].amount = amount;
     }
@@ -108,6 +168,26 @@ static bool legs_are_its_own(const struct payment *payment, const struct payment
     return same;
 }
 
+static bool total_is_left(struct view *view, const struct payment *payment,
+                          const struct original *original, struct decision *decision)
+{
+    u128 shares[LEGS_MAX] = {0};
+    bool same = is_divisible(view, payment, &original->command.payment);
+    const u128 left = same ? shares_find(original, payment->total, shares) : 0;
+    for (uint32_t i = 0; same && i < payment->legs_count; i++) {
+        same = payment->legs[i].amount == shares[i];
+    }
+    if (!same) {
+        return refuse(decision, CODE_ORIGINAL_DIFFERS, FIELD_AMOUNTS);
+    }
+    if (payment->total > left) {
+        decision->available = (i128)left;
+        decision->needed = payment->total;
+        return refuse(decision, CODE_EXCEEDS_ORIGINAL, FIELD_AMOUNTS);
+    }
+    return true;
+}
+
 /* Each leg for itself: else money of one payee would be given back by another. */
 static bool has_left(const struct payment *payment, const struct original *original,
                      struct decision *decision)
@@ -132,11 +212,13 @@ static bool has_left(const struct payment *payment, const struct original *origi
     return true;
 }
 
-/* The payment that ended a hold; none where it ran out. */
+/* The newest capture of a hold, or else its release; none where it ran out. */
 static void name_ender(struct view *view, const struct followed *followed,
                        struct decision *decision)
 {
-    if (followed->status == PAYMENT_CAPTURED || followed->status == PAYMENT_RELEASED) {
+    if (followed->capture_seq != 0) {
+        (void)state_payment_id(view, followed->capture_seq, &decision->payment);
+    } else if (followed->status == PAYMENT_CAPTURED || followed->status == PAYMENT_RELEASED) {
         (void)state_payment_id(view, followed->newest_seq, &decision->payment);
     }
 }
@@ -145,13 +227,25 @@ static void name_ender(struct view *view, const struct followed *followed,
 static bool is_still_held(struct view *view, const struct payment *payment,
                           const struct original *original, struct decision *decision)
 {
-    const int64_t ends_ns = hold_ends_ns(&original->command.payment, original->time_ns);
+    const int64_t ends_ns = end_of(original);
     const bool past = decision->time_ns >= ends_ns + (MUTANT("ends-late") ? 1 : 0);
     if (original->followed.status == PAYMENT_PLAIN && past == (payment->kind == KIND_END)) {
         return true;
     }
     name_ender(view, &original->followed, decision);
     return refuse(decision, CODE_HOLD_ENDED, payment_kind_field(payment));
+}
+
+static void held_fill(const struct payment *payment, const struct original *original,
+                      u128 held[LEGS_MAX])
+{
+    const bool forgets = payment->kind == KIND_END && MUTANT("expiry-returns-first-amount");
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        const u128 first = original->command.payment.legs[i].amount;
+        held[i] = payment->kind == KIND_RAISE ? first + original->followed.raised[i]
+                  : forgets                   ? first
+                                              : amount_left(original, i);
+    }
 }
 
 bool original_allows(struct view *view, const struct payment *payment, struct decision *decision,
@@ -165,7 +259,7 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
     const struct payment *first = &original.command.payment;
     if (original.code != CODE_OK || !is_of_kind(payment, first)) {
         /* Who names a hold to be refunded means its capture. */
-        if (original.followed.status == PAYMENT_CAPTURED) {
+        if (original.followed.status == PAYMENT_CAPTURED || original.followed.capture_seq != 0) {
             name_ender(view, &original.followed, decision);
         }
         return refuse(decision, CODE_ORIGINAL_DIFFERS, field);
@@ -176,10 +270,11 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
     if (payment->kind != KIND_REFUND && !is_still_held(view, payment, &original, decision)) {
         return false;
     }
-    for (uint32_t i = 0; i < first->legs_count; i++) {
-        held[i] = first->legs[i].amount;
+    held_fill(payment, &original, held);
+    if (payment->divided) {
+        return total_is_left(view, payment, &original, decision);
     }
-    return has_left(payment, &original, decision);
+    return payment->kind == KIND_RAISE || has_left(payment, &original, decision);
 }
 
 void original_recall(struct view *view, const struct payment *payment, u128 held[LEGS_MAX])
@@ -190,8 +285,48 @@ void original_recall(struct view *view, const struct payment *payment, u128 held
         view_fail(view, STATUS_CORRUPT); /* it was there when this was decided */
         return;
     }
-    for (uint32_t i = 0; i < payment->legs_count; i++) {
-        held[i] = original.command.payment.legs[i].amount;
+    held_fill(payment, &original, held);
+}
+
+/* An extension never shortens a hold, and ends at most HOLD_SECONDS_MAX after it was made. */
+static void hold_raise(struct view *view, const struct payment *raise, struct original *hold,
+                       struct decision *decision)
+{
+    struct followed *followed = &hold->followed;
+    const int64_t before_ns = end_of(hold);
+    const int64_t latest_ns = seconds_later_ns(hold->time_ns, HOLD_SECONDS_MAX);
+    int64_t ends_ns = raise->extends ? seconds_later_ns(decision->time_ns, raise->hold_seconds) : 0;
+    ends_ns = ends_ns < latest_ns ? ends_ns : latest_ns;
+    if (ends_ns > before_ns) {
+        state_due_delete(view, before_ns, hold->seq);
+        state_due_put(view, ends_ns, hold->seq);
+    }
+    followed->ends_ns = ends_ns > before_ns ? ends_ns : before_ns;
+    followed->raise_seq = decision->seq;
+    decision->ends_ns = followed->ends_ns;
+    for (uint32_t i = 0; i < raise->legs_count; i++) {
+        followed->raised[i] += raise->legs[i].amount;
+    }
+}
+
+/* Ends the hold, unless a capture keeps a rest. Once anything is captured, it ends as captured. */
+static void hold_take(struct view *view, const struct payment *payment, struct original *hold,
+                      uint64_t seq)
+{
+    struct followed *followed = &hold->followed;
+    u128 kept = 0;
+    for (uint32_t i = 0; payment->keep && i < payment->legs_count; i++) {
+        kept |= amount_left(hold, i);
+    }
+    if (payment->kind == KIND_CAPTURE && (payment->keep || followed->ends_ns != 0)) {
+        followed->ends_ns = end_of(hold);
+        followed->capture_seq = seq;
+    }
+    if (kept == 0) {
+        const bool captured = payment->kind == KIND_CAPTURE ||
+                              (followed->capture_seq != 0 && !MUTANT("part-frees-reference"));
+        followed->status = captured ? PAYMENT_CAPTURED : payment_kinds[payment->kind].status;
+        state_due_delete(view, end_of(hold), hold->seq);
     }
 }
 
@@ -206,18 +341,17 @@ void original_follow(struct view *view, const struct payment *payment, struct de
     struct followed *followed = &original.followed;
     decision->follower_before = followed->newest_seq;
     followed->newest_seq = decision->seq;
-    for (uint32_t i = 0; i < payment->legs_count; i++) {
+    for (uint32_t i = 0; payment->kind != KIND_RAISE && i < payment->legs_count; i++) {
         /* Before an atomic batch is judged its refunds may add up to more than there is. */
         const u128 amount = payment_releases(payment) ? 0 : payment->legs[i].amount;
         const u128 taken = followed->taken[i] + amount;
         followed->taken[i] = taken < STORED_AMOUNT_LIMIT ? taken : STORED_AMOUNT_LIMIT - 1;
         followed->pending[i] += decision->wait.status == PAYMENT_PENDING ? amount : 0;
     }
-    if (payment->kind != KIND_REFUND) {
-        followed->status =
-            payment->kind == KIND_CAPTURE ? PAYMENT_CAPTURED : payment_kinds[payment->kind].status;
-        state_due_delete(view, hold_ends_ns(&original.command.payment, original.time_ns),
-                         original.seq);
+    if (payment->kind == KIND_RAISE) {
+        hold_raise(view, payment, &original, decision);
+    } else if (payment->kind != KIND_REFUND) {
+        hold_take(view, payment, &original, decision->seq);
     }
     state_followed_put(view, original.seq, followed);
 }

@@ -1,6 +1,6 @@
 /*
  * Payments that follow an earlier one, their original: a refund gives back what it posted, a
- * capture posts what a hold holds, a release gives that back.
+ * capture posts what a hold holds, a release gives that back, a raise adds to it.
  *
  * The client names the original alone. The leader fills in the legs before the command goes into
  * the log, so that each record says by itself who paid whom how much; every node judges them
@@ -14,13 +14,14 @@
 /*
  * Fills in the legs of a new payment that follows one, as they stand on the view: a refund's go the
  * other way than the original's, those of a capture or release the same way. Their amounts are
- * those that were asked for; else a refund takes all that is left, the others the whole hold. Where
+ * those that were asked for, or one total divided over the legs; else all that is left. Where
  * there is no such original it stays as it is, and will be refused.
  */
 void original_resolve(struct view *view, struct payment *payment);
 
 /* Whether its original is there, fits, has not ended, and has so much left; else the decision says
- * what is wrong. held: the amounts of the original. */
+ * what is wrong. held: what is left of each leg; for a raise, its amount plus the earlier raises.
+ */
 bool original_allows(struct view *view, const struct payment *payment, struct decision *decision,
                      u128 held[LEGS_MAX]);
 /* The same amounts for a payment that was decided before. */

@@ -8,11 +8,13 @@
 #include "base/mutant.h"
 #include "ledger/model/history.h"
 #include "ledger/rules/approval.h"
+#include "ledger/rules/condition.h"
 #include "ledger/rules/hold.h"
 #include "ledger/rules/limit.h"
 #include "ledger/rules/original.h"
 #include "ledger/rules/rights.h"
 #include "ledger/rules/sight.h"
+#include "ledger/rules/sweep.h"
 
 static_assert(2 * LEGS_MAX <= UINT8_MAX + 1, "indexes of accounts fit a byte");
 static_assert(AMOUNT_LIMIT * LEGS_MAX < BALANCE_LIMIT,
@@ -103,7 +105,7 @@ static bool is_plainly_his(struct view *view, const struct payment *payment, str
 static bool amounts_in_range(const struct payment *payment, struct decision *decision)
 {
     for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
-        if (payment->legs[leg].amount >= AMOUNT_LIMIT) {
+        if (payment_ceiling(payment, leg) >= AMOUNT_LIMIT) {
             refuse(decision, CODE_AMOUNT_OUT_OF_RANGE, FIELD_AMOUNT, leg);
             return false;
         }
@@ -133,6 +135,19 @@ static bool currencies_match(const struct payment *payment, struct plan *plan,
     return true;
 }
 
+/* A total adds up the legs, so they must share a currency. */
+static bool total_has_currency(const struct payment *payment, struct plan *plan,
+                               struct decision *decision)
+{
+    for (uint32_t leg = 1; payment->has_total && leg < payment->legs_count; leg++) {
+        if (debit_of(plan, leg)->currency != debit_of(plan, 0)->currency) {
+            refuse(decision, CODE_CURRENCY_MISMATCH, FIELD_TOTAL, leg);
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool accounts_differ(const struct payment *payment, struct plan *plan,
                             struct decision *decision)
 {
@@ -150,7 +165,7 @@ static bool none_closed(const struct payment *payment, const struct plan *plan,
 {
     for (uint32_t side = 0; plan->states != 0 && side < 2 * payment->legs_count; side++) {
         if (plan->accounts[plan->side_account[side]].state == ACCOUNT_CLOSED &&
-            payment->legs[side / 2].amount > 0) {
+            payment_ceiling(payment, side / 2) > 0) {
             refuse(decision, CODE_ACCOUNT_CLOSED, side % 2 == 1 ? FIELD_CREDIT : FIELD_DEBIT,
                    side / 2);
             return false;
@@ -341,15 +356,19 @@ static void decide_wait(struct view *view, const struct command *command,
     }
 }
 
+/* The last checks: conditions, then mandates and rules. */
 static enum code decide_limits(struct view *view, const struct command *command, struct plan *plan,
                                struct decision *decision)
 {
     struct beyond beyond;
+    if (command->payment.has_conditions && !conditions_met(&command->payment, plan, decision)) {
+        return decision->code;
+    }
     if (!limits_matter(view, plan) ||
         !limits_allow(view, &command->payment, plan, decision, &beyond) || beyond.count == 0) {
         return decision->code;
     }
-    if (plan->atomic || command->payment.kind == KIND_HOLD) {
+    if (plan->atomic || payment_reserves(&command->payment)) {
         limits_refuse_beyond(&beyond, decision);
     } else {
         decide_wait(view, command, &beyond, plan, decision);
@@ -379,7 +398,7 @@ static enum code decide_held(struct view *view, const struct command *command, s
 {
     const struct payment *payment = &command->payment;
     hold_add_up(payment, plan, decision);
-    if (payment->kind == KIND_HOLD) {
+    if (payment_reserves(payment)) {
         return hold_allows(payment, plan, decision) ? decide_limits(view, command, plan, decision)
                                                     : decision->code;
     }
@@ -414,10 +433,12 @@ enum code payment_create_decide(struct view *view, const struct command *command
         !rights_on_legs(view, plan->payer, payment, plan->held, decision, &plan->mandates)) {
         return decision->code;
     }
-    if ((!is_his && !accounts_exist(view, payment, plan, decision)) ||
-        !currencies_match(payment, plan, decision) || !accounts_differ(payment, plan, decision) ||
+    if ((payment->has_conditions && !conditions_seen(view, plan->payer, payment, decision)) ||
+        (!is_his && !accounts_exist(view, payment, plan, decision)) ||
+        !currencies_match(payment, plan, decision) ||
+        !total_has_currency(payment, plan, decision) || !accounts_differ(payment, plan, decision) ||
         !none_closed(payment, plan, decision) || !reference_free(view, payment, decision) ||
-        !in_time(payment, decision)) {
+        !in_time(payment, decision) || (payment->up_to && !sweep_allows(view, payment, decision))) {
         return decision->code;
     }
     load_currencies(view, payment, plan);

@@ -88,6 +88,9 @@ bool names_only(const struct command *command)
     if (payment->step != STEP_NONE) {
         return payment->legs_count == 0;
     }
+    if (payment->decided || payment->has_end) {
+        return false;
+    }
     if (payment_follows(payment)) {
         return !payment->has_legs;
     }

@@ -34,7 +34,7 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
  * May this user do that with all legs of the payment? A leg needs the right on its debit account,
  * and on its credit account, too, where that is debit-normal: else anybody takes money out of
  * `cash`. A hold is a promise to the payee: who has its credit accounts may capture and release it,
- * the payer only capture it in full. held: the amounts of the hold, read only for a capture. After
+ * the payer only capture it in full. held: what is left of the hold, read only for a capture. After
  * a refusal the decision names the account.
  *
  * Legs that are not his own need mandates that are older than the decision's seq and live at its

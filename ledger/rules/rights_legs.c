@@ -155,7 +155,8 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
 {
     const bool ends_hold = payment->kind == KIND_CAPTURE || payment_releases(payment);
     uint64_t to_others = 0;
-    struct legs legs; /* not zeroed: it is large */
+    uint64_t needed = 0; /* the legs that need a right */
+    struct legs legs;    /* not zeroed: it is large */
     legs.count = payment->legs_count;
     legs.foreign = legs.covered = legs.debitable = legs.collected = 0;
     mandates->count = 0;
@@ -164,7 +165,10 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
         party_find(view, &payment->legs[i].debit, &leg->debit);
         party_find(view, &payment->legs[i].credit, &leg->credit);
         to_others |= ends_hold && !owns(payer, &leg->credit) ? leg_bit(i) : 0;
-        if ((ends_hold || payment->legs[i].amount > 0) && !may_pay(payer, leg)) {
+        const bool needs = ends_hold || payment->extends || payment_ceiling(payment, i) > 0;
+        needed |= needs ? leg_bit(i) : 0;
+        /* A limit per payment also counts the legs of the hold that a raise leaves as they are. */
+        if ((needs || payment->kind == KIND_RAISE) && !may_pay(payer, leg)) {
             legs.foreign |= leg_bit(i);
             legs.debitable |= owns(payer, &leg->debit) ? leg_bit(i) : 0;
         }
@@ -178,10 +182,11 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
     if (legs.foreign != 0 && payer->role != ROLE_OPERATE) {
         mandates_cover(view, payer, decision, &legs, mandates);
     }
-    if (legs.foreign != legs.covered) {
-        return refuse(decision, legs.foreign & ~legs.covered, legs.debitable);
+    if ((legs.foreign & needed & ~legs.covered) != 0) {
+        return refuse(decision, legs.foreign & needed & ~legs.covered, legs.debitable);
     }
-    const uint64_t cut = ends_hold && !MUTANT("payer-captures-less")
+    const uint64_t cut = ends_hold && !MUTANT("payer-captures-less") &&
+                                 !(payment->keep && MUTANT("payer-captures-with-keep"))
                              ? legs_cut(view, payer, payment, held, &legs) & to_others
                              : 0;
     return cut == 0 || refuse(decision, cut, cut);

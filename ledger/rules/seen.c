@@ -1,6 +1,7 @@
 /* Finds the earlier command that a currency, account, payment or level command repeats. */
 #include "ledger/model/commands.h"
 
+#include "ledger/model/extras.h"
 #include "ledger/model/state.h"
 
 bool currency_create_seen(struct view *view, const struct command *command, struct seen *seen)
@@ -40,6 +41,7 @@ bool payment_create_seen(struct view *view, const struct command *command, struc
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
+    payment_as_asked(&seen->command.payment);
     seen->number = recorded.seq;
     seen->code = recorded.code;
     return true;

@@ -39,11 +39,6 @@ bool sight_sender(const struct user *viewer, struct text id)
 
 /* ---- what was recorded ---------------------------------------------------------------------- */
 
-static const struct ref *side_of(const struct payment *payment, uint32_t side)
-{
-    return side % 2 == 0 ? &payment->legs[side / 2].debit : &payment->legs[side / 2].credit;
-}
-
 static bool has_nameless(struct view *view, const struct user *viewer, const struct ref *ref)
 {
     struct account account;
@@ -72,10 +67,10 @@ static bool takes_part(struct view *view, const struct user *viewer, const struc
     const uint32_t sides = has_accounts ? 2 * payment->legs_count : 0;
     bool found = command->sender.user == viewer->number;
     for (uint32_t side = 0; side < sides && !found; side++) {
-        found = sight_account(viewer, side_of(payment, side)->text);
+        found = sight_account(viewer, payment_side(payment, side)->text);
     }
     for (uint32_t side = 0; side < sides && !found; side++) {
-        found = has_nameless(view, viewer, side_of(payment, side));
+        found = has_nameless(view, viewer, payment_side(payment, side));
     }
     return found || (payment_waited(wait->status) && waits_for(view, viewer, wait));
 }
@@ -225,16 +220,56 @@ static void refusal_veil(const struct user *viewer, struct payment_shown *shown)
     }
 }
 
+/* The amounts in a refused sweep would tell what its sources hold. */
+static void sweep_veil(const struct user *viewer, struct payment_shown *shown)
+{
+    struct outcome *outcome = &shown->outcome;
+    for (uint32_t i = 0; outcome->needed != 0 && i < shown->payment.legs_count; i++) {
+        const struct leg *leg = &shown->payment.legs[i];
+        if (leg->up_to &&
+            !sight_account(viewer, leg->from_credit ? leg->credit.text : leg->debit.text)) {
+            outcome->currency = TEXT("");
+            outcome->available = 0;
+            outcome->needed = 0;
+        }
+    }
+}
+
+static void conditions_veil(const struct user *viewer, struct payment_shown *shown)
+{
+    struct payment *payment = &shown->payment;
+    struct outcome *outcome = &shown->outcome;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < payment->conditions_count; i++) {
+        if (sight_account(viewer, payment_side(payment, payment->conditions[i].side)->text)) {
+            payment->conditions[kept++] = payment->conditions[i];
+        }
+    }
+    payment->conditions_count = kept;
+    payment->has_conditions = kept > 0;
+    if (outcome->code == CODE_CONDITION_FAILED && !sight_account(viewer, outcome->subject)) {
+        outcome->field = FIELD_NONE;
+        outcome->leg = 0;
+        outcome->subject = TEXT("");
+    }
+}
+
 void sight_veil_payment(const struct user *viewer, enum sight sight, struct payment_shown *shown)
 {
     if (viewer == NULL) {
         return;
     }
     refusal_veil(viewer, shown);
+    if (shown->payment.up_to) {
+        sweep_veil(viewer, shown);
+    }
+    if (shown->payment.has_conditions) {
+        conditions_veil(viewer, shown);
+    }
     sight_veil_balances(viewer, &shown->outcome);
     for (uint32_t side = 0;
          payment_shown_has_entries(shown) && side < 2 * shown->payment.legs_count; side++) {
-        if (!sight_account(viewer, side_of(&shown->payment, side)->text)) {
+        if (!sight_account(viewer, payment_side(&shown->payment, side)->text)) {
             shown->entries[side] = (struct entry_shown){.number = 0};
         }
     }

@@ -31,6 +31,13 @@ enum status scrub_follower(struct scrub *scrub, const struct store_row *row)
                                 followed.legs_count != payment->legs_count)) {
         return scrub_wrong(scrub, row, "its original knows another one that followed it");
     }
+    if (status == STATUS_OK && payment->kind == KIND_RAISE &&
+        (followed.raise_seq < decision->seq || followed.ends_ns < decision->ends_ns)) {
+        return scrub_wrong(scrub, row, "its hold does not show the raise");
+    }
+    if (status == STATUS_OK && payment->keep && followed.capture_seq < decision->seq) {
+        return scrub_wrong(scrub, row, "its hold does not show the capture");
+    }
     if (decision->follower_before == 0) {
         scrub_owns(scrub, TABLE_FOLLOWED, decision->seq);
     }
@@ -64,7 +71,7 @@ enum status scrub_followed(struct scrub *scrub, const struct store_row *row, con
     const struct payment *payment = &scrub->command.payment;
     bool fits = payment->legs_count == followed.legs_count;
     for (uint32_t i = 0; fits && i < followed.legs_count; i++) {
-        fits = followed.taken[i] <= payment->legs[i].amount;
+        fits = followed.taken[i] <= payment->legs[i].amount + followed.raised[i];
     }
     if (!fits) {
         return scrub_wrong(scrub, row, "more was taken of the payment than it posted");
@@ -78,22 +85,34 @@ enum status scrub_followed(struct scrub *scrub, const struct store_row *row, con
     return status;
 }
 
-enum status scrub_hold(struct scrub *scrub, const struct store_row *row)
+/* What followed the hold or wait in scrub->record, and when it is due now; 0: it is neither. */
+static enum status due_now(struct scrub *scrub, struct followed *followed, int64_t *ends_ns)
 {
     const struct decision *decision = &scrub->record.decision;
-    struct followed followed = {0};
-    const enum status status = store_followed(scrub->txn, decision->seq, &followed);
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-        return status;
-    }
-    return scrub_is_due(scrub, row, followed.status == PAYMENT_PLAIN);
+    *followed = (struct followed){0};
+    const enum status status = store_followed(scrub->txn, decision->seq, followed);
+    *ends_ns = hold_ends_now_ns(followed, due_ns(&scrub->command.payment, decision));
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+enum status scrub_hold(struct scrub *scrub, const struct store_row *row)
+{
+    struct followed followed;
+    int64_t ends_ns = 0;
+    const enum status status = due_now(scrub, &followed, &ends_ns);
+    return status == STATUS_OK ? scrub_is_due(scrub, row, followed.status == PAYMENT_PLAIN)
+                               : status;
 }
 
 enum status scrub_is_due(struct scrub *scrub, const struct store_row *row, bool due)
 {
     const struct decision *decision = &scrub->record.decision;
-    const int64_t ends_ns = due_ns(&scrub->command.payment, decision);
-    const enum status status = store_due(scrub->txn, ends_ns, decision->seq);
+    struct followed followed;
+    int64_t ends_ns = 0;
+    enum status status = due_now(scrub, &followed, &ends_ns);
+    if (status == STATUS_OK) {
+        status = store_due(scrub->txn, ends_ns, decision->seq);
+    }
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
@@ -114,12 +133,16 @@ enum status scrub_due(struct scrub *scrub, const struct store_row *row, const vo
         return scrub_wrong(scrub, row, "the row makes no sense");
     }
     uint8_t key[DUE_KEY_BYTES];
+    struct followed followed;
+    int64_t ends_ns = 0;
     enum status status = posted_at(scrub, row, seq);
+    if (status == STATUS_OK) {
+        status = due_now(scrub, &followed, &ends_ns);
+    }
     if (status != STATUS_OK) {
         return status;
     }
     const struct payment *payment = &scrub->command.payment;
-    const int64_t ends_ns = due_ns(payment, &scrub->record.decision);
     due_key_write(key, ends_ns, seq);
     if (ends_ns == 0 || memcmp(key, row->key.data, sizeof(key)) != 0) {
         return scrub_wrong(scrub, row, "it leads to no such hold");
@@ -128,7 +151,7 @@ enum status scrub_due(struct scrub *scrub, const struct store_row *row, const vo
         uint32_t currency = 0;
         status = store_account_currency(scrub->txn, payment->legs[i].debit.number, &currency);
         struct u192 *held = &scrub->sums[currency].open_holds;
-        *held = u192_plus(*held, payment->legs[i].amount);
+        *held = u192_plus(*held, followed_left(&followed, payment, i));
     }
     return store_referred(status);
 }

@@ -10,7 +10,8 @@ enum comes_back {
     BACK_AS_ASKED,
     BACK_BEHIND_ITS_HOLD, /* a capture: both in one atomic batch */
     BACK_REFUSED,         /* its id stays used, and nothing happens */
-    BACK_NOT
+    BACK_NOT,
+    BACK_LASTING /* a hold that later requests will capture: it must not expire before them */
 };
 
 /*
@@ -26,5 +27,22 @@ enum status MUST_CHECK missing_hold(struct ledger *ledger, uint64_t common,
  * and the captured amounts. Leaves any other payment as it is. False: an error was printed.
  */
 bool missing_capture_detach(struct missing *missing, uint64_t seq, struct payment *payment);
+
+/* Lengthens a hold that comes back as BACK_LASTING, if it is short. */
+void missing_hold_lengthen(struct payment *hold);
+
+/*
+ * Turns the expiry of a lost, partly captured hold into a release, since that hold comes back. The
+ * id is derived from the hold's. *due is false for any other expiry.
+ */
+enum status MUST_CHECK missing_expiry(struct ledger *ledger, uint64_t common, struct payment *end,
+                                      bool *due);
+
+/*
+ * Makes a posted payment ask for the amounts that were decided, without conditions. A request can
+ * have no leg of 0, so such legs of a sweep are dropped, also from the payments that follow it.
+ * `dropped` remembers them between calls. False: the payment moves money on a dropped leg.
+ */
+bool missing_amounts_fix(struct buffer *dropped, struct payment *payment);
 
 #endif

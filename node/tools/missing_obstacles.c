@@ -258,8 +258,8 @@ static void history_use(void *data, const struct decision *decision, const struc
 bool obstacles_open(struct obstacles **obstacles, const struct since *since, uint64_t common)
 {
     static const char *const accounts[] = {"account.opened", "account.updated", NULL};
-    static const char *const payments[] = {"payment.posted", "payment.held", "payment.pending",
-                                           NULL};
+    static const char *const payments[] = {"payment.posted", "payment.held", "payment.raised",
+                                           "payment.pending", NULL};
     struct obstacles *opened = calloc(1, sizeof(*opened));
     *obstacles = opened;
     if (opened == NULL) {

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "gateway/methods/params.h"
+#include "ledger/model/extras.h"
 #include "node/tools/missing_holds.h"
 #include "node/tools/missing_obstacles.h"
 #include "node/tools/missing_since.h"
@@ -36,7 +37,8 @@ struct requests {
     uint64_t written, left_out, alike;
     struct since since;
     struct obstacles *obstacles;
-    struct buffer waited; /* struct waited_refund */
+    struct buffer waited;  /* struct waited_refund */
+    struct buffer dropped; /* for missing_amounts_fix */
 };
 
 struct waited_refund {
@@ -133,6 +135,9 @@ static struct command in_time(const struct command *command)
 static void refused_print(struct requests *requests, const struct command *command)
 {
     struct command late = *command;
+    if (late.payment.decided) {
+        payment_as_asked(&late.payment);
+    }
     late.payment.has_valid_until = true;
     late.payment.valid_until_ns = 0;
     command_print(requests, &late);
@@ -157,6 +162,15 @@ static void together_add(struct requests *requests, uint64_t seq, const struct c
     if (!obstacles_lift(requests->obstacles, &command->payment, approved)) {
         requests->failed = true;
     }
+    struct command again = in_time(command);
+    if (!missing_amounts_fix(&requests->dropped, &again.payment)) {
+        (void)fprintf(stderr,
+                      "payledgerd: seq %llu is left out: it raises or takes from a leg that its "
+                      "hold began with at 0. Pay it by hand if it is still due\n",
+                      (unsigned long long)seq);
+        requests->left_out++;
+        return;
+    }
     if (requests->together_count == 0) {
         buffer_clear(&requests->together);
         requests->together_seq = seq;
@@ -164,7 +178,6 @@ static void together_add(struct requests *requests, uint64_t seq, const struct c
         write_u8(&requests->together, ',');
     }
     struct json_writer writer = json_writer_of(&requests->together);
-    struct command again = in_time(command);
     if (again.payment.kind == KIND_REFUND && !again.payment.has_amounts) {
         again.payment.has_amounts = had_less_left(requests, &again.payment);
     }
@@ -231,6 +244,9 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
         requests->together_grown = true;
     }
     struct command again = *command;
+    if (way == BACK_LASTING) {
+        missing_hold_lengthen(&again.payment);
+    }
     if (way == BACK_AS_ASKED && !missing_capture_detach(requests->missing, seq, &again.payment)) {
         requests->failed = true;
         return;
@@ -262,9 +278,10 @@ static bool waits_still(struct requests *requests, const struct payment *payment
 {
     uint64_t seq = 0;
     enum payment_status now = PAYMENT_PLAIN;
+    bool changed = false;
     const enum status status =
         payment->step == STEP_NONE
-            ? ledger_recall_hold(requests->missing->ledger, &payment->id, &seq, &now)
+            ? ledger_recall_hold(requests->missing->ledger, &payment->id, &seq, &now, &changed)
             : STATUS_OK;
     if (status != STATUS_OK) {
         (void)fprintf(stderr, "payledgerd: %s: %s\n", requests->missing->from, status_text(status));
@@ -297,6 +314,7 @@ static void approved_use(struct requests *requests, uint64_t seq, const char *id
     struct command again = in_time(command);
     again.payment.has_amounts =
         again.payment.kind == KIND_REFUND; /* not all that is left by then */
+    (void)missing_amounts_fix(&requests->dropped, &again.payment);
     buffer_clear(&requests->request);
     struct json_writer writer = json_writer_of(&requests->request);
     command_request_write(&writer, &again);
@@ -333,6 +351,21 @@ static void waited_use(struct requests *requests, const struct decision *decisio
     }
 }
 
+static void expiry_use(struct requests *requests, const struct command *command)
+{
+    struct command release = *command;
+    bool due = false;
+    const enum status status =
+        missing_expiry(requests->missing->ledger, requests->common, &release.payment, &due);
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s: %s\n", requests->missing->from, status_text(status));
+        requests->failed = true;
+    } else if (due) {
+        together_print(requests);
+        command_print(requests, &release);
+    }
+}
+
 static void write_use(void *data, const struct decision *decision, const struct command *command)
 {
     struct requests *requests = data;
@@ -340,6 +373,9 @@ static void write_use(void *data, const struct decision *decision, const struct 
         together_print(requests);
         waited_use(requests, decision, command);
         return;
+    }
+    if (command->kind == COMMAND_PAYMENT && command->payment.kind == KIND_END) {
+        expiry_use(requests, command);
     }
     const bool refused = command->kind == COMMAND_PAYMENT && decision->code != CODE_OK &&
                          code_recorded(decision->code);
@@ -368,6 +404,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     struct requests requests = {.missing = missing, .common = common};
     buffer_init(&requests.request, MESSAGE_BYTES_MAX);
     buffer_init(&requests.waited, MESSAGE_BYTES_MAX);
+    buffer_init(&requests.dropped, MESSAGE_BYTES_MAX);
     /* Less than a message, for what is around it. */
     buffer_init(&requests.together, MESSAGE_BYTES_MAX - AROUND_BYTES);
     enum exit_status status = since_read(&requests.since, missing, common, last);
@@ -392,6 +429,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     since_deinit(&requests.since);
     buffer_deinit(&requests.request);
     buffer_deinit(&requests.waited);
+    buffer_deinit(&requests.dropped);
     buffer_deinit(&requests.together);
     *written = requests.written;
     return status != EXIT_DONE                        ? status

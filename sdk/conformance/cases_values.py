@@ -105,6 +105,21 @@ async def bad_input_sends_nothing(t):
 
 
 @case()
+async def holds_are_raised_and_captured_in_parts(t):
+    client = await t.client()
+    fields = t.fields(amount=50, hold_seconds=600)
+    hold = {**fields, "conditions": [{"account": fields["credit"], "min": -5, "max": 10 ** 20}]}
+    steps = [call("hold", hold),
+             call("raise", {"id": new_id(), "raise": hold["id"], "amount": 7}),
+             call("capture", {"id": new_id(), "capture": hold["id"], "amount": 20, "keep": True}),
+             call("pay", {"id": new_id(), "debit": fields["credit"], "credit": fields["debit"],
+                          "amount": 9, "up_to": True, "total": 8})]
+    results = [value(one) for one in await client.all(steps, 1)]
+    assert [one["status"] for one in results] == ["held", "raised", "posted", "posted"]
+    assert (results[3]["legs"][0]["amount"], results[3]["legs"][0]["asked"]) == (8, 9)
+
+
+@case()
 async def wrappers_return_only_what_is_posted(t):
     client = await t.client()
     first, second = (call("hold", t.fields(amount=50, hold_seconds=600)) for _ in range(2))

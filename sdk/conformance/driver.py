@@ -18,6 +18,10 @@ ASYNC = sys.argv[1] == "async"
 clients, tagged, retries = {}, {}, []
 
 
+def spelled(name):
+    return name + "_" * (name in ("from", "raise"))
+
+
 def revive(value):
     for tag, convert in (("$int", int), ("$float", float),
                          ("$time", datetime.datetime.fromisoformat)):
@@ -57,8 +61,8 @@ def invoke(client, call):
     params, timeout = call["params"], call.get("timeout")
     if call.get("raw"):
         return client.call(call["method"], params, timeout=timeout)
-    method = functools.reduce(getattr, call["method"].split("."), client)
-    result = method(**{name + "_" * (name == "from"): params[name] for name in params},
+    method = functools.reduce(getattr, map(spelled, call["method"].split(".")), client)
+    result = method(**{spelled(name): params[name] for name in params},
                     timeout=timeout)
     if call.get("mutate"):
         params["metadata"]["changed"] = True

@@ -17,7 +17,7 @@ from proxy import Proxy, Relay
 HERE = Path(__file__).resolve().parent
 SDK = HERE.parent
 CASES = []
-AMOUNTS = ("amount", "amounts", "max", "overdraft")
+AMOUNTS = ("amount", "amounts", "max", "min", "overdraft", "total")
 
 
 class Target(collections.namedtuple("Target", "name command scheme options")):

@@ -100,6 +100,7 @@ class Walk:
             if value in ACCOUNTS or value.isupper():
                 value = self.id(value)
             fields[name] = (int(value) if name in INTEGERS else
+                            value == "true" if name == "up_to" else
                             self.seqs[value] if name in ("from", "to") else value)
         return fields
 

@@ -77,6 +77,9 @@ async def secrets(run, cluster, ann, world):
             payment("shop", "carol", 8, id=uid(16), hold_seconds=999)):
         await client.call("payment.create", params)
     await client.refused("payment.create", payment("shop", "carol", 9999, id=uid(17)))
+    await client.refused("payment.create", payment(
+        "shop", "carol", 9, id=uid(19), up_to=True,
+        conditions=[{"account": "shop", "min": str(9000 + more)}]))
     await client.call("mandate.create", {"id": "till", "holder": "carol", "debit": "shop"})
     await client.call("mandate.create", {"id": vault, "holder": boss, "debit": "shop"})
     await client.call("rule.create", {"id": boss, "debit": "bank", "currency": "EUR",
@@ -97,7 +100,10 @@ def payments(first):
              payment("carol", "shop", 99999), {"refund": uid(10)}, {"capture": uid(13)},
              {"release": uid(13)}, {"refund": uid(15), "amount": "1"}, {"capture": uid(16)},
              payment("shop", "bank", 2), payment("shop", "bank", 99999),
-             payment("shop", "bank", 99999, hold_seconds=9)]
+             payment("shop", "bank", 99999, hold_seconds=9), {"raise": uid(13), "amount": "1"},
+             payment("shop", "carol", 99999, up_to=True, total="99999"),
+             payment("shop", "bank", 99999, up_to=True, valid_until="2020-01-01T00:00:00Z"),
+             payment("carol", "shop", 1, conditions=[{"account": "shop", "min": "550"}])]
     return [{**one, "id": uid(first + index)} for index, one in enumerate(fresh)] + [
         payment("bank", "shop", 5, id=uid(12)), payment("shop", "carol", 7, id=uid(15)),
         payment("shop", "carol", 9999, id=uid(17))]
@@ -168,7 +174,7 @@ async def all_she_hears(run, world):
         replies = [await carol.reply(method, params) for params in questions]
         assert any(one.get("error", {}).get("code") != -32602 for one in replies), replies
         heard += [(method, *pair) for pair in zip(questions, replies)]
-    events = (await carol.call("event.list"))["events"]
+    events = (await carol.call("event.list", {"limit": 1000}))["events"]
     told = await pushed_until(carol, events[-1]["seq"])
     assert told == [{"subscription": 1, **one} for one in events]
     return heard

@@ -5,6 +5,7 @@
 #include "tests/simulation/answers.h"
 #include "tests/simulation/door.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/payments.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,9 +14,7 @@
 enum {
     ATTEMPTS_MAX = 1 << 16,
     OPERATIONS_MAX = 1 << 14,
-    TIMEOUT_MS = 3500, /* then a client gives an attempt up; nodes do after 2 s */
-    SETTLEMENT = 0,    /* the account that may be overdrawn without limit */
-    MISSING = 30       /* an account that nobody opens */
+    TIMEOUT_MS = 3500 /* then a client gives an attempt up; nodes do after 2 s */
 };
 
 static struct operation *operations[OPERATIONS_MAX];
@@ -51,75 +50,6 @@ static struct operation *operation_make(enum operation_kind kind)
     return operation;
 }
 
-static void write_legs(struct buffer *out, uint64_t number, uint32_t legs)
-{
-    for (uint32_t i = 0; i < legs; i++) {
-        int debit = dice_chance(&dice, 45) ? SETTLEMENT : (int)dice_below(&dice, ORACLE_ACCOUNTS);
-        int credit = (int)dice_below(&dice, ORACLE_ACCOUNTS);
-        debit = dice_chance(&dice, 1) ? MISSING : debit;
-        /* Rarely more than a double can hold exactly. */
-        uint64_t amount = dice_chance(&dice, 1)
-                              ? (UINT64_C(1) << 53) + dice_below(&dice, 1000) * 2 + 1
-                              : dice_between(&dice, 1, 300);
-        oracle_expect(number, i, debit, credit, amount);
-        write_format(out, "%s%s\"debit\":\"%s\",\"credit\":\"%s\",\"amount\":\"%llu\"%s",
-                     i > 0 ? "," : "", legs > 1 ? "{" : "", model_account_name(debit),
-                     model_account_name(credit), (unsigned long long)amount, legs > 1 ? "}" : "");
-    }
-}
-
-/* Gives an earlier payment back, or takes what was held; often of the last few, which may be of the
- * same batch, or not have happened. */
-static void write_follower(struct buffer *out, uint64_t number, const char *id)
-{
-    static const struct {
-        enum field field;
-        const char *name;
-    } kinds[] = {{FIELD_REFUND, "refund"}, {FIELD_CAPTURE, "capture"}, {FIELD_RELEASE, "release"}};
-    const uint64_t kind = dice_below(&dice, ARRAY_COUNT(kinds));
-    const uint64_t reach = number - 1 < 12 ? number - 1 : 12;
-    const uint64_t original = number - 1 - dice_below(&dice, reach);
-    const bool has_amount = kinds[kind].field != FIELD_RELEASE && dice_chance(&dice, 50);
-    const uint64_t amount = has_amount ? dice_between(&dice, 1, 300) : 0;
-    const struct uuid uuid = payment_uuid(original);
-    char original_id[UUID_TEXT_BYTES];
-    uuid_format(&uuid, original_id);
-    oracle_expect_follower(number, kinds[kind].field, original, amount);
-    write_format(out, "{\"id\":\"%s\",\"%s\":\"%s\"", id, kinds[kind].name, original_id);
-    if (has_amount) {
-        write_format(out, ",\"amount\":\"%llu\"", (unsigned long long)amount);
-    }
-    write_format(out, "}");
-}
-
-static void write_payment(struct buffer *out, uint64_t number)
-{
-    struct uuid uuid = payment_uuid(number);
-    char id[UUID_TEXT_BYTES];
-    uuid_format(&uuid, id);
-    if (number > 1 && dice_chance(&dice, 15)) {
-        write_follower(out, number, id);
-        return;
-    }
-    uint32_t legs = dice_chance(&dice, 75) ? 1 : (uint32_t)dice_between(&dice, 2, 4);
-    write_format(out, "{\"id\":\"%s\",%s", id, legs > 1 ? "\"legs\":[" : "");
-    write_legs(out, number, legs);
-    write_format(out, "%s", legs > 1 ? "]" : "");
-    if (dice_chance(&dice, 15)) {
-        const uint64_t seconds = dice_between(&dice, 1, 4);
-        oracle_expect_hold(number, seconds);
-        write_format(out, ",\"hold_seconds\":%llu", (unsigned long long)seconds);
-    }
-    if (dice_chance(&dice, 10)) {
-        char time[TIME_TEXT_BYTES];
-        int64_t at_ns = clock_wall_ns(&processes[0].clock) - 500 * (int64_t)MILLISECONDS +
-                        (int64_t)dice_below(&dice, 3000 * MILLISECONDS);
-        time_format(at_ns, time);
-        write_format(out, ",\"valid_until\":\"%s\"", time);
-    }
-    write_format(out, "}");
-}
-
 static uint64_t number_take(uint32_t count)
 {
     uint64_t number = next_number;
@@ -137,7 +67,7 @@ static struct operation *make_payment(void)
     operation->sender =
         options.mandates && dice_chance(&dice, 70) ? agents_sender() : (struct sender){0};
     operation->method = "payment.create";
-    write_payment(&operation->request, operation->number);
+    payments_write(&dice, &operation->request, operation->number);
     return operation;
 }
 
@@ -154,7 +84,7 @@ static struct operation *make_batch(void)
     for (uint32_t i = 0; i < operation->count; i++) {
         write_format(&operation->request, "%s", i > 0 ? "," : "");
         operation->item_at[i] = operation->request.size;
-        write_payment(&operation->request, operation->number + i);
+        payments_write(&dice, &operation->request, operation->number + i);
     }
     operation->item_at[operation->count] = operation->request.size + 1;
     write_format(&operation->request, "]}");

@@ -2,7 +2,10 @@
 #include "tests/simulation/sent.h"
 
 #include "base/check.h"
+#include "ledger/model/extras.h"
 #include "tests/simulation/world.h"
+
+#include <string.h>
 
 /* A payment as its client wrote it. */
 struct sent {
@@ -56,6 +59,24 @@ void oracle_expect_follower(uint64_t number, enum field follows, uint64_t origin
                                 .amounts = {amount},
                                 .follows = follows,
                                 .original = original};
+}
+
+const struct payment *sent_as_asked(const struct payment *logged)
+{
+    static struct payment asked;
+    asked = *logged;
+    payment_as_asked(&asked);
+    return &asked;
+}
+
+void sent_extras_take(const struct payment *from, struct model_payment *payment)
+{
+    payment->keep = from->keep;
+    payment->extend_seconds = from->extends ? from->hold_seconds : 0;
+    payment->total = from->has_total ? from->total : 0;
+    payment->conditions_count = from->has_conditions ? from->conditions_count : 0;
+    memcpy(payment->conditions, from->conditions,
+           payment->conditions_count * sizeof(from->conditions[0]));
 }
 
 void sent_compare(const struct model_payment *payment)

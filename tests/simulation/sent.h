@@ -7,4 +7,9 @@
 /* Fails the run where the payment is in the log otherwise than it was sent. */
 void sent_compare(const struct model_payment *payment);
 
+/* A payment of the log without what the leader decided; valid until the next call. */
+const struct payment *sent_as_asked(const struct payment *logged);
+/* Copies the fields of level 2 that belong to no leg. */
+void sent_extras_take(const struct payment *from, struct model_payment *payment);
+
 #endif

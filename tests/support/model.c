@@ -134,6 +134,11 @@ static bool check_names(const struct model_books *books, const struct model_paym
             return model_refuse(outcome, CODE_CURRENCY_MISMATCH, FIELD_CREDIT, i);
         }
     }
+    for (uint32_t i = 0; i < payment->legs_count && payment->total != 0; i++) {
+        if (accounts[legs[i].debit].currency != accounts[legs[0].debit].currency) {
+            return model_refuse(outcome, CODE_CURRENCY_MISMATCH, FIELD_TOTAL, i);
+        }
+    }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         if (legs[i].debit == legs[i].credit) {
             return model_refuse(outcome, CODE_SAME_ACCOUNT, FIELD_CREDIT, i);
@@ -196,6 +201,14 @@ static bool is_beyond(const struct model_books *books, const struct model_paymen
 static bool check_overflow(const struct model_books *books, const struct model_payment *payment,
                            struct model_outcome *outcome)
 {
+    for (uint32_t i = 0; i < payment->legs_count && payment->follows == FIELD_RAISE; i++) {
+        const u128 room = ((u128)1 << 112) - 1 - payment->legs[i].before;
+        if (payment->legs[i].amount > room) {
+            outcome->available = (i128)room;
+            outcome->needed = payment->legs[i].amount;
+            return model_refuse(outcome, CODE_OVERFLOW, FIELD_AMOUNT, i);
+        }
+    }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         if (is_beyond(books, payment, payment->legs[i].debit, outcome) ||
             is_beyond(books, payment, payment->legs[i].credit, outcome)) {
@@ -214,7 +227,7 @@ static bool check_frozen(const struct model_books *books, const struct model_pay
         const int index = debited ? payment->legs[i / 2].debit : payment->legs[i / 2].credit;
         const struct model_account *account = &books->accounts[index];
         if (account->state == ACCOUNT_FROZEN && account->debit_normal != debited &&
-            cost_of(books, payment, index) > 0) {
+            (cost_of(books, payment, index) > 0 || payment->extend_seconds != 0)) {
             return model_refuse(outcome, CODE_ACCOUNT_FROZEN, debited ? FIELD_DEBIT : FIELD_CREDIT,
                                 i / 2);
         }
@@ -319,7 +332,7 @@ static uint64_t reference_owner(const struct model *model, const struct model_bo
 }
 
 static void judge_whole(struct model *model, struct model_books *books, int sender,
-                        const struct model_payment *payment, struct model_outcome *outcome)
+                        struct model_payment *payment, struct model_outcome *outcome)
 {
     if (!check_names(books, payment, outcome)) {
         return;
@@ -334,10 +347,12 @@ static void judge_whole(struct model *model, struct model_books *books, int send
         return;
     }
     const bool free = payment->follows == FIELD_RELEASE;
-    if (free || (check_overflow(books, payment, outcome) &&
+    if (free || ((!model_is_sweep(payment) || model_sweep(books, payment, outcome)) &&
+                 check_overflow(books, payment, outcome) &&
                  (payment->force || check_frozen(books, payment, outcome)) &&
                  (payment->force || payment->follows == FIELD_CAPTURE ||
                   check_limits(books, payment, outcome)) &&
+                 model_conditions_met(books, payment, outcome) &&
                  model_rules_allow(model, sender, payment, outcome))) {
         model_rules_note(model, sender, payment, outcome->time_ns);
         post(books, payment, outcome);
@@ -361,20 +376,26 @@ void model_judge(struct model *model, struct model_books *books,
     }
     model_sight_note(model, command);
     if (payment->original == 0) {
-        if (model_may_pay(model, command, payment, outcome)) {
-            judge_whole(model, books, command->sender, payment, outcome);
+        whole = *payment;
+        if (model_may_pay(model, command, payment, outcome) &&
+            model_conditions_seen(model_seen_by(model, command->sender), payment, outcome)) {
+            judge_whole(model, books, command->sender, &whole, outcome);
         }
     } else if (model_hidden(model, command, payment->original - 1)) {
         (void)model_refuse(outcome, CODE_PAYMENT_NOT_FOUND, payment->follows, 0);
     } else if (model_follow_whole(model, payment, &whole, outcome) &&
                model_may_pay(model, command, &whole, outcome)) {
         const struct model_posted *original = model_posted_payment(model, payment->original - 1);
-        if (payment->follows != FIELD_REFUND) {
-            model_hold(books, original->legs, original->legs_count, true);
+        const bool frees = payment->follows == FIELD_CAPTURE || payment->follows == FIELD_RELEASE;
+        struct model_leg left[LEGS_MAX];
+        model_left(model, original, original->newest, left);
+        const struct model_leg *freed = payment->keep ? whole.legs : left;
+        if (frees) {
+            model_hold(books, freed, original->legs_count, true);
         }
         judge_whole(model, books, command->sender, &whole, outcome);
-        if (payment->follows != FIELD_REFUND && outcome->code != CODE_OK) {
-            model_hold(books, original->legs, original->legs_count, false);
+        if (frees && outcome->code != CODE_OK) {
+            model_hold(books, freed, original->legs_count, false);
         }
         const bool of_leg = outcome->code != CODE_OK && outcome->field != FIELD_REFERENCE &&
                             outcome->field != FIELD_VALID_UNTIL;
@@ -382,7 +403,7 @@ void model_judge(struct model *model, struct model_books *books,
             of_leg ? payment->follows : outcome->field; /* the client named no accounts */
     }
     if (outcome->code == CODE_OK) {
-        model_list_add(model, payment->original == 0 ? payment : &whole, outcome->time_ns);
+        model_list_add(model, &whole, outcome->time_ns);
     }
 }
 

@@ -18,6 +18,8 @@ struct model_leg {
     int credit;
     int currency; /* MODEL_NONE: not given */
     u128 amount;
+    bool up_to;
+    u128 before; /* of a raise that is being judged: the hold's amount plus its earlier raises */
 };
 
 struct model_payment {
@@ -28,11 +30,16 @@ struct model_payment {
     int reference;           /* MODEL_NONE: not given */
     const char *metadata;    /* NULL: not given; a string that lives for ever */
     int metadata_value;      /* texts that say the same have the same; 0: nothing */
-    enum field follows;      /* FIELD_REFUND, FIELD_CAPTURE, FIELD_RELEASE; else none */
+    enum field follows;      /* FIELD_REFUND, FIELD_CAPTURE, FIELD_RELEASE, FIELD_RAISE, or none */
     bool force;              /* of a refund */
     uint64_t original;       /* 1 + id of the payment that it follows; 0: none */
     bool amounts_given;      /* of one that follows: else all that is left */
     uint64_t hold_seconds;   /* 0: it posts at once */
+    bool keep;
+    uint64_t extend_seconds; /* of a raise; 0: not given */
+    u128 total;              /* 0: not given */
+    uint32_t conditions_count;
+    struct condition conditions[CONDITIONS_MAX];
     uint32_t legs_count;
     struct model_leg legs[LEGS_MAX];
 };
@@ -77,7 +84,9 @@ struct model_outcome {
     uint32_t leg;
     i128 available;
     u128 needed;
-    uint64_t about;        /* the set of accounts whose balances these tell of */
+    uint64_t about;   /* the set of accounts whose balances these tell of */
+    uint64_t sources; /* of a sweep: the set of accounts that its up_to legs draw on */
+    bool rule_veiled;
     uint64_t original_seq; /* idempotency_mismatch: what stands; 0: nothing; changed_meanwhile */
     uint64_t owner;        /* 1 + id of the payment that a refusal names */
     uint32_t rows_count;
@@ -141,8 +150,11 @@ struct model_posted {
     uint64_t before;        /* 1 + place of the one before it that followed the same */
     uint64_t newest;        /* 1 + place of the newest that followed this one */
     int64_t ends_ns;        /* of a hold; else 0 */
-    uint64_t expired_seq;   /* where it ended by itself; 0: it did not */
-    int64_t expired_ns;     /* log time there */
+    int64_t made_ns;
+    int64_t ends_before_ns; /* of a raise: when its hold was to end before it */
+    bool keep, swept;
+    uint64_t expired_seq; /* where it ended by itself; 0: it did not */
+    int64_t expired_ns;   /* log time there */
 };
 
 struct model_record {
@@ -152,7 +164,7 @@ struct model_record {
     int sender;
     uint64_t accounts;   /* the set of those that it names */
     uint32_t legs_count; /* 0: not all of its accounts were there */
-    bool is_hold, is_refundable;
+    bool is_hold, is_refundable, has_one_payer;
 };
 
 struct model {
@@ -190,6 +202,10 @@ i128 model_posted(const struct model_account *account);
 enum payment_status model_status(const struct model *model, uint64_t id);
 /* What the account may have to pay, of all that is held. */
 u128 model_held(const struct model_account *account);
+/* What was left of each leg once the follower at this place (1 + index; 0: none) had happened. */
+void model_left(const struct model *model, const struct model_posted *original, uint64_t place,
+                struct model_leg left[LEGS_MAX]);
+bool model_is_sweep(const struct model_payment *payment);
 /* NULL: not posted. */
 const struct model_posted *model_posted_payment(const struct model *model, uint64_t id);
 

@@ -14,21 +14,55 @@ const struct model_posted *model_posted_payment(const struct model *model, uint6
     return place == 0 ? NULL : &model->list[place - 1];
 }
 
+void model_left(const struct model *model, const struct model_posted *original, uint64_t place,
+                struct model_leg left[LEGS_MAX])
+{
+    memcpy(left, original->legs, original->legs_count * sizeof(*left));
+    for (uint32_t i = 0; i < original->legs_count; i++) {
+        u128 taken = 0;
+        for (uint64_t at = place; at != 0; at = model->list[at - 1].before) {
+            const struct model_posted *follower = &model->list[at - 1];
+            *(follower->follows == FIELD_RAISE ? &left[i].amount : &taken) +=
+                follower->legs[i].amount;
+        }
+        assert_true(left[i].amount >= taken);
+        left[i].before = left[i].amount;
+        left[i].amount -= taken;
+    }
+}
+
+/* 1 + id of the newest capture of a hold; 0: it has none. */
+static uint64_t newest_capture(const struct model *model, const struct model_posted *hold)
+{
+    uint64_t place = hold->newest;
+    while (place != 0 && model->list[place - 1].follows != FIELD_CAPTURE) {
+        place = model->list[place - 1].before;
+    }
+    return place == 0 ? 0 : model->list[place - 1].id + 1;
+}
+
 static enum payment_status status_of(const struct model *model, const struct model_posted *posted)
 {
     if (posted->ends_ns == 0) {
-        return posted->follows == FIELD_RELEASE ? PAYMENT_RELEASED
-               : posted->follows != FIELD_NONE  ? PAYMENT_POSTED
-                                                : PAYMENT_PLAIN;
+        return posted->follows == FIELD_RELEASE                 ? PAYMENT_RELEASED
+               : posted->follows == FIELD_RAISE                 ? PAYMENT_RAISED
+               : posted->follows != FIELD_NONE || posted->swept ? PAYMENT_POSTED
+                                                                : PAYMENT_PLAIN;
     }
-    if (posted->expired_seq != 0) {
-        return PAYMENT_EXPIRED;
+    bool open = posted->expired_seq == 0;
+    if (open && posted->newest != 0) {
+        const struct model_posted *newest = &model->list[posted->newest - 1];
+        struct model_leg left[LEGS_MAX];
+        model_left(model, posted, posted->newest, left);
+        open = newest->follows == FIELD_RAISE;
+        for (uint32_t i = 0; i < posted->legs_count; i++) {
+            open = open || (newest->keep && left[i].amount > 0);
+        }
     }
-    if (posted->newest == 0) {
-        return PAYMENT_HELD;
-    }
-    return model->list[posted->newest - 1].follows == FIELD_CAPTURE ? PAYMENT_CAPTURED
-                                                                    : PAYMENT_RELEASED;
+    return open                                 ? PAYMENT_HELD
+           : newest_capture(model, posted) != 0 ? PAYMENT_CAPTURED
+           : posted->expired_seq != 0           ? PAYMENT_EXPIRED
+                                                : PAYMENT_RELEASED;
 }
 
 enum payment_status model_status(const struct model *model, uint64_t id)
@@ -57,13 +91,16 @@ void model_list_add(struct model *model, const struct model_payment *payment, in
     struct model_posted *posted = &model->list[model->list_count];
     *posted = (struct model_posted){.id = payment->id,
                                     .follows = payment->follows,
+                                    .made_ns = time_ns,
+                                    .keep = payment->keep,
+                                    .swept = model_is_sweep(payment),
                                     .legs_count = payment->legs_count,
                                     .legs = calloc(payment->legs_count, sizeof(struct model_leg))};
     assert_non_null(posted->legs);
     memcpy(posted->legs, payment->legs, payment->legs_count * sizeof(struct model_leg));
     model->list_count++;
     model->list_places[payment->id] = model->list_count;
-    if (payment->hold_seconds != 0) {
+    if (payment->hold_seconds != 0 && payment->follows == FIELD_NONE) {
         posted->ends_ns = time_ns + (int64_t)payment->hold_seconds * 1000000000;
         hold_add(model, model->list_count - 1);
     }
@@ -71,6 +108,15 @@ void model_list_add(struct model *model, const struct model_payment *payment, in
         posted->original = model->list_places[payment->original - 1];
         posted->before = model->list[posted->original - 1].newest;
         model->list[posted->original - 1].newest = model->list_count;
+    }
+    if (posted->follows == FIELD_RAISE) {
+        struct model_posted *hold = &model->list[posted->original - 1];
+        const int64_t asked_ns = time_ns + (int64_t)payment->extend_seconds * 1000000000;
+        const int64_t latest_ns = hold->made_ns + (int64_t)400 * 86400 * 1000000000;
+        posted->ends_before_ns = hold->ends_ns;
+        if (asked_ns > hold->ends_ns) {
+            hold->ends_ns = asked_ns < latest_ns ? asked_ns : latest_ns;
+        }
     }
 }
 
@@ -84,23 +130,15 @@ void model_list_cut(struct model *model, uint64_t count)
         if (posted->follows != FIELD_NONE) {
             model->list[posted->original - 1].newest = posted->before;
         }
+        if (posted->follows == FIELD_RAISE) {
+            model->list[posted->original - 1].ends_ns = posted->ends_before_ns;
+        }
         if (posted->ends_ns != 0 && model->holds_count > 0) {
             model->holds_count--;
         }
         model->list_places[posted->id] = 0;
         free(posted->legs);
     }
-}
-
-/* What nobody has taken yet of this leg. */
-static u128 left_of(const struct model *model, const struct model_posted *original, uint32_t leg)
-{
-    u128 left = original->legs[leg].amount;
-    for (uint64_t place = original->newest; place != 0; place = model->list[place - 1].before) {
-        assert_true(left >= model->list[place - 1].legs[leg].amount);
-        left -= model->list[place - 1].legs[leg].amount;
-    }
-    return left;
 }
 
 /* A hold may be captured or released, anything else that moved money be refunded, but no refund. */
@@ -117,9 +155,7 @@ static bool fits(const struct model_payment *payment, const struct model_posted 
 static bool refuse_kind(const struct model *model, const struct model_payment *payment,
                         const struct model_posted *original, struct model_outcome *outcome)
 {
-    if (status_of(model, original) == PAYMENT_CAPTURED) {
-        outcome->owner = model->list[original->newest - 1].id + 1;
-    }
+    outcome->owner = newest_capture(model, original);
     return model_refuse(outcome, CODE_ORIGINAL_DIFFERS, payment->follows, 0);
 }
 
@@ -130,10 +166,43 @@ static bool check_held(const struct model *model, const struct model_payment *pa
     if (status == PAYMENT_HELD && outcome->time_ns < hold->ends_ns) {
         return true;
     }
-    if (status == PAYMENT_CAPTURED || status == PAYMENT_RELEASED) {
-        outcome->owner = model->list[hold->newest - 1].id + 1;
-    }
+    outcome->owner = status == PAYMENT_RELEASED ? model->list[hold->newest - 1].id + 1
+                                                : newest_capture(model, hold);
     return model_refuse(outcome, CODE_HOLD_ENDED, payment->follows, 0);
+}
+
+/* Gives a payment with one total the amounts of its legs. */
+static bool divide(const struct model *model, const struct model_posted *original,
+                   struct model_payment *payment, struct model_outcome *outcome)
+{
+    const u128 total = payment->legs[0].amount;
+    u128 sum = 0;
+    model_left(model, original, original->newest, payment->legs);
+    for (uint32_t i = 0; i < original->legs_count; i++) {
+        sum += payment->legs[i].amount;
+    }
+    if (total > sum) {
+        outcome->available = (i128)sum;
+        outcome->needed = total;
+        outcome->owner = payment->original;
+        return model_refuse(outcome, CODE_EXCEEDS_ORIGINAL, FIELD_AMOUNTS, 0);
+    }
+    model_divide(total, payment->legs, original->legs_count);
+    return true;
+}
+
+/* From here on a raise is judged like a hold of the added amounts. */
+static bool raise_whole(const struct model *model, const struct model_payment *payment,
+                        const struct model_posted *hold, struct model_payment *whole)
+{
+    model_left(model, hold, hold->newest, whole->legs);
+    for (uint32_t i = 0; i < hold->legs_count; i++) {
+        whole->legs[i].amount = payment->amounts_given ? payment->legs[i].amount : 0;
+        whole->legs[i].currency = MODEL_NONE;
+        whole->legs[i].up_to = false;
+    }
+    whole->hold_seconds = 1;
+    return true;
 }
 
 static bool check_left(const struct model *model, const struct model_payment *payment,
@@ -141,10 +210,12 @@ static bool check_left(const struct model *model, const struct model_payment *pa
                        struct model_outcome *outcome)
 {
     u128 sum = 0;
+    struct model_leg lefts[LEGS_MAX];
+    model_left(model, original, original->newest, lefts);
     for (uint32_t i = 0; i < original->legs_count; i++) {
         const struct model_leg *leg = &original->legs[i];
         const bool back = payment->follows == FIELD_REFUND;
-        const u128 left = left_of(model, original, i);
+        const u128 left = lefts[i].amount;
         const u128 amount = payment->amounts_given ? payment->legs[i].amount : left;
         whole->legs[i] = (struct model_leg){.debit = back ? leg->credit : leg->debit,
                                             .credit = back ? leg->debit : leg->credit,
@@ -179,7 +250,9 @@ bool model_follow_whole(const struct model *model, const struct model_payment *p
     if (!fits(payment, original)) {
         return refuse_kind(model, payment, original, outcome);
     }
-    if (payment->amounts_given && payment->legs_count != original->legs_count) {
+    const bool divides = model_divides(model, payment, original->legs_count,
+                                       model_has_one_payer(original->legs, original->legs_count));
+    if (payment->amounts_given && payment->legs_count != original->legs_count && !divides) {
         return model_refuse(outcome, CODE_ORIGINAL_DIFFERS, FIELD_AMOUNTS, 0);
     }
     if (payment->follows != FIELD_REFUND && !check_held(model, payment, original, outcome)) {
@@ -187,7 +260,11 @@ bool model_follow_whole(const struct model *model, const struct model_payment *p
     }
     *whole = *payment;
     whole->legs_count = original->legs_count;
-    return check_left(model, payment, original, whole, outcome);
+    if (payment->follows == FIELD_RAISE) {
+        return raise_whole(model, payment, original, whole);
+    }
+    return (!divides || divide(model, original, whole, outcome)) &&
+           check_left(model, whole, original, whole, outcome);
 }
 
 /* ---- what is held -------------------------------------------------------------------------- */
@@ -226,7 +303,9 @@ uint64_t model_end_next(struct model *model, int64_t time_ns)
     model->seq++;
     next->expired_seq = model->seq;
     next->expired_ns = time_ns;
-    model_hold(&model->books, next->legs, next->legs_count, true);
+    struct model_leg left[LEGS_MAX];
+    model_left(model, next, next->newest, left);
+    model_hold(&model->books, left, next->legs_count, true);
     for (uint32_t i = 0; i < next->legs_count; i++) {
         model->books.accounts[next->legs[i].debit].entries++;
         model->books.accounts[next->legs[i].credit].entries++;

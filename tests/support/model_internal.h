@@ -96,8 +96,29 @@ void model_hold(struct model_books *books, const struct model_leg *legs, uint32_
 bool model_follow_whole(const struct model *model, const struct model_payment *payment,
                         struct model_payment *whole, struct model_outcome *outcome);
 
+/* ---- model_extras.c ------------------------------------------------------------------------- */
+
+/* Is its one amount a total, to be divided over an original with these legs? */
+bool model_divides(const struct model *model, const struct model_payment *payment,
+                   uint32_t legs_count, bool has_one_payer);
+bool model_has_one_payer(const struct model_leg *legs, uint32_t count);
+/* Replaces each leg's amount, its weight, with its share of the total. */
+void model_divide(u128 total, struct model_leg *legs, uint32_t count);
+/* Replaces the ceilings with the amounts that are taken. */
+bool model_sweep(const struct model_books *books, struct model_payment *payment,
+                 struct model_outcome *outcome);
+bool model_conditions_seen(uint64_t seen, const struct model_payment *payment,
+                           struct model_outcome *outcome);
+/* On the books before the payment. */
+bool model_conditions_met(const struct model_books *books, const struct model_payment *payment,
+                          struct model_outcome *outcome);
+/* The first field of level 2 in which a retry differs, apart from the legs; or FIELD_NONE. */
+enum field model_extras_differ(const struct model_payment *now, const struct model_payment *then);
+
 /* ---- model_sight.c -------------------------------------------------------------------------- */
 
+/* The set of accounts that a sender sees. */
+uint64_t model_seen_by(const struct model *model, int sender);
 /* Is there a payment with this id that the command's sender does not see? */
 bool model_hidden(const struct model *model, const struct model_command *command, uint64_t id);
 /* Before a new payment is judged: notes who will see it. */

@@ -68,10 +68,11 @@ static void leg_add(struct model_world *world, const struct model_outcome *outco
 }
 
 /* A hold takes from what its payers may spend, whichever side that is; its end gives it back. */
-static void held_add(struct model_world *world, const struct model_posted *hold, bool back)
+static void held_add(struct model_world *world, const struct model_leg *legs, uint32_t count,
+                     bool back)
 {
-    for (uint32_t i = 0; i < 2 * hold->legs_count; i++) {
-        const struct model_leg *leg = &hold->legs[i / 2];
+    for (uint32_t i = 0; i < 2 * count; i++) {
+        const struct model_leg *leg = &legs[i / 2];
         const bool debit = i % 2 == 0;
         const int account = debit ? leg->debit : leg->credit;
         struct past_list *list = &lists[account];
@@ -86,17 +87,23 @@ static void payment_add(struct model_world *world, const struct model_posted *po
                         int64_t time_ns, bool ends)
 {
     const struct model_outcome outcome = {.seq = seq, .time_ns = time_ns};
-    const bool moves = posted->ends_ns == 0 && posted->follows != FIELD_RELEASE && !ends;
+    const bool moves = posted->ends_ns == 0 && posted->follows != FIELD_RELEASE &&
+                       posted->follows != FIELD_RAISE && !ends;
     for (uint32_t i = 0; i < posted->legs_count; i++) {
         struct model_leg leg = posted->legs[i];
         leg.amount = moves ? leg.amount : 0;
         leg_add(world, &outcome, posted->id + 1, &leg, true);
         leg_add(world, &outcome, posted->id + 1, &leg, false);
     }
-    if (posted->ends_ns != 0) {
-        held_add(world, posted, ends);
+    struct model_leg left[LEGS_MAX];
+    if (ends) {
+        model_left(&world->model, posted, posted->newest, left);
+        held_add(world, left, posted->legs_count, true);
+    } else if (posted->ends_ns != 0 || posted->follows == FIELD_RAISE || posted->keep) {
+        held_add(world, posted->legs, posted->legs_count, posted->keep);
     } else if (posted->follows == FIELD_CAPTURE || posted->follows == FIELD_RELEASE) {
-        held_add(world, &world->model.list[posted->original - 1], true);
+        model_left(&world->model, &world->model.list[posted->original - 1], posted->before, left);
+        held_add(world, left, posted->legs_count, true);
     }
 }
 

@@ -4,6 +4,8 @@
 #include "base/check.h"
 #include "tests/support/check.h"
 
+enum { OPERATIONS_AT_LEVEL_1 = 2000 };
+
 uint64_t model_below(struct model_world *world, uint64_t bound)
 {
     return test_random(&world->random) % bound;
@@ -77,6 +79,63 @@ struct model_payment *model_payment_new(struct model_world *world)
     return payment;
 }
 
+/* Near what the account has, so that both outcomes occur. */
+static struct condition random_condition(struct model_world *world,
+                                         const struct model_payment *payment)
+{
+    const uint32_t side = (uint32_t)model_below(world, (uint64_t)2 * payment->legs_count);
+    const struct model_leg *leg = &payment->legs[side / 2];
+    const struct model_account *account =
+        &world->model.books.accounts[side % 2 == 0 ? leg->debit : leg->credit];
+    const uint64_t tests = 1 + model_below(world, 7);
+    const i128 near = model_posted(account) % ((i128)1 << 100);
+    struct condition condition = {.side = (uint8_t)side,
+                                  .has_min = (tests & 1) != 0,
+                                  .has_max = (tests & 2) != 0,
+                                  .has_entries = tests == 4 || tests == 7};
+    condition.min = condition.has_min ? near - (i128)model_below(world, 1500) : 0;
+    condition.max = condition.has_max ? near + (i128)model_below(world, 1500) : 0;
+    condition.entries = condition.has_entries ? account->entries + model_below(world, 2) : 0;
+    return condition;
+}
+
+/* Drops the total and the conditions that do not fit the legs. */
+static void extras_fit(struct model_payment *payment)
+{
+    u128 fixed = 0;
+    u128 all = 0;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        fixed += payment->legs[i].up_to ? 0 : payment->legs[i].amount;
+        all += payment->legs[i].amount;
+    }
+    if (payment->total <= fixed || payment->total > all || payment->total >= AMOUNT_LIMIT) {
+        payment->total = 0;
+    }
+    for (uint32_t i = 0; i < payment->conditions_count; i++) {
+        payment->conditions_count =
+            payment->conditions[i].side < 2 * payment->legs_count ? payment->conditions_count : i;
+    }
+}
+
+static void random_extras(struct model_world *world, struct model_payment *payment)
+{
+    const bool sweeps = model_one_in(world, 2);
+    u128 all = 0;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        struct model_leg *leg = &payment->legs[i];
+        leg->up_to = sweeps && !model_one_in(world, 3);
+        leg->amount += leg->up_to && leg->amount < 1000 ? model_below(world, 3000) : 0;
+        all += leg->amount;
+    }
+    payment->total = model_one_in(world, 2) ? all - model_below(world, 2000) % all : 0;
+    payment->conditions_count =
+        sweeps && !model_one_in(world, 4) ? 0 : 1 + (uint32_t)model_below(world, 2);
+    for (uint32_t i = 0; i < payment->conditions_count; i++) {
+        payment->conditions[i] = random_condition(world, payment);
+    }
+    extras_fit(payment);
+}
+
 static struct model_payment *payment_make(struct model_world *world)
 {
     struct model_payment *payment = model_payment_new(world);
@@ -89,7 +148,8 @@ static struct model_payment *payment_make(struct model_world *world)
     payment->short_form = payment->legs_count == 1 && !model_one_in(world, 3);
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         struct model_leg *leg = &payment->legs[i];
-        leg->debit = model_random_account(world);
+        leg->debit =
+            i > 0 && payment->id % 2 == 0 ? payment->legs[0].debit : model_random_account(world);
         /* Mostly of the same currency: accounts are of currency index % 3. */
         leg->credit =
             model_one_in(world, 30)
@@ -107,6 +167,9 @@ static struct model_payment *payment_make(struct model_world *world)
     payment->valid_until_ns = model_one_in(world, 10) ? random_time(world) : 0;
     payment->effective_at_ns = model_one_in(world, 10) ? random_time(world) : 0;
     payment->hold_seconds = model_one_in(world, 5) ? 1 + model_below(world, 20) : 0;
+    if (world->model.level >= 2 && model_one_in(world, 5)) {
+        random_extras(world, payment);
+    }
     random_metadata(world, payment);
     world->payments[payment->id] = payment;
     return payment;
@@ -142,8 +205,12 @@ static uint64_t random_hold(struct model_world *world)
 
 static struct model_payment *follow_make(struct model_world *world)
 {
-    const uint64_t kind = model_below(world, 8);
-    const enum field follows = kind < 4 ? FIELD_REFUND : kind < 7 ? FIELD_CAPTURE : FIELD_RELEASE;
+    const bool has_extras = world->model.level >= 2;
+    const uint64_t kind = model_below(world, has_extras ? 11 : 8);
+    const enum field follows = kind < 3    ? FIELD_REFUND
+                               : kind < 7  ? FIELD_CAPTURE
+                               : kind == 7 ? FIELD_RELEASE
+                                           : FIELD_RAISE;
     const uint64_t original = follows != FIELD_REFUND && !model_one_in(world, 10)
                                   ? random_hold(world)
                                   : random_original(world);
@@ -156,7 +223,8 @@ static struct model_payment *follow_make(struct model_world *world)
     const struct model_payment *first = world->payments[original];
     payment->amounts_given = follows != FIELD_RELEASE && !model_one_in(world, 3);
     if (payment->amounts_given) {
-        payment->legs_count = model_one_in(world, 20) || first->legs_count == 0
+        payment->legs_count = model_one_in(world, 3) ? 1
+                              : model_one_in(world, 20) || first->legs_count == 0
                                   ? 1 + (uint32_t)model_below(world, 3)
                                   : first->legs_count;
     }
@@ -168,7 +236,12 @@ static struct model_payment *follow_make(struct model_world *world)
     if (payment->amounts_given && payment->legs[0].amount == 0) {
         payment->legs[0].amount = 1; /* not all may be zero */
     }
-    payment->short_form = payment->legs_count == 1 && model_one_in(world, 2);
+    payment->keep =
+        has_extras && follows == FIELD_CAPTURE && payment->amounts_given && !model_one_in(world, 3);
+    if (follows == FIELD_RAISE && (!payment->amounts_given || model_one_in(world, 2))) {
+        payment->extend_seconds = 1 + model_below(world, 20);
+    }
+    payment->short_form = payment->legs_count == 1 && !model_one_in(world, 4);
     payment->reference =
         model_one_in(world, 8) ? (int)model_below(world, MODEL_REFERENCES) : MODEL_NONE;
     payment->valid_until_ns = model_one_in(world, 20) ? random_time(world) : 0;
@@ -200,6 +273,12 @@ static void follow_vary(struct model_world *world, struct model_payment *payment
         payment->follows = payment->amounts_given || payment->follows == FIELD_REFUND
                                ? FIELD_CAPTURE
                                : FIELD_RELEASE;
+        payment->keep = false;
+        payment->extend_seconds = 0;
+        break;
+    case 5:
+        payment->keep = false;
+        payment->extend_seconds /= 2;
         break;
     default:
         break;
@@ -250,6 +329,9 @@ void model_payment_vary(struct model_world *world, struct model_payment *payment
         payment->hold_seconds = model_below(world, 3);
         break;
     default:
+        if (world->model.level >= 2 && model_one_in(world, 2)) {
+            random_extras(world, payment);
+        }
         break;
     }
     payment->short_form = payment->legs_count == 1 && model_one_in(world, 2);
@@ -259,6 +341,7 @@ void model_payment_vary(struct model_world *world, struct model_payment *payment
                 (struct model_leg){.debit = 1, .credit = 4, .currency = MODEL_NONE, .amount = 5};
         }
     }
+    extras_fit(payment);
 }
 
 /* An id that was sent before: applied, refused, in flight or lost. */
@@ -342,7 +425,10 @@ static struct model_command random_other(struct model_world *world)
         return random_update(world);
     }
     return model_one_in(world, 8)
-               ? (struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = model_below(world, 2)}
+               ? (struct model_command){.kind = COMMAND_LEVEL_RAISE,
+                                        .level = model_below(
+                                            world,
+                                            world->operations > OPERATIONS_AT_LEVEL_1 ? 3 : 2)}
                : model_random_change(world);
 }
 

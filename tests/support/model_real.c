@@ -48,11 +48,21 @@ static void real_payment(const struct model_payment *payment, struct command *co
     real->kind = payment->hold_seconds != 0 ? KIND_HOLD : KIND_PLAIN;
     real->hold_seconds = payment->hold_seconds;
     real->legs_count = payment->legs_count;
+    real->keep = payment->keep;
+    real->up_to = model_is_sweep(payment);
+    real->has_total = payment->total != 0;
+    real->total = payment->total;
+    real->has_conditions = payment->conditions_count > 0;
+    real->conditions_count = payment->conditions_count;
+    memcpy(real->conditions, payment->conditions, sizeof(real->conditions));
     if (payment->original != 0) {
         real->kind = payment->follows == FIELD_REFUND    ? KIND_REFUND
                      : payment->follows == FIELD_CAPTURE ? KIND_CAPTURE
+                     : payment->follows == FIELD_RAISE   ? KIND_RAISE
                                                          : KIND_RELEASE;
         real->force = payment->force;
+        real->extends = payment->extend_seconds != 0;
+        real->hold_seconds = payment->extend_seconds;
         real->original = uuid_of(payment->original);
         real->has_amounts = payment->amounts_given;
         for (uint32_t i = 0; i < payment->legs_count; i++) {
@@ -64,6 +74,7 @@ static void real_payment(const struct model_payment *payment, struct command *co
         const struct model_leg *leg = &payment->legs[i];
         real->legs[i] = (struct leg){.debit = {.text = text_of(model_account_name(leg->debit))},
                                      .credit = {.text = text_of(model_account_name(leg->credit))},
+                                     .up_to = leg->up_to,
                                      .amount = leg->amount};
         if (leg->currency != MODEL_NONE) {
             real->legs[i].currency.text = text_of(model_currency_name(leg->currency));

@@ -123,6 +123,12 @@ bool model_takes_less(const struct model *model, int sender, const struct model_
     return may;
 }
 
+/* A limit per payment is for a hold with all its raises. */
+static bool is_for_whole_hold(const struct model_rule *rule, const struct model_payment *payment)
+{
+    return payment->follows == FIELD_RAISE && rule->grant.per == PERIOD_PAYMENT;
+}
+
 static bool counts(const struct model *model, const struct model_rule *rule, int sender,
                    const struct model_payment *payment, uint32_t index, int64_t time_ns)
 {
@@ -130,8 +136,9 @@ static bool counts(const struct model *model, const struct model_rule *rule, int
     const int holder = rule->grant.holder;
     return (holder == MODEL_NONE ||
             (holder == sender - 1 && own_lack(model, sender, leg) != FIELD_NONE)) &&
-           (payment->follows == FIELD_NONE || payment->follows == FIELD_REFUND) &&
-           leg->amount > 0 && rule->grant.currency != MODEL_NONE && is_live(rule, time_ns) &&
+           payment->follows != FIELD_CAPTURE && payment->follows != FIELD_RELEASE &&
+           (leg->amount > 0 || is_for_whole_hold(rule, payment)) &&
+           rule->grant.currency != MODEL_NONE && is_live(rule, time_ns) &&
            rule_lack(model, rule, leg) == FIELD_NONE;
 }
 
@@ -141,16 +148,19 @@ static bool fits(const struct model *model, const struct model_rule *rule, int s
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const int debit = payment->legs[i].debit;
         u128 needed = 0;
+        u128 before = 0;
         if (!counts(model, rule, sender, payment, i, outcome->time_ns)) {
             continue;
         }
         for (uint32_t k = 0; k < payment->legs_count; k++) {
             const bool together =
                 rule->grant.holder != MODEL_NONE || payment->legs[k].debit == debit;
-            needed += together && counts(model, rule, sender, payment, k, outcome->time_ns)
-                          ? payment->legs[k].amount
-                          : 0;
+            if (together && counts(model, rule, sender, payment, k, outcome->time_ns)) {
+                needed += payment->legs[k].amount;
+                before += is_for_whole_hold(rule, payment) ? payment->legs[k].before : 0;
+            }
         }
+        needed += needed > 0 ? before : 0;
         const u128 left = left_of(rule, debit, outcome->time_ns);
         if (needed > left) {
             outcome->available = (i128)left;

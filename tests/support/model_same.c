@@ -76,6 +76,10 @@ static bool legs_differ(const struct model_books *books, const struct model_paym
             outcome->field = FIELD_CURRENCY;
             return true;
         }
+        if (a->up_to != b->up_to) {
+            outcome->field = FIELD_UP_TO;
+            return true;
+        }
     }
     outcome->leg = 0;
     return false;
@@ -112,6 +116,10 @@ bool model_differ(const struct model_books *books, const struct model_payment *n
     }
     if (now->force != then->force) {
         outcome->field = FIELD_FORCE;
+        return true;
+    }
+    outcome->field = model_extras_differ(now, then);
+    if (outcome->field != FIELD_NONE) {
         return true;
     }
     outcome->code = CODE_OK;

@@ -2,7 +2,7 @@
  */
 #include "tests/support/model_internal.h"
 
-static uint64_t seen_by(const struct model *model, int sender)
+uint64_t model_seen_by(const struct model *model, int sender)
 {
     return sender <= 0 || model->users.users[sender - 1].role >= ROLE_OPERATE
                ? UINT64_MAX
@@ -12,7 +12,7 @@ static uint64_t seen_by(const struct model *model, int sender)
 bool model_hidden(const struct model *model, const struct model_command *command, uint64_t id)
 {
     const struct model_record *kept = &model->records[id];
-    const uint64_t seen = seen_by(model, command->sender);
+    const uint64_t seen = model_seen_by(model, command->sender);
     return kept->payment != NULL && seen != UINT64_MAX && kept->sender != command->sender &&
            (kept->accounts & seen) == 0;
 }
@@ -27,7 +27,9 @@ static void follower_note(const struct model *model, const struct model_command 
     const bool fits = (first->payment != NULL || model_posted_payment(model, id) != NULL) &&
                       !model_hidden(model, command, id) && first->legs_count > 0 &&
                       (payment->follows == FIELD_REFUND ? first->is_refundable : first->is_hold) &&
-                      (!payment->amounts_given || payment->legs_count == first->legs_count);
+                      (!payment->amounts_given || payment->legs_count == first->legs_count ||
+                       model_divides(model, payment, first->legs_count, first->has_one_payer));
+    kept->has_one_payer = first->has_one_payer;
     kept->accounts = fits ? first->accounts : 0;
     kept->legs_count = fits ? first->legs_count : 0;
 }
@@ -45,6 +47,7 @@ void model_sight_note(struct model *model, const struct model_command *command)
         return;
     }
     kept->accounts = 0;
+    kept->has_one_payer = model_has_one_payer(payment->legs, payment->legs_count);
     kept->legs_count = payment->legs_count;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const struct model_leg *leg = &payment->legs[i];
@@ -59,7 +62,7 @@ void model_sight_note(struct model *model, const struct model_command *command)
 void model_veil(const struct model *model, const struct model_command *command,
                 struct model_outcome *outcome)
 {
-    const uint64_t seen = seen_by(model, command->sender);
+    const uint64_t seen = model_seen_by(model, command->sender);
     uint32_t kept = 0;
     if (seen == UINT64_MAX) {
         return;
@@ -72,7 +75,16 @@ void model_veil(const struct model *model, const struct model_command *command,
     outcome->rows_count = kept;
     const bool his_limit = outcome->code == CODE_LIMIT_EXCEEDED &&
                            model->records[command->payment->id].sender == command->sender;
+    if (outcome->code == CODE_CONDITION_FAILED && (outcome->about & ~seen) != 0) {
+        outcome->field = FIELD_NONE;
+        outcome->leg = 0;
+    }
+    if ((outcome->sources & ~seen) != 0) {
+        outcome->available = 0;
+        outcome->needed = 0;
+    }
     if ((outcome->about & ~seen) != 0 && !his_limit) {
+        outcome->rule_veiled = true;
         outcome->available = 0;
         outcome->needed = outcome->code == CODE_INSUFFICIENT_FUNDS ? outcome->needed : 0;
     }

@@ -166,13 +166,17 @@ bool model_may_pay(const struct model *model, const struct model_command *comman
     if (whole->follows == FIELD_RELEASE) {
         return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_RELEASE, 0);
     }
+    struct model_leg left[LEGS_MAX];
+    if (ends_hold) {
+        const struct model_posted *hold = model_posted_payment(model, whole->original - 1);
+        model_left(model, hold, hold->newest, left);
+    }
     for (uint32_t i = 0; i < whole->legs_count; i++) {
         const struct model_leg *leg = &whole->legs[i];
-        if (leg->amount == 0 && whole->follows == FIELD_REFUND) {
+        if (leg->amount == 0 && !ends_hold && whole->extend_seconds == 0) {
             continue;
         }
-        if (ends_hold &&
-            leg->amount < model_posted_payment(model, whole->original - 1)->legs[i].amount &&
+        if (ends_hold && leg->amount < left[i].amount &&
             !model_takes_less(model, command->sender, leg, outcome->time_ns)) {
             return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_CAPTURE, 0);
         }

@@ -612,6 +612,11 @@ class PaymentMethods:
         capture: str | UUID | None = None,
         release: str | UUID | None = None,
         force: bool | None = None,
+        up_to: bool | None = None,
+        total: int | None = None,
+        conditions: Sequence[t.Condition] | None = None,
+        keep: bool | None = None,
+        raise_: str | UUID | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Posts a payment: all its legs or none.
@@ -633,13 +638,20 @@ class PaymentMethods:
             capture: id of a hold to capture; the remainder is released
             release: id of a hold to release
             force: with refund: ignore freezes and overdraft limits; administrators only
+            up_to: short form: amount is a ceiling; take what the source has
+            total: with up_to legs: the exact sum of all legs
+            conditions: 1 to 8 tests of accounts that must all pass
+            keep: with capture and an amount: the rest stays held
+            raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
         """
         fields = present(
             ["id"],
             {"id": id, "debit": debit, "credit": credit, "amount": amount, "currency": currency,
              "legs": legs, "valid_until": valid_until, "effective_at": effective_at,
              "reference": reference, "metadata": metadata, "refund": refund, "amounts": amounts,
-             "hold_seconds": hold_seconds, "capture": capture, "release": release, "force": force})
+             "hold_seconds": hold_seconds, "capture": capture, "release": release, "force": force,
+             "up_to": up_to, "total": total, "conditions": conditions, "keep": keep,
+             "raise": raise_})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
         result = self._client._call("payment.create", fields, timeout)
         return result
@@ -938,6 +950,9 @@ class Api:
         amount: int | None = None,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
+        up_to: bool | None = None,
+        total: int | None = None,
+        conditions: Sequence[t.Condition] | None = None,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
@@ -953,6 +968,9 @@ class Api:
             amount: short form: minor units
             currency: short form: must be the currency of both accounts
             legs: 1 to 64 legs instead of the short form
+            up_to: short form: amount is a ceiling; take what the source has
+            total: with up_to legs: the exact sum of all legs
+            conditions: 1 to 8 tests of accounts that must all pass
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             effective_at: business time; stored, but has no effect on execution
@@ -961,8 +979,9 @@ class Api:
         fields = present(
             ["id"],
             {"id": id, "debit": debit, "credit": credit, "amount": amount, "currency": currency,
-             "legs": legs, "reference": reference, "metadata": metadata,
-             "effective_at": effective_at, "valid_until": valid_until})
+             "legs": legs, "up_to": up_to, "total": total, "conditions": conditions,
+             "reference": reference, "metadata": metadata, "effective_at": effective_at,
+             "valid_until": valid_until})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
         result = self._pay(fields, timeout, True)
         return result
@@ -1011,6 +1030,9 @@ class Api:
         amount: int | None = None,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
+        up_to: bool | None = None,
+        total: int | None = None,
+        conditions: Sequence[t.Condition] | None = None,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
@@ -1027,6 +1049,9 @@ class Api:
             amount: short form: minor units
             currency: short form: must be the currency of both accounts
             legs: 1 to 64 legs instead of the short form
+            up_to: short form: amount is a ceiling; take what the source has
+            total: with up_to legs: the exact sum of all legs
+            conditions: 1 to 8 tests of accounts that must all pass
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             effective_at: business time; stored, but has no effect on execution
@@ -1035,8 +1060,9 @@ class Api:
         fields = present(
             ["id", "hold_seconds"],
             {"id": id, "hold_seconds": hold_seconds, "debit": debit, "credit": credit,
-             "amount": amount, "currency": currency, "legs": legs, "reference": reference,
-             "metadata": metadata, "effective_at": effective_at, "valid_until": valid_until})
+             "amount": amount, "currency": currency, "legs": legs, "up_to": up_to, "total": total,
+             "conditions": conditions, "reference": reference, "metadata": metadata,
+             "effective_at": effective_at, "valid_until": valid_until})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
         result = self._pay(fields, timeout, False)
         return result
@@ -1047,19 +1073,21 @@ class Api:
         capture: str | UUID,
         amount: int | None = None,
         amounts: Sequence[int] | None = None,
+        keep: bool | None = None,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
         valid_until: str | datetime | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
-        """Posts a hold, in full by default, and releases the rest.
+        """Posts a hold, in full by default, and releases the rest unless keep is set.
 
         Args:
             id: id of the payment and its idempotency key
             capture: id of a hold to capture; the remainder is released
             amount: short form: minor units
             amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            keep: with capture and an amount: the rest stays held
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             effective_at: business time; stored, but has no effect on execution
@@ -1067,11 +1095,46 @@ class Api:
         """
         fields = present(
             ["id", "capture"],
-            {"id": id, "capture": capture, "amount": amount, "amounts": amounts,
+            {"id": id, "capture": capture, "amount": amount, "amounts": amounts, "keep": keep,
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
              "valid_until": valid_until})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
         result = self._pay(fields, timeout, True)
+        return result
+
+    def raise_(
+        self, *,
+        id: str | UUID,
+        raise_: str | UUID,
+        amount: int | None = None,
+        amounts: Sequence[int] | None = None,
+        hold_seconds: int | None = None,
+        reference: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        effective_at: str | datetime | None = None,
+        valid_until: str | datetime | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
+        """Adds to a hold, extends it, or both.
+
+        Args:
+            id: id of the payment and its idempotency key
+            raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
+            amount: short form: minor units
+            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            hold_seconds: create a hold that expires after this many seconds
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: business time; stored, but has no effect on execution
+            valid_until: the payment is refused if ledger time is past this time
+        """
+        fields = present(
+            ["id", "raise"],
+            {"id": id, "raise": raise_, "amount": amount, "amounts": amounts,
+             "hold_seconds": hold_seconds, "reference": reference, "metadata": metadata,
+             "effective_at": effective_at, "valid_until": valid_until})
+        result: Coroutine[Any, Any, t.PaymentCreateResult]
+        result = self._pay(fields, timeout, False)
         return result
 
     def release(

@@ -50,7 +50,7 @@ class Call:
             raise (ValueError if isinstance(id_, str) else TypeError)(
                 "id must be a UUID: create one with new_id() and store it before paying")
         self.legs = len(legs) if isinstance(legs, (list, tuple)) else 1
-        if fields.get("refund") or fields.get("capture") or fields.get("release"):
+        if any(map(fields.get, ("refund", "capture", "release", "raise"))):
             self.legs = FOLLOW_UP_LEGS
         self.write = method not in READS
         self.poll = method == "event.list" and fields.get("wait") is True

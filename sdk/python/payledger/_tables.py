@@ -2,10 +2,10 @@
 
 VERSION = "0.2.0"
 AMOUNT_NAMES = frozenset([
-    'amount', 'amounts', 'available', 'captured', 'closing', 'credit_balance', 'credit_held',
-    'credits', 'credits_held', 'credits_posted', 'debit_balance', 'debit_held', 'debits',
-    'debits_held', 'debits_posted', 'held', 'max', 'needed', 'opening', 'overdraft', 'posted',
-    'refunded'
+    'amount', 'amounts', 'asked', 'available', 'captured', 'closing', 'credit_balance',
+    'credit_held', 'credits', 'credits_held', 'credits_posted', 'debit_balance', 'debit_held',
+    'debits', 'debits_held', 'debits_posted', 'held', 'max', 'min', 'needed', 'opening',
+    'overdraft', 'posted', 'raised', 'refunded', 'total'
 ])
 READS = frozenset([
     'account.get', 'account.list', 'account.statement', 'cluster.status', 'currency.list',

@@ -7,10 +7,11 @@ from typing import Any, Dict, List, Literal, Mapping, Sequence, TypedDict, Union
 from uuid import UUID
 
 
-PaymentKind = Literal["hold", "capture", "release", "refund"]
+PaymentKind = Literal["hold", "capture", "release", "refund", "raise"]
 
 
-PaymentStatus = Literal["posted", "pending", "refused", "held", "captured", "released", "expired"]
+PaymentStatus = Literal[
+    "posted", "pending", "refused", "held", "captured", "released", "expired", "raised"]
 
 
 ClockState = Literal["none", "sure", "held", "guess"]
@@ -27,9 +28,9 @@ ErrorCode = Literal[
     "account_not_found", "currency_mismatch", "same_account", "reference_conflict",
     "payment_expired", "overflow", "insufficient_funds", "batch_aborted", "payment_not_found",
     "original_differs", "hold_ended", "exceeds_original", "account_frozen", "account_closed",
-    "limit_exceeded", "approval_needed", "not_approved", "overloaded", "no_leader",
-    "leadership_lost", "storage_full", "shutting_down", "read_timeout", "unknown", "internal",
-    "not_now", "not_supported_yet"]
+    "limit_exceeded", "approval_needed", "not_approved", "condition_failed", "overloaded",
+    "no_leader", "leadership_lost", "storage_full", "shutting_down", "read_timeout", "unknown",
+    "internal", "not_now", "not_supported_yet"]
 
 
 class _Leg(TypedDict):
@@ -44,6 +45,25 @@ class _Leg(TypedDict):
 class Leg(_Leg, total=False):
     #: must be the currency of both accounts
     currency: str
+    #: amount is a ceiling: take what the source has, up to it
+    up_to: bool
+
+
+class _Condition(TypedDict):
+    #: an account of the legs
+    account: str
+
+
+class Condition(_Condition, total=False):
+    #: afterwards, posted minus held is at least this
+    min: int
+    #: afterwards, posted plus incoming holds is at most this
+    max: int
+    #: beforehand, the account has exactly this many entries
+    entries: int
+
+
+_BatchItemWords = TypedDict("_BatchItemWords", {"raise": "str | UUID"}, total=False)
 
 
 class _BatchItem(TypedDict):
@@ -51,7 +71,7 @@ class _BatchItem(TypedDict):
     id: str | UUID
 
 
-class BatchItem(_BatchItem, total=False):
+class BatchItem(_BatchItem, _BatchItemWords, total=False):
     #: short form: account to debit
     debit: str
     #: short form: account to credit
@@ -82,6 +102,14 @@ class BatchItem(_BatchItem, total=False):
     release: str | UUID
     #: with refund: ignore freezes and overdraft limits; administrators only
     force: bool
+    #: short form: amount is a ceiling; take what the source has
+    up_to: bool
+    #: with up_to legs: the exact sum of all legs
+    total: int
+    #: 1 to 8 tests of accounts that must all pass
+    conditions: Sequence[Condition]
+    #: with capture and an amount: the rest stays held
+    keep: bool
 
 
 class _AccountBalance(TypedDict):
@@ -122,6 +150,10 @@ class LegResult(_LegResult, total=False):
     debit_held: int
     #: in events: what the credited account has on hold
     credit_held: int
+    #: the ceiling of an up_to leg
+    asked: int
+    #: the sum of the raises of a hold
+    raised: int
     #: the part of a hold that was captured
     captured: int
     #: the part that has been refunded
@@ -510,17 +542,19 @@ class _Payment(TypedDict):
 
 
 class Payment(_Payment, total=False):
-    #: hold, capture, release or refund; omitted for a plain payment
+    #: hold, capture, release, refund or raise; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: id of the original payment
+    #: capture, release, refund, raise: id of the original payment
     original: str
     #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
+    #: true: a capture that leaves the rest held
+    keep: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold or pending payment: when it expires
+    #: hold, raise or pending payment: when it expires
     ends_at: str
     #: reference of the original payment; for a refund of a capture, that of the hold
     original_reference: str
@@ -530,6 +564,10 @@ class Payment(_Payment, total=False):
     balances: List[AccountBalance]
     #: refused: the recorded error
     error: RpcError
+    #: as given in the request
+    total: int
+    #: as given, on the accounts that the user sees
+    conditions: List[Condition]
     #: as given in the request
     valid_until: str
     #: as given in the request
@@ -556,21 +594,23 @@ class _BatchResult(TypedDict):
 
 
 class BatchResult(_BatchResult, total=False):
-    #: hold, capture, release or refund; omitted for a plain payment
+    #: hold, capture, release, refund or raise; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: id of the original payment
+    #: capture, release, refund, raise: id of the original payment
     original: str
     #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
+    #: true: a capture that leaves the rest held
+    keep: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold or pending payment: when it expires
+    #: hold, raise or pending payment: when it expires
     ends_at: str
     #: per account: account, posted, held, available; a replay has no held and available
     balances: List[AccountBalance]
-    #: capture, release, refund: per leg: debit, credit, amount, currency
+    #: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
     legs: List[LegResult]
 
 
@@ -578,7 +618,7 @@ EventType = Literal[
     "currency.created", "account.opened", "payment.posted", "cluster.upgraded", "account.updated",
     "user.created", "user.updated", "key.created", "key.ended", "access.changed", "mandate.created",
     "mandate.ended", "rule.created", "rule.ended", "payment.held", "payment.released",
-    "payment.expired", "payment.refused", "payment.pending", "payment.approved"]
+    "payment.expired", "payment.refused", "payment.pending", "payment.approved", "payment.raised"]
 
 
 class _CurrencyCreatedEvent(TypedDict):
@@ -635,7 +675,7 @@ class _PaymentEvent(TypedDict):
     #: what happened
     type: Literal[
         "payment.posted", "payment.held", "payment.released", "payment.expired", "payment.refused",
-        "payment.pending", "payment.approved"]
+        "payment.pending", "payment.approved", "payment.raised"]
     #: id of the payment
     id: str
     #: posted, refused or pending; for a hold: held, captured, released, expired
@@ -652,17 +692,19 @@ class _PaymentEvent(TypedDict):
 
 
 class PaymentEvent(_PaymentEvent, total=False):
-    #: hold, capture, release or refund; omitted for a plain payment
+    #: hold, capture, release, refund or raise; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: id of the original payment
+    #: capture, release, refund, raise: id of the original payment
     original: str
     #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
+    #: true: a capture that leaves the rest held
+    keep: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold or pending payment: when it expires
+    #: hold, raise or pending payment: when it expires
     ends_at: str
     #: reference of the original payment; for a refund of a capture, that of the hold
     original_reference: str
@@ -670,6 +712,10 @@ class PaymentEvent(_PaymentEvent, total=False):
     by: str
     #: refused: the recorded error
     error: RpcError
+    #: as given in the request
+    total: int
+    #: as given, on the accounts that the user sees
+    conditions: List[Condition]
     #: as given in the request
     valid_until: str
     #: as given in the request
@@ -1040,19 +1086,21 @@ class _PaymentCreateResult(TypedDict):
 
 
 class PaymentCreateResult(_PaymentCreateResult, total=False):
-    #: hold, capture, release or refund; omitted for a plain payment
+    #: hold, capture, release, refund or raise; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: id of the original payment
+    #: capture, release, refund, raise: id of the original payment
     original: str
     #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
+    #: true: a capture that leaves the rest held
+    keep: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold or pending payment: when it expires
+    #: hold, raise or pending payment: when it expires
     ends_at: str
-    #: capture, release, refund: per leg: debit, credit, amount, currency
+    #: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
     legs: List[LegResult]
 
 
@@ -1577,17 +1625,19 @@ class _PaymentApproveResult(TypedDict):
 
 
 class PaymentApproveResult(_PaymentApproveResult, total=False):
-    #: hold, capture, release or refund; omitted for a plain payment
+    #: hold, capture, release, refund or raise; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: id of the original payment
+    #: capture, release, refund, raise: id of the original payment
     original: str
     #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
+    #: true: a capture that leaves the rest held
+    keep: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold or pending payment: when it expires
+    #: hold, raise or pending payment: when it expires
     ends_at: str
     #: refund: per leg: debit, credit, amount, currency
     legs: List[LegResult]
@@ -1627,17 +1677,19 @@ class _PaymentGetResult(TypedDict):
 
 
 class PaymentGetResult(_PaymentGetResult, total=False):
-    #: hold, capture, release or refund; omitted for a plain payment
+    #: hold, capture, release, refund or raise; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund: id of the original payment
+    #: capture, release, refund, raise: id of the original payment
     original: str
     #: true: a forced refund, which ignores freezes and overdraft limits
     force: bool
+    #: true: a capture that leaves the rest held
+    keep: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
-    #: hold or pending payment: when it expires
+    #: hold, raise or pending payment: when it expires
     ends_at: str
     #: reference of the original payment; for a refund of a capture, that of the hold
     original_reference: str
@@ -1647,6 +1699,10 @@ class PaymentGetResult(_PaymentGetResult, total=False):
     balances: List[AccountBalance]
     #: refused: the recorded error
     error: RpcError
+    #: as given in the request
+    total: int
+    #: as given, on the accounts that the user sees
+    conditions: List[Condition]
     #: as given in the request
     valid_until: str
     #: as given in the request

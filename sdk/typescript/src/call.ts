@@ -42,7 +42,7 @@ export class Call {
     if (this.bytes > PARAMS_BYTES_MAX) {
       throw new RangeError(`${method} has ${this.bytes} bytes of parameters; the limit is 4 MiB`)
     }
-    this.legs = fields.refund ?? fields.capture ?? fields.release ? FOLLOW_UP_LEGS
+    this.legs = fields.refund ?? fields.capture ?? fields.release ?? fields.raise ? FOLLOW_UP_LEGS
       : Array.isArray(legs) ? legs.length : 1
     this.id = typeof id === 'string' && ABOUT_A_PAYMENT.test(method) ? id : undefined
     this.write = !READS.has(method)

@@ -80,7 +80,8 @@ static void payments_show_legs_and_their_own_seq(void **state)
                                     .legs_count = 1};
     view.outcome.rows_count = 1;
     view.outcome.rows[0] = (struct outcome_row){.account = TEXT("a"), .posted = -5};
-    view.payment.legs[0] = (struct leg){{0, TEXT("a")}, {0, TEXT("b")}, {0, TEXT("EUR")}, 5};
+    view.payment.legs[0] =
+        (struct leg){{0, TEXT("a")}, {0, TEXT("b")}, {0, TEXT("EUR")}, .amount = 5};
     payment_shown_write(&call.answer, &view);
     assert_true(render_answer(&call, &out));
     assert_out("{\"jsonrpc\":\"2.0\",\"id\":7,\"result\":{\"id\":\"" UUID
@@ -100,7 +101,7 @@ static void refused_payments_show_their_error(void **state)
     static struct payment_shown view;
     view = (struct payment_shown){.outcome = an_outcome(CODE_ACCOUNT_NOT_FOUND)};
     view.payment = (struct payment){.id = view.outcome.id, .short_form = true, .legs_count = 1};
-    view.payment.legs[0] = (struct leg){{0, TEXT("a")}, {0, TEXT("b")}, {0, TEXT("")}, 5};
+    view.payment.legs[0] = (struct leg){{0, TEXT("a")}, {0, TEXT("b")}, {0, TEXT("")}, .amount = 5};
     view.outcome.field = FIELD_CREDIT;
     view.outcome.subject = TEXT("b");
     payment_shown_write(&call.answer, &view);

@@ -25,9 +25,14 @@ export abstract class Api {
     return this.wrap('hold', params, options)
   }
 
-  /** Posts a hold, in full by default, and releases the rest. */
+  /** Posts a hold, in full by default, and releases the rest unless keep is set. */
   capture(params: t.CaptureParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
     return this.wrap('capture', params, options)
+  }
+
+  /** Adds to a hold, extends it, or both. */
+  raise(params: t.RaiseParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
+    return this.wrap('raise', params, options)
   }
 
   /** Releases a hold. */

@@ -2,10 +2,10 @@
 
 export const VERSION = '0.2.0'
 export const AMOUNT_NAMES = new Set([
-  'amount', 'amounts', 'available', 'captured', 'closing', 'credit_balance', 'credit_held',
+  'amount', 'amounts', 'asked', 'available', 'captured', 'closing', 'credit_balance', 'credit_held',
   'credits', 'credits_held', 'credits_posted', 'debit_balance', 'debit_held', 'debits',
-  'debits_held', 'debits_posted', 'held', 'max', 'needed', 'opening', 'overdraft', 'posted',
-  'refunded'
+  'debits_held', 'debits_posted', 'held', 'max', 'min', 'needed', 'opening', 'overdraft', 'posted',
+  'raised', 'refunded', 'total'
 ])
 export const READS = new Set([
   'account.get', 'account.list', 'account.statement', 'cluster.status', 'currency.list',
@@ -14,14 +14,17 @@ export const READS = new Set([
 ])
 export const WRAPPERS: Record<string, { posts: boolean, required: string[], allowed: string[] }> = {
   pay: { posts: true, required: ['id'], allowed: ['id', 'debit', 'credit', 'amount', 'currency',
-    'legs', 'reference', 'metadata', 'effective_at', 'valid_until'] },
+    'legs', 'up_to', 'total', 'conditions', 'reference', 'metadata', 'effective_at', 'valid_until']
+    },
   refund: { posts: true, required: ['id', 'refund'], allowed: ['id', 'refund', 'amount', 'amounts',
     'force', 'reference', 'metadata', 'effective_at', 'valid_until'] },
   hold: { posts: false, required: ['id', 'hold_seconds'], allowed: ['id', 'hold_seconds', 'debit',
-    'credit', 'amount', 'currency', 'legs', 'reference', 'metadata', 'effective_at', 'valid_until']
-    },
+    'credit', 'amount', 'currency', 'legs', 'up_to', 'total', 'conditions', 'reference', 'metadata',
+    'effective_at', 'valid_until'] },
   capture: { posts: true, required: ['id', 'capture'], allowed: ['id', 'capture', 'amount',
-    'amounts', 'reference', 'metadata', 'effective_at', 'valid_until'] },
+    'amounts', 'keep', 'reference', 'metadata', 'effective_at', 'valid_until'] },
+  raise: { posts: false, required: ['id', 'raise'], allowed: ['id', 'raise', 'amount', 'amounts',
+    'hold_seconds', 'reference', 'metadata', 'effective_at', 'valid_until'] },
   release: { posts: false, required: ['id', 'release'], allowed: ['id', 'release', 'reference',
     'metadata', 'effective_at', 'valid_until'] },
   follow: { posts: false, required: [], allowed: ['accounts', 'types', 'user', 'from', 'cursor',

@@ -1,0 +1,114 @@
+/* The random payments of simulated clients, as JSON. */
+#include "tests/simulation/payments.h"
+
+#include "base/check.h"
+#include "tests/simulation/clients.h"
+#include "tests/simulation/oracle.h"
+
+/* A condition on the account of a leg, which fails now and then. */
+static void write_condition(struct dice *dice, struct buffer *out, int account)
+{
+    const bool is_min = dice_chance(dice, 50);
+    write_format(out, ",\"conditions\":[{\"account\":\"%s\",\"%s\":\"%llu\"}]",
+                 model_account_name(account), is_min ? "min" : "max",
+                 (unsigned long long)dice_below(dice, 3000));
+}
+
+static void write_legs(struct dice *dice, struct buffer *out, uint64_t number, uint32_t legs)
+{
+    const bool has_one_payer = dice_chance(dice, 40);
+    const bool sweeps = dice_chance(dice, 15);
+    int debit = 0;
+    int credit = 0;
+    uint64_t all = 0;
+    uint64_t fixed = 0;
+    write_format(out, "%s", legs > 1 ? "\"legs\":[" : "");
+    for (uint32_t i = 0; i < legs; i++) {
+        if (i == 0 || !has_one_payer) {
+            debit = dice_chance(dice, 45) ? SETTLEMENT : (int)dice_below(dice, ORACLE_ACCOUNTS);
+            debit = dice_chance(dice, 1) ? MISSING : debit;
+        }
+        credit = (int)dice_below(dice, ORACLE_ACCOUNTS);
+        /* Rarely more than a double can hold exactly. */
+        const uint64_t amount = dice_chance(dice, 1)
+                                    ? (UINT64_C(1) << 53) + dice_below(dice, 1000) * 2 + 1
+                                    : dice_between(dice, 1, sweeps ? 3000 : 300);
+        const bool up_to = sweeps && dice_chance(dice, 70);
+        all += amount;
+        fixed += up_to ? 0 : amount;
+        oracle_expect(number, i, debit, credit, amount);
+        write_format(out, "%s%s\"debit\":\"%s\",\"credit\":\"%s\",\"amount\":\"%llu\"%s%s",
+                     i > 0 ? "," : "", legs > 1 ? "{" : "", model_account_name(debit),
+                     model_account_name(credit), (unsigned long long)amount,
+                     up_to ? ",\"up_to\":true" : "", legs > 1 ? "}" : "");
+    }
+    write_format(out, "%s", legs > 1 ? "]" : "");
+    if (all > fixed && dice_chance(dice, 40)) {
+        write_format(out, ",\"total\":\"%llu\"",
+                     (unsigned long long)dice_between(dice, fixed + 1, all));
+    }
+    if (dice_chance(dice, 8)) {
+        write_condition(dice, out, credit);
+    }
+}
+
+/* Gives an earlier payment back, or takes what was held; often of the last few, which may be of the
+ * same batch, or not have happened. */
+static void write_follower(struct dice *dice, struct buffer *out, uint64_t number, const char *id)
+{
+    static const struct {
+        enum field field;
+        const char *name;
+    } kinds[] = {{FIELD_REFUND, "refund"},
+                 {FIELD_CAPTURE, "capture"},
+                 {FIELD_RELEASE, "release"},
+                 {FIELD_CAPTURE, "capture"},
+                 {FIELD_RAISE, "raise"}};
+    const uint64_t kind = dice_below(dice, ARRAY_COUNT(kinds));
+    const uint64_t reach = number - 1 < 12 ? number - 1 : 12;
+    const uint64_t original = number - 1 - dice_below(dice, reach);
+    const bool has_amount = kinds[kind].field != FIELD_RELEASE && dice_chance(dice, 50);
+    const uint64_t amount = has_amount ? dice_between(dice, 1, 300) : 0;
+    const struct uuid uuid = payment_uuid(original);
+    char original_id[UUID_TEXT_BYTES];
+    uuid_format(&uuid, original_id);
+    oracle_expect_follower(number, kinds[kind].field, original, amount);
+    write_format(out, "{\"id\":\"%s\",\"%s\":\"%s\"", id, kinds[kind].name, original_id);
+    if (has_amount) {
+        write_format(out, ",\"amount\":\"%llu\"", (unsigned long long)amount);
+    }
+    if (kinds[kind].field == FIELD_CAPTURE && has_amount && dice_chance(dice, 70)) {
+        write_format(out, ",\"keep\":true");
+    }
+    if (kinds[kind].field == FIELD_RAISE && (!has_amount || dice_chance(dice, 50))) {
+        write_format(out, ",\"hold_seconds\":%llu", (unsigned long long)dice_between(dice, 1, 4));
+    }
+    write_format(out, "}");
+}
+
+void payments_write(struct dice *dice, struct buffer *out, uint64_t number)
+{
+    struct uuid uuid = payment_uuid(number);
+    char id[UUID_TEXT_BYTES];
+    uuid_format(&uuid, id);
+    if (number > 1 && dice_chance(dice, 20)) {
+        write_follower(dice, out, number, id);
+        return;
+    }
+    uint32_t legs = dice_chance(dice, 75) ? 1 : (uint32_t)dice_between(dice, 2, 4);
+    write_format(out, "{\"id\":\"%s\",", id);
+    write_legs(dice, out, number, legs);
+    if (dice_chance(dice, 15)) {
+        const uint64_t seconds = dice_between(dice, 1, 4);
+        oracle_expect_hold(number, seconds);
+        write_format(out, ",\"hold_seconds\":%llu", (unsigned long long)seconds);
+    }
+    if (dice_chance(dice, 10)) {
+        char time[TIME_TEXT_BYTES];
+        int64_t at_ns = clock_wall_ns(&processes[0].clock) - 500 * (int64_t)MILLISECONDS +
+                        (int64_t)dice_below(dice, 3000 * MILLISECONDS);
+        time_format(at_ns, time);
+        write_format(out, ",\"valid_until\":\"%s\"", time);
+    }
+    write_format(out, "}");
+}

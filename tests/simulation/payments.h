@@ -1,0 +1,16 @@
+/* What simulated clients ask to be paid. */
+#ifndef TESTS_SIMULATION_PAYMENTS_H
+#define TESTS_SIMULATION_PAYMENTS_H
+
+#include "base/bytes.h"
+#include "tests/simulation/world.h"
+
+enum {
+    SETTLEMENT = 0, /* the account that may be overdrawn without limit */
+    MISSING = 30    /* an account that nobody opens */
+};
+
+/* Writes the params of a random payment with this number, and tells the oracle to expect it. */
+void payments_write(struct dice *dice, struct buffer *out, uint64_t number);
+
+#endif
