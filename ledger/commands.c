@@ -30,6 +30,9 @@ static const struct field_spec account_open_fields[] = {
      offsetof(struct account_open, debit_normal), .choices = account_normal_names},
     {"overdraft", TYPE_OVERDRAFT, false, "how far the balance may fall below zero; default \"0\"",
      FIELD_OVERDRAFT, offsetof(struct account_open, overdraft)},
+    {"metadata", TYPE_METADATA, false, "any JSON object, stored as given", FIELD_METADATA,
+     offsetof(struct account_open, metadata), .has = offsetof(struct account_open, has_metadata),
+     .level = LEVEL_ACCOUNT_METADATA},
     NEXT_FIELD /* only where upgrades are tested */
 };
 
@@ -124,6 +127,9 @@ static const struct field_spec account_update_fields[] = {
     {"if_seq", TYPE_INTEGER, false, "update only if the account has not changed since this seq",
      FIELD_IF_SEQ, offsetof(struct account_update, if_seq),
      .has = offsetof(struct account_update, has_if_seq), .retry_free = true},
+    {"metadata", TYPE_METADATA, false, "replaces all of its metadata; {} removes it",
+     FIELD_METADATA, offsetof(struct account_update, metadata),
+     .has = offsetof(struct account_update, has_metadata), .level = LEVEL_ACCOUNT_METADATA},
 };
 
 static const struct field_spec user_create_fields[] = {
@@ -293,7 +299,7 @@ static const struct command_row rows[] = {
                                 .fields_count = ARRAY_COUNT(account_update_fields),
                                 .event = "account.updated",
                                 .shown = SHOWN_ACCOUNT,
-                                .roles = FOR_OPERATE,
+                                .roles = FOR_OPERATE | FOR_PAY,
                                 .allowed = account_update_allowed,
                                 .does = DOES_CHANGE,
                                 .seen = account_update_seen,

@@ -25,6 +25,9 @@ struct ledger_options {
     bool abort_on_difference; /* test builds: an unexpected outcome is an assertion */
     bool read_only;           /* only scans, scrubs and copies may follow */
     bool records_only;        /* with read_only: of any store format, for archives and replays */
+    bool forgets_digests;     /* keeps only the newest: for a ledger that no node will open */
+    void (*on_replay)(void *data, uint64_t seq); /* after each record of a rebuild; may be NULL */
+    void *data;
 };
 
 enum status MUST_CHECK ledger_open(struct ledger **ledger, const struct ledger_options *options,
@@ -84,6 +87,7 @@ struct ledger_request {
     uint32_t outcomes_count;
     struct buffer outcomes; /* outcome forms; init by ledger_submit, deinit by the caller */
     /* private to the ledger */
+    bool simulated;
     enum request_mode mode;
     uint32_t count;
     uint32_t cost; /* of all its commands */

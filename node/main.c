@@ -11,6 +11,7 @@
 #include "node/node.h"
 #include "node/tools/backup.h"
 #include "node/tools/check.h"
+#include "node/tools/import.h"
 #include "node/tools/join.h"
 #include "node/tools/missing.h"
 #include "node/tools/preflight.h"
@@ -40,6 +41,8 @@ static const char *const USAGE =
     "      create an empty data directory for a node that joins a running cluster\n"
     "  payledgerd test --config FILE --node N\n"
     "      validate the configuration, certificates and data directory\n"
+    "  payledgerd import --from FILE --to DIR [--expect FILE]\n"
+    "      turn another ledger's history into a backup (see docs/guides/migrate.md)\n"
     "\n"
     "back up and verify:\n"
     "  payledgerd backup --config FILE --node N --to DIR\n"
@@ -379,6 +382,9 @@ int main(int argc, char **argv)
     if (asks_for_help(argc, argv)) {
         (void)printf("%s", USAGE);
         return EXIT_DONE;
+    }
+    if (argc >= 2 && strcmp(argv[1], "import") == 0) {
+        return (int)import_run(argc - 2, argv + 2);
     }
     if (argc >= 2 && strcmp(argv[1], "missing") == 0) {
         fault_watch();

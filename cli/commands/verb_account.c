@@ -71,6 +71,12 @@ void account_print(struct console *console, const struct value *account)
     account_row(&table, account);
     table_print(&table, console->out);
     table_deinit(&table);
+    if (member(account, "metadata") != NULL) {
+        table_init(&table, "metadata");
+        table_cell(&table, value_source(member(account, "metadata")));
+        table_print(&table, console->out);
+        table_deinit(&table);
+    }
 }
 
 enum client_exit account_get_run(struct console *console)
@@ -153,7 +159,9 @@ enum client_exit account_find(struct console *console, const char *id, struct ac
                    currency.data);
     (void)snprintf(found->state, sizeof(found->state), "%.*s", (int)state.size, state.data);
     found->scale = (uint8_t)member_integer(reply.result, "scale");
-    found->changed_seq = member_integer(reply.result, "changed_seq");
+    const int64_t changed_seq = member_integer(reply.result, "changed_seq");
+    const int64_t metadata_seq = member_integer(reply.result, "metadata_seq");
+    found->changed_seq = changed_seq > metadata_seq ? changed_seq : metadata_seq;
     return CLIENT_DONE;
 }
 

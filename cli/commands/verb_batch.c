@@ -5,6 +5,7 @@
 #include "base/text/plain_form.h"
 #include "cli/batch/batch_edits.h"
 #include "cli/batch/batch_send.h"
+#include "cli/commands/dry_run.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
 #include "cli/console/table.h"
@@ -521,7 +522,9 @@ enum client_exit batch_run(struct console *console)
     if (end == CLIENT_DONE && name[0] != '\0' && !args_has(&console->args, "--as-new")) {
         end = batch_edits_find(console, &file, name);
     }
-    if (end == CLIENT_DONE) {
+    if (end == CLIENT_DONE && args_has(&console->args, "--dry-run")) {
+        end = dry_run_batch(&run);
+    } else if (end == CLIENT_DONE) {
         end = batch_send(&run);
         const enum client_exit summary = run.outcomes == NULL ? end : batch_end(&run);
         end = end != CLIENT_DONE ? end : summary;

@@ -5,6 +5,7 @@
  */
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "cli/commands/dry_run.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
 #include "cli/console/point.h"
@@ -184,6 +185,9 @@ enum client_exit follow_run(struct console *console)
     }
     if (end != CLIENT_DONE) {
         return end;
+    }
+    if (args_has(&console->args, "--dry-run")) {
+        return dry_run_payment(console);
     }
     console_id(console, &follow.id);
     end = console_call(console, "payment.create", &reply);

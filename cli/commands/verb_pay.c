@@ -1,6 +1,7 @@
 /* pay FROM TO "19.99 EUR"; hold, the same with an end */
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "cli/commands/dry_run.h"
 #include "cli/commands/pay_legs.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
@@ -207,6 +208,9 @@ enum client_exit pay_run(struct console *console)
     }
     if (end != CLIENT_DONE) {
         return end;
+    }
+    if (args_has(&console->args, "--dry-run")) {
+        return dry_run_payment(console);
     }
     console_id(console, &pay.id);
     struct reply reply;

@@ -154,6 +154,9 @@ static void totals_row(void *data, const struct value *row)
 
 enum client_exit totals_run(struct console *console)
 {
+    if (args_has(&console->args, "--prefix") || args_has(&console->args, "--at")) {
+        return sums_run(console);
+    }
     struct totals totals = {.balanced = true};
     int64_t seq = 0;
     const struct list list = {.method = "ledger.totals",

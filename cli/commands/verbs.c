@@ -104,7 +104,21 @@ static const struct option events_options[] = {
      "maximum number of events (default: all, or the last 20 without a start point)"},
     OPTIONS_END};
 
+static const struct option totals_options[] = {
+    {"--prefix", "TEXT", false, "add up the balances of accounts whose ids start with TEXT"},
+    {"--at", POINT_VALUE, false, "add up the balances at that point; a date means its end"},
+    ZONE_OPTION,
+    {"--limit", "N", false, "show at most N currencies (all)"},
+    CONSOLE_READ_OPTIONS,
+    OPTIONS_END};
+
+#define DRY_RUN_OPTION                                                                             \
+    {                                                                                              \
+        "--dry-run", NULL, false, "show what would happen, and change nothing"                     \
+    }
+
 static const struct option pay_options[] = {
+    DRY_RUN_OPTION,
     {"--id", "UUID", false, "payment id, a UUID (default: generated)"},
     {"--reference", "TEXT", false, "your own identifier, such as an order number; must be unique"},
     {"--metadata", "JSON", false, "JSON object to store with the payment"},
@@ -115,6 +129,7 @@ static const struct option pay_options[] = {
     OPTIONS_END};
 
 static const struct option hold_options[] = {
+    DRY_RUN_OPTION,
     {"--for", "SPAN", false,
      "time until the hold expires: 30s, 90m, 36h, 7d (default 7d, at most 400d)"},
     {"--id", "UUID", false, "hold id, a UUID (default: generated)"},
@@ -127,6 +142,7 @@ static const struct option hold_options[] = {
     OPTIONS_END};
 
 static const struct option refund_options[] = {
+    DRY_RUN_OPTION,
     {"--id", "UUID", false, "id of the new payment, a UUID (default: generated)"},
     {"--reference", "TEXT", false, "your own identifier, such as an order number; must be unique"},
     {"--metadata", "JSON", false, "JSON object to store with the payment"},
@@ -135,7 +151,7 @@ static const struct option refund_options[] = {
     OPTIONS_END};
 
 #define FOLLOW_OPTIONS                                                                             \
-    {"--id", "UUID", false, "id of the new payment, a UUID (default: generated)"},                 \
+    DRY_RUN_OPTION, {"--id", "UUID", false, "id of the new payment, a UUID (default: generated)"}, \
         {"--reference", "TEXT", false,                                                             \
          "your own identifier, such as an order number; must be unique"},                          \
     {                                                                                              \
@@ -153,6 +169,7 @@ static const struct option raise_options[] = {
     OPTIONS_END};
 
 static const struct option batch_options[] = {
+    DRY_RUN_OPTION,
     {"--atomic", NULL, false, "post all payments or none, in one request"},
     {"--name", "NAME", false, "derive payment ids from NAME and the content of each line"},
     {"--again", NULL, false, "retry refused lines; nothing is paid twice"},
@@ -346,8 +363,8 @@ static const struct verb verbs[] = {
      "`cursor` of the last event together with your own results, and pass it next time:\n"
      "    payledger events --follow --from 0 --cursor \"$last\"\n",
      events_options, 0, 0, events_run},
-    {"totals", "[--limit N]", "show the sums of all accounts, by currency", "", list_options, 0, 0,
-     totals_run},
+    {"totals", "[--prefix TEXT] [--at DATE]", "show the sums of all accounts, by currency", "",
+     totals_options, 0, 0, totals_run},
     {"status", "", "show cluster health and problems",
      "Shows whether payments are running and how many nodes may fail, then the health problems "
      "and\n"

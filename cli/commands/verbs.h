@@ -78,6 +78,8 @@ enum client_exit history_run(struct console *console);
 enum client_exit statement_run(struct console *console);
 enum client_exit events_run(struct console *console);
 enum client_exit totals_run(struct console *console);
+/* totals with --prefix or --at */
+enum client_exit sums_run(struct console *console);
 enum client_exit status_run(struct console *console);
 enum client_exit cluster_clock_run(struct console *console);
 enum client_exit user_create_run(struct console *console);

@@ -82,6 +82,12 @@ static const struct field_spec total[] = {
     {"accounts", TYPE_INTEGER, true, "number of accounts"},
 };
 
+static const struct field_spec sums[] = {
+    {"accounts", TYPE_INTEGER, true, "number of accounts"},
+    {"posted", TYPE_BALANCE, true, "sum of their balances", .schema = "Sum"},
+    {"held", TYPE_TURNOVER, true, "sum of their outgoing holds"},
+};
+
 static const struct field_spec key[] = {
     {"number", TYPE_INTEGER, true, "number of the API key, for key.end"},
     {"until", TYPE_TIME_NULL, true, "when the key expires; null: never"},
@@ -189,6 +195,7 @@ const struct schema_object schema_objects[] = {
     {"StatementLine", statement_line, ARRAY_COUNT(statement_line)},
     {"Currency", currency, ARRAY_COUNT(currency)},
     {"Total", total, ARRAY_COUNT(total)},
+    {"Sums", sums, ARRAY_COUNT(sums)},
     {"Key", key, ARRAY_COUNT(key)},
     {"Problem", problem, ARRAY_COUNT(problem)},
     {"RecentErrors", recent_errors, ARRAY_COUNT(recent_errors)},

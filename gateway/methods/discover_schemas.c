@@ -94,10 +94,10 @@ void schema_object_write(struct json_writer *writer, const struct field_spec *fi
 /* ---- parameters ----------------------------------------------------------------------------- */
 
 /* An array parameter and its element. Unlike a result, the element allows no other members. */
-static void request_array_write(struct json_writer *writer, enum field_type type,
-                                uint32_t items_max, const struct schema_object *item)
+static void request_array_write(struct json_writer *writer, const char *name, uint32_t items_max,
+                                const struct schema_object *item)
 {
-    json_key(writer, field_json[type].name);
+    json_key(writer, name);
     json_object_open(writer);
     json_field_string(writer, "type", "array");
     json_field_unsigned(writer, "minItems", 1);
@@ -125,6 +125,7 @@ static const struct {
     {"LegAccount", "{\"type\":\"string\",\"pattern\":\"^[A-Za-z0-9:._-]{0,64}$\",\"description\":"
                    "\"empty in a refused refund or capture whose legs match no original\"}"},
     {"ClockState", "{\"type\":\"string\",\"enum\":[\"none\",\"sure\",\"held\",\"guess\"]}"},
+    {"Sum", "{\"type\":\"string\",\"x-amount\":true,\"pattern\":\"^(0|-?[1-9][0-9]{0,57})$\"}"},
     {"Offset", "{\"type\":\"integer\"}"},
     {"ErrorClass", "{\"type\":\"integer\",\"minimum\":-32768,\"maximum\":-32000}"},
     {"BooleanOrNull", "{\"oneOf\":[{\"type\":\"boolean\"},{\"type\":\"null\"}]}"},
@@ -204,6 +205,33 @@ static void batch_result_write(struct json_writer *writer)
         member->required = member->required && strcmp(member->name, "balances") != 0;
     }
     json_key(writer, "BatchResult");
+    schema_object_write(writer, members.list, members.count);
+}
+
+/* An item of payment.simulate, and its result: that of payment.create, without a trace. */
+static void simulation_schemas_write(struct json_writer *writer)
+{
+    static const struct field_spec own[] = {
+        {"would", TYPE_STRING, true, "the status that it would have", .schema = "PaymentStatus"},
+        {"error", TYPE_OBJECT, false, "why it would be refused", .schema = "RpcError"},
+    };
+    static const char omitted[] = " id status seq term time pending_seq ";
+    struct field_spec specs[FIELDS_MAX];
+    const uint32_t count = simulated_fields(specs);
+    request_array_write(writer, "SimulatedItems", SIMULATE_ITEMS_MAX,
+                        &(struct schema_object){"SimulatedItem", specs, count});
+    const struct method create = method_row((enum method_kind)COMMAND_PAYMENT);
+    struct members members = {.count = 0};
+    (void)members_add(&members, own, ARRAY_COUNT(own));
+    for (uint32_t i = 0; i < create.results_count; i++) {
+        char word[SCHEMA_NAME_BYTES];
+        (void)snprintf(word, sizeof word, " %s ", create.results[i].name);
+        if (strstr(omitted, word) == NULL) {
+            members_add(&members, &create.results[i], 1)->required =
+                strcmp(word, " replayed ") == 0;
+        }
+    }
+    json_key(writer, "Simulated");
     schema_object_write(writer, members.list, members.count);
 }
 
@@ -308,12 +336,12 @@ void schemas_write(struct json_writer *writer)
     json_object_open(writer);
     values_write(writer);
     error_codes_write(writer);
-    request_array_write(writer, TYPE_LEGS, LEGS_MAX,
+    request_array_write(writer, field_json[TYPE_LEGS].name, LEGS_MAX,
                         &(struct schema_object){"Leg", leg_fields, LEG_FIELDS});
-    request_array_write(writer, TYPE_CONDITIONS, CONDITIONS_MAX,
+    request_array_write(writer, field_json[TYPE_CONDITIONS].name, CONDITIONS_MAX,
                         &(struct schema_object){"Condition", condition_fields, CONDITION_FIELDS});
     request_array_write(
-        writer, TYPE_ITEMS, BATCH_ITEMS_MAX,
+        writer, field_json[TYPE_ITEMS].name, BATCH_ITEMS_MAX,
         &(struct schema_object){"BatchItem", payment->fields, payment->fields_count});
     for (const struct schema_object *object = schema_objects; object->name != NULL; object++) {
         json_key(writer, object->name);
@@ -326,6 +354,7 @@ void schemas_write(struct json_writer *writer)
     json_key(writer, "Payment");
     schema_object_write(writer, method_payment_get.results, method_payment_get.results_count);
     batch_result_write(writer);
+    simulation_schemas_write(writer);
     event_schemas_write(writer);
     json_object_close(writer);
 }

@@ -26,7 +26,9 @@ static const struct method *const rows[METHOD_COUNT] = {
     [METHOD_ACCOUNT_GET] = &method_account_get,
     [METHOD_ACCOUNT_LIST] = &method_account_list,
     [METHOD_ACCOUNT_STATEMENT] = &method_account_statement,
+    [METHOD_ACCOUNT_SUM] = &method_account_sum,
     [METHOD_PAYMENT_BATCH] = &method_payment_batch,
+    [METHOD_PAYMENT_SIMULATE] = &method_payment_simulate,
     [METHOD_PAYMENT_APPROVE] = &method_payment_approve,
     [METHOD_PAYMENT_REJECT] = &method_payment_reject,
     [METHOD_PAYMENT_GET] = &method_payment_get,
@@ -159,7 +161,7 @@ enum prepared method_prepare(const struct value *value, struct call *call, struc
     if (immediate) {
         return request->method == METHOD_SESSION_LOGIN ? PREPARED_LOGIN : PREPARED_IMMEDIATE;
     }
-    if (call->kind == CALL_EXECUTE && call->request.failed) {
+    if (call->request.failed) {
         failure_set(failure, CODE_OVERLOADED, NULL, NULL);
         return PREPARED_FAILURE;
     }

@@ -77,6 +77,17 @@ static enum code list_parse(const struct value *params, enum query_kind kind, st
     return fields.code;
 }
 
+void fields_prefix(struct fields *fields, uint32_t index, struct query *query)
+{
+    struct text prefix = TEXT("");
+    if (fields_has(fields, index) && !account_id_valid(value_text(fields->values[index]))) {
+        fields_fail(fields, index, CODE_ID_INVALID,
+                    "must be an id prefix without *: 1 to 64 characters of A-Z a-z 0-9 : . _ -");
+    }
+    fields_account_id(fields, index, &prefix);
+    account_set(query, prefix);
+}
+
 enum { ACCOUNTS_PREFIX, ACCOUNTS_AT, ACCOUNTS_LIMIT, ACCOUNTS_CURSOR, ACCOUNTS_MIN_SEQ };
 
 static const struct field_spec account_list_specs[] = {
@@ -93,20 +104,13 @@ static enum code account_list_parse(const struct value *params, struct call *cal
     (void)immediate;
     struct fields fields = fields_read(params, account_list_specs, ARRAY_COUNT(account_list_specs),
                                        PARENT_NONE, failure);
-    struct text prefix = TEXT("");
     int64_t limit = LIST_ITEMS_DEFAULT;
     call_set_query(call, QUERY_ACCOUNT_LIST);
-    if (fields_has(&fields, ACCOUNTS_PREFIX) &&
-        !account_id_valid(value_text(fields.values[ACCOUNTS_PREFIX]))) {
-        fields_fail(&fields, ACCOUNTS_PREFIX, CODE_ID_INVALID,
-                    "must be an id prefix without *: 1 to 64 characters of A-Z a-z 0-9 : . _ -");
-    }
-    fields_account_id(&fields, ACCOUNTS_PREFIX, &prefix);
+    fields_prefix(&fields, ACCOUNTS_PREFIX, &call->query);
     fields_point(&fields, ACCOUNTS_AT, &call->query.to);
     fields_integer(&fields, ACCOUNTS_LIMIT, 1, LIST_ITEMS_MAX, &limit);
     fields_cursor(&fields, ACCOUNTS_CURSOR, &call->query.cursor);
     fields_read_mode(&fields, ACCOUNTS_MIN_SEQ, call);
-    account_set(&call->query, prefix);
     call->query.limit = (uint32_t)limit;
     return fields.code;
 }

@@ -74,7 +74,9 @@ static enum code items_parse(const struct value *items, bool atomic, struct call
     command.sender = call->sender;
     int32_t index = 0;
     for (const struct value *v = value_first(items); v != NULL; v = value_next(v)) {
-        enum code code = command_fields_parse(call, v, index, metadata, &command, failure);
+        enum code code = call->kind == CALL_EXECUTE
+                             ? command_fields_parse(call, v, index, metadata, &command, failure)
+                             : simulated_parse(v, index, metadata, &command.payment, failure);
         if (code != CODE_OK && request->refused_count == 0) {
             about_malformed(&request->about, v, failure);
             request->about.refusal = atomic ? CODE_OK : code; /* else it is the call's own */
@@ -145,4 +147,63 @@ const struct method method_payment_batch = {
     .params_count = ARRAY_COUNT(batch_specs),
     .results = batch_results,
     .results_count = ARRAY_COUNT(batch_results),
+};
+
+/* ---- payment.simulate ----------------------------------------------------------------------- */
+
+enum { SIMULATE_MIN_SEQ = BATCH_ITEMS + 1 };
+
+static const struct field_spec simulate_specs[] = {
+    [BATCH_MODE] = {"mode", TYPE_CHOICE, true, "as in payment.batch", .choices = modes},
+    [BATCH_ITEMS] = {"items", TYPE_ITEMS, true, "1 to 64 payments, whose ids are optional",
+                     .schema = "SimulatedItems"},
+    FIELDS_READ_MODE,
+};
+
+static const struct field_spec simulate_results[] = {
+    {"results", TYPE_ARRAY, true, "what each item would do, in order", .schema = "Simulated"},
+    FIELDS_POSITION,
+};
+
+static enum code simulate_parse(const struct value *params, struct call *call, bool *immediate,
+                                struct failure *failure)
+{
+    (void)immediate;
+    struct fields fields =
+        fields_read(params, simulate_specs, ARRAY_COUNT(simulate_specs), PARENT_NONE, failure);
+    uint32_t mode = 0;
+    call_set_query(call, QUERY_SIMULATE);
+    fields_choice(&fields, BATCH_MODE, &mode);
+    fields_read_mode(&fields, SIMULATE_MIN_SEQ, call);
+    if (fields.code != CODE_OK) {
+        return fields.code;
+    }
+    const struct value *items = fields.values[BATCH_ITEMS];
+    const bool is_array = value_kind(items) == VALUE_ARRAY;
+    const uint32_t count = is_array ? value_count(items) : 0;
+    if (count == 0 || count > SIMULATE_ITEMS_MAX) {
+        fields_fail(&fields, BATCH_ITEMS, is_array ? CODE_TOO_MANY_ITEMS : CODE_FIELD_INVALID,
+                    "must be an array of 1 to 64 payments");
+        return fields.code;
+    }
+    call->rpc.items_count = count;
+    fields.code = items_parse(items, mode == 1, call, failure);
+    if (fields.code == CODE_OK && call->rpc.refused_count < count) {
+        call->query.bytes = (struct text){(const char *)call->request.data, call->request.size};
+        if (request_cost(call->query.bytes) > SIMULATE_LEGS_MAX) {
+            fields_fail(&fields, BATCH_ITEMS, CODE_BATCH_TOO_LARGE, SIMULATE_TOO_LARGE);
+        }
+    }
+    return fields.code;
+}
+
+const struct method method_payment_simulate = {
+    .name = "payment.simulate",
+    .right = RIGHT_USER,
+    .summary = "Shows what payments would do, and changes nothing",
+    .parse = simulate_parse,
+    .params = simulate_specs,
+    .params_count = ARRAY_COUNT(simulate_specs),
+    .results = simulate_results,
+    .results_count = ARRAY_COUNT(simulate_results),
 };

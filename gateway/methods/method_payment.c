@@ -238,12 +238,12 @@ static void extras_parse(struct fields *fields, struct payment *payment)
     }
 }
 
-enum code payment_parse(const struct value *object, int32_t item, bool oversized,
-                        char metadata[METADATA_BYTES_MAX], struct payment *payment,
-                        struct failure *failure)
+static enum code parse_with(const struct field_spec *specs, const struct value *object,
+                            int32_t item, bool oversized, char metadata[METADATA_BYTES_MAX],
+                            struct payment *payment, struct failure *failure)
 {
     const struct command_row *row = command_row(COMMAND_PAYMENT);
-    struct fields fields = fields_read(object, row->fields, row->fields_count,
+    struct fields fields = fields_read(object, specs, row->fields_count,
                                        (struct parent){.item = item, .leg = -1}, failure);
     assert(row->fields[PAYMENT_LEGS].type == TYPE_LEGS);
     fields.metadata_room = metadata;
@@ -280,6 +280,36 @@ enum code payment_parse(const struct value *object, int32_t item, bool oversized
         extras_parse(&fields, payment);
     }
     return fields.code;
+}
+
+enum code payment_parse(const struct value *object, int32_t item, bool oversized,
+                        char metadata[METADATA_BYTES_MAX], struct payment *payment,
+                        struct failure *failure)
+{
+    return parse_with(command_row(COMMAND_PAYMENT)->fields, object, item, oversized, metadata,
+                      payment, failure);
+}
+
+uint32_t simulated_fields(struct field_spec specs[FIELDS_MAX])
+{
+    const struct command_row *row = command_row(COMMAND_PAYMENT);
+    memcpy(specs, row->fields, row->fields_count * sizeof(*specs));
+    specs[PAYMENT_ID].required = false;
+    return row->fields_count;
+}
+
+enum code simulated_parse(const struct value *object, int32_t item,
+                          char metadata[METADATA_BYTES_MAX], struct payment *payment,
+                          struct failure *failure)
+{
+    struct field_spec specs[FIELDS_MAX];
+    (void)simulated_fields(specs);
+    payment->id = (struct uuid){0};
+    const enum code code = parse_with(specs, object, item, false, metadata, payment, failure);
+    while (!uuid_valid(&payment->id)) {
+        random_bytes(payment->id.bytes, sizeof(payment->id.bytes));
+    }
+    return code;
 }
 
 /* ---- payment.get ---------------------------------------------------------------------------- */

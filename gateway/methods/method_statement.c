@@ -49,12 +49,17 @@ void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call
         return;
     }
     call->query.cursor = (uint64_t)last;
-    call->query.to = (struct point){.kind = POINT_SEQ, .seq = (uint64_t)to};
+    call_continue_at(call, (uint64_t)to);
+}
+
+void call_continue_at(struct call *call, uint64_t seq)
+{
+    call->query.to = (struct point){.kind = POINT_SEQ, .seq = seq};
     if (call->read_mode == READ_LINEARIZABLE) {
-        call->query.cursor_seq = (uint64_t)to; /* the read barrier reaches every valid cursor */
+        call->query.cursor_seq = seq; /* the read barrier reaches every valid cursor */
         return;
     }
-    call->min_seq = call->min_seq > (uint64_t)to ? call->min_seq : (uint64_t)to;
+    call->min_seq = call->min_seq > seq ? call->min_seq : seq;
 }
 
 static enum code parse(const struct value *params, struct call *call, bool *immediate,

@@ -40,7 +40,9 @@ extern const struct method method_rule_list;
 extern const struct method method_account_get;
 extern const struct method method_account_list;
 extern const struct method method_account_statement;
+extern const struct method method_account_sum;
 extern const struct method method_payment_batch;
+extern const struct method method_payment_simulate;
 extern const struct method method_payment_approve;
 extern const struct method method_payment_reject;
 extern const struct method method_payment_get;
@@ -63,6 +65,14 @@ extern const struct method method_rpc_discover;
 enum code payment_parse(const struct value *object, int32_t item, bool oversized,
                         char metadata[METADATA_BYTES_MAX], struct payment *payment,
                         struct failure *failure);
+
+/* The same for an item of payment.simulate, which gets a random id if it has none. */
+enum code simulated_parse(const struct value *object, int32_t item,
+                          char metadata[METADATA_BYTES_MAX], struct payment *payment,
+                          struct failure *failure);
+#define SIMULATE_TOO_LARGE "a simulation can have at most 256 legs in all. Send fewer items"
+/* The fields of such an item; returns their number. */
+uint32_t simulated_fields(struct field_spec specs[FIELDS_MAX]);
 
 /* The mode of a batch's request form. */
 enum request_mode batch_mode(bool atomic, bool brief);
@@ -120,6 +130,8 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
         {"credits_held", TYPE_BALANCE, now, "credits on hold"},                                    \
         {"entries", TYPE_INTEGER, true, "number of entries in the account's history"},             \
         {"changed_seq", TYPE_INTEGER, now, "seq of the latest change to its state or overdraft"},  \
+        {"metadata_seq", TYPE_INTEGER, false, "seq of the latest change of its metadata"},         \
+        {"metadata", TYPE_METADATA, false, "as given; omitted if it is empty"},                    \
         {"opened_seq", TYPE_INTEGER, true, "seq of its opening"},                                  \
     {                                                                                              \
         "opened_at", TYPE_TIME, true, "ledger time of its opening"                                 \
@@ -148,6 +160,10 @@ void discover_write(struct json_writer *writer);
 
 /* The cursor of an account's span, which also says where it ends. After fields_read_mode. */
 void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call);
+/* The query reads the state at the seq that a cursor names. After fields_read_mode. */
+void call_continue_at(struct call *call, uint64_t seq);
+/* The prefix of account ids that the query is about. */
+void fields_prefix(struct fields *fields, uint32_t index, struct query *query);
 
 /*
  * Reads the fields of a command whose kind is set; item is -1 outside a batch. A retry of a stored

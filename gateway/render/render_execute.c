@@ -78,15 +78,21 @@ void kind_write(struct json_writer *writer, const struct payment *payment)
     }
 }
 
-void payment_status_write(struct json_writer *writer, const struct outcome *outcome,
-                          const struct payment *payment)
+static void status_field_write(struct json_writer *writer, const char *key,
+                               const struct outcome *outcome, const struct payment *payment)
 {
-    json_field_string(writer, "status", payment_status_text(outcome->status));
+    json_field_string(writer, key, payment_status_text(outcome->status));
     if (payment != NULL && payment->has_end) {
         json_field_time(writer, "ends_at", payment->ends_ns);
     } else if (payment != NULL && payment->kind == KIND_HOLD) {
         json_field_time(writer, "ends_at", hold_ends_ns(payment, outcome->time_ns));
     }
+}
+
+void payment_status_write(struct json_writer *writer, const struct outcome *outcome,
+                          const struct payment *payment)
+{
+    status_field_write(writer, "status", outcome, payment);
 }
 
 void leg_write(struct json_writer *writer, const struct leg *leg)
@@ -116,12 +122,12 @@ static void legs_write(struct json_writer *writer, const struct payment *payment
 }
 
 /* The payment itself stands behind the outcome where it is not a plain one. */
-static bool payment_result_write(struct json_writer *writer, const struct outcome *outcome,
-                                 struct reader *reader, bool terse)
+bool payment_result_write(struct json_writer *writer, const struct outcome *outcome,
+                          struct reader *reader, bool terse, bool simulated)
 {
     char id[UUID_TEXT_BYTES];
     struct payment payment;
-    const bool plain = outcome->status == PAYMENT_PLAIN;
+    const bool plain = outcome->status == PAYMENT_PLAIN && !simulated;
     const bool waited = payment_waited(outcome->status);
     struct wait_shown wait;
     if ((!plain && payment_read(reader, &payment) != STATUS_OK) ||
@@ -131,20 +137,26 @@ static bool payment_result_write(struct json_writer *writer, const struct outcom
     uuid_format(&outcome->id, id);
     struct position_shown position = position_of(outcome);
     json_object_open(writer);
-    json_field_string(writer, "id", id);
+    if (simulated) {
+        wait.first_seq = 0;
+    } else {
+        json_field_string(writer, "id", id);
+    }
     if (!plain) {
         kind_write(writer, &payment);
     }
-    payment_status_write(writer, outcome, plain ? NULL : &payment);
+    status_field_write(writer, simulated ? "would" : "status", outcome, plain ? NULL : &payment);
     if (waited && !terse) {
         wait_show(writer, &wait);
     }
-    position_write(writer, &position);
+    if (!simulated) {
+        position_write(writer, &position);
+    }
     json_field_boolean(writer, "replayed", outcome->replayed);
     if (!terse) {
         balances_write(writer, outcome);
     }
-    if (!terse && !plain && (payment_follows(&payment) || payment.up_to) &&
+    if (!terse && !plain && (simulated || payment_follows(&payment) || payment.up_to) &&
         payment.legs_count > 0) {
         legs_write(writer, &payment);
     }
@@ -270,7 +282,7 @@ static bool outcome_field_write(struct json_writer *writer, struct reader *reade
     json_key(writer, "result");
     switch (command_row(outcome.kind)->shown) {
     case SHOWN_PAYMENT:
-        return payment_result_write(writer, &outcome, reader, terse);
+        return payment_result_write(writer, &outcome, reader, terse, false);
     case SHOWN_ACCOUNT:
         return account_result_write(writer, &outcome, reader, state);
     case SHOWN_CURRENCY:

@@ -121,6 +121,17 @@ bool account_past_item_write(struct json_writer *writer, struct reader *reader, 
 bool statement_write(struct json_writer *writer, const struct query *query,
                      const struct answer_head *head, struct reader *reader);
 
+/* The result of account.sum as one value, and the currency that its query names. */
+bool sum_result_write(struct json_writer *writer, const struct query *query,
+                      const struct answer_head *head, struct reader *reader);
+struct text sum_currency(const struct query *query);
+/* The result of payment.simulate as one value. */
+bool simulation_write(struct json_writer *writer, const struct call *call,
+                      const struct answer_head *head, struct reader *reader);
+/* An accepted payment as one value. A simulated one has `would`, and no id or position. */
+bool payment_result_write(struct json_writer *writer, const struct outcome *outcome,
+                          struct reader *reader, bool terse, bool simulated);
+
 /* One reply each; false where the answer's bytes are damaged (out is then to be cut back). */
 bool execute_write(const struct call *call, struct buffer *out, struct told *told);
 bool read_write(const struct call *call, struct buffer *out, struct told *told);

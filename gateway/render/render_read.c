@@ -51,6 +51,13 @@ void account_write(struct json_writer *writer, const struct account_shown *view)
     json_field_u128(writer, "credits_held", view->credits_held);
     json_field_unsigned(writer, "entries", view->entries);
     json_field_unsigned(writer, "changed_seq", view->changed_seq);
+    if (view->metadata_seq != 0) {
+        json_field_unsigned(writer, "metadata_seq", view->metadata_seq);
+    }
+    if (view->metadata.size > 0) {
+        json_key(writer, "metadata");
+        json_raw_line(writer, view->metadata);
+    }
     json_field_unsigned(writer, "opened_seq", view->seq);
     json_field_time(writer, "opened_at", view->time_ns);
 }
@@ -400,6 +407,10 @@ static bool result_write(struct json_writer *writer, const struct call *call,
         return account_get_write(writer, query, head, reader);
     case QUERY_PAYMENT_GET:
         return head->count == 1 && payment_item_write(writer, reader, &cursor);
+    case QUERY_SIMULATE:
+        return simulation_write(writer, call, head, reader);
+    case QUERY_SUM:
+        return sum_result_write(writer, query, head, reader);
     case QUERY_INFO:
     case QUERY_DIGEST:
         info_write(writer, head, query->kind == QUERY_INFO);
@@ -436,6 +447,9 @@ static struct text refused_param(enum code code, const struct query *query)
     if (code == CODE_READ_TIMEOUT || code == CODE_KEY_UNKNOWN || code == CODE_NOT_ALLOWED) {
         return TEXT("");
     }
+    if (query->kind == QUERY_SUM || query->kind == QUERY_SIMULATE) {
+        return query->kind == QUERY_SUM ? TEXT("currency") : TEXT("items");
+    }
     if (query->reference_size > 0) {
         return TEXT("reference");
     }
@@ -448,7 +462,10 @@ static struct text refused_param(enum code code, const struct query *query)
 /* The object that is not there, by its id: "there is no such account: bob". */
 static void absent_message(const struct query *query, struct buffer *out)
 {
-    if (query->reference_size > 0) {
+    if (query->kind == QUERY_SUM) {
+        const struct text code = sum_currency(query);
+        write_format(out, "there is no such currency: %.*s", (int)code.size, code.data);
+    } else if (query->reference_size > 0) {
         write_format(out, "there is no posted payment with the reference %.*s",
                      (int)query->reference_size, query->reference);
     } else if (query->kind == QUERY_PAYMENT_GET || query->kind == QUERY_FOLLOWER_LIST) {
@@ -484,6 +501,8 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
         buffer_init(&message, FAILURE_MESSAGE_BYTES_MAX);
         if (head.code == CODE_NOT_FOUND) {
             absent_message(&call->query, &message);
+        } else if (head.code == CODE_BATCH_TOO_LARGE) {
+            write_format(&message, SIMULATE_TOO_LARGE);
         } else if (head.code == CODE_NOT_ALLOWED && call->query.kind == QUERY_ID_LIST) {
             write_format(
                 &message,

@@ -5,7 +5,9 @@
 
 void wait_show(struct json_writer *writer, const struct wait_shown *wait)
 {
-    json_field_unsigned(writer, "pending_seq", wait->first_seq);
+    if (wait->first_seq != 0) { /* a simulation has none */
+        json_field_unsigned(writer, "pending_seq", wait->first_seq);
+    }
     json_field_time(writer, "ends_at", wait->ends_ns);
     if (wait->count == 0) {
         return;

@@ -287,7 +287,8 @@ void request_told(struct session *session, struct rpc_request *request, const st
         session->refused_code = code;
         refused_count(options->metrics, code);
     }
-    const bool has_items = request->items_count > 0 && code == CODE_OK;
+    const bool has_items =
+        request->items_count > 0 && code == CODE_OK && request->method != METHOD_PAYMENT_SIMULATE;
     if (has_items) {
         items_count(&worker->tally, request);
     }

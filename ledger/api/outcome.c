@@ -24,6 +24,9 @@ enum {
 
 enum { ROW_HAS_REST = 1, ROW_UNLIMITED = 2, ROW_FLAGS_ALL = 3 };
 
+/* Beside an account's state. Nodes of feature level 1 never meet it. */
+enum { ACCOUNT_HAS_METADATA = 128 };
+
 /* An account id, a currency code, or a reference. */
 enum { SUBJECT_BYTES_MAX = REFERENCE_BYTES_MAX };
 static_assert((int)SUBJECT_BYTES_MAX >= (int)ACCOUNT_ID_BYTES_MAX, "an account id is a subject");
@@ -305,7 +308,11 @@ void account_shown_write(struct buffer *out, const struct account_shown *view)
     write_text(out, view->id);
     write_text(out, view->currency);
     write_u8(out, view->scale);
-    write_u8(out, (uint8_t)view->state);
+    write_u8(out, (uint8_t)(view->state | (view->metadata_seq != 0 ? ACCOUNT_HAS_METADATA : 0U)));
+    if (view->metadata_seq != 0) {
+        write_varint(out, view->metadata_seq);
+        write_text(out, view->metadata);
+    }
     terms_write(out, view->debit_normal, view->overdraft_kind, view->overdraft_limit);
     write_zigzag128(out, view->posted);
     write_varint128(out, view->held);
@@ -331,7 +338,14 @@ enum status account_shown_read(struct reader *reader, struct account_shown *view
         return STATUS_INVALID;
     }
     read.scale = read_u8(reader);
-    const uint8_t state = read_u8(reader);
+    const uint8_t flags = read_u8(reader);
+    const unsigned state = flags & ~(unsigned)ACCOUNT_HAS_METADATA;
+    if (state != flags) {
+        if (!read_number(reader, SEQ_MAX, &read.metadata_seq) || read.metadata_seq == 0) {
+            return STATUS_INVALID;
+        }
+        read.metadata = read_text(reader, METADATA_BYTES_MAX);
+    }
     read.state = (enum account_state)state;
     if (read.scale > CURRENCY_SCALE_MAX || state > ACCOUNT_STATE_MAX ||
         !terms_read(reader, &read.debit_normal, &read.overdraft_kind, &read.overdraft_limit)) {

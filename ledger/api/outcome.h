@@ -84,8 +84,10 @@ struct account_shown {
     struct u192 debits_posted, credits_posted;
     u128 debits_held, credits_held;
     uint64_t entries;
-    uint64_t changed_seq; /* of the newest change of state or terms; first that of its opening */
-    uint64_t seq;         /* of its opening */
+    uint64_t changed_seq;  /* of the newest change of state or terms; first that of its opening */
+    uint64_t metadata_seq; /* 0: it never had any */
+    struct text metadata;  /* empty: none */
+    uint64_t seq;          /* of its opening */
     uint64_t term;
     int64_t time_ns;
 };

@@ -86,8 +86,9 @@ static bool rule_message(const struct outcome *outcome, struct buffer *out)
 static const char *const allowed_texts[COMMAND_KINDS] = {
     [COMMAND_ACCOUNT_OPEN] = "the role pay can open only its own accounts, credit-normal and "
                              "without an overdraft; other accounts require an administrator",
-    [COMMAND_ACCOUNT_UPDATE] = "an operator can only freeze an account that is not closed; other "
-                               "changes require an administrator",
+    [COMMAND_ACCOUNT_UPDATE] =
+        "an operator can only freeze an account that is not closed, and a pay user can only set "
+        "the metadata of its own accounts; other changes require an administrator",
     [COMMAND_USER_CREATE] =
         "the role pay can create only users with role read, an id under its own name (NAME:...), "
         "its own accounts and its own rate; other users require an administrator",

@@ -14,6 +14,7 @@ enum query_kind {
     QUERY_TOTALS,
     QUERY_INFO,
     QUERY_DIGEST,
+    QUERY_SIMULATE,
     QUERY_ACCOUNT_LIST, /* scans from here on */
     QUERY_CURRENCY_LIST,
     QUERY_PAYMENT_LIST,
@@ -24,7 +25,8 @@ enum query_kind {
     QUERY_EVENT_LIST,    /* what each seq did */
     QUERY_USER_LIST,
     QUERY_MANDATE_LIST,
-    QUERY_RULE_LIST
+    QUERY_RULE_LIST,
+    QUERY_SUM
 };
 
 /* A moment in the ledger's history. */
@@ -65,6 +67,9 @@ struct query {
     uint64_t cursor_seq;
     /* A log time that has been reached, or 0. The file of an idle ledger may be of yesterday. */
     int64_t now_ns;
+    /* Borrowed. SIMULATE: a request form, or nothing. SUM: the currency's code as a text, then
+     * perhaps a struct sum to continue. */
+    struct text bytes;
     /* EVENT_LIST */
     bool has_after; /* it goes on at this cursor, whatever `from` says */
     struct event_cursor after;
@@ -90,6 +95,8 @@ bool query_is_scan(const struct query *query);
  *   then the event_cursor where it goes on. The head's cursor is the seq that was looked at last;
  *   with the newest first 0 where there are no more;
  *   TOTALS, CURRENCY_LIST: currency_shown; USER_LIST: user_shown;
+ *   SIMULATE: outcomes, each accepted one with its payment;
+ *   SUM: the scale and a struct sum, which is complete if the head's cursor is 0;
  *   MANDATE_LIST, RULE_LIST: rule_shown; INFO, DIGEST: none (the head says it all).
  */
 struct answer_head {

@@ -72,6 +72,9 @@ enum status ledger_replay(struct ledger *ledger, struct text bytes)
     }
     records_add(ledger, &command, &record.decision);
     position->term = record.decision.term;
+    if (ledger->on_replay != NULL) {
+        ledger->on_replay(ledger->data, seq);
+    }
     return STATUS_OK;
 }
 

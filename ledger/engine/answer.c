@@ -104,8 +104,9 @@ static bool answer_account(struct view *view, const struct item *item,
         object_add(item, decision, account.seq, account.term, account.time_ns);
     }
     account_shown_of(&account, &currency, &shown);
+    shown.metadata = state_account_metadata(view, &account);
     account_shown_write(&item->request->outcomes, &shown);
-    return true;
+    return view->error == STATUS_OK;
 }
 
 static bool answer_user(struct view *view, const struct item *item, const struct decision *decision)
@@ -263,7 +264,7 @@ static bool is_long(const struct ledger_request *request)
 static enum status outcome_find(struct ledger *ledger, const struct item *item, uint64_t seq,
                                 struct outcome *outcome)
 {
-    struct view *view = &ledger->store_view.view;
+    struct view *view = ledger->shown;
     struct user room;
     struct payment_shown shown;
     const struct user *viewer = sight_viewer_find(view, item->user, &room);
@@ -320,14 +321,13 @@ static enum status answer_posted(struct ledger *ledger, const struct item *item,
     outcome.seq = decision->seq;
     outcome.term = decision->term;
     outcome.time_ns = decision->time_ns;
-    const enum status status = fill_rows(&ledger->store_view.view, decision, accounts, &outcome);
+    const enum status status = fill_rows(ledger->shown, decision, accounts, &outcome);
     if (status != STATUS_OK) {
         return status;
     }
     if (item->user != 0) {
         struct user room;
-        sight_veil_balances(sight_viewer_find(&ledger->store_view.view, item->user, &room),
-                            &outcome);
+        sight_veil_balances(sight_viewer_find(ledger->shown, item->user, &room), &outcome);
     }
     outcome.status = decision->wait.status;
     if ((!item->plain || payment_waited(outcome.status)) && !mode_is_brief(item->request->mode)) {
@@ -355,7 +355,7 @@ enum status answer_executed(struct ledger *ledger, const struct item *item,
                             const struct decision *decision)
 {
     assert(item->disposition == ITEM_IN_ENTRY && item->kind == decision->kind);
-    struct view *view = &ledger->store_view.view;
+    struct view *view = ledger->shown;
     if (view->error != STATUS_OK || item->request == NULL) {
         return view->error;
     }
@@ -395,7 +395,7 @@ static enum status answer_replay(struct ledger *ledger, const struct item *item)
     if (status != STATUS_OK) {
         return store_referred(status);
     }
-    if (outcome.code == CODE_OK && outcome.status != PAYMENT_PLAIN &&
+    if (outcome.code == CODE_OK && (outcome.status != PAYMENT_PLAIN || item->request->simulated) &&
         !mode_is_brief(item->request->mode)) {
         return special_add(ledger, item, item->replay, &outcome);
     }
@@ -443,7 +443,10 @@ static enum status account_stands(struct ledger *ledger, struct account *account
         return view->error != STATUS_OK ? view->error : STATUS_CORRUPT;
     }
     if (outcome->code == CODE_CHANGED_MEANWHILE) {
-        outcome->original.seq = account_changed_seq(account);
+        outcome->original.seq = outcome->leg == ACCOUNT_PART_METADATA
+                                    ? account->metadata_seq
+                                    : account_changed_seq(account);
+        outcome->leg = 0;
         return STATUS_OK;
     }
     outcome->rows[0] =

@@ -94,7 +94,9 @@ enum status records_end(struct ledger *ledger)
     position->digest = hasher_end(ledger->hasher);
     position->accounts_count = state_accounts(view);
     position->currencies_count = state_currencies(view);
-    state_digest_put(view, position->seq, &position->digest);
+    if (!ledger->forgets_digests) {
+        state_digest_put(view, position->seq, &position->digest);
+    }
     accounts_tell(ledger, accounts_before);
     if (view->error == STATUS_OK) {
         tail_tell(ledger->tail, position->seq, position->accounts_count);

@@ -109,11 +109,47 @@ void item_refuse(struct item *item, const struct command *command, enum code cod
     item->subject = subject.size > 0 ? subject : item->subject;
 }
 
+/*
+ * A simulation leaves no trace, so it must not test a balance that its sender cannot read. An
+ * account that does not exist counts as credit-normal.
+ */
+static void classify_simulated(struct view *view, int64_t time_ns, const struct command *command,
+                               struct item *item)
+{
+    const struct payment *payment = &command->payment;
+    const struct user *payer = NULL;
+    if (rights_judge(view, command, time_ns, &view->sender, &payer) != CODE_OK ||
+        payment_releases(payment) || (payment_follows(payment) && !payment->has_legs)) {
+        return; /* it lowers nothing */
+    }
+    for (uint32_t side = 0; side < 2 * payment->legs_count; side++) {
+        const struct leg *leg = &payment->legs[side / 2];
+        const bool is_credit = side % 2 == 1;
+        const struct ref *ref = is_credit ? &leg->credit : &leg->debit;
+        struct account account;
+        const bool exists = state_account(view, ref->number, &account);
+        const bool lowers = is_credit == (exists && account.debit_normal) &&
+                            (leg->amount > 0 || !payment_follows(payment));
+        if (lowers &&
+            !sight_account(sight_viewer(payer), exists ? text_of(account.id) : ref->text)) {
+            item_refuse(item, command, CODE_NOT_ALLOWED, is_credit ? FIELD_CREDIT : FIELD_DEBIT,
+                        side / 2);
+            return;
+        }
+    }
+}
+
 void classify_sender(struct view *view, int64_t time_ns, const struct command *command,
                      struct item *item)
 {
     const struct user *payer = NULL;
-    if (item->disposition == ITEM_IN_ENTRY || !rights_matter(view, command)) {
+    if (!rights_matter(view, command)) {
+        return;
+    }
+    if (item->disposition == ITEM_IN_ENTRY) {
+        if (item->request != NULL && item->request->simulated) {
+            classify_simulated(view, time_ns, command, item);
+        }
         return;
     }
     const enum code code = rights_judge(view, command, time_ns, &view->sender, &payer);

@@ -56,10 +56,15 @@ struct ledger {
     struct store *store;
     struct store_txn *txn; /* the open write transaction, or NULL */
     struct store_view store_view;
+    struct view *shown;          /* that answers of payments are made from */
+    struct simulator *simulator; /* NULL before the first simulation */
     struct hasher *hasher;
     struct tail *tail; /* for readers on other threads */
     struct metrics *metrics;
     bool abort_on_difference;
+    bool forgets_digests;
+    void (*on_replay)(void *data, uint64_t seq);
+    void *data;
 
     struct position position;
     int64_t applying_ns; /* log time of the entry whose answers are being made */
@@ -99,6 +104,16 @@ struct ledger {
 
 /* Opens the write transaction and its view, if they are not open. */
 enum status MUST_CHECK ledger_begin(struct ledger *ledger);
+/* The parts that need no store, in a zeroed ledger. */
+void ledger_init(struct ledger *ledger, const struct ledger_options *options);
+void ledger_deinit(struct ledger *ledger);
+
+/* ---- simulate.c ---------------------------------------------------------------------------- */
+
+/* Appends the outcomes of a QUERY_SIMULATE, or sets *code. The write transaction is open. */
+enum status MUST_CHECK simulate(struct ledger *ledger, const struct query *query,
+                                struct buffer *answer, enum code *code);
+void simulator_close(struct simulator *simulator);
 
 /* ---- apply.c ------------------------------------------------------------------------------- */
 

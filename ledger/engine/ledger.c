@@ -14,10 +14,14 @@
 /* Commands are written to scratch before anyone knows whether they fit: one may be past the end. */
 enum { SCRATCH_BYTES_MAX = 2 * ENTRY_BYTES_MAX };
 
-static void ledger_init(struct ledger *ledger, const struct ledger_options *options)
+void ledger_init(struct ledger *ledger, const struct ledger_options *options)
 {
     ledger->metrics = options->metrics;
+    ledger->shown = &ledger->store_view.view;
     ledger->abort_on_difference = options->abort_on_difference;
+    ledger->forgets_digests = options->forgets_digests;
+    ledger->on_replay = options->on_replay;
+    ledger->data = options->data;
     buffer_init(&ledger->scratch, SCRATCH_BYTES_MAX);
     list_init(&ledger->waiting);
     list_init(&ledger->in_flight);
@@ -111,12 +115,8 @@ void ledger_abandon(struct ledger *ledger)
     }
 }
 
-void ledger_close(struct ledger *ledger)
+void ledger_deinit(struct ledger *ledger)
 {
-    if (ledger == NULL) {
-        return;
-    }
-    ledger_abandon(ledger);
     for (struct list *node = list_pop(&ledger->spare); node != NULL;
          node = list_pop(&ledger->spare)) {
         pending_free(CONTAINER_OF(node, struct pending, node));
@@ -125,6 +125,16 @@ void ledger_close(struct ledger *ledger)
     overlay_deinit(&ledger->trial);
     store_view_deinit(&ledger->store_view);
     buffer_deinit(&ledger->scratch);
+}
+
+void ledger_close(struct ledger *ledger)
+{
+    if (ledger == NULL) {
+        return;
+    }
+    ledger_abandon(ledger);
+    simulator_close(ledger->simulator);
+    ledger_deinit(ledger);
     if (ledger->hasher != NULL) {
         hasher_close(ledger->hasher);
     }
@@ -222,9 +232,22 @@ enum status ledger_flush(struct ledger *ledger)
 enum status ledger_query(struct ledger *ledger, const struct query *query, struct buffer *answer)
 {
     assert(!query_is_scan(query));
-    const enum status status = ledger_begin(ledger);
-    return status == STATUS_OK ? query_run(ledger->txn, &ledger->position, NULL, query, answer)
-                               : status;
+    const size_t begin = answer->size;
+    enum status status = ledger_begin(ledger);
+    if (status == STATUS_OK) {
+        status = query_run(ledger->txn, &ledger->position, NULL, query, answer);
+    }
+    if (status != STATUS_OK || query->kind != QUERY_SIMULATE || query->bytes.size == 0) {
+        return status;
+    }
+    struct answer_head head;
+    struct reader reader = reader_of(answer->data + begin, answer->size - begin);
+    status = answer_head_read(&reader, &head);
+    if (status == STATUS_OK && head.code == CODE_OK) {
+        status = simulate(ledger, query, answer, &head.code);
+        answer_head_put(answer->data + begin, &head);
+    }
+    return status;
 }
 
 uint64_t ledger_told(const struct ledger *ledger)

@@ -161,6 +161,7 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
     request->code = CODE_OK;
     request->outcomes_count = 0;
     request->replays_count = 0;
+    request->simulated = false;
     if (!ledger->in_epoch) {
         answer_whole(ledger, request, CODE_LEADERSHIP_LOST, answered);
         return;

@@ -308,8 +308,13 @@ struct account_open {
     struct text id;
     struct ref currency;
     bool debit_normal;
+    bool has_metadata;
     struct overdraft overdraft;
+    struct text metadata;
 };
+
+/* In the place of a leg: changed_meanwhile is about the metadata. */
+enum { ACCOUNT_PART_METADATA = 1 };
 
 /* What is not given stays as it is. */
 struct account_update {
@@ -317,9 +322,11 @@ struct account_update {
     bool has_state;
     bool has_overdraft;
     bool has_if_seq;
+    bool has_metadata;
     uint8_t state; /* enum account_state */
     struct overdraft overdraft;
-    uint64_t if_seq; /* refused where the account was changed after it */
+    uint64_t if_seq;      /* refused where the account was changed after it */
+    struct text metadata; /* replaces all of it; {} removes it */
 };
 
 struct user_create {

@@ -20,6 +20,7 @@ enum {
     LEVEL_OLDEST = 1,          /* below it there is nothing */
     LEVEL_REFERENCE_FORMS = 2, /* references that are not their own key (reference.h) */
     LEVEL_PAYMENT_EXTRAS = 2,  /* up_to, total, conditions, keep, raise, division of a total */
+    LEVEL_ACCOUNT_METADATA = 2,
     LEVEL_NEWEST = 2 + NEXT_LEVELS
 };
 

@@ -24,6 +24,7 @@ enum {
     ROW_STATE_SHIFT = 8,     /* two bits */
     ROW_POSTED_SHIFT = 10,   /* two bits: posted counters have so many times 8 bytes more than 8 */
     ROW_WIDE_HELD = 1 << 12, /* held counters have 16 bytes, else 8 */
+    ROW_METADATA = 1 << 13,  /* the seq of its metadata is there, else it is 0 */
     ROW_TWO_BITS = 3,
     ROW_POSTED_STEPS_MAX = 2,
     ROW_LEVELS_STEP = 2, /* levels come in steps, else a growing account would grow too often */
@@ -39,14 +40,14 @@ enum {
     ACCOUNT_FLAGS = 0,    /* 2 bytes */
     ACCOUNT_CURRENCY = 2, /* 2 bytes */
     ACCOUNT_TIME = 4,
-    ACCOUNT_NUMBERS = 12,     /* seq, term, entries, perhaps the newest change, the levels */
+    ACCOUNT_NUMBERS = 12,     /* seq, term, entries, perhaps the seqs of changes, the levels */
     ACCOUNT_NUMBERS_COUNT = 3 /* that are always there */
 };
-static_assert(ACCOUNT_NUMBERS + 8 * (ACCOUNT_NUMBERS_COUNT + 1 + HISTORY_LEVELS) + 2 * 24 + 2 * 16 +
+static_assert(ACCOUNT_NUMBERS + 8 * (ACCOUNT_NUMBERS_COUNT + 2 + HISTORY_LEVELS) + 2 * 24 + 2 * 16 +
                       16 + ACCOUNT_ID_BYTES_MAX ==
                   ACCOUNT_ROW_BYTES_MAX,
               "the longest row has all fields in their widest form");
-static_assert(ACCOUNT_ROW_BYTES_MAX < 256, "accounts are rewritten for every payment");
+static_assert(ACCOUNT_ROW_BYTES_MAX <= 260, "accounts are rewritten for every payment");
 static_assert(CURRENCIES_MAX == UINT16_MAX, "a currency's number takes two bytes");
 
 /* Where the fields of a currency stand. */
@@ -135,7 +136,7 @@ static size_t held_bytes(unsigned flags)
 /* Bytes of a row without its id. */
 static size_t fixed_bytes(unsigned flags)
 {
-    const size_t changed = (flags & ROW_CHANGED) != 0 ? 1 : 0;
+    const size_t changed = (size_t)((flags & ROW_CHANGED) != 0) + ((flags & ROW_METADATA) != 0);
     const size_t numbers = ACCOUNT_NUMBERS_COUNT + changed + levels_of(flags);
     return ACCOUNT_NUMBERS + number_bytes(flags) * numbers + 2 * posted_bytes(flags) +
            2 * held_bytes(flags) + ((flags & ROW_LIMIT) != 0 ? 16 : 0);
@@ -153,7 +154,8 @@ static unsigned posted_steps(const struct account *account)
 static unsigned flags_of(const struct account *account)
 {
     const u128 held = account->debits_held | account->credits_held;
-    uint64_t numbers = account->seq | account->term | account->entries_count | account->changed_seq;
+    uint64_t numbers = account->seq | account->term | account->entries_count |
+                       account->changed_seq | account->metadata_seq;
     unsigned steps = 0;
     for (unsigned level = 0; level < HISTORY_LEVELS; level++) {
         numbers |= account->history_seq[level];
@@ -167,7 +169,8 @@ static unsigned flags_of(const struct account *account)
            (numbers > UINT32_MAX ? ROW_WIDE_NUMBERS : 0U) |
            (account->changed_seq != 0 ? ROW_CHANGED : 0U) | steps << ROW_LEVELS_SHIFT |
            (unsigned)account->state << ROW_STATE_SHIFT | posted_steps(account) << ROW_POSTED_SHIFT |
-           (held > UINT64_MAX ? ROW_WIDE_HELD : 0U);
+           (held > UINT64_MAX ? ROW_WIDE_HELD : 0U) |
+           (account->metadata_seq != 0 ? ROW_METADATA : 0U);
 }
 
 static unsigned row_flags(struct text row)
@@ -218,6 +221,7 @@ size_t account_row_write(uint8_t row[ACCOUNT_ROW_BYTES_MAX], const struct accoun
     at = number_put(at, flags, account->term);
     at = number_put(at, flags, account->entries_count);
     at = (flags & ROW_CHANGED) != 0 ? number_put(at, flags, account->changed_seq) : at;
+    at = (flags & ROW_METADATA) != 0 ? number_put(at, flags, account->metadata_seq) : at;
     for (size_t level = 0; level < levels_of(flags); level++) {
         at = number_put(at, flags, account->history_seq[level]);
     }
@@ -269,6 +273,7 @@ void account_row_decode(struct text row, uint64_t number, struct account *accoun
     account->term = number_get(&at, flags);
     account->entries_count = number_get(&at, flags);
     account->changed_seq = (flags & ROW_CHANGED) != 0 ? number_get(&at, flags) : 0;
+    account->metadata_seq = (flags & ROW_METADATA) != 0 ? number_get(&at, flags) : 0;
     const size_t levels = levels_of(flags);
     for (size_t level = 0; level < HISTORY_LEVELS; level++) {
         account->history_seq[level] = level < levels ? number_get(&at, flags) : 0;

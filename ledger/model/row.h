@@ -27,7 +27,7 @@ struct position {
 };
 
 enum {
-    ACCOUNT_ROW_BYTES_MAX = 188 + ACCOUNT_ID_BYTES_MAX, /* everything wide; the id is at the end */
+    ACCOUNT_ROW_BYTES_MAX = 196 + ACCOUNT_ID_BYTES_MAX, /* everything wide; the id is at the end */
     CURRENCY_ROW_FIXED_BYTES = 136,                     /* then the code */
     CURRENCY_ROW_BYTES_MAX = CURRENCY_ROW_FIXED_BYTES + CURRENCY_CODE_BYTES_MAX,
     POSITION_ROW_BYTES = 88,

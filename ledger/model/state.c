@@ -4,6 +4,7 @@
 #include "ledger/model/state.h"
 
 #include "base/check.h"
+#include "base/text/json_same.h"
 #include "ledger/model/record.h"
 #include "ledger/model/reference.h"
 #include "ledger/model/row.h"
@@ -288,4 +289,21 @@ void state_record_put(struct view *view, struct text form, const struct decision
 void state_payment_id_put(struct view *view, const struct uuid *id, uint64_t seq)
 {
     view_put(view, TABLE_PAYMENT_IDS, key_of_uuid(id), &seq);
+}
+
+struct text state_account_metadata(struct view *view, const struct account *account)
+{
+    struct command command;
+    if (account->metadata_seq == 0 || !state_command(view, account->metadata_seq, &command)) {
+        return TEXT("");
+    }
+    const bool updates = command.kind == COMMAND_ACCOUNT_UPDATE;
+    if (updates ? !command.account_update.has_metadata
+                : command.kind != COMMAND_ACCOUNT_OPEN || !command.account_open.has_metadata) {
+        view_fail(view, STATUS_CORRUPT);
+        return TEXT("");
+    }
+    const struct text text =
+        updates ? command.account_update.metadata : command.account_open.metadata;
+    return json_same(text, TEXT("{}")) ? TEXT("") : text;
 }

@@ -124,6 +124,8 @@ bool state_reference(struct view *view, struct text reference, uint64_t *seq);
 /* What was asked for at a seq that a row names; texts are borrowed until the next call on the view.
  */
 bool state_command(struct view *view, uint64_t seq, struct command *command);
+/* Empty if it has none; borrowed in the same way. */
+struct text state_account_metadata(struct view *view, const struct account *account);
 /* Of the payment that took seq, with so many legs (0: not known): all zero where nothing followed
  * it. */
 void state_followed(struct view *view, uint64_t seq, uint32_t legs_count,

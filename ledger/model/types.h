@@ -72,7 +72,8 @@ struct account {
     uint64_t seq; /* of its opening */
     uint64_t term;
     int64_t time_ns;
-    uint64_t changed_seq; /* of the newest change of state or terms; 0: none */
+    uint64_t changed_seq;  /* of the newest change of state or terms; 0: none */
+    uint64_t metadata_seq; /* of the record that has its metadata; 0: none */
     /* Gross counters in minor units. The posted ones only grow and are never judged; their
      * difference is the balance. */
     struct u192 debits_posted;

@@ -36,6 +36,7 @@ void account_shown_of(const struct account *account, const struct currency *curr
         .credits_held = account->credits_held,
         .entries = account->entries_count,
         .changed_seq = account_changed_seq(account),
+        .metadata_seq = account->metadata_seq,
         .seq = account->seq,
         .term = account->term,
         .time_ns = account->time_ns,

@@ -48,6 +48,9 @@ enum status MUST_CHECK run_payment_then_add(struct run *run, uint64_t seq);
 enum status MUST_CHECK run_account_show(struct run *run, uint64_t number);
 /* Accounts with the query's prefix that the asker sees, in the order of their ids, behind *id. */
 enum status MUST_CHECK run_named_list(struct run *run, struct row_key *id);
+/* Moves *id to the next of these accounts. STATUS_NOT_FOUND at the end. */
+enum status MUST_CHECK run_named_next(struct run *run, struct row_key *id, uint64_t *number);
+enum status MUST_CHECK run_sum(struct run *run);
 
 /* Adds the account as it was after run->head.seq; nothing where it was not open yet. */
 enum status MUST_CHECK run_past_account_add(struct run *run, uint64_t number);

@@ -47,7 +47,7 @@ static enum status prefixed_next(struct run *run, struct text prefix, struct row
 }
 
 /* The first of those that his patterns have next. */
-static enum status seen_next(struct run *run, struct row_key *id, uint64_t *number)
+enum status run_named_next(struct run *run, struct row_key *id, uint64_t *number)
 {
     const struct text prefix = {.data = run->query->account, .size = run->query->account_size};
     if (run->viewer == NULL) {
@@ -80,7 +80,7 @@ enum status run_named_list(struct run *run, struct row_key *id)
 {
     uint64_t number = 0;
     uint64_t listed = 0;
-    enum status status = seen_next(run, id, &number);
+    enum status status = run_named_next(run, id, &number);
     while (status == STATUS_OK && !run_full(run)) {
         struct account account;
         status = store_referred(store_account(run->txn, number, &account));
@@ -90,7 +90,7 @@ enum status run_named_list(struct run *run, struct row_key *id)
         listed = account.seq;
         run->looked++;
         if (status == STATUS_OK) {
-            status = seen_next(run, id, &number);
+            status = run_named_next(run, id, &number);
         }
     }
     run->head.cursor = status == STATUS_OK ? listed : 0;

@@ -62,9 +62,12 @@ static enum status account_add(struct run *run, uint64_t number)
     }
     struct account_shown view;
     account_shown_of(&account, &currency, &view);
+    if (account.metadata_seq != 0) {
+        view.metadata = state_account_metadata(run_view(run), &account);
+    }
     const size_t size_before = run->answer->size;
     account_shown_write(run->answer, &view);
-    run_view_added(run, size_before, 0);
+    run_view_added(run, size_before, view.metadata.size);
     return STATUS_OK;
 }
 
@@ -324,7 +327,10 @@ static enum status run_kind(struct run *run)
         return run_totals(run);
     case QUERY_INFO:
     case QUERY_DIGEST:
+    case QUERY_SIMULATE:  /* ledger_query adds the outcomes */
         return STATUS_OK; /* the head says it all */
+    case QUERY_SUM:
+        return run_sum(run);
     case QUERY_ACCOUNT_LIST:
         return run_account_list(run);
     case QUERY_CURRENCY_LIST:
@@ -357,7 +363,8 @@ static bool heeds_sight(enum query_kind kind)
     return kind == QUERY_ACCOUNT_GET || kind == QUERY_ACCOUNT_LIST || kind == QUERY_STATEMENT ||
            kind == QUERY_CURRENCY_LIST || kind == QUERY_PAYMENT_GET || kind == QUERY_PAYMENT_LIST ||
            kind == QUERY_FOLLOWER_LIST || kind == QUERY_HOLD_LIST || kind == QUERY_ID_LIST ||
-           kind == QUERY_EVENT_LIST || kind == QUERY_MANDATE_LIST || kind == QUERY_RULE_LIST;
+           kind == QUERY_EVENT_LIST || kind == QUERY_MANDATE_LIST || kind == QUERY_RULE_LIST ||
+           kind == QUERY_SIMULATE || kind == QUERY_SUM;
 }
 
 static enum status run_from_cursor(struct run *run)

@@ -1,9 +1,28 @@
 /*
- * account.update: which changes of an account's state and overdraft are allowed. What is so already
- * is no change, whoever made it; so a retry is answered with what stands.
+ * account.update: which changes of an account's state, overdraft and metadata are allowed. What is
+ * so already is no change, whoever made it; so a retry is answered with what stands.
  */
+#include "base/mutant.h"
+#include "base/text/json_same.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/state.h"
+
+static struct text metadata_of(struct view *view, const struct account *account)
+{
+    const struct text metadata = state_account_metadata(view, account);
+    return metadata.size > 0 ? metadata : TEXT("{}");
+}
+
+/* Metadata has its own seq: else a stolen key could make every freeze with if_seq fail. */
+static bool changes_terms(const struct account_update *update, const struct account *account)
+{
+    const struct overdraft *overdraft = &update->overdraft;
+    const bool same_overdraft =
+        overdraft->kind == account->overdraft_kind &&
+        (overdraft->kind == OVERDRAFT_UNLIMITED || overdraft->limit == account->overdraft_limit);
+    return !update->has_metadata || (update->has_state && update->state != account->state) ||
+           (update->has_overdraft && !same_overdraft);
+}
 
 bool account_update_seen(struct view *view, const struct command *command, struct seen *seen)
 {
@@ -19,6 +38,9 @@ bool account_update_seen(struct view *view, const struct command *command, struc
     if (stands->has_overdraft) {
         stands->overdraft = (struct overdraft){.kind = (enum overdraft_kind)account.overdraft_kind,
                                                .limit = account.overdraft_limit};
+    }
+    if (stands->has_metadata) {
+        stands->metadata = metadata_of(view, &account);
     }
     seen->number = account.number;
     seen->code = CODE_OK;
@@ -44,8 +66,15 @@ enum code account_update_decide(struct view *view, const struct command *command
         decision->field = FIELD_OVERDRAFT;
         return CODE_AMOUNT_OUT_OF_RANGE;
     }
-    if (update->has_if_seq && account_changed_seq(&account) > update->if_seq) {
+    if (update->has_if_seq && changes_terms(update, &account) &&
+        account_changed_seq(&account) > update->if_seq) {
         decision->field = FIELD_IF_SEQ;
+        return CODE_CHANGED_MEANWHILE;
+    }
+    if (update->has_if_seq && update->has_metadata && account.metadata_seq > update->if_seq &&
+        !json_same(update->metadata, metadata_of(view, &account))) {
+        decision->field = FIELD_IF_SEQ;
+        decision->leg = ACCOUNT_PART_METADATA;
         return CODE_CHANGED_MEANWHILE;
     }
     if (update->has_state && update->state == ACCOUNT_CLOSED && !is_empty(&account)) {
@@ -65,6 +94,12 @@ void account_update_effect(struct view *view, const struct command *command,
         view_fail(view, STATUS_CORRUPT); /* it was there when this was decided */
         return;
     }
+    if (changes_terms(update, &account) || MUTANT("metadata-moves-changed-seq")) {
+        account.changed_seq = decision->seq;
+    }
+    if (update->has_metadata) {
+        account.metadata_seq = decision->seq;
+    }
     if (update->has_state) {
         account.state = update->state;
     }
@@ -72,6 +107,5 @@ void account_update_effect(struct view *view, const struct command *command,
         account.overdraft_kind = (uint8_t)update->overdraft.kind;
         account.overdraft_limit = update->overdraft.limit;
     }
-    account.changed_seq = decision->seq;
     state_account_put(view, &account);
 }

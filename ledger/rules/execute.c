@@ -134,6 +134,7 @@ void account_open_effect(struct view *view, const struct command *command,
                               .overdraft_kind = (uint8_t)open->overdraft.kind,
                               .currency = currency.number,
                               .overdraft_limit = open->overdraft.limit,
+                              .metadata_seq = open->has_metadata ? decision->seq : 0,
                               .seq = decision->seq,
                               .term = decision->term,
                               .time_ns = decision->time_ns};

@@ -91,10 +91,15 @@ bool account_open_allowed(struct view *view, const struct command *command, cons
 bool account_update_allowed(struct view *view, const struct command *command,
                             const struct user *user)
 {
-    (void)user;
     const struct account_update *update = &command->account_update;
     struct account account;
+    if (user->role == ROLE_PAY) {
+        const bool exists = state_account(view, update->account.number, &account);
+        return update->has_metadata && !update->has_state && !update->has_overdraft &&
+               user_has_account(user, exists ? text_of(account.id) : update->account.text);
+    }
     return update->has_state && update->state == ACCOUNT_FROZEN && !update->has_overdraft &&
+           !update->has_metadata &&
            (!state_account(view, update->account.number, &account) ||
             account.state != ACCOUNT_CLOSED);
 }

@@ -84,7 +84,7 @@ enum status scrub_account(struct scrub *scrub, const struct store_row *row, cons
     const struct account *account = value;
     const uint64_t number = account->number;
     uint64_t found = 0;
-    if (account->currency > scrub->now.currencies_count) {
+    if (account->currency > scrub->now.currencies_count || account->metadata_seq > scrub->now.seq) {
         return scrub_wrong(scrub, row, "the row makes no sense");
     }
     const struct text id = {.data = account->id, .size = account->id_size};
@@ -135,7 +135,10 @@ enum status account_update_scrub(struct scrub *scrub, const struct store_row *ro
     }
     const bool same = (!update->has_state || account.state == update->state) &&
                       (!update->has_overdraft || overdraft_is(&account, &update->overdraft));
-    if (account.changed_seq < seq || (account.changed_seq == seq && !same)) {
+    const bool behind =
+        update->has_metadata ? account.metadata_seq < seq : account.changed_seq < seq;
+    if (behind || (account.changed_seq <= seq && !same) ||
+        (account.metadata_seq == seq && !update->has_metadata)) {
         return scrub_damage(scrub, TABLE_ACCOUNTS,
                             (struct text){.data = (const char *)&update->account.number, .size = 8},
                             "the account is behind a change of its own");
@@ -275,6 +278,8 @@ static bool terms_are(const struct account *account, const struct account_open *
 {
     return account->debit_normal == open->debit_normal &&
            account->currency == open->currency.number &&
+           (open->has_metadata ? account->metadata_seq != 0
+                               : account->metadata_seq != account->seq) &&
            (account->changed_seq != 0 ||
             (account->state == ACCOUNT_OPEN && overdraft_is(account, &open->overdraft)));
 }

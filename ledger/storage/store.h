@@ -94,6 +94,12 @@ struct store_view {
 enum status MUST_CHECK store_view_init(struct store_view *view, struct store_txn *txn);
 void store_view_deinit(struct store_view *view);
 
+/*
+ * Until it is set to NULL, store_record_bytes, store_payment_seq and store_followed read from this
+ * write set over the write transaction. Simulated payments can then be shown like real ones.
+ */
+void store_draft_set(struct store_txn *txn, struct view *draft);
+
 /* Of a row that another one names: it must be there. */
 static inline enum status store_referred(enum status status)
 {

@@ -16,7 +16,8 @@
 
 struct store_txn {
     struct store *store;
-    MDB_txn *txn; /* NULL: the write transaction is not open */
+    MDB_txn *txn;       /* NULL: the write transaction is not open */
+    struct view *draft; /* store_draft_set */
     /* One for each table that was used: it stays where the last look-up left it, so that a row that
      * was found absent is put in without another way down from the root. */
     MDB_cursor *cursors[STORE_TABLE_COUNT];

@@ -26,8 +26,25 @@ enum status store_get_number(struct store_txn *txn, enum table table, MDB_val ke
     return STATUS_OK;
 }
 
+void store_draft_set(struct store_txn *txn, struct view *draft)
+{
+    txn->draft = draft;
+}
+
+static enum status draft_get(struct store_txn *txn, enum table table, struct text key, void *value)
+{
+    struct view *draft = txn->draft;
+    txn->draft = NULL; /* what the draft lacks, it reads from this transaction */
+    const bool found = view_get(draft, table, key, value);
+    txn->draft = draft;
+    return found ? STATUS_OK : draft->error != STATUS_OK ? draft->error : STATUS_NOT_FOUND;
+}
+
 enum status store_record_bytes(struct store_txn *txn, uint64_t seq, struct text *bytes)
 {
+    if (txn->draft != NULL) {
+        return draft_get(txn, TABLE_PAYMENTS, key_of_number(&seq), bytes);
+    }
     return store_get(txn, TABLE_PAYMENTS, store_number_key(&seq), bytes);
 }
 
@@ -53,6 +70,9 @@ enum status store_payment_seq(struct store_txn *txn, const struct uuid *id, uint
 {
     assert(id != NULL && seq != NULL);
     const struct text key = {.data = (const char *)id->bytes, .size = sizeof(id->bytes)};
+    if (txn->draft != NULL) {
+        return draft_get(txn, TABLE_PAYMENT_IDS, key, seq);
+    }
     return store_get_number(txn, TABLE_PAYMENT_IDS, store_text_value(key), seq);
 }
 
@@ -67,7 +87,9 @@ enum status store_reference_seq(struct store_txn *txn, struct text reference, ui
 enum status store_followed(struct store_txn *txn, uint64_t seq, struct followed *followed)
 {
     struct text row = {0};
-    const enum status status = store_get(txn, TABLE_FOLLOWED, store_number_key(&seq), &row);
+    const enum status status = txn->draft != NULL
+                                   ? draft_get(txn, TABLE_FOLLOWED, key_of_number(&seq), &row)
+                                   : store_get(txn, TABLE_FOLLOWED, store_number_key(&seq), &row);
     return status == STATUS_OK ? followed_row_read(row, followed) : status;
 }
 

@@ -70,6 +70,13 @@ static bool read_refused(struct node *node, const struct call *call)
            atomic_load(&node->admission.alone) && node_access(node).closed;
 }
 
+/* Simulations that wait for a seq must leave room for the bytes of real payments. */
+static bool simulation_fits(const struct node *node, const struct call *call)
+{
+    return call->kind != CALL_READ || call->request.size == 0 ||
+           atomic_load(&node->admission.bytes) + call->request.size <= NODE_REQUEST_BYTES_MAX / 2;
+}
+
 /* A worker's thread. */
 enum status node_submit(void *data, struct call *call)
 {
@@ -83,7 +90,7 @@ enum status node_submit(void *data, struct call *call)
     const bool room =
         call->kind == CALL_EXECUTE
             ? admission_has_room(admission, call->request.size) && window_admits(node, cost)
-            : admission_reads(admission, places, call->principal);
+            : admission_reads(admission, places, call->principal) && simulation_fits(node, call);
     if (!room) {
         return STATUS_FULL; /* the gateway counts it */
     }
@@ -92,7 +99,9 @@ enum status node_submit(void *data, struct call *call)
         return STATUS_FULL;
     }
     job->call = call;
-    buffer_swap(&job->bytes, &call->request);
+    if (call->kind != CALL_SCAN) { /* the worker runs a scan after the job has ended */
+        buffer_swap(&job->bytes, &call->request);
+    }
     if (job->kind == JOB_EXECUTE) {
         job->cost = cost;
         job_count_window(job);

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/system/clock.h"
 #include "base/system/process.h"
+#include "base/system/progress.h"
 #include "ledger/archive/archive.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/identity.h"
@@ -216,11 +217,16 @@ static enum exit_status pieces_write(struct backup *backup, struct archive_piece
     struct buffer bytes;
     buffer_init(&bytes, BACKUP_PIECE_BYTES_MAX);
     backup_signals_defer(true);
+    const uint64_t begin = end->last;
+    struct progress progress =
+        progress_begin("backing up", backup->position.seq - begin, "records");
     while (status == EXIT_DONE && end->last < backup->position.seq) {
+        progress_show(&progress, end->last - begin);
         end->first = end->last + 1;
         buffer_clear(&bytes);
         const enum status written =
             archive_write(backup->ledger, end, backup->position.seq, rest, backup, &bytes);
+        progress_clear(&progress);
         if (written != STATUS_OK) {
             status = tell(written == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, backup->config->data,
                           written == STATUS_CORRUPT ? ledger_damage(backup->ledger)

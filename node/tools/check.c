@@ -3,6 +3,7 @@
  */
 #include "node/tools/check.h"
 
+#include "base/system/progress.h"
 #include "ledger/archive/replay.h"
 #include "ledger/scrub/scrub.h"
 #include "node/datadir/audit.h"
@@ -28,13 +29,39 @@ static enum exit_status failed(enum status status, const char *path, const char 
     return exit_of(status);
 }
 
+static void rebuilt_show(void *progress, uint64_t seq)
+{
+    progress_show(progress, seq);
+}
+
+static enum status rows_check(struct ledger *ledger)
+{
+    enum { STEP_ROWS = 4096 };
+    struct scrub *scrub = NULL;
+    struct progress progress = progress_begin("checking the ledger", 0, "rows");
+    enum status status = scrub_open(&scrub, ledger, SCRUB_AT_ONCE);
+    for (bool done = false; status == STATUS_OK && !done;) {
+        progress.total = scrub_rows_all(scrub);
+        progress_show(&progress, scrub_rows_checked(scrub));
+        status = scrub_step(scrub, STEP_ROWS, &done);
+    }
+    progress_clear(&progress);
+    scrub_close(scrub);
+    return status;
+}
+
 /* Makes the ledger anew in an empty directory, and compares. */
 static enum exit_status rebuild(const struct config *config, struct ledger *ledger,
                                 const char *path, char *error, size_t error_size)
 {
     static struct metrics metrics;
-    const struct ledger_options options = {
-        .path = path, .map_bytes = config->map_bytes, .metrics = &metrics};
+    struct progress progress =
+        progress_begin("rebuilding the ledger", ledger_written(ledger).seq, "records");
+    const struct ledger_options options = {.path = path,
+                                           .map_bytes = config->map_bytes,
+                                           .metrics = &metrics,
+                                           .on_replay = rebuilt_show,
+                                           .data = &progress};
     char what[512];
     struct ledger *rebuilt = NULL;
     if (ledger_open(&rebuilt, &options, what, sizeof(what)) != STATUS_OK) {
@@ -42,6 +69,7 @@ static enum exit_status rebuild(const struct config *config, struct ledger *ledg
         return EXIT_DISK;
     }
     const enum status status = ledger_rebuild(ledger, rebuilt, what, sizeof(what));
+    progress_clear(&progress);
     ledger_close(rebuilt);
     return status == STATUS_OK ? EXIT_DONE
                                : failed(status, path, what[0] != '\0' ? what : status_text(status),
@@ -97,7 +125,8 @@ static enum exit_status ledger_check(const struct config *config, const struct d
         return exit_of(status);
     }
     enum exit_status result = EXIT_DONE;
-    status = scrub_all(ledger, position);
+    *position = ledger_written(ledger);
+    status = rows_check(ledger);
     if (status == STATUS_CORRUPT) {
         result = failed(status, path, ledger_damage(ledger), error, error_size);
     } else if (status != STATUS_OK) {

@@ -1,6 +1,7 @@
 /* Makes a ledger from a backup: for a new cluster, or to prove that the backup is whole. */
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "base/system/progress.h"
 #include "consensus/raft/offline.h"
 #include "gateway/methods/params.h"
 #include "ledger/archive/recall.h"
@@ -32,6 +33,7 @@ struct restore {
     struct position end;
     bool stopped; /* before the backup's own end */
     bool is_full; /* the map had no room for the ledger */
+    struct progress progress;
     enum exit_status status;
 };
 
@@ -73,6 +75,7 @@ static enum exit_status piece_replay(struct restore *restore, const struct archi
         if (*stopped) {
             return EXIT_DONE;
         }
+        progress_show(&restore->progress, seq - restore->begin.seq);
         for (; seq <= last; seq++) {
             const struct text record = read_text(&records, RECORD_BYTES_MAX);
             const enum status status =
@@ -131,6 +134,10 @@ static enum exit_status pieces_take(struct restore *restore)
     if (restore->ledger != NULL && ledger_replay_begin(restore->ledger) != STATUS_OK) {
         return failed(restore, EXIT_DISK, 1, "cannot write the ledger");
     }
+    const uint64_t last = backup_files_before(&restore->files, restore->files.count);
+    restore->progress = progress_begin(
+        restore->ledger != NULL ? "rebuilding the ledger" : "checking the backup",
+        (last < restore->until.seq ? last : restore->until.seq) - restore->begin.seq, "records");
     for (uint32_t i = backup_files_find(&restore->files, restore->begin.seq);
          i < restore->files.count && status == EXIT_DONE && !stopped; i++) {
         stopped = piece.last >= restore->until.seq && piece.last > 0;
@@ -143,6 +150,7 @@ static enum exit_status pieces_take(struct restore *restore)
         }
         before = piece.digest;
     }
+    progress_clear(&restore->progress);
     if (status != EXIT_DONE) {
         return status;
     }

@@ -37,6 +37,21 @@ async def amounts_and_ids_match_the_vectors(t):
 
 
 @case()
+async def simulations_sums_and_account_metadata_have_their_types(t):
+    client, metadata = await t.client(), {"posted": "12"}
+    shop = value(await client.one(call("account.update", {"id": t.shop, "metadata": metadata})))
+    assert shop["metadata"] == metadata, shop
+    item = {"debit": t.bank, "credit": t.shop, "amount": {"$int": "7"}}
+    would, = value(await client.one(
+        call("payment.simulate", {"mode": "atomic", "items": [item]})))["results"]
+    assert (would["would"], would["legs"][0]["amount"]) == ("posted", 7), would
+    value(await client.one(t.pay(amount=5)))
+    sums = value(await client.one(
+        call("account.sum", {"currency": shop["currency"], "prefix": t.bank})))
+    assert sums["credit_normal"] == {"accounts": 1, "posted": -5, "held": 0}, sums
+
+
+@case()
 async def amounts_are_exact(t):
     client, most = await t.client(), 2 ** 112 - 1
     metadata = {"amount": "12", "posted": 1.5, "inner": {"max": ["7"]}, "__proto__": {"a": "é"}}

@@ -80,7 +80,7 @@ async def recipes_are_true(run):
 @case(60, slow=True)
 async def guides_are_true(run):
     require_program("node", "nodejs")
-    for name in ("batch-files", "limits-and-approvals", "personal-data"):
+    for name in ("batch-files", "limits-and-approvals", "personal-data", "migrate"):
         await replay_on_new_cluster(run, [f"docs/guides/{name}.md"])
 
 

@@ -59,7 +59,7 @@ async def the_extensions_mark_money_writes_and_rows(_run):
     document = committed()
     money = {name for name, schema in document["components"]["schemas"].items()
              if schema.get("x-amount")}
-    assert money == {"Amount", "Balance", "Turnover", "Overdraft", "Max"}
+    assert money == {"Amount", "Balance", "Turnover", "Overdraft", "Max", "Sum"}
     unmarked = [where for where, schema in all_schemas(document)
                 if "[1-9][0-9]" in schema.get("pattern", "") and not schema.get("x-amount")]
     assert not unmarked

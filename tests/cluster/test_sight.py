@@ -91,7 +91,8 @@ async def secrets(run, cluster, ann, world):
                                           "approvers": [approver]})
         await client.call("payment.create", payment("bank", credit, 10, id=uid(number)))
     await client.call("account.update", {"id": "carol", "overdraft": "1"})
-    await client.call("account.update", {"id": "shop", "overdraft": str(1 + more)})
+    await client.call("account.update", {"id": "shop", "overdraft": str(1 + more),
+                                         "metadata": {"of": boss}})
 
 
 def payments(first):
@@ -117,6 +118,10 @@ NO_KEY = "1" * 64
 QUESTIONS = {
     "event.subscribe": [{"from": 0}],
     "event.unsubscribe": [{"subscription": 9}],
+    "payment.simulate": [{"mode": mode, "items": items} for mode in ("independent", "atomic")
+                         for items in (payments(80), *([one] for one in payments(80)))],
+    "account.sum": [{"currency": "EUR", **more} for more in (
+        {}, {"at": 20}, {"prefix": "v"}, {"prefix": "car"})],
     "payment.create": 2 * payments(20),
     "payment.batch": [{"mode": "independent", "items": payments(40)},
                       {"mode": "atomic", "items": payments(60)},
@@ -135,7 +140,8 @@ QUESTIONS = {
         {"cursor": one} for one in CURSORS],
     "account.statement": [{"id": one} for one in ACCOUNTS],
     "account.open": [{"id": one, "currency": "EUR"} for one in ACCOUNTS],
-    "account.update": [{"id": one, "state": "open"} for one in ACCOUNTS],
+    "account.update": [{"id": one, **change} for one in ACCOUNTS for change in (
+        {"state": "open"}, {"metadata": {"of": "boss"}}, {"metadata": {}, "if_seq": 1})],
     "event.list": [{}, {"order": "newest"}, {"wait": True}, {"user": "boss"}, {"user": "carol"},
                    {"accounts": ["vault"]}, {"accounts": ["*"]}],
     "currency.create": [{"code": "EUR", "scale": 2}],

@@ -106,6 +106,10 @@ static struct operation *make_update(void)
         write_format(&operation->request, ",\"overdraft\":\"%llu\"",
                      (unsigned long long)dice_below(&dice, 1000));
     }
+    if (next_number % 3 == 0) {
+        write_format(&operation->request, ",\"metadata\":%s",
+                     model_metadata(1 + (int)(next_number / 3 % MODEL_METADATA_LAST)));
+    }
     if (dice_chance(&dice, 50)) {
         write_format(&operation->request, ",\"if_seq\":%llu",
                      (unsigned long long)answers_acknowledged());

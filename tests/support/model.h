@@ -62,6 +62,7 @@ struct model_command {
     bool has_state, has_overdraft, has_if_seq;
     enum account_state state;
     uint64_t if_seq;
+    int metadata;                  /* 0: not given; else as in model_metadata */
     struct model_payment *payment; /* kept by the caller for as long as the model lives */
 };
 
@@ -93,7 +94,8 @@ struct model_outcome {
     struct model_row *rows; /* owned */
     struct {                /* of accounts, as the answer shows them */
         i128 posted;
-        uint64_t entries, changed_seq;
+        uint64_t entries, changed_seq, metadata_seq;
+        int metadata;
         enum account_state state;
         bool unlimited;
         u128 limit;
@@ -114,6 +116,8 @@ struct model_account {
     u128 limit_first;
     enum account_state state;
     uint64_t changed_seq; /* the opening is the first change */
+    uint64_t metadata_seq;
+    int metadata, metadata_first;
     u128 debits;
     u128 credits;
     u128 debits_held;
@@ -197,6 +201,9 @@ uint64_t model_end_next(struct model *model, int64_t time_ns);
 const char *model_account_name(int account);
 const char *model_currency_name(int currency);
 const char *model_reference_name(int reference);
+/* Of accounts. The empty one is {}, and 0 is no text. */
+enum { MODEL_METADATA_EMPTY = 1, MODEL_METADATA_LAST = 3 };
+const char *model_metadata(int metadata);
 
 i128 model_posted(const struct model_account *account);
 enum payment_status model_status(const struct model *model, uint64_t id);

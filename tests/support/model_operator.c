@@ -36,11 +36,25 @@ void model_run_level(struct model *model, const struct model_command *command, u
     }
 }
 
+const char *model_metadata(int metadata)
+{
+    static const char *const texts[MODEL_METADATA_LAST + 1] = {"", "{}", "{\"a\":1}", "{\"a\":2}"};
+    return texts[metadata];
+}
+
+/* What an account shows of it. */
+static int metadata_kept(int metadata)
+{
+    return metadata == MODEL_METADATA_EMPTY ? 0 : metadata;
+}
+
 static void show_account(const struct model_account *account, struct model_outcome *outcome)
 {
     outcome->shown.posted = model_posted(account);
     outcome->shown.entries = account->entries;
     outcome->shown.changed_seq = account->changed_seq;
+    outcome->shown.metadata_seq = account->metadata_seq;
+    outcome->shown.metadata = account->metadata;
     outcome->shown.state = account->state;
     outcome->shown.unlimited = account->unlimited;
     outcome->shown.limit = account->limit;
@@ -58,12 +72,18 @@ void model_run_update(struct model *model, const struct model_command *command, 
     const bool other_overdraft =
         command->has_overdraft && (account->unlimited != command->unlimited ||
                                    (!account->unlimited && account->limit != command->limit));
-    if (!other_overdraft && (!command->has_state || account->state == command->state)) {
+    const bool other_terms =
+        other_overdraft || (command->has_state && account->state != command->state);
+    const bool other_metadata =
+        command->metadata != 0 && metadata_kept(command->metadata) != account->metadata;
+    const bool late_terms = other_terms && command->if_seq < account->changed_seq;
+    const bool late_metadata = other_metadata && command->if_seq < account->metadata_seq;
+    if (!other_terms && !other_metadata) {
         outcome->replayed = true;
-    } else if (command->has_if_seq && command->if_seq < account->changed_seq) {
+    } else if (command->has_if_seq && (late_terms || late_metadata)) {
         outcome->code = CODE_CHANGED_MEANWHILE;
         outcome->field = FIELD_IF_SEQ;
-        outcome->original_seq = account->changed_seq;
+        outcome->original_seq = late_terms ? account->changed_seq : account->metadata_seq;
         return;
     } else if (command->has_state && command->state == ACCOUNT_CLOSED &&
                (model_posted(account) != 0 || account->debits_held + account->credits_held != 0)) {
@@ -80,7 +100,11 @@ void model_run_update(struct model *model, const struct model_command *command, 
         return;
     } else {
         model_begin(model, term, time_ns, outcome);
-        account->changed_seq = outcome->seq;
+        account->changed_seq = other_terms ? outcome->seq : account->changed_seq;
+        if (command->metadata != 0) {
+            account->metadata = metadata_kept(command->metadata);
+            account->metadata_seq = outcome->seq;
+        }
         account->state = command->has_state ? command->state : account->state;
         if (command->has_overdraft) {
             account->unlimited = command->unlimited;
@@ -110,6 +134,10 @@ void model_run_account(struct model *model, const struct model_command *command,
             outcome->field = FIELD_OVERDRAFT;
             return;
         }
+        if (account->metadata_first != metadata_kept(command->metadata)) {
+            outcome->field = FIELD_METADATA;
+            return;
+        }
         outcome->code = CODE_OK;
         outcome->replayed = true;
     } else if (!currency->exists) {
@@ -126,6 +154,9 @@ void model_run_account(struct model *model, const struct model_command *command,
                                           .unlimited_first = command->unlimited,
                                           .limit_first = command->limit,
                                           .changed_seq = outcome->seq,
+                                          .metadata = metadata_kept(command->metadata),
+                                          .metadata_first = metadata_kept(command->metadata),
+                                          .metadata_seq = command->metadata != 0 ? outcome->seq : 0,
                                           .seq = outcome->seq,
                                           .term = term,
                                           .time_ns = time_ns};

@@ -368,6 +368,12 @@ struct model_command model_random_payment(struct model_world *world)
     return command;
 }
 
+static int account_metadata(struct model_world *world)
+{
+    const bool given = world->model.level >= 2 && model_one_in(world, 2);
+    return given ? 1 + (int)model_below(world, MODEL_METADATA_LAST) : 0;
+}
+
 struct model_command model_account_command(struct model_world *world, int account)
 {
     struct model_command command = {.kind = COMMAND_ACCOUNT_OPEN,
@@ -375,6 +381,7 @@ struct model_command model_account_command(struct model_world *world, int accoun
                                     .currency = account % 3,
                                     .debit_normal = account % 5 == 4,
                                     .unlimited = account % 4 == 3,
+                                    .metadata = account_metadata(world),
                                     .limit = account % 2 == 0 ? 0 : 1000};
     if (account > 30) {
         command.currency = 3;
@@ -400,6 +407,8 @@ static struct model_command random_update(struct model_world *world)
                                     .unlimited = model_one_in(world, 3),
                                     .limit = model_below(world, 2000),
                                     .if_seq = account->changed_seq};
+    command.metadata = account_metadata(world);
+    command.has_state = command.has_state && (command.metadata == 0 || model_one_in(world, 2));
     /* Mostly open, or there would soon be no payments. */
     if (model_one_in(world, 6)) {
         command.state = model_one_in(world, 2) ? ACCOUNT_FROZEN : ACCOUNT_CLOSED;

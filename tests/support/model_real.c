@@ -177,6 +177,8 @@ void model_real_command(const struct model *model, const struct model_command *c
             .id = text_of(model_account_name(command->account)),
             .currency = {.text = text_of(model_currency_name(command->currency))},
             .debit_normal = command->debit_normal,
+            .has_metadata = command->metadata != 0,
+            .metadata = text_of(model_metadata(command->metadata)),
             .overdraft = {.kind = command->unlimited ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT,
                           .limit = command->unlimited ? 0 : command->limit}};
         break;
@@ -186,6 +188,8 @@ void model_real_command(const struct model *model, const struct model_command *c
             .has_state = command->has_state,
             .has_overdraft = command->has_overdraft,
             .has_if_seq = command->has_if_seq,
+            .has_metadata = command->metadata != 0,
+            .metadata = text_of(model_metadata(command->metadata)),
             .state = command->has_state ? (uint8_t)command->state : 0,
             .if_seq = command->has_if_seq ? command->if_seq : 0};
         if (command->has_overdraft) {

@@ -80,6 +80,10 @@ static bool pays(const struct model_command *command)
 /* What of it a payer may: pay, and open accounts that can't make money. */
 static bool payer_may(const struct model_user *user, const struct model_command *command)
 {
+    if (command->kind == COMMAND_ACCOUNT_UPDATE) {
+        return command->metadata != 0 && !command->has_state && !command->has_overdraft &&
+               has_account(user, command->account);
+    }
     return pays(command) ||
            (command->kind == COMMAND_ACCOUNT_OPEN && !command->debit_normal &&
             !command->unlimited && command->limit == 0 && has_account(user, command->account));
@@ -110,6 +114,7 @@ static bool operator_may(const struct model *model, const struct model_command *
     }
     if (command->kind == COMMAND_ACCOUNT_UPDATE) {
         return command->has_state && command->state == ACCOUNT_FROZEN && !command->has_overdraft &&
+               command->metadata == 0 &&
                model->books.accounts[command->account].state != ACCOUNT_CLOSED;
     }
     return command->kind == COMMAND_LEVEL_RAISE;

@@ -93,6 +93,7 @@ class AccountMethods:
         currency: str,
         normal: Literal["credit", "debit"] | None = None,
         overdraft: int | Literal["unlimited"] | None = None,
+        metadata: Mapping[str, Any] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.AccountOpenResult]:
         """Opens an account; safe to retry.
@@ -102,10 +103,12 @@ class AccountMethods:
             currency: the account's currency
             normal: normal side: the side that increases the balance; default credit
             overdraft: how far the balance may fall below zero; default "0"
+            metadata: any JSON object, stored as given
         """
         fields = present(
             ["id", "currency"],
-            {"id": id, "currency": currency, "normal": normal, "overdraft": overdraft})
+            {"id": id, "currency": currency, "normal": normal, "overdraft": overdraft,
+             "metadata": metadata})
         result: Coroutine[Any, Any, t.AccountOpenResult]
         result = self._client._call("account.open", fields, timeout)
         return result
@@ -140,12 +143,41 @@ class AccountMethods:
         result = self._client._list("account.statement", "lines", fields, timeout)
         return result
 
+    def sum(
+        self, *,
+        currency: str,
+        prefix: str | None = None,
+        at: int | str | datetime | None = None,
+        cursor: str | None = None,
+        min_seq: int | None = None,
+        stale: bool | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.AccountSumResult]:
+        """Adds up the balances of many accounts, now or at a point in the past.
+
+        Args:
+            currency: only accounts in this currency
+            prefix: only accounts whose ids start with this text
+            at: the balances at that point; default: now
+            cursor: from the previous result; repeat currency and prefix
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
+        """
+        fields = present(
+            ["currency"],
+            {"currency": currency, "prefix": prefix, "at": at, "cursor": cursor, "min_seq": min_seq,
+             "stale": stale})
+        result: Coroutine[Any, Any, t.AccountSumResult]
+        result = self._client._call("account.sum", fields, timeout)
+        return result
+
     def update(
         self, *,
         id: str,
         state: Literal["open", "frozen", "closed"] | None = None,
         overdraft: int | Literal["unlimited"] | None = None,
         if_seq: int | None = None,
+        metadata: Mapping[str, Any] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.AccountUpdateResult]:
         """Changes an account's state or overdraft limit; safe to retry.
@@ -155,10 +187,12 @@ class AccountMethods:
             state: open, frozen (cannot send) or closed (cannot send or receive)
             overdraft: how far the balance may fall below zero
             if_seq: update only if the account has not changed since this seq
+            metadata: replaces all of its metadata; {} removes it
         """
         fields = present(
             ["id"],
-            {"id": id, "state": state, "overdraft": overdraft, "if_seq": if_seq})
+            {"id": id, "state": state, "overdraft": overdraft, "if_seq": if_seq,
+             "metadata": metadata})
         result: Coroutine[Any, Any, t.AccountUpdateResult]
         result = self._client._call("account.update", fields, timeout)
         return result
@@ -735,6 +769,29 @@ class PaymentMethods:
             {"id": id})
         result: Coroutine[Any, Any, t.PaymentRejectResult]
         result = self._client._call("payment.reject", fields, timeout)
+        return result
+
+    def simulate(
+        self, *,
+        mode: Literal["independent", "atomic"],
+        items: Sequence[t.SimulatedItem],
+        min_seq: int | None = None,
+        stale: bool | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PaymentSimulateResult]:
+        """Shows what payments would do, and changes nothing.
+
+        Args:
+            mode: as in payment.batch
+            items: 1 to 64 payments, whose ids are optional
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
+        """
+        fields = present(
+            ["mode", "items"],
+            {"mode": mode, "items": items, "min_seq": min_seq, "stale": stale})
+        result: Coroutine[Any, Any, t.PaymentSimulateResult]
+        result = self._client._call("payment.simulate", fields, timeout)
         return result
 
 

@@ -8,7 +8,7 @@ AMOUNT_NAMES = frozenset([
     'overdraft', 'posted', 'raised', 'refunded', 'total'
 ])
 READS = frozenset([
-    'account.get', 'account.list', 'account.statement', 'cluster.status', 'currency.list',
-    'event.list', 'ledger.digest', 'ledger.info', 'ledger.totals', 'mandate.list', 'payment.get',
-    'payment.list', 'rpc.discover', 'rule.list', 'user.list'
+    'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.status',
+    'currency.list', 'event.list', 'ledger.digest', 'ledger.info', 'ledger.totals', 'mandate.list',
+    'payment.get', 'payment.list', 'payment.simulate', 'rpc.discover', 'rule.list', 'user.list'
 ])

@@ -244,6 +244,15 @@ class Total(TypedDict):
     accounts: int
 
 
+class Sums(TypedDict):
+    #: number of accounts
+    accounts: int
+    #: sum of their balances
+    posted: int
+    #: sum of their outgoing holds
+    held: int
+
+
 class Key(TypedDict):
     #: number of the API key, for key.end
     number: int
@@ -441,6 +450,10 @@ class Account(_Account, total=False):
     credits_held: int
     #: seq of the latest change to its state or overdraft
     changed_seq: int
+    #: seq of the latest change of its metadata
+    metadata_seq: int
+    #: as given; omitted if it is empty
+    metadata: Dict[str, Any]
 
 
 class _User(TypedDict):
@@ -614,6 +627,80 @@ class BatchResult(_BatchResult, total=False):
     legs: List[LegResult]
 
 
+_SimulatedItemWords = TypedDict("_SimulatedItemWords", {"raise": "str | UUID"}, total=False)
+
+
+class SimulatedItem(TypedDict, _SimulatedItemWords, total=False):
+    #: id of the payment and its idempotency key
+    id: str | UUID
+    #: short form: account to debit
+    debit: str
+    #: short form: account to credit
+    credit: str
+    #: short form: minor units
+    amount: int
+    #: short form: must be the currency of both accounts
+    currency: str
+    #: 1 to 64 legs instead of the short form
+    legs: Sequence[Leg]
+    #: the payment is refused if ledger time is past this time
+    valid_until: str | datetime
+    #: business time; stored, but has no effect on execution
+    effective_at: str | datetime
+    #: your own identifier, unique among payments
+    reference: str
+    #: any JSON object, stored as given
+    metadata: Mapping[str, Any]
+    #: id of a posted payment to refund; default amount: all that is not yet refunded
+    refund: str | UUID
+    #: with refund or capture: an amount for each leg of the original, "0" allowed
+    amounts: Sequence[int]
+    #: create a hold that expires after this many seconds
+    hold_seconds: int
+    #: id of a hold to capture; the remainder is released
+    capture: str | UUID
+    #: id of a hold to release
+    release: str | UUID
+    #: with refund: ignore freezes and overdraft limits; administrators only
+    force: bool
+    #: short form: amount is a ceiling; take what the source has
+    up_to: bool
+    #: with up_to legs: the exact sum of all legs
+    total: int
+    #: 1 to 8 tests of accounts that must all pass
+    conditions: Sequence[Condition]
+    #: with capture and an amount: the rest stays held
+    keep: bool
+
+
+class _Simulated(TypedDict):
+    #: the status that it would have
+    would: PaymentStatus
+    #: true for an idempotent replay of an earlier outcome
+    replayed: bool
+
+
+class Simulated(_Simulated, total=False):
+    #: why it would be refused
+    error: RpcError
+    #: hold, capture, release, refund or raise; omitted for a plain payment
+    kind: PaymentKind
+    #: capture, release, refund, raise: id of the original payment
+    original: str
+    #: true: a forced refund, which ignores freezes and overdraft limits
+    force: bool
+    #: true: a capture that leaves the rest held
+    keep: bool
+    #: per rule that required approval: rule, need, by
+    approvals: List[Approval]
+    #: hold, raise or pending payment: when it expires
+    ends_at: str
+    #: per account: account, posted, held, available; a replay has no held and available
+    balances: List[AccountBalance]
+    #: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
+    legs: List[LegResult]
+
+
 EventType = Literal[
     "currency.created", "account.opened", "payment.posted", "cluster.upgraded", "account.updated",
     "user.created", "user.updated", "key.created", "key.ended", "access.changed", "mandate.created",
@@ -665,6 +752,8 @@ class _AccountOpenedEvent(TypedDict):
 
 
 class AccountOpenedEvent(_AccountOpenedEvent, total=False):
+    #: any JSON object, stored as given
+    metadata: Dict[str, Any]
     #: the user who sent the request
     by: str
 
@@ -766,6 +855,8 @@ class AccountUpdatedEvent(_AccountUpdatedEvent, total=False):
     state: Literal["open", "frozen", "closed"]
     #: how far the balance may fall below zero
     overdraft: int | Literal["unlimited"]
+    #: replaces all of its metadata; {} removes it
+    metadata: Dict[str, Any]
     #: the user who sent the request
     by: str
 
@@ -1023,7 +1114,7 @@ class CurrencyCreateResult(TypedDict):
     replayed: bool
 
 
-class AccountOpenResult(TypedDict):
+class _AccountOpenResult(TypedDict):
     #: id of the account
     id: str
     #: its currency
@@ -1066,6 +1157,13 @@ class AccountOpenResult(TypedDict):
     time: str
     #: it was so already
     replayed: bool
+
+
+class AccountOpenResult(_AccountOpenResult, total=False):
+    #: seq of the latest change of its metadata
+    metadata_seq: int
+    #: as given; omitted if it is empty
+    metadata: Dict[str, Any]
 
 
 class _PaymentCreateResult(TypedDict):
@@ -1117,7 +1215,7 @@ class ClusterUpgradeResult(TypedDict):
     replayed: bool
 
 
-class AccountUpdateResult(TypedDict):
+class _AccountUpdateResult(TypedDict):
     #: id of the account
     id: str
     #: its currency
@@ -1160,6 +1258,13 @@ class AccountUpdateResult(TypedDict):
     time: str
     #: it was so already
     replayed: bool
+
+
+class AccountUpdateResult(_AccountUpdateResult, total=False):
+    #: seq of the latest change of its metadata
+    metadata_seq: int
+    #: as given; omitted if it is empty
+    metadata: Dict[str, Any]
 
 
 class _UserCreateResult(TypedDict):
@@ -1549,6 +1654,10 @@ class AccountGetResult(_AccountGetResult, total=False):
     credits_held: int
     #: seq of the latest change to its state or overdraft
     changed_seq: int
+    #: seq of the latest change of its metadata
+    metadata_seq: int
+    #: as given; omitted if it is empty
+    metadata: Dict[str, Any]
 
 
 class AccountListResult(TypedDict):
@@ -1588,6 +1697,28 @@ class AccountStatementResult(TypedDict):
     time: str
 
 
+class _AccountSumResult(TypedDict):
+    #: if not null, the only member: call again with it
+    cursor: str | None
+
+
+class AccountSumResult(_AccountSumResult, total=False):
+    #: code of the currency
+    currency: str
+    #: decimals of its minor unit
+    scale: int
+    #: sums of the credit-normal accounts
+    credit_normal: Sums
+    #: sums of the debit-normal accounts
+    debit_normal: Sums
+    #: all balances are those at this seq
+    seq: int
+    #: Raft term at seq
+    term: int
+    #: ledger time at seq
+    time: str
+
+
 class PaymentBatchResult(TypedDict, total=False):
     #: per item, in order: {result} as returned by payment.create, or {error}
     results: List[BatchOutcome]
@@ -1600,6 +1731,17 @@ class PaymentBatchResult(TypedDict, total=False):
     #: with results=refused: number of posted items that were idempotent replays
     replayed: int
     #: seq of the state after the batch
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+
+
+class PaymentSimulateResult(TypedDict):
+    #: what each item would do, in order
+    results: List[Simulated]
+    #: sequence number
     seq: int
     #: Raft term
     term: int

@@ -93,14 +93,15 @@ static const char *who_may(enum method_kind method, bool *partly)
         method == METHOD_PAYMENT_BATCH ? COMMAND_PAYMENT : (enum command_kind)method;
     const struct rpc_request request = {.has_method = true, .method = method};
     const bool is_step = method == METHOD_PAYMENT_APPROVE || method == METHOD_PAYMENT_REJECT;
-    *partly = method == METHOD_CLUSTER_CLOCK || is_step;
+    *partly = method == METHOD_CLUSTER_CLOCK || is_step || method == METHOD_PAYMENT_SIMULATE;
     if (method_executes(method) && !is_step) {
         const struct command_row *row = command_row(kind);
         *partly = row->allowed != NULL;
-        return row->roles == FOR_PAY       ? "pay"
-               : row->roles == FOR_OPERATE ? "operate"
-               : row->roles == FOR_ADMIN   ? "admin"
-                                           : "pay, read";
+        return row->roles == FOR_PAY                   ? "pay"
+               : row->roles == FOR_OPERATE             ? "operate"
+               : row->roles == (FOR_PAY | FOR_OPERATE) ? "pay, operate"
+               : row->roles == FOR_ADMIN               ? "admin"
+                                                       : "pay, read";
     }
     switch (method_right(&request)) {
     case RIGHT_ADMIN:

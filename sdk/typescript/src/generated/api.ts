@@ -64,6 +64,10 @@ export abstract class Api {
     statement: (params: t.AccountStatementParams, options?: CallOptions):
     Listing<t.StatementLine, t.AccountStatementResult> =>
       this.list('account.statement', 'lines', params, options),
+    /** Adds up the balances of many accounts, now or at a point in the past. */
+    sum: (params: t.AccountSumParams, options?: CallOptions):
+    Promise<t.AccountSumResult> =>
+      this.call('account.sum', params, options) as Promise<t.AccountSumResult>,
     /** Changes an account's state or overdraft limit; safe to retry. */
     update: (params: t.AccountUpdateParams, options?: CallOptions):
     Promise<t.AccountUpdateResult> =>
@@ -182,6 +186,10 @@ export abstract class Api {
     reject: (params: t.PaymentRejectParams, options?: CallOptions):
     Promise<t.PaymentRejectResult> =>
       this.call('payment.reject', params, options) as Promise<t.PaymentRejectResult>,
+    /** Shows what payments would do, and changes nothing. */
+    simulate: (params: t.PaymentSimulateParams, options?: CallOptions):
+    Promise<t.PaymentSimulateResult> =>
+      this.call('payment.simulate', params, options) as Promise<t.PaymentSimulateResult>,
   }
 
   readonly rpc = {

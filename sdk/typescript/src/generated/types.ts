@@ -210,6 +210,15 @@ export interface Total {
   accounts: number
 }
 
+export interface Sums {
+  /** number of accounts */
+  accounts: number
+  /** sum of their balances */
+  posted: bigint
+  /** sum of their outgoing holds */
+  held: bigint
+}
+
 export interface Key {
   /** number of the API key, for key.end */
   number: number
@@ -397,6 +406,10 @@ export interface Account {
   entries: number
   /** seq of the latest change to its state or overdraft */
   changed_seq?: number
+  /** seq of the latest change of its metadata */
+  metadata_seq?: number
+  /** as given; omitted if it is empty */
+  metadata?: Record<string, unknown>
   /** seq of its opening */
   opened_seq: number
   /** ledger time of its opening */
@@ -559,6 +572,76 @@ export interface BatchResult {
   legs?: LegResult[]
 }
 
+export interface SimulatedItem {
+  /** id of the payment and its idempotency key */
+  id?: string | undefined
+  /** short form: account to debit */
+  debit?: string | undefined
+  /** short form: account to credit */
+  credit?: string | undefined
+  /** short form: minor units */
+  amount?: bigint | undefined
+  /** short form: must be the currency of both accounts */
+  currency?: string | undefined
+  /** 1 to 64 legs instead of the short form */
+  legs?: readonly Leg[] | undefined
+  /** the payment is refused if ledger time is past this time */
+  valid_until?: string | Date | undefined
+  /** business time; stored, but has no effect on execution */
+  effective_at?: string | Date | undefined
+  /** your own identifier, unique among payments */
+  reference?: string | undefined
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown> | undefined
+  /** id of a posted payment to refund; default amount: all that is not yet refunded */
+  refund?: string | undefined
+  /** with refund or capture: an amount for each leg of the original, "0" allowed */
+  amounts?: readonly bigint[] | undefined
+  /** create a hold that expires after this many seconds */
+  hold_seconds?: number | undefined
+  /** id of a hold to capture; the remainder is released */
+  capture?: string | undefined
+  /** id of a hold to release */
+  release?: string | undefined
+  /** with refund: ignore freezes and overdraft limits; administrators only */
+  force?: boolean | undefined
+  /** short form: amount is a ceiling; take what the source has */
+  up_to?: boolean | undefined
+  /** with up_to legs: the exact sum of all legs */
+  total?: bigint | undefined
+  /** 1 to 8 tests of accounts that must all pass */
+  conditions?: readonly Condition[] | undefined
+  /** with capture and an amount: the rest stays held */
+  keep?: boolean | undefined
+  /** id of a hold: adds amounts to it, or extends it by hold_seconds */
+  raise?: string | undefined
+}
+
+export interface Simulated {
+  /** the status that it would have */
+  would: PaymentStatus
+  /** why it would be refused */
+  error?: RpcError
+  /** hold, capture, release, refund or raise; omitted for a plain payment */
+  kind?: PaymentKind
+  /** capture, release, refund, raise: id of the original payment */
+  original?: string
+  /** true: a forced refund, which ignores freezes and overdraft limits */
+  force?: boolean
+  /** true: a capture that leaves the rest held */
+  keep?: boolean
+  /** per rule that required approval: rule, need, by */
+  approvals?: Approval[]
+  /** hold, raise or pending payment: when it expires */
+  ends_at?: string
+  /** true for an idempotent replay of an earlier outcome */
+  replayed: boolean
+  /** per account: account, posted, held, available; a replay has no held and available */
+  balances?: AccountBalance[]
+  /** capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency */
+  legs?: LegResult[]
+}
+
 export type EventType = 'currency.created' | 'account.opened' | 'payment.posted' |
   'cluster.upgraded' | 'account.updated' | 'user.created' | 'user.updated' | 'key.created' |
   'key.ended' | 'access.changed' | 'mandate.created' | 'mandate.ended' | 'rule.created' |
@@ -597,6 +680,8 @@ export interface AccountOpenedEvent {
   normal: 'credit' | 'debit'
   /** how far the balance may fall below zero; default "0" */
   overdraft: bigint | 'unlimited'
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown>
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -688,6 +773,8 @@ export interface AccountUpdatedEvent {
   state?: 'open' | 'frozen' | 'closed'
   /** how far the balance may fall below zero */
   overdraft?: bigint | 'unlimited'
+  /** replaces all of its metadata; {} removes it */
+  metadata?: Record<string, unknown>
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -953,6 +1040,10 @@ export interface AccountOpenResult {
   entries: number
   /** seq of the latest change to its state or overdraft */
   changed_seq: number
+  /** seq of the latest change of its metadata */
+  metadata_seq?: number
+  /** as given; omitted if it is empty */
+  metadata?: Record<string, unknown>
   /** seq of its opening */
   opened_seq: number
   /** ledger time of its opening */
@@ -1044,6 +1135,10 @@ export interface AccountUpdateResult {
   entries: number
   /** seq of the latest change to its state or overdraft */
   changed_seq: number
+  /** seq of the latest change of its metadata */
+  metadata_seq?: number
+  /** as given; omitted if it is empty */
+  metadata?: Record<string, unknown>
   /** seq of its opening */
   opened_seq: number
   /** ledger time of its opening */
@@ -1408,6 +1503,10 @@ export interface AccountGetResult {
   entries: number
   /** seq of the latest change to its state or overdraft */
   changed_seq?: number
+  /** seq of the latest change of its metadata */
+  metadata_seq?: number
+  /** as given; omitted if it is empty */
+  metadata?: Record<string, unknown>
   /** seq of its opening */
   opened_seq: number
   /** ledger time of its opening */
@@ -1457,6 +1556,25 @@ export interface AccountStatementResult {
   time: string
 }
 
+export interface AccountSumResult {
+  /** if not null, the only member: call again with it */
+  cursor: string | null
+  /** code of the currency */
+  currency?: string
+  /** decimals of its minor unit */
+  scale?: number
+  /** sums of the credit-normal accounts */
+  credit_normal?: Sums
+  /** sums of the debit-normal accounts */
+  debit_normal?: Sums
+  /** all balances are those at this seq */
+  seq?: number
+  /** Raft term at seq */
+  term?: number
+  /** ledger time at seq */
+  time?: string
+}
+
 export interface PaymentBatchResult {
   /** per item, in order: {result} as returned by payment.create, or {error} */
   results?: BatchOutcome[]
@@ -1474,6 +1592,17 @@ export interface PaymentBatchResult {
   term?: number
   /** ledger time */
   time?: string
+}
+
+export interface PaymentSimulateResult {
+  /** what each item would do, in order */
+  results: Simulated[]
+  /** sequence number */
+  seq: number
+  /** Raft term */
+  term: number
+  /** ledger time */
+  time: string
 }
 
 export interface PaymentApproveResult {
@@ -1758,6 +1887,8 @@ export interface AccountOpenParams {
   normal?: 'credit' | 'debit' | undefined
   /** how far the balance may fall below zero; default "0" */
   overdraft?: bigint | 'unlimited' | undefined
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown> | undefined
 }
 
 export interface PaymentCreateParams {
@@ -1819,6 +1950,8 @@ export interface AccountUpdateParams {
   overdraft?: bigint | 'unlimited' | undefined
   /** update only if the account has not changed since this seq */
   if_seq?: number | undefined
+  /** replaces all of its metadata; {} removes it */
+  metadata?: Record<string, unknown> | undefined
 }
 
 export interface UserCreateParams {
@@ -2009,6 +2142,21 @@ export interface AccountStatementParams {
   stale?: boolean | undefined
 }
 
+export interface AccountSumParams {
+  /** only accounts in this currency */
+  currency: string
+  /** only accounts whose ids start with this text */
+  prefix?: string | undefined
+  /** the balances at that point; default: now */
+  at?: number | string | Date | undefined
+  /** from the previous result; repeat currency and prefix */
+  cursor?: string | null | undefined
+  /** read a state that includes this seq */
+  min_seq?: number | undefined
+  /** read this node's local state, which may be stale */
+  stale?: boolean | undefined
+}
+
 export interface PaymentBatchParams {
   /** independent: each item succeeds or fails alone; atomic: all or none */
   mode: 'independent' | 'atomic'
@@ -2016,6 +2164,17 @@ export interface PaymentBatchParams {
   items: readonly BatchItem[]
   /** all (default), or refused: posted payments are only counted */
   results?: 'all' | 'refused' | undefined
+}
+
+export interface PaymentSimulateParams {
+  /** as in payment.batch */
+  mode: 'independent' | 'atomic'
+  /** 1 to 64 payments, whose ids are optional */
+  items: readonly SimulatedItem[]
+  /** read a state that includes this seq */
+  min_seq?: number | undefined
+  /** read this node's local state, which may be stale */
+  stale?: boolean | undefined
 }
 
 export interface PaymentApproveParams {

@@ -1,0 +1,91 @@
+/* totals --prefix --at: account.sum for every currency, all at one seq. */
+#include "cli/commands/verbs.h"
+#include "cli/console/amount.h"
+#include "cli/console/point.h"
+#include "cli/console/table.h"
+#include "ledger/api/sum.h"
+
+/* Follows the cursor to the end. `seq` is that of the first currency; negative before it. */
+static enum client_exit sum_ask(struct console *console, const char *currency, int64_t seq,
+                                struct reply *reply)
+{
+    const char *prefix = args_value(&console->args, "--prefix", 0);
+    char cursor[2 * SUM_BYTES_MAX + 1] = "";
+    enum client_exit end = CLIENT_DONE;
+    do {
+        struct json_writer writer = console_params(console);
+        json_field_string(&writer, "currency", currency);
+        if (prefix != NULL) {
+            json_field_string(&writer, "prefix", prefix);
+        }
+        if (cursor[0] != '\0') {
+            json_field_string(&writer, "cursor", cursor);
+        }
+        if (seq >= 0) {
+            json_field_signed(&writer, "at", seq);
+            json_field_signed(&writer, "min_seq", seq);
+        } else {
+            end = point_option(console, &writer, "--at", "at");
+            end = end == CLIENT_DONE ? console_read_mode(console, &writer) : end;
+        }
+        json_object_close(&writer);
+        end = end == CLIENT_DONE ? console_call(console, "account.sum", reply) : end;
+        const struct text next = member_text(end == CLIENT_DONE ? reply->result : NULL, "cursor");
+        (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
+    } while (cursor[0] != '\0');
+    return end;
+}
+
+static void side_add(struct table *table, const struct value *sum, bool debit_normal)
+{
+    const struct value *side = member(sum, debit_normal ? "debit_normal" : "credit_normal");
+    const uint8_t scale = (uint8_t)member_integer(sum, "scale");
+    char text[AMOUNT_TEXT_BYTES];
+    if (member_integer(side, "accounts") == 0) {
+        return;
+    }
+    table_cell(table, member_text(sum, "currency"));
+    table_string(table, debit_normal ? "debit" : "credit");
+    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(side, "accounts"));
+    table_string(table, text);
+    table_string(table, member_amount(side, "posted", scale, text));
+    table_string(table, member_amount(side, "held", scale, text));
+}
+
+enum client_exit sums_run(struct console *console)
+{
+    if (args_has(&console->args, "--limit")) {
+        return console_usage(console, "--limit cannot be combined with --prefix or --at");
+    }
+    struct table table;
+    struct buffer json;
+    int64_t seq = -1;
+    table_init(&table, "currency|normal|>accounts|>posted|>held");
+    buffer_init(&json, CLIENT_TABLE_BYTES_MAX);
+    struct json_writer writer = json_writer_of(&json);
+    json_array_open(&writer);
+    enum client_exit end = console_currencies(console);
+    struct currency_scale currency;
+    for (size_t at = 0; end == CLIENT_DONE && at < console->currencies.size;
+         at += sizeof(currency)) {
+        struct reply reply;
+        memcpy(&currency, console->currencies.data + at, sizeof(currency));
+        end = sum_ask(console, currency.code, seq, &reply);
+        if (end == CLIENT_DONE) {
+            seq = member_integer(reply.result, "seq");
+            json_raw(&writer, value_source(reply.result));
+            side_add(&table, reply.result, false);
+            side_add(&table, reply.result, true);
+        }
+    }
+    json_array_close(&writer);
+    if (end == CLIENT_DONE && console->json) {
+        (void)fprintf(console->out, "{\"sums\":%.*s}\n", (int)json.size, (const char *)json.data);
+    } else if (end == CLIENT_DONE) {
+        table_print(&table, console->out);
+        (void)fprintf(console->out, "at seq %lld\n", (long long)(seq < 0 ? 0 : seq));
+    }
+    buffer_deinit(&json);
+    table_deinit(&table);
+    return end;
+}

@@ -1,0 +1,450 @@
+/*
+ * Each line takes the leader's path: parse, validate into a log entry, apply. The ledger and the
+ * backup grow in a directory beside the target, which gets its name only when all is durable.
+ */
+#include "node/tools/import.h"
+
+#include "base/check.h"
+#include "base/system/clock.h"
+#include "gateway/methods/method_table.h"
+#include "ledger/archive/replay.h"
+#include "ledger/model/level.h"
+#include "node/datadir/directory.h"
+#include "node/tools/backup_files.h"
+#include "node/tools/import_input.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* The map is address space, not disk: so many times the history's size, and a base for pipes. */
+enum { MAP_TIMES = 4, MAP_BASE_GIB = 64, REFUSAL_BYTES = 512, IMPORT_TERM = 1 };
+
+struct import {
+    struct input history, balances;
+    char to[PATH_BYTES_MAX + 1];
+    char work[PATH_BYTES_MAX + 16];    /* becomes `to` */
+    char scratch[PATH_BYTES_MAX + 32]; /* the ledger, in `work` */
+    int lock_fd;
+    struct ledger *ledger;
+    struct message_reader *reader;
+    struct call call;
+    struct buffer form;
+    int64_t now_ns;
+    int64_t line_ns;   /* time of the previous line */
+    int64_t expiry_ns; /* of the next hold; INT64_MAX: there is none */
+    enum exit_status status;
+};
+
+static bool fail(struct import *import, enum exit_status status, const char *path, const char *what)
+{
+    progress_clear(&import->history.progress);
+    (void)fprintf(stderr, "payledgerd: %s%s%s\n", path, path[0] != '\0' ? ": " : "", what);
+    import->status = status;
+    return false;
+}
+
+static bool ledger_fine(struct import *import, enum status status)
+{
+    return status == STATUS_OK || fail(import, EXIT_DISK, import->scratch, status_text(status));
+}
+
+/* ---- executing ------------------------------------------------------------------------------ */
+
+/* Executes import->form. Afterwards the write transaction is open; deinit request->outcomes. */
+static bool execute(struct import *import, int64_t time_ns, struct ledger_request *request)
+{
+    struct ledger *ledger = import->ledger;
+    const bool commits = ledger_uncommitted_pages(ledger) >= COMMIT_PAGES_MAX ||
+                         ledger_uncommitted_bytes(ledger) >= COMMIT_ENTRY_BYTES_MAX;
+    enum status status = commits ? ledger_commit(ledger) : STATUS_OK;
+    struct list answered;
+    list_init(&answered);
+    *request = (struct ledger_request){
+        .bytes = {(const char *)import->form.data, import->form.size}, .first_level = LEVEL_NEWEST};
+    ledger_submit(ledger, request, &answered);
+    while (status == STATUS_OK && list_empty(&answered)) {
+        struct ledger_entry *entry = NULL;
+        struct applied applied;
+        status = ledger_verify(ledger, time_ns, &entry, &answered);
+        if (status == STATUS_OK && entry != NULL) {
+            entry->proposed = true;
+            status = ledger_apply(ledger, ledger_position(ledger).index + 1, entry->bytes.data,
+                                  entry->bytes.size, &applied, &answered);
+        }
+    }
+    if (status != STATUS_OK) {
+        ledger_epoch_end(ledger, &answered);
+    }
+    if (status != STATUS_OK || request->code != CODE_OK) {
+        return ledger_fine(import, status);
+    }
+    struct view *view = ledger_replay_view(ledger);
+    struct row_key key = {0};
+    uint64_t seq = 0;
+    if (view->count[TABLE_DUE] == 0 || !state_due_next(view, &key, &import->expiry_ns, &seq)) {
+        import->expiry_ns = INT64_MAX;
+    }
+    return ledger_fine(import, view->error);
+}
+
+/* A read barrier at a hold's expiry time makes the ledger release it at that very time. */
+static bool holds_expire(struct import *import, int64_t until_ns)
+{
+    bool fine = true;
+    while (fine && import->expiry_ns <= until_ns) {
+        struct ledger_request request;
+        buffer_clear(&import->form);
+        request_write_head(&import->form, REQUEST_BARRIER, 0);
+        fine = execute(import, import->expiry_ns, &request);
+        buffer_deinit(&request.outcomes);
+    }
+    return fine;
+}
+
+static bool refusal_fail(struct input *history, const struct outcome *outcome, const char *item)
+{
+    struct buffer text;
+    buffer_init(&text, REFUSAL_BYTES);
+    outcome_message(outcome, &text);
+    (void)input_fail(history, "%s%s: %.*s", item, code_info(outcome->code)->name, (int)text.size,
+                     text.size > 0 ? (const char *)text.data : "");
+    buffer_deinit(&text);
+    return false;
+}
+
+/* A brief response lists only refusals, each after its index, and then the number of replays. */
+static bool outcomes_judge(struct input *history, const struct ledger_request *request)
+{
+    if (request->code != CODE_OK) {
+        const struct code_info *info = code_info(request->code);
+        return input_fail(history, "%s: %s", info->name, info->text);
+    }
+    const bool brief = mode_is_brief(request->mode);
+    struct reader reader = reader_of(request->outcomes.data, request->outcomes.size);
+    bool replayed = request->replays_count > 0;
+    for (bool more = true; more && reader_left(&reader) > sizeof(uint32_t); more = brief) {
+        char item[32] = "";
+        struct outcome outcome;
+        const uint32_t index = brief ? read_u32(&reader) : 0;
+        const enum status status = outcome_read(&reader, &outcome);
+        assert(status == STATUS_OK);
+        if (mode_is_atomic(request->mode)) {
+            (void)snprintf(item, sizeof(item), "items[%u]: ", index);
+        }
+        if (outcome.code != CODE_OK && outcome.code != CODE_BATCH_ABORTED) {
+            return refusal_fail(history, &outcome, item);
+        }
+        replayed = replayed || outcome.replayed;
+    }
+    return !replayed ||
+           input_fail(history, brief ? "it repeats an earlier payment. Remove the duplicate"
+                                     : "it repeats an earlier line, or changes nothing. Remove it");
+}
+
+/* ---- one line ------------------------------------------------------------------------------- */
+
+static bool failure_fail(struct input *history, const char *prefix, const struct failure *failure)
+{
+    const bool has_param = failure->param[0] != '\0';
+    return input_fail(
+        history, "%s%s%s%s", has_param ? prefix : "", failure->param, has_param ? ": " : "",
+        failure->message[0] != '\0' ? failure->message : code_info(failure->code)->text);
+}
+
+static bool method_take(struct text name, enum method_kind *kind)
+{
+    static const uint32_t kinds[] = {COMMAND_PAYMENT, METHOD_PAYMENT_BATCH, COMMAND_ACCOUNT_OPEN,
+                                     COMMAND_ACCOUNT_UPDATE, COMMAND_CURRENCY_CREATE};
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        *kind = (enum method_kind)kinds[i];
+        if (text_equal(name, text_of(method_name(*kind)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Leaves the line's request in import->call. */
+static bool line_parse(struct import *import, struct text line, int64_t *time_ns)
+{
+    enum { LINE_TIME, LINE_METHOD, LINE_PARAMS };
+    static const struct field_spec specs[] = {{"time", TYPE_TIME, true, ""},
+                                              {"method", TYPE_STRING, true, ""},
+                                              {"params", TYPE_OBJECT, true, ""}};
+    struct input *history = &import->history;
+    struct call *call = &import->call;
+    const struct value *root = NULL;
+    struct failure failure;
+    if (line.data[0] != '{') {
+        return input_fail(history, "each line must be a JSON object with time, method and params");
+    }
+    if (message_parse(import->reader, line, &root, &failure) != CODE_OK) {
+        return failure_fail(history, "", &failure);
+    }
+    struct fields fields = fields_read(root, specs, ARRAY_COUNT(specs), PARENT_NONE, &failure);
+    fields_time(&fields, LINE_TIME, time_ns);
+    if (fields.code != CODE_OK) {
+        return failure_fail(history, "", &failure);
+    }
+    if (!method_take(value_text(fields.values[LINE_METHOD]), &call->rpc.method)) {
+        return input_fail(history, "method: must be currency.create, account.open, account.update, "
+                                   "payment.create or payment.batch");
+    }
+    const struct value *params = fields.values[LINE_PARAMS];
+    if (value_kind(params) != VALUE_OBJECT) {
+        return input_fail(history, "params: must be an object");
+    }
+    const struct value *mode =
+        call->rpc.method == METHOD_PAYMENT_BATCH ? value_member(params, "mode") : NULL;
+    if (mode != NULL && !text_equal(value_text(mode), TEXT("atomic"))) {
+        return input_fail(history, "params.mode: must be \"atomic\". Give independent payments a "
+                                   "line each");
+    }
+    bool immediate = false;
+    buffer_clear(&call->request);
+    return method_row(call->rpc.method).parse(params, call, &immediate, &failure) == CODE_OK ||
+           failure_fail(history, "params.", &failure);
+}
+
+/* Copies the parsed request to import->form. Payments ask for the brief response. */
+static bool form_take(struct import *import)
+{
+    const struct call *call = &import->call;
+    struct reader reader = reader_of(call->request.data, call->request.size);
+    enum request_mode mode = REQUEST_SINGLE;
+    uint32_t count = 0;
+    const bool whole =
+        !call->request.failed && request_read_head(&reader, &mode, &count) == STATUS_OK;
+    const bool pays = mode_is_atomic(mode) || (int)call->rpc.method == COMMAND_PAYMENT;
+    buffer_clear(&import->form);
+    if (whole) {
+        request_write_head(&import->form, pays ? batch_mode(mode_is_atomic(mode), true) : mode,
+                           count);
+        write_bytes(&import->form, reader.at, reader_left(&reader));
+    }
+    return ledger_fine(import, whole && !import->form.failed ? STATUS_OK : STATUS_NO_MEMORY);
+}
+
+static bool line_import(struct import *import, struct text line)
+{
+    struct input *history = &import->history;
+    int64_t time_ns = 0;
+    if (!line_parse(import, line, &time_ns)) {
+        return false;
+    }
+    if (time_ns > import->now_ns) {
+        return input_fail(history, "time: lies in the future. Check its time zone");
+    }
+    if (time_ns < import->line_ns) {
+        char before[TIME_TEXT_BYTES];
+        time_format(import->line_ns, before);
+        return input_fail(history, "time: is before the previous line's %s. Sort the lines by time",
+                          before);
+    }
+    import->line_ns = time_ns;
+    if (!holds_expire(import, time_ns) || !form_take(import)) {
+        return false;
+    }
+    struct ledger_request request;
+    const bool fine = execute(import, time_ns, &request) && outcomes_judge(history, &request);
+    buffer_deinit(&request.outcomes);
+    return fine;
+}
+
+/* ---- the whole file ------------------------------------------------------------------------- */
+
+static bool history_import(struct import *import)
+{
+    static struct metrics metrics;
+    struct input *history = &import->history;
+    char error[BACKUP_ERROR_BYTES];
+    const struct ledger_options options = {
+        .path = import->scratch,
+        .map_bytes = ((MAP_TIMES * history->size >> 30) + MAP_BASE_GIB) << 30,
+        .metrics = &metrics,
+        .forgets_digests = true};
+    if (ledger_open(&import->ledger, &options, error, sizeof(error)) != STATUS_OK) {
+        return fail(import, EXIT_DISK, "", error);
+    }
+    ledger_epoch_begin(import->ledger, 1, IMPORT_TERM);
+    history->progress = progress_begin("importing", history->size, "lines");
+    bool fine = ledger_fine(import, message_reader_open(&import->reader, MESSAGE_BYTES_MAX));
+    struct text line;
+    while (fine && input_next(history, &line)) {
+        fine = line_import(import, line);
+        progress_show(&history->progress, history->size > 0 ? history->offset : history->line);
+    }
+    progress_clear(&history->progress);
+    if (!fine || history->status != EXIT_DONE) {
+        return false;
+    }
+    if (ledger_position(import->ledger).seq == 0) {
+        return fail(import, EXIT_DATA, history->path, "the history is empty");
+    }
+    struct view *view = ledger_replay_view(import->ledger);
+    fine = import->balances.path == NULL || input_balances_match(&import->balances, view);
+    return ledger_fine(import, view->error) && fine &&
+           ledger_fine(import, ledger_commit(import->ledger));
+}
+
+static void no_rest(void *data, size_t bytes)
+{
+    (void)data;
+    (void)bytes;
+}
+
+/* No cluster has this id, so none can add its own backups to these files. */
+static bool backup_write(struct import *import, const struct position *end)
+{
+    struct backup_files files;
+    struct archive_piece piece = {.cluster_id = end->digest};
+    struct progress *progress = &import->history.progress;
+    struct buffer bytes;
+    buffer_init(&bytes, BACKUP_PIECE_BYTES_MAX);
+    *progress = progress_begin("writing the backup", end->seq, "records");
+    enum exit_status status = backup_files_open(&files, import->work);
+    bool fine = true;
+    while (fine && status == EXIT_DONE && piece.last < end->seq) {
+        progress_show(progress, piece.last);
+        piece.first = piece.last + 1;
+        buffer_clear(&bytes);
+        fine = ledger_fine(import,
+                           archive_write(import->ledger, &piece, end->seq, no_rest, NULL, &bytes));
+        const struct text written = {(const char *)bytes.data, bytes.size};
+        status = fine ? backup_files_add(&files, &piece, written) : status;
+    }
+    progress_clear(progress);
+    fine =
+        fine && (status == EXIT_DONE || fail(import, status, "", files.error)) &&
+        ledger_fine(import, digest_equal(&piece.digest, &end->digest) ? STATUS_OK : STATUS_CORRUPT);
+    backup_files_close(&files);
+    buffer_deinit(&bytes);
+    return fine;
+}
+
+static void work_remove(const struct import *import)
+{
+    directory_remove_ledger(import->scratch);
+    directory_remove(import->work);
+}
+
+static bool work_open(struct import *import, const char *to)
+{
+    size_t size = strlen(to);
+    while (size > 1 && to[size - 1] == '/') {
+        size--;
+    }
+    if (size == 0 || size >= PATH_BYTES_MAX - 32 || to[size - 1] == '.') {
+        return fail(import, EXIT_USAGE, "--to", "must be the name of a new directory");
+    }
+    (void)snprintf(import->to, sizeof(import->to), "%.*s", (int)size, to);
+    (void)snprintf(import->work, sizeof(import->work), "%s.importing", import->to);
+    (void)snprintf(import->scratch, sizeof(import->scratch), "%s/ledger", import->work);
+    struct stat target;
+    struct stat work;
+    const bool exists = lstat(import->to, &target) == 0;
+    if (exists && (!S_ISDIR(target.st_mode) || directory_empty(import->to) != STATUS_OK)) {
+        return fail(import, EXIT_DATA, import->to,
+                    "already exists, and an import never overwrites. Name a new directory");
+    }
+    const int fd = directory_make_all(import->work)
+                       ? open(import->work, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW)
+                       : -1;
+    if (fd < 0) {
+        return fail(import, EXIT_DISK, import->work, strerror(errno));
+    }
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        (void)close(fd);
+        return fail(import, EXIT_AGAIN, import->work, "in use by another import");
+    }
+    import->lock_fd = fd;
+    if (exists && fstat(fd, &work) == 0 && work.st_dev != target.st_dev) {
+        return fail(import, EXIT_USAGE, import->to, "is a mount point. Name a directory in it");
+    }
+    /* A killed import leaves its files. The ledger's directory keeps `work` and its lock. */
+    directory_remove_ledger(import->scratch);
+    if (!directory_make(import->scratch)) {
+        return fail(import, EXIT_DISK, import->scratch, strerror(errno));
+    }
+    directory_remove(import->work);
+    return true;
+}
+
+static bool work_publish(struct import *import, const struct position *end)
+{
+    char time[TIME_TEXT_BYTES];
+    char digest[DIGEST_HEX_BYTES];
+    char parent[sizeof(import->to)];
+    memcpy(parent, import->to, sizeof(parent));
+    directory_remove_ledger(import->scratch);
+    if (rename(import->work, import->to) != 0 || !directory_sync(dirname(parent))) {
+        return fail(import, EXIT_DISK, import->to, strerror(errno));
+    }
+    time_format(end->time_ns, time);
+    digest_format(&end->digest, digest);
+    (void)printf("imported %llu accounts and %llu payments%s\n%s: seq %llu, time %s, digest %s\n",
+                 (unsigned long long)end->accounts_count, (unsigned long long)end->payments_count,
+                 import->balances.path != NULL ? "; all balances are as expected" : "", import->to,
+                 (unsigned long long)end->seq, time, digest);
+    return true;
+}
+
+enum { OPTION_FROM, OPTION_TO, OPTION_EXPECT, OPTIONS };
+
+static bool options_read(int argc, char **argv, const char *values[OPTIONS])
+{
+    static const char *const names[OPTIONS] = {"--from", "--to", "--expect"};
+    for (int i = 0; i < argc; i += 2) {
+        size_t option = 0;
+        while (option < OPTIONS && strcmp(argv[i], names[option]) != 0) {
+            option++;
+        }
+        if (option == OPTIONS || i + 1 == argc || values[option] != NULL) {
+            (void)fprintf(stderr, "payledgerd: %s: %s\n", argv[i],
+                          option == OPTIONS ? "unknown option" : "needs exactly one value");
+            return false;
+        }
+        values[option] = argv[i + 1];
+    }
+    return values[OPTION_FROM] != NULL && values[OPTION_TO] != NULL;
+}
+
+enum exit_status import_run(int argc, char **argv)
+{
+    const char *values[OPTIONS] = {NULL};
+    if (!options_read(argc, argv, values)) {
+        (void)fprintf(stderr, "usage: payledgerd import --from FILE --to DIR [--expect FILE]\n");
+        return EXIT_USAGE;
+    }
+    struct import import = {
+        .lock_fd = -1, .now_ns = clock_wall_ns(clock_system()), .expiry_ns = INT64_MAX};
+    call_init(&import.call);
+    buffer_init(&import.form, REQUEST_BYTES_MAX);
+    bool fine =
+        input_open(&import.history, values[OPTION_FROM]) &&
+        (values[OPTION_EXPECT] == NULL || input_open(&import.balances, values[OPTION_EXPECT])) &&
+        work_open(&import, values[OPTION_TO]) && history_import(&import);
+    const struct position end = fine ? ledger_written(import.ledger) : (struct position){0};
+    fine = fine && backup_write(&import, &end);
+    ledger_close(import.ledger);
+    fine = fine && work_publish(&import, &end);
+    if (import.lock_fd >= 0) {
+        if (!fine) {
+            work_remove(&import);
+        }
+        (void)close(import.lock_fd);
+    }
+    message_reader_close(import.reader);
+    call_deinit(&import.call);
+    buffer_deinit(&import.form);
+    input_close(&import.history);
+    input_close(&import.balances);
+    return import.status != EXIT_DONE           ? import.status
+           : import.history.status != EXIT_DONE ? import.history.status
+                                                : import.balances.status;
+}

@@ -1,0 +1,13 @@
+/*
+ * `payledgerd import`: runs a dated history through the real ledger, offline, and writes the result
+ * as an ordinary backup. A running cluster thus needs no way to backdate a payment.
+ */
+#ifndef NODE_IMPORT_H
+#define NODE_IMPORT_H
+
+#include "base/system/log.h"
+
+/* Takes the arguments after "import". Prints what it did, or why not. */
+enum exit_status import_run(int argc, char **argv);
+
+#endif

@@ -1,0 +1,35 @@
+/* The input files of an import: their lines, and the file of expected balances. */
+#ifndef NODE_IMPORT_INPUT_H
+#define NODE_IMPORT_INPUT_H
+
+#include "base/system/log.h"
+#include "base/system/progress.h"
+#include "ledger/model/view.h"
+
+struct input {
+    const char *path; /* NULL: it is not open */
+    int fd;
+    uint64_t size;   /* 0: unknown, as of a pipe */
+    uint64_t offset; /* bytes taken so far */
+    uint64_t line;   /* number of the line taken last, from 1 */
+    struct buffer bytes;
+    size_t at;
+    bool at_end;
+    enum exit_status status; /* of the first failure */
+    struct progress progress;
+};
+
+/* "-" is standard input. False after a message. Close it in either case. */
+bool input_open(struct input *input, const char *path);
+void input_close(struct input *input);
+
+/* The next line that is not blank, valid until the next call. False at the end or on failure. */
+bool input_next(struct input *input, struct text *line);
+
+/* Reports what is wrong with the current line, and sets EXIT_DATA. Always false. */
+bool input_fail(struct input *input, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Whether the file lists every account once, with its posted balance. False after messages. */
+bool input_balances_match(struct input *input, struct view *view);
+
+#endif

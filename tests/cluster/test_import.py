@@ -1,0 +1,209 @@
+"""`payledgerd import` makes a backup from a dated history, or nothing at all."""
+import collections
+import json
+import os
+import pathlib
+import pty
+import subprocess
+import time
+from decimal import Decimal
+
+import test_berka as berka
+from client import payment
+from cluster import slow
+from harness import Skip, case
+from test_backup import DATA_STATUS, Backup, prepared, where
+from test_sight import uid
+
+
+def line(when, method, params):
+    return json.dumps({"time": when if "T" in when else when + "T00:00:00Z", "method": method,
+                       "params": params})
+
+
+def pay(when, number, debit, credit, amount, **more):
+    return line(when, "payment.create", payment(debit, credit, amount, id=uid(number), **more))
+
+
+START = [
+    line("2024-01-01", "currency.create", {"code": "EUR", "scale": 2}),
+    line("2024-01-01", "account.open", {"id": "bank", "currency": "EUR", "normal": "debit"}),
+    line("2024-01-01", "account.open", {"id": "ann", "currency": "EUR", "metadata": {"no": 7}}),
+    line("2024-01-01", "account.open", {"id": "shop", "currency": "EUR"}),
+    pay("2024-01-31", 1, "bank", "ann", 10000)]
+HISTORY = START + [
+    pay("2024-02-01", 2, "ann", "shop", 9000, hold_seconds=3600),
+    line("2024-03-01", "payment.batch", {"mode": "atomic", "items": [
+        payment("ann", "shop", 2500, id=uid(3), reference="order 1"),
+        payment("shop", "ann", 1, id=uid(4))]}),
+    line("2024-04-01", "account.update", {"id": "shop", "overdraft": "5"})]
+BALANCES = "id,posted\nbank,10000\nann,7501\nshop,2499\n"
+
+
+def imported(cluster, lines, balances=None, to="backup", **options):
+    text = lines if isinstance(lines, bytes) else "\n".join(lines).encode()
+    pathlib.Path(cluster.dir, "history.jsonl").write_bytes(text)
+    pathlib.Path(cluster.dir, "balances.csv").write_text(balances or "", encoding="utf-8")
+    expect = () if balances is None else ("--expect", "balances.csv")
+    return cluster.daemon("import", "--from", "history.jsonl", "--to", to, *expect, **options)
+
+
+async def restored(run, cluster):
+    Backup(cluster).restore(cluster)
+    cluster.start()
+    await cluster.wait_leader()
+    return await run.client(cluster)
+
+
+@case(60)
+async def a_history_keeps_its_dates_ids_and_holds(run):
+    cluster = prepared(run, nodes=1)
+    done = imported(cluster, HISTORY, BALANCES, check=True)
+    assert done.stderr == "" and "3 accounts and 4 payments" in done.stdout, done
+    windows = b"\xef\xbb\xbf" + "\r\n\r\n".join(HISTORY).encode() + b"\r\n"
+    spreadsheet = '\ufeffName;Posted;ID\r\n"a;b";100,0;bank\r\n;;\r\n;"75.01"; ann\r\n;2499;shop'
+    again = imported(cluster, windows, spreadsheet, to="new/again/", check=True)
+    piped = cluster.daemon("import", "--from", "-", "--to", "piped", stdin="\n".join(HISTORY))
+    assert where(done.stdout) == where(again.stdout) == where(piped.stdout)
+    assert "never overwrites" in imported(cluster, START).stderr
+    assert where(Backup(cluster).check("--full").stdout) == where(done.stdout)
+
+    client = await restored(run, cluster)
+    for when, posted, held in (("2024-01-31T00:00:00Z", "0", "0"),
+                               ("2024-02-01T01:00:00Z", "10000", "9000"),
+                               ("2024-02-01T01:00:00.000000001Z", "10000", "0"),
+                               ("2024-03-02T00:00:00Z", "7501", "0")):
+        ann = await client.call("account.get", {"id": "ann", "at": when})
+        assert (ann["posted"], ann["held"]) == (posted, held), (when, ann)
+    assert (await client.call("account.get", {"id": "ann"}))["metadata"] == {"no": 7}
+    retry = await client.call("payment.create", payment("bank", "ann", 10000, id=uid(1)))
+    assert (retry["replayed"], retry["term"]) == (True, 1) and retry["time"] < "2024-02", retry
+    refund = await client.call("payment.create", {"id": uid(5), "refund": uid(3), "amount": "9"})
+    assert refund["status"] == "posted" and refund["time"] > "2025", refund
+
+
+def batch(mode, *items):
+    return line("2024-02-01", "payment.batch", {"mode": mode, "items": items})
+
+
+BAD_LINES = (
+    (pay("2024-02-01", 2, "ann", "shop", 10001), "insufficient_funds"),
+    (pay("2024-02-01", 2, "ann", "bob", 1), "account_not_found"),
+    (pay("2024-02-01", 1, "bank", "ann", 10000), "repeats an earlier payment"),
+    (pay("2024-02-01", 1, "bank", "ann", 5), "idempotency_mismatch"),
+    (pay("2024-01-30", 2, "ann", "shop", 1), "Sort the lines"),
+    (pay("2200-01-01", 2, "ann", "shop", 1), "future"),
+    (pay("yesterday", 2, "ann", "shop", 1), "time: "),
+    (pay("2024-02-01", 2, "ann", "shop", "1.50"), "params.amount: "),
+    (pay("2024-02-01", 2, "ann", "shop", 1, **{"\x1b[2J": 1}), "params.?[2J"),
+    (START[3].replace("01-01", "02-01"), "repeats an earlier line"),
+    (START[3].replace("01-01", "02-01").replace("EUR", "USD"), "already_exists"),
+    (batch("atomic", payment("ann", "shop", 1), payment("shop", "ann", 2)),
+     "items[1]: insufficient_funds"),
+    (batch("atomic", payment("ann", "shop", 1), payment("bank", "ann", 10000, id=uid(1))),
+     "repeats"),
+    (batch("independent", payment("ann", "shop", 1)), "atomic"),
+    (line("2024-02-01", "user.create", {"id": "eve"}), "method: must be"),
+    (line("2024-02-01", "payment.create", []), "params: must be an object"),
+    ('{"method":"payment.create","params":{}}', "time: "),
+    (START[4][:-9], "JSON"), ("ann,shop,1", "JSON object"), ("{" + " " * 5_000_000, "longer than"))
+BAD_BALANCES = (
+    (BALANCES.replace("7501", "75.00"), "line 3: ann has 75.01 EUR after the history, but 75.00"),
+    (BALANCES.replace("7501", "-7501"), "but -75.01 is"),
+    (BALANCES.replace("7501", "75.010"), "line 3: posted"),
+    (BALANCES.replace("7501", "75,01"), "line 3: it has 3 columns"),
+    (BALANCES.replace("7501", "9" * 50), "line 3: posted"),
+    (BALANCES.replace("ann,7501\n", ""), "without a row for ann"),
+    (BALANCES + "bob,0", 'line 5: the history opens no account "bob"'),
+    (BALANCES + "ann,7501", "line 5: ann is listed twice"),
+    ("account,balance\n", "line 1: the header must name"), ("", "the header must name"))
+
+
+@case(60)
+async def a_bad_file_is_named_with_its_line_and_leaves_nothing(run):
+    cluster = prepared(run, nodes=1)
+
+    def fails(done, *texts):
+        assert done.returncode == DATA_STATUS and all(one in done.stderr for one in texts), done
+        assert not [name for name in os.listdir(cluster.dir) if name.startswith("backup")]
+    for bad, text in BAD_LINES:
+        fails(imported(cluster, [*START, "", bad, HISTORY[-1]]), "history.jsonl: line 7: ", text)
+    for bad, text in BAD_BALANCES:
+        fails(imported(cluster, HISTORY, bad), "balances.csv: ", text)
+    fails(imported(cluster, "\n".join(START).encode("utf-16")), "line 1: ", "UTF-16")
+    fails(imported(cluster, b"\n"), "empty")
+    assert cluster.daemon("import", "--from", "history.jsonl").returncode == 64
+    assert "cannot read none" in cluster.daemon("import", "--from", "none", "--to", "b").stderr
+    # What a killed import left is not taken for a part of the next one.
+    killed = pathlib.Path(cluster.dir, "backup.importing")
+    (killed / "ledger").mkdir(parents=True)
+    (killed / "ledger/data.mdb").write_text("torn")
+    (killed / "0000000000000001-0000000000000099.ledger").write_text("torn")
+    imported(cluster, START, check=True)
+    assert where(Backup(cluster).check().stdout)[0] == 5 and not killed.exists()
+
+
+def on_terminal(cluster, *arguments):
+    """What the command draws on a terminal as its standard error."""
+    ours, theirs = pty.openpty()
+    with os.fdopen(ours, "rb", buffering=0) as screen, os.fdopen(theirs, "wb") as terminal:
+        subprocess.run([os.path.join(cluster.build, "payledgerd"), *arguments], cwd=cluster.dir,
+                       stdout=subprocess.DEVNULL, stderr=terminal, timeout=slow(30), check=True)
+        os.write(theirs, b"$")
+        drawn = b""
+        while not drawn.endswith(b"$"):
+            drawn += screen.read(4096)
+    assert drawn.endswith(b"  \r$"), f"the line is not erased: {drawn}"
+    return drawn.decode()
+
+
+@case(60)
+async def long_commands_show_progress_on_a_terminal(run):
+    cluster = prepared(run, nodes=1)
+    node = ("--config", cluster.config, "--node", "1")
+    pathlib.Path(cluster.dir, "history.jsonl").write_text("\n".join(HISTORY))
+    for arguments, labels in (
+            (("import", "--from", "history.jsonl", "--to", "b"), ("importing: ", "writing the")),
+            (("check", "--from", "b"), ("checking the backup: ",)),
+            (("restore", *node, "--from", "b"), ("rebuilding the ledger: ",)),
+            (("check", *node, "--full"), ("checking the ledger: ", "rebuilding the ledger: ")),
+            (("backup", *node, "--to", "c"), ("backing up: 0%",))):
+        drawn = on_terminal(cluster, *arguments)
+        assert all(label in drawn for label in labels), drawn
+
+
+def next_month(date):
+    year, month = divmod(int(date[:4]) * 12 + int(date[5:7]), 12)
+    return f"{year}-{month + 1:02}-01T00:00:00Z"
+
+
+@case(240, slow=True)
+async def the_bank_transactions_give_every_month_end_balance(run):
+    if not os.path.exists(berka.FILE):
+        raise Skip(f"{berka.FILE} is not there (PAYLEDGER_DATA names its folder)")
+    balances, months = collections.defaultdict(Decimal), {}
+    lines = [line("1990-01-01", "currency.create", {"code": "CZK", "scale": 2})]
+    for row in sorted(berka.read_rows(), key=lambda row: row["date"]):
+        date = "19{}{}-{}{}-{}{}".format(*row["date"])
+        for name, normal in ((berka.customer(row), "credit"), (berka.partner(row), "debit")):
+            if name not in balances:
+                lines.append(line(date, "account.open", {
+                    "id": name, "currency": "CZK", "normal": normal, "overdraft": "unlimited"}))
+            balances[name] += Decimal(row["amount"]) * (1 if row["type"] == "PRIJEM" else -1)
+            months.setdefault(next_month(date), {})[name] = balances[name]
+        lines.append(line(date, "payment.create", berka.as_payment(row)))
+    cluster = prepared(run, nodes=1)
+    expected = "id,posted\n" + "".join(f"{name},{one:.2f}\n" for name, one in balances.items())
+    begin = time.monotonic()
+    imported(cluster, lines, expected, check=True)
+    run.note(f"{len(lines)} lines in {time.monotonic() - begin:.2f} s; {len(months)} month ends")
+    client = await restored(run, cluster)
+    wanted = {}
+    for end, changed in months.items():
+        wanted.update({name: int(one * 100) for name, one in changed.items()})
+        found, page = {}, {"cursor": None}
+        while not found or page["cursor"]:
+            page = await client.call("account.list",
+                                     {"at": end, "limit": 1000, "cursor": page["cursor"]})
+            found.update({one["id"]: int(one["posted"]) for one in page["accounts"]})
+        assert found == wanted, end
