@@ -36,7 +36,7 @@ struct arguments {
     bool json;
 };
 
-static uint64_t number_of(const char *text, uint64_t value_max)
+static uint64_t option_number(const char *text, uint64_t value_max)
 {
     char *end = NULL;
     const unsigned long long value = strtoull(text, &end, 10);
@@ -77,29 +77,29 @@ static void arguments_read(int argc, char **argv, struct arguments *arguments)
          found = getopt_long(argc, argv, "", long_options, NULL)) {
         switch (found) {
         case 'a':
-            options->accounts = number_of(optarg, 100000000);
+            options->accounts = option_number(optarg, 100000000);
             break;
         case 'e':
-            options->per_entry = (uint32_t)number_of(optarg, BATCH_ITEMS_MAX);
+            options->per_entry = (uint32_t)option_number(optarg, BATCH_ITEMS_MAX);
             break;
         case 'i':
             options->ids = ids_of(optarg);
             arguments->all_ids = false;
             break;
         case 'p':
-            options->payments = number_of(optarg, 1000000000);
+            options->payments = option_number(optarg, 1000000000);
             break;
         case 'r':
-            options->rounds = (uint32_t)number_of(optarg, 1000);
+            options->rounds = (uint32_t)option_number(optarg, 1000);
             break;
         case 'c':
-            options->per_commit = number_of(optarg, 1000000000);
+            options->per_commit = option_number(optarg, 1000000000);
             break;
         case 'd':
             options->dir = optarg;
             break;
         case 's':
-            options->seed = number_of(optarg, UINT32_MAX);
+            options->seed = option_number(optarg, UINT32_MAX);
             break;
         case 'g':
             arguments->grow = true;
