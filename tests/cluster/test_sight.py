@@ -303,5 +303,9 @@ async def a_rate_binds_all_connections_of_a_user(run):
     await ann.call("user.update", {"id": "carol", "rate": 10})
     items = [payment("carol", "shop", 1) for _ in range(601)]
     await carol.refused("payment.batch", {"mode": "independent", "items": items}, "too_many_items")
-    tool_as(cluster, "carol", "batch", batch_file(cluster, 601), "--name", "many")
+    # With ids of their own: a line without one also costs a lookup of its id of release 0.1.0.
+    path = os.path.join(cluster.dir, "many.jsonl")
+    with open(path, "w", encoding="ascii") as file:
+        file.writelines(json.dumps(item) + "\n" for item in items)
+    tool_as(cluster, "carol", "batch", path)
     assert (await ann.call("account.get", {"id": "shop"}))["posted"] == "601"
