@@ -1,12 +1,14 @@
 #include "cli/batch/batch_old.h"
 
 #include "base/check.h"
+#include "base/system/progress.h"
 #include "cli/rpc/ask.h"
 #include "cli/rpc/identifier.h"
 
 struct lookup {
     struct batch_old *old;
     int64_t seq; /* of a state that has every acknowledged payment */
+    struct progress progress;
 };
 
 static struct batch_old_line *lines_of(const struct batch_old *old)
@@ -44,12 +46,15 @@ static void request_write(void *data, uint64_t number, struct buffer *params)
 
 static bool response_read(void *data, uint64_t number, const struct reply *reply)
 {
-    struct batch_old *old = ((struct lookup *)data)->old;
+    struct lookup *lookup = data;
+    struct batch_old *old = lookup->old;
+    progress_show(&lookup->progress, number);
     if (reply->result != NULL) {
         lines_of(old)[number].found = true;
         lines_of(old)[number].posted = member(reply->result, "error") == NULL;
         old->found_count += 1;
     } else if (old->end == CLIENT_DONE && !text_equal(reply->code, TEXT("not_found"))) {
+        progress_clear(&lookup->progress);
         old->end = console_end(old->console, CALL_REFUSED, reply);
     }
     return old->end == CLIENT_DONE;
@@ -66,14 +71,18 @@ static void lines_look_up(struct batch_old *old)
     if (old->end != CLIENT_DONE) {
         return;
     }
-    struct lookup lookup = {.old = old, .seq = member_integer(reply.result, "seq")};
+    struct lookup lookup = {.old = old,
+                            .seq = member_integer(reply.result, "seq"),
+                            .progress = progress_begin("checking", lines_count(old), "lines")};
     const struct ask ask = {.caller = console_caller(console),
                             .method = "payment.get",
                             .count = lines_count(old),
                             .write = request_write,
                             .answer = response_read,
                             .data = &lookup};
-    if (ask_run(&ask) != CALL_DONE && old->end == CLIENT_DONE) {
+    const enum call_end asked = ask_run(&ask);
+    progress_clear(&lookup.progress);
+    if (asked != CALL_DONE && old->end == CLIENT_DONE) {
         old->end = console_end(console, CALL_UNREACHABLE, &reply);
     }
 }

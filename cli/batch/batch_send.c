@@ -175,6 +175,7 @@ static enum client_exit call_fail(struct batch_run *run, enum call_end end,
                                   const struct reply *reply, uint32_t doubtful)
 {
     FILE *errors = run->console->errors;
+    progress_clear(&run->progress);
     if (end == CALL_REFUSED) {
         char text[REFUSAL_TEXT_BYTES];
         console_refusal(run->console, reply->message, reply->data, text);
@@ -400,14 +401,6 @@ static enum client_exit run_begin(struct batch_run *run)
     return CLIENT_DONE;
 }
 
-static void progress(const struct batch_run *run)
-{
-    if (!run->console->json && isatty(STDERR_FILENO) == 1) {
-        (void)fprintf(run->console->errors, "\r%u of %u%s", run->done, run->file->items_count,
-                      run->done == run->file->items_count ? "\n" : "");
-    }
-}
-
 enum client_exit batch_send(struct batch_run *run)
 {
     const uint32_t items_count = run->file->items_count;
@@ -423,6 +416,7 @@ enum client_exit batch_send(struct batch_run *run)
         run->outcomes[i].try = (struct batch_try){item.number, item.old ? BATCH_ATTEMPT_OLD : 0};
     }
     enum client_exit end = run_begin(run);
+    run->progress = progress_begin("sending", items_count, "payments");
     while (end == CLIENT_DONE && run->done < items_count) {
         struct chunk chunk = {.first = run->done};
         chunk.count = chunk_write(run, run->done, run->items_max);
@@ -432,6 +426,7 @@ enum client_exit batch_send(struct batch_run *run)
                                 "%u payments do not fit one atomic request (at most %d)",
                                 items_count, BATCH_ITEMS_MAX);
         }
+        progress_show(&run->progress, run->done);
         chunk.deadline_ms = clock_monotonic_ms(clock_system()) + run->console->options.timeout_ms;
         end = chunk_send(run, &chunk);
         if (end != CLIENT_DONE) {
@@ -440,8 +435,8 @@ enum client_exit batch_send(struct batch_run *run)
             end = chunk_end(run, &rest, false) > 0 ? CLIENT_UNKNOWN : end;
         }
         run->done += end == CLIENT_DONE ? chunk.count : 0;
-        progress(run);
     }
+    progress_clear(&run->progress);
     return end;
 }
 

@@ -12,6 +12,7 @@
 #ifndef CLIENT_BATCH_SEND_H
 #define CLIENT_BATCH_SEND_H
 
+#include "base/system/progress.h"
 #include "cli/batch/batch_file.h"
 #include "cli/console/console.h"
 
@@ -60,6 +61,7 @@ struct batch_run {
     /* private */
     int64_t begin_seq; /* what is not after it was there before this run */
     struct buffer item;
+    struct progress progress;
 };
 
 /*

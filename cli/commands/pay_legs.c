@@ -49,7 +49,8 @@ static enum client_exit amount_take(const struct given *given, struct text curre
     if (end != CLIENT_DONE) {
         return end;
     }
-    const enum amount_error error = amount_parse(given->rest, scale, amount);
+    const enum amount_error error =
+        amount_typed(given->rest, scale, AMOUNT_MARK_USUALLY_POINT, amount);
     return error == AMOUNT_OK ? CLIENT_DONE : given_fail(given, amount_error_text(error));
 }
 
@@ -96,14 +97,29 @@ static enum client_exit split_read(struct given *given, u128 whole, struct payme
     return leg.amount == 0 ? CLIENT_DONE : leg_add(given, &leg, payment);
 }
 
+/* The ledger's spelling of a code, which lasts as long as the console; else `typed` itself. */
+static struct text code_of(const struct console *console, struct text typed)
+{
+    char room[CURRENCY_CODE_BYTES_MAX];
+    const struct buffer *known = &console->currencies;
+    for (size_t at = 0; at < known->size; at += sizeof(struct currency_scale)) {
+        const struct text code = text_of(((const struct currency_scale *)(known->data + at))->code);
+        if (text_equal(code, currency_upper(typed, room))) {
+            return code;
+        }
+    }
+    return typed;
+}
+
 static enum client_exit leg_read(struct given *given, struct payment *payment)
 {
     struct leg leg = {0};
     if (!account_take(given, ',', &leg.debit.text) || !account_take(given, ',', &leg.credit.text) ||
         !money_split(given->rest, &given->rest, &leg.currency.text) ||
-        !currency_code_valid(leg.currency.text)) {
+        !currency_code_valid(code_of(given->console, leg.currency.text))) {
         return given_fail(given, "must be like \"desk:usd,carol:usd,10.85 USD\"");
     }
+    leg.currency.text = code_of(given->console, leg.currency.text);
     const enum client_exit end = amount_take(given, leg.currency.text, &leg.amount);
     if (end != CLIENT_DONE) {
         return end;

@@ -2,6 +2,8 @@
 import csv
 import json
 import os
+import pty
+import subprocess
 import time
 
 from book import fresh
@@ -34,6 +36,23 @@ async def a_line_is_paid_once_however_it_is_saved(run):
                       "--set", f"debit={batch.bank}", "--set", f"currency={batch.currency}",
                       "--major-units") == (0, 2, 0, 0)
     assert batch.posted(batch.alice) == 231250
+
+
+@case()
+async def progress_is_shown_only_on_a_terminal(run):
+    batch = Batch(await run.common()).setup()
+    batch.write(batch.row("1.00"))
+    words = ("batch", batch.path, "--name", batch.name)
+    assert "%" not in batch.run(*words).stderr
+    terminal, its_end = pty.openpty()
+    with open(terminal, "rb", buffering=0) as screen:
+        subprocess.run([os.path.join(run.build, "payledger"), *words, *batch.options], check=True,
+                       stdout=its_end, stderr=its_end, env={"HOME": batch.cluster.dir})
+        os.close(its_end)
+        shown = b""
+        while b"not sent" not in shown:
+            shown += screen.read(4096)
+    assert b"checking: 0%" in shown and b"sending: 0%" in shown and b" \r0 posted" in shown, shown
 
 
 @case()
@@ -74,11 +93,12 @@ async def money_with_one_meaning_is_paid(run):
     cli = Cli(await run.common()).setup()
     code = cli.currency
     for words in ((f"5 {code.lower()}",), (f"{code} 5",), (code, "5,00"), (f"5{code}",),
-                  (f"1,000.00 {code}",)):
+                  (f"1,000.00 {code}",),
+                  (f"1 {code}", "--leg", f"{cli.bank},{cli.alice},0,5 {code.lower()}")):
         cli.run("pay", cli.bank, cli.alice, *words)
     for words in ((f"1,000 {code}",), (f"1.000 {code}",), ("1", f"000 {code}"), (f"{code} -5",)):
         cli.run("pay", cli.bank, cli.alice, *words, status=USAGE)
-    assert cli.posted(cli.alice) == 102000
+    assert cli.posted(cli.alice) == 102150
 
 
 @case()
