@@ -6,7 +6,7 @@
 #ifndef LEDGER_TRAIL_H
 #define LEDGER_TRAIL_H
 
-#include "ledger/model/party.h"
+#include "ledger/api/party.h"
 #include "ledger/storage/store.h"
 
 enum { TRAIL_ACCOUNTS_MAX = 16, TRAIL_AHEAD_MAX = 64, TRAIL_SOURCES = 4 };

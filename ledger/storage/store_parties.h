@@ -8,7 +8,7 @@
 #ifndef LEDGER_STORE_PARTIES_H
 #define LEDGER_STORE_PARTIES_H
 
-#include "ledger/model/party.h"
+#include "ledger/api/party.h"
 #include "ledger/storage/store.h"
 
 enum { ACCOUNT_DUE_PREFIX_BYTES = 9 };

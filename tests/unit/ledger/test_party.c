@@ -1,5 +1,5 @@
 /* The accounts that each kind of command names. */
-#include "ledger/model/party.h"
+#include "ledger/api/party.h"
 
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"

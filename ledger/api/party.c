@@ -1,5 +1,5 @@
 /* Finds the accounts that a command names. */
-#include "ledger/model/party.h"
+#include "ledger/api/party.h"
 
 #include "ledger/model/commands.h"
 
