@@ -15,13 +15,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static enum exit_status exit_of(enum status status)
-{
-    return status == STATUS_CORRUPT || status == STATUS_FOREIGN ? EXIT_DATA
-           : status == STATUS_NEWER                             ? EXIT_NEWER
-                                                                : EXIT_DISK;
-}
-
 static enum exit_status failed(enum status status, const char *path, const char *what, char *error,
                                size_t error_size)
 {

@@ -18,4 +18,12 @@ enum exit_status check_run(const struct config *config, bool full, struct positi
 enum exit_status check_moved(const struct config *config, const struct datadir *dir, char *error,
                              size_t error_size);
 
+/* The exit status of a check that failed with this status. */
+static inline enum exit_status exit_of(enum status status)
+{
+    return status == STATUS_CORRUPT || status == STATUS_FOREIGN ? EXIT_DATA
+           : status == STATUS_NEWER                             ? EXIT_NEWER
+                                                                : EXIT_DISK;
+}
+
 #endif

@@ -7,6 +7,7 @@
 #include "ledger/archive/chain.h"
 #include "ledger/scrub/scrub.h"
 #include "node/datadir/convert.h"
+#include "node/tools/check.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -17,13 +18,6 @@
 static const char *const PART = "fetch";
 
 /* ---- what is looked at --------------------------------------------------------------------- */
-
-static enum exit_status exit_of(enum status status)
-{
-    return status == STATUS_CORRUPT || status == STATUS_FOREIGN ? EXIT_DATA
-           : status == STATUS_NEWER                             ? EXIT_NEWER
-                                                                : EXIT_DISK;
-}
 
 static enum exit_status history_check(struct ledger *ledger, const struct position *own)
 {
