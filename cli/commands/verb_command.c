@@ -54,10 +54,13 @@ static const struct command_row *row_of(const struct console *console, uint32_t 
     return NULL;
 }
 
-/* "Opens an account; the same fields again ..." is "opens an account" in a list of verbs. */
+/* "Opens an account; safe to retry" is "open an account" in a list of verbs. */
 static void summary_cut(const char *sentence, char summary[COMMAND_SUMMARY_BYTES])
 {
-    (void)snprintf(summary, COMMAND_SUMMARY_BYTES, "%.*s", (int)strcspn(sentence, ";"), sentence);
+    const size_t verb = strcspn(sentence, " ");
+    assert(verb > 1 && sentence[verb - 1] == 's');
+    (void)snprintf(summary, COMMAND_SUMMARY_BYTES, "%.*s%.*s", (int)verb - 1, sentence,
+                   (int)strcspn(sentence + verb, ";"), sentence + verb);
     summary[0] = (char)tolower((unsigned char)summary[0]);
 }
 

@@ -27,7 +27,7 @@ static const struct field_spec payment_results[] = {
 static const struct field_spec account_results[] = {
     FIELDS_ACCOUNT(true),
     FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "it was so already"},
+    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
 };
 
 static const struct field_spec currency_results[] = {
@@ -55,7 +55,7 @@ static const struct field_spec user_results[] = {
      .schema = "Key"},
     {"changed_seq", TYPE_INTEGER, true, "seq of the latest change to the user or its API keys"},
     FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "it was so already"},
+    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
 };
 
 static const struct field_spec access_results[] = {
@@ -66,7 +66,7 @@ static const struct field_spec access_results[] = {
      .schema = "AccountId"},
     {"mandates_count", TYPE_INTEGER, true, "total number of such mandates"},
     FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "it was so already"},
+    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
 };
 
 static const struct field_spec mandate_results[] = {
@@ -85,7 +85,7 @@ static const struct field_spec mandate_results[] = {
     {"ended", TYPE_BOOLEAN, true, "true: it is no longer active"},
     {"created_seq", TYPE_INTEGER, true, "seq of its creation"},
     FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "it was so already"},
+    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
 };
 
 static const struct field_spec rule_results[] = {
@@ -101,7 +101,7 @@ static const struct field_spec rule_results[] = {
     {"ended", TYPE_BOOLEAN, true, "true: it is no longer active"},
     {"created_seq", TYPE_INTEGER, true, "seq of its creation"},
     FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "it was so already"},
+    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
 };
 
 static const struct {

@@ -1155,7 +1155,7 @@ class _AccountOpenResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1256,7 +1256,7 @@ class _AccountUpdateResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1288,7 +1288,7 @@ class _UserCreateResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1318,7 +1318,7 @@ class _UserUpdateResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1348,7 +1348,7 @@ class _KeyCreateResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1378,7 +1378,7 @@ class _KeyEndResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1402,7 +1402,7 @@ class AccessSetResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1431,7 +1431,7 @@ class _MandateCreateResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1471,7 +1471,7 @@ class _MandateEndResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1509,7 +1509,7 @@ class _RuleCreateResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 
@@ -1545,7 +1545,7 @@ class _RuleEndResult(TypedDict):
     term: int
     #: ledger time
     time: str
-    #: it was so already
+    #: true if the request changed nothing
     replayed: bool
 
 

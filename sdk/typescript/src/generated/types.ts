@@ -1054,7 +1054,7 @@ export interface AccountOpenResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1149,7 +1149,7 @@ export interface AccountUpdateResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1176,7 +1176,7 @@ export interface UserCreateResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1203,7 +1203,7 @@ export interface UserUpdateResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1230,7 +1230,7 @@ export interface KeyCreateResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1257,7 +1257,7 @@ export interface KeyEndResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1276,7 +1276,7 @@ export interface AccessSetResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1313,7 +1313,7 @@ export interface MandateCreateResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1350,7 +1350,7 @@ export interface MandateEndResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1383,7 +1383,7 @@ export interface RuleCreateResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
@@ -1416,7 +1416,7 @@ export interface RuleEndResult {
   term: number
   /** ledger time */
   time: string
-  /** it was so already */
+  /** true if the request changed nothing */
   replayed: boolean
 }
 
