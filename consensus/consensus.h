@@ -4,7 +4,7 @@
  * What it gives: proposals replicated to the disks of a majority and handed to on_apply in log
  * order on every node; the peers' connections (mutual TLS 1.3), over which it also carries the
  * node's own messages (the peer link) and state copies. What it hides: every defect of the library
- * that docs/design.md lists.
+ * that docs/internals/libraft.md lists.
  *
  * Success of a proposal is known only from on_apply with the entry's own unique id. An error after
  * consensus_propose took an entry is never "failed" but unknown.

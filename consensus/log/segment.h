@@ -1,7 +1,7 @@
 /*
  * The open segments of raft's log, before raft loads them. raft 0.22 takes any wrong checksum there
  * for the end of the log and erases the rest, acknowledged or not; where a file ends too early it
- * frees memory twice. Closed segments it checks well. The form is in docs/format.md.
+ * frees memory twice. Closed segments it checks well. The form is in docs/internals/formats.md.
  */
 #ifndef CONSENSUS_SEGMENT_H
 #define CONSENSUS_SEGMENT_H

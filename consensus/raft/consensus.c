@@ -17,7 +17,7 @@
 #include <string.h>
 
 #if !defined(RAFT_VERSION_NUMBER) || RAFT_VERSION_NUMBER < 2201
-#error "raft before 0.22.1 loses acknowledged entries: see docs/design.md"
+#error "raft before 0.22.1 loses acknowledged entries: see docs/internals/libraft.md"
 #endif
 
 static void consensus_on_prepare(uv_prepare_t *prepare)

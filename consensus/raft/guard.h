@@ -1,7 +1,7 @@
 /*
  * Fail-stop around raft's disk: the library ignores or wrongly retries most of its own errors
- * (docs/design.md). Every function of raft_io that writes is wrapped, a tracer watches for failures
- * that are only ever traced, and a watchdog for requests that never complete.
+ * (docs/internals/libraft.md). Every function of raft_io that writes is wrapped, a tracer watches
+ * for failures that are only ever traced, and a watchdog for requests that never complete.
  */
 #ifndef CONSENSUS_GUARD_H
 #define CONSENSUS_GUARD_H

@@ -1,7 +1,7 @@
 /*
  * A piece of a ledger's archive: all records from one seq to another, of whole entries, and the
  * digest that they lead to. Who has all pieces has the ledger, as it was after each entry
- * (replay.h). Its form is in docs/format.md.
+ * (replay.h). Its form is in docs/internals/formats.md.
  */
 #ifndef LEDGER_ARCHIVE_H
 #define LEDGER_ARCHIVE_H

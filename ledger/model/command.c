@@ -1,7 +1,7 @@
 /*
- * The form of commands (docs/format.md). Decoding checks everything that needs no ledger state, so
- * that damaged or forged bytes stop here; the gateway has checked the same before, with better
- * messages.
+ * The form of commands (docs/internals/formats.md). Decoding checks everything that needs no ledger
+ * state, so that damaged or forged bytes stop here; the gateway has checked the same before, with
+ * better messages.
  */
 #include "ledger/model/command.h"
 

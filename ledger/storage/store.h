@@ -1,7 +1,7 @@
 /*
- * The door to LMDB: the tables of ledger/table.c, their keys and rows (docs/format.md has every
- * byte). One write transaction is open at a time, owned by the ledger thread; read transactions may
- * be used on any thread.
+ * The door to LMDB: the tables of ledger/table.c, their keys and rows (docs/internals/formats.md
+ * has every byte). One write transaction is open at a time, owned by the ledger thread; read
+ * transactions may be used on any thread.
  *
  * Every row carries a checksum over its table, key and value, which each read checks; that a row is
  * absent is proved by its neighbours. Damage is STATUS_CORRUPT, and store_damage says where.

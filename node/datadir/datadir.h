@@ -17,9 +17,9 @@
  *     ledger/       LMDB
  *
  * Every small file has a magic, a version and a checksum, and is replaced by writing a temporary
- * one, syncing it, renaming it, and syncing the directory (docs/format.md). A node whose directory
- * was wiped has no identity and can not start; formatted again it has a new log, and its peers tell
- * it that it once had more (node/recovery/told.c).
+ * one, syncing it, renaming it, and syncing the directory (docs/internals/formats.md). A node whose
+ * directory was wiped has no identity and can not start; formatted again it has a new log, and its
+ * peers tell it that it once had more (node/recovery/told.c).
  *
  * One thread at a time may use a struct datadir.
  */

@@ -1,5 +1,5 @@
 /*
- * The bytes of a state copy (docs/format.md), after the peers' handshake of kind "copy":
+ * The bytes of a state copy (docs/internals/formats.md), after the peers' handshake of kind "copy":
  *
  *   fetcher -> server   u32 magic, u64 raft index that the copy must reach, u64 term of the
  *                       entry there (0: not known): it is committed; u32 store format that the
