@@ -8,7 +8,9 @@
 #include "base/mutant.h"
 #include "base/text/json_same.h"
 #include "ledger/model/commands.h"
+#include "ledger/rules/condition.h"
 #include "ledger/rules/resolve.h"
+#include "ledger/rules/sight.h"
 
 static bool same_currency(struct view *view, const struct field_spec *field,
                           const struct leg *request, const struct leg *seen)
@@ -104,6 +106,20 @@ static bool same_conditions(const struct payment *request, const struct payment 
     return same;
 }
 
+/*
+ * A match would confirm a guess at a hidden condition, and with it a bound on a hidden balance. The
+ * payment's own sender can always retry, also after losing access to the account.
+ */
+static bool guesses_conditions(struct view *view, const struct command *request,
+                               const struct command *seen)
+{
+    struct user room;
+    struct decision ignored;
+    return request->payment.has_conditions && request->sender.user != seen->sender.user &&
+           !conditions_seen(view, sight_viewer_find(view, request->sender.user, &room),
+                            &request->payment, &ignored);
+}
+
 /* The row of hold_seconds describes a hold; a raise has the field too. */
 static bool same_extension(const struct payment *request, const struct payment *seen)
 {
@@ -128,7 +144,8 @@ struct difference compare_command(struct view *view, const struct command *reque
                 return difference;
             }
         } else if (field->type == TYPE_CONDITIONS) {
-            if (!same_conditions(&request->payment, &seen->payment)) {
+            if (!same_conditions(&request->payment, &seen->payment) ||
+                guesses_conditions(view, request, seen)) {
                 return (struct difference){.field = FIELD_CONDITIONS};
             }
         } else if (!field->shorthand && !field->retry_free && !same_value(field, request, seen)) {

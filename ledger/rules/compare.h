@@ -8,6 +8,7 @@
  * one side only is not compared. Metadata is compared by value (base/text/json_same.h), and {} is
  * none. valid_until is not compared: it says when a payment may run, not what it is, and the first
  * one stands. Any other field on one side only differs.
+ * Conditions always differ for another sender that cannot see their accounts.
  *
  * The first difference is named, in the order of the command's fields; of legs first their number,
  * then per leg debit, credit, amount, currency.

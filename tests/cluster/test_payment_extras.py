@@ -231,6 +231,32 @@ async def users_keep_to_their_rights_and_their_sight(run):
 
 
 @case()
+async def a_retry_does_not_confirm_a_hidden_condition(run):
+    cluster, ann, carol = await town(run)
+    await ann.call("user.create", user_params("shop"))
+    shop = await logged_in(run, cluster, "shop")
+    posted, refused = [payment("carol", "shop", 1, conditions=[{"account": "carol", "min": least}])
+                       for least in ("500", "7777")]
+    await carol.call(CREATE, posted)
+    await carol.refused(CREATE, refused, "condition_failed")
+    for right in (posted, refused):
+        wrong = {**right, "conditions": [{"account": "carol", "min": "501"}]}
+        for method, wrap in ((CREATE, dict),
+                             ("payment.batch", lambda one: {"mode": "atomic", "items": [one]}),
+                             ("payment.simulate", lambda one: {"mode": "atomic", "items": [one]})):
+            told = [await shop.reply(method, wrap(one)) for one in (right, wrong)]
+            for reply in told:
+                item = reply.get("result", {}).get("results", [reply])[0]
+                assert "error" in item, reply
+                data = item["error"]["data"]
+                assert data["code"] == "idempotency_mismatch", reply
+                assert data["param"].endswith("conditions"), reply
+    assert (await ann.call(CREATE, posted))["replayed"]
+    await ann.call("user.update", {"id": "carol", "accounts": ["other"]})
+    assert (await carol.call(CREATE, posted))["replayed"]
+
+
+@case()
 async def the_command_line_has_all_of_it(run):
     cli = Cli(await run.common()).setup()
     alice, shop, fees = cli.alice, fresh("shop"), fresh("fees")

@@ -471,6 +471,9 @@ void model_run_payment(struct model *model, const struct model_command *command,
         } else if (model_differ(&model->books, payment, kept->payment, kept->outcome.seq,
                                 outcome)) {
             outcome->original_seq = kept->outcome.seq;
+        } else if (model_guesses(model, command)) {
+            (void)model_refuse(outcome, CODE_IDEMPOTENCY_MISMATCH, FIELD_CONDITIONS, 0);
+            outcome->original_seq = kept->outcome.seq;
         } else {
             replay(&kept->outcome, outcome);
         }

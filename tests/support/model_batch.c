@@ -28,7 +28,7 @@ static bool is_hopeless(struct model *model, const struct model_command *command
             return true;
         }
         if ((kept->payment != NULL && kept->outcome.code != CODE_OK) ||
-            model_hidden(model, &commands[i], payment->id)) {
+            model_hidden(model, &commands[i], payment->id) || model_guesses(model, &commands[i])) {
             return true;
         }
         const bool stands = kept->payment != NULL || first_item(commands, i) != i;

@@ -121,6 +121,8 @@ enum field model_extras_differ(const struct model_payment *now, const struct mod
 uint64_t model_seen_by(const struct model *model, int sender);
 /* Is there a payment with this id that the command's sender does not see? */
 bool model_hidden(const struct model *model, const struct model_command *command, uint64_t id);
+/* Whether it resends another user's payment with a condition on an account that it cannot see. */
+bool model_guesses(const struct model *model, const struct model_command *command);
 /* Before a new payment is judged: notes who will see it. */
 void model_sight_note(struct model *model, const struct model_command *command);
 /* Takes out of a payment's outcome what its sender is not told. */

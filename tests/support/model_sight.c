@@ -17,6 +17,15 @@ bool model_hidden(const struct model *model, const struct model_command *command
            (kept->accounts & seen) == 0;
 }
 
+bool model_guesses(const struct model *model, const struct model_command *command)
+{
+    const struct model_record *kept = &model->records[command->payment->id];
+    struct model_outcome ignored;
+    return kept->payment != NULL && kept->sender != command->sender &&
+           !model_conditions_seen(model_seen_by(model, command->sender), command->payment,
+                                  &ignored);
+}
+
 /* One that follows names the accounts of its original, where that is seen and fits. */
 static void follower_note(const struct model *model, const struct model_command *command,
                           struct model_record *kept)
