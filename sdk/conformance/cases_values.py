@@ -1,4 +1,5 @@
 """Money, ids, times, the payment wrappers, lists, and bad input."""
+import asyncio
 import json
 import time
 import uuid
@@ -49,6 +50,28 @@ async def simulations_sums_and_account_metadata_have_their_types(t):
     sums = value(await client.one(
         call("account.sum", {"currency": shop["currency"], "prefix": t.bank})))
     assert sums["credit_normal"] == {"accounts": 1, "posted": -5, "held": 0}, sums
+
+
+@case()
+async def a_sum_follows_its_cursor(t):
+    accounts = 4200  # one request reads at most 4,096
+
+    async def start():
+        ledger = await Ledger.start(t.world.build, nodes=1)
+        for first in range(0, accounts, 50):
+            opens = [{"jsonrpc": "2.0", "id": n, "method": "account.open",
+                      "params": {"id": f"w:{n}", "currency": "EUR"}}
+                     for n in range(first, first + 50)]
+            status, _, text = await asyncio.to_thread(
+                ledger.cluster.http, 1, "POST", "/v1", json.dumps(opens),
+                {"Content-Type": "application/json"}, slow(20))
+            assert status == 200 and b'"error"' not in text, text
+        assert (await ledger.ask("account.sum", currency="EUR"))["cursor"] is not None
+        return ledger
+    ledger = await t.together(start)
+    client = await t.client(*ledger.urls(t.target.scheme))
+    sums = value(await client.one(call("account.sum", {"currency": "EUR", "prefix": "w:"})))
+    assert sums.get("credit_normal") == {"accounts": accounts, "posted": 0, "held": 0}, sums
 
 
 @case()

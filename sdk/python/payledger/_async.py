@@ -109,6 +109,13 @@ class AsyncClient(Api):
     def _call(self, method: str, fields: Fields, timeout: float | None) -> Any:
         return self.call(method, fields, timeout=timeout)
 
+    async def _finish(self, method: str, fields: Fields, timeout: float | None) -> Any:
+        while True:
+            result = await self.call(method, fields, timeout=timeout)
+            if result.get("cursor") is None:
+                return result
+            fields = {**fields, "cursor": result["cursor"]}
+
     def _list(self, method: str, member: str, fields: Fields, timeout: float | None) -> Any:
         query = Query(method, member, fields, self._limit(timeout))
         return AsyncListing(query, self._run, lambda: self._closed)

@@ -168,7 +168,7 @@ class AccountMethods:
             {"currency": currency, "prefix": prefix, "at": at, "cursor": cursor, "min_seq": min_seq,
              "stale": stale})
         result: Coroutine[Any, Any, t.AccountSumResult]
-        result = self._client._call("account.sum", fields, timeout)
+        result = self._client._finish("account.sum", fields, timeout)
         return result
 
     def update(
@@ -991,6 +991,9 @@ class Api:
         self.user = UserMethods(self)
 
     def _call(self, method: str, fields: Fields, timeout: float | None) -> Any:
+        raise NotImplementedError
+
+    def _finish(self, method: str, fields: Fields, timeout: float | None) -> Any:
         raise NotImplementedError
 
     def _list(self, method: str, member: str, fields: Fields, timeout: float | None) -> Any:

@@ -112,6 +112,13 @@ class Client(Api):
     def _call(self, method: str, fields: Fields, timeout: float | None) -> Any:
         return self.call(method, fields, timeout=timeout)
 
+    def _finish(self, method: str, fields: Fields, timeout: float | None) -> Any:
+        while True:
+            result = self.call(method, fields, timeout=timeout)
+            if result.get("cursor") is None:
+                return result
+            fields = {**fields, "cursor": result["cursor"]}
+
     def _list(self, method: str, member: str, fields: Fields, timeout: float | None) -> Any:
         query = Query(method, member, fields, self._limit(timeout))
         return Listing(query, self._run, lambda: self._closed)

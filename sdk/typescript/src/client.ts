@@ -124,6 +124,13 @@ export class BaseClient extends Api {
     return new Listing(() => this.#pages<Page>(method, fields, options), member)
   }
 
+  protected async finish(method: string, params: object, options: CallOptions = {}):
+  Promise<unknown> {
+    let last: unknown
+    for await (const page of this.#pages(method, encode(params), options)) last = page
+    return last
+  }
+
   #fieldsOf(name: string, params: object): Fields {
     const fields = encode(params)
     const { required, allowed } = WRAPPERS[name]

@@ -9,6 +9,7 @@ export abstract class Api {
   Promise<t.PaymentCreateResult>
   protected abstract list<Row, Page>(method: string, member: string, params?: object,
     options?: CallOptions): Listing<Row, Page>
+  protected abstract finish(method: string, params: object, options?: CallOptions): Promise<unknown>
 
   /** Posts a payment. It returns only once the payment is posted. */
   pay(params: t.PayParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
@@ -67,7 +68,7 @@ export abstract class Api {
     /** Adds up the balances of many accounts, now or at a point in the past. */
     sum: (params: t.AccountSumParams, options?: CallOptions):
     Promise<t.AccountSumResult> =>
-      this.call('account.sum', params, options) as Promise<t.AccountSumResult>,
+      this.finish('account.sum', params, options) as Promise<t.AccountSumResult>,
     /** Changes an account's state or overdraft limit; safe to retry. */
     update: (params: t.AccountUpdateParams, options?: CallOptions):
     Promise<t.AccountUpdateResult> =>
