@@ -7,6 +7,7 @@ call it with the next `attempt`. All attempts share one reference, so at most on
 """
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from uuid import UUID
 
 from payledger import Client, format_amount, id_from, parse_amount
@@ -29,7 +30,7 @@ class Order:
     def shares(self, items: Collection[str]) -> list[int]:
         """The seller's share, the fee and the tax of these items, in cents.
 
-        Each item is rounded by itself, so the refunds of all items add up to the sale exactly.
+        Each item is rounded by itself, so the captures of all items add up to the hold exactly.
         """
         prices = [parse_amount(self.prices[item], SCALE) for item in set(items)]
         fees = [price * FEE_PERCENT // 100 for price in prices]
@@ -58,8 +59,9 @@ class Marketplace:
         self._client.account.open(id="fees", currency=CURRENCY)
         self._client.account.open(id="tax", currency=CURRENCY)
 
-    def add_buyer(self, buyer: str) -> None:
-        self._client.account.open(id=f"wallet:{buyer}", currency=CURRENCY)
+    def add_buyer(self, buyer: str, customer_number: int) -> None:
+        self._client.account.open(id=f"wallet:{buyer}", currency=CURRENCY,
+                                  metadata={"customer": customer_number})
 
     def add_seller(self, seller: str) -> None:
         self._client.account.open(id=f"seller:{seller}", currency=CURRENCY)
@@ -67,6 +69,11 @@ class Marketplace:
     def available(self, account: str) -> str:
         cents = self._client.account.get(id=account)["available"]
         return "unlimited" if cents is None else format_amount(cents, SCALE)
+
+    def owed_to_buyers(self, at: datetime | None = None) -> str:
+        """The money in all wallets, now or at a past time such as the end of a month."""
+        sums = self._client.account.sum(currency=CURRENCY, prefix="wallet:", at=at)
+        return format_amount(sums["credit_normal"]["posted"], SCALE)
 
     def top_up(self, charge: str, buyer: str, amount: str, attempt: int = 1) -> None:
         """Credits a card charge to a wallet. `charge` is the card processor's id."""
@@ -87,22 +94,31 @@ class Marketplace:
                                  hold_seconds=HOLD_SECONDS)
         return hold["status"] == "held"
 
-    def ship(self, order: Order, items: Collection[str], attempt: int = 1) -> None:
-        """Charges for the shipped items of a reserved order, and frees the rest of the money."""
-        name = f"order {order.number}"
-        hold = self._client.payment.get(reference=f"{name} hold")
-        self._client.capture(id=self._id(f"{name} capture", attempt), reference=name,
-                             capture=hold["id"], amounts=order.amounts(items),
-                             metadata={"items": sorted(items)})
+    def ship(self, order: Order, item: str, attempt: int = 1) -> None:
+        """Charges for one shipped item of a reserved order. The rest of the money stays held."""
+        name = f"order {order.number} ship {item}"
+        hold = self._client.payment.get(reference=f"order {order.number} hold")
+        self._client.capture(id=self._id(name, attempt), reference=name, capture=hold["id"],
+                             amounts=order.amounts([item]), keep=True)
 
-    def refund(self, order: Order, item: str, attempt: int = 1) -> None:
-        """Returns the price of one paid item. The seller, the fee and the tax each pay a share."""
-        name = f"order {order.number} refund {item}"
-        sale = self._client.payment.get(reference=f"order {order.number}")
-        if item not in sale["metadata"]["items"]:
-            raise ValueError(f"order {order.number} did not charge for {item}")
-        self._client.refund(id=self._id(name, attempt), reference=name, refund=sale["id"],
-                            amounts=order.amounts([item]))
+    def cancel(self, order: Order, attempt: int = 1) -> None:
+        """Frees the money that is still held for items that will not ship."""
+        name = f"order {order.number} cancel"
+        hold = self._client.payment.get(reference=f"order {order.number} hold")
+        self._client.release(id=self._id(name, attempt), reference=name, release=hold["id"])
+
+    def refund(self, order: Order, case: str, amount: str, shipped: str | None = None,
+               attempt: int = 1) -> None:
+        """Returns part of a sale, or of the charge for the item `shipped`.
+
+        `case` is the id of the return or complaint. The ledger divides the amount among the
+        seller, the fee and the tax, and refuses more than is left of the charge.
+        """
+        name = f"order {order.number} refund {case}"
+        charge = f"order {order.number}" + (f" ship {shipped}" if shipped else "")
+        self._client.refund(id=self._id(name, attempt), reference=name,
+                            refund=self._client.payment.get(reference=charge)["id"],
+                            amount=parse_amount(amount, SCALE))
 
     def pay_out(self, seller: str, period: str, amount: str, attempt: int = 1) -> None:
         """Takes a payout from a seller's earnings. Send the bank transfer after this returns."""

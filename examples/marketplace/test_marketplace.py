@@ -20,7 +20,7 @@ class MarketplaceTest(unittest.TestCase):
         self.path = Path(self.enterContext(tempfile.TemporaryDirectory()), "shop.db")
         self.shop = Marketplace(self.client, uuid4())
         self.shop.set_up()
-        self.shop.add_buyer("carol")
+        self.shop.add_buyer("carol", 4711)
         self.shop.add_seller("sam")
         self.shop.top_up("ch_1", "carol", "100.00")
 
@@ -58,14 +58,23 @@ class MarketplaceTest(unittest.TestCase):
         self.assertEqual(self.timeline(),
                          ["declined: insufficient_funds", "paid", "declined: reference_conflict"])
 
-    def test_shipping_captures_only_the_shipped_items(self) -> None:
+    def test_an_order_ships_in_two_parts(self) -> None:
         self.assertTrue(self.shop.reserve(ORDER))
-        self.assertEqual(self.balances(), ["19.96", "0.00", "0.00", "0.00"])
-        self.shop.ship(ORDER, ["lamp"])
+        for _ in range(2):
+            self.shop.ship(ORDER, "lamp")
+        self.assertEqual(self.balances(), ["19.96", "17.63", "1.99", "0.37"])
+        self.shop.ship(ORDER, "desk")
+        self.assertEqual(self.balances(), ["19.96", "70.54", "7.99", "1.51"])
+        self.assertEqual(self.timeline(), ["reserved", "paid", "paid"])
+
+    def test_only_shipped_items_are_charged_and_refunded(self) -> None:
+        self.shop.reserve(ORDER)
+        self.shop.ship(ORDER, "lamp")
+        self.shop.cancel(ORDER)
         self.assertEqual(self.balances(), ["80.01", "17.63", "1.99", "0.37"])
-        with self.assertRaisesRegex(ValueError, "did not charge for desk"):
-            self.shop.refund(ORDER, "desk")
-        self.shop.refund(ORDER, "lamp")
+        with self.assertRaises(Refused):
+            self.shop.refund(ORDER, "r1", "60.05", shipped="desk")
+        self.shop.refund(ORDER, "r2", "19.99", shipped="lamp")
         self.assertEqual(self.balances(), ["100.00", "0.00", "0.00", "0.00"])
         self.assertEqual(self.timeline(), ["reserved", "paid", "refunded"])
 
@@ -74,17 +83,30 @@ class MarketplaceTest(unittest.TestCase):
         self.client.cluster.clock(advance_to=datetime.now(timezone.utc) + timedelta(days=8))
         self.assertFalse(self.shop.reserve(ORDER))
         with self.assertRaises(Refused):
-            self.shop.ship(ORDER, ["lamp"])
+            self.shop.ship(ORDER, "lamp")
         self.assertEqual(self.shop.available("wallet:carol"), "100.00")
         self.assertEqual(self.timeline(), ["reserved", "expired", "declined: hold_ended"])
 
     def test_refunds_leave_no_cent_behind(self) -> None:
-        cheap = Order(8, "carol", "sam", {"pin": "0.05", "clip": "0.49"})
-        for order in (ORDER, cheap):
-            self.shop.sell(order)
-            for item in [*order.prices, *order.prices]:
-                self.shop.refund(order, item)
+        order = Order(8, "carol", "sam", {"chair": "90.00"})
+        self.shop.sell(order)
+        for case, amount in 2 * [("r1", "33.33"), ("r2", "33.33"), ("r3", "23.34")]:
+            self.shop.refund(order, case, amount)
         self.assertEqual(self.balances(), ["100.00", "0.00", "0.00", "0.00"])
+        with self.assertRaises(Refused):
+            self.shop.refund(order, "r4", "0.01")
+
+    def test_a_wallet_carries_its_customer_number(self) -> None:
+        self.assertEqual(self.client.account.get(id="wallet:carol")["metadata"], {"customer": 4711})
+
+    def test_month_end_ignores_later_payments(self) -> None:
+        self.shop.add_buyer("dave", 4712)
+        self.shop.top_up("ch_2", "dave", "25.00")
+        month_end = datetime.now(timezone.utc) + timedelta(days=1)
+        self.client.cluster.clock(advance_to=month_end + timedelta(days=1))
+        self.shop.sell(ORDER)
+        self.assertEqual(self.shop.owed_to_buyers(at=month_end), "125.00")
+        self.assertEqual(self.shop.owed_to_buyers(), "44.96")
 
     def test_a_payout_cannot_exceed_the_earnings(self) -> None:
         self.shop.sell(ORDER)
@@ -101,7 +123,7 @@ class MarketplaceTest(unittest.TestCase):
     def test_the_timeline_survives_a_crash(self) -> None:
         self.shop.sell(ORDER)
         self.assertEqual(self.timeline(), ["paid"])
-        self.shop.refund(ORDER, "lamp")
+        self.shop.refund(ORDER, "r1", "19.99")
         database = self.connect()
         database.execute("CREATE TEMP TRIGGER crash BEFORE INSERT ON cursors "
                          "BEGIN SELECT RAISE(ABORT, 'crash before the cursor is stored'); END")
