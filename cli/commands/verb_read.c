@@ -43,10 +43,11 @@ static void history_side(struct history *history, const struct value *payment,
     char change[AMOUNT_TEXT_BYTES + 8];
     const struct text kind = member_text(payment, "kind");
     const bool refused = member(payment, "error") != NULL; /* after it has waited */
-    const char *sign = text_equal(kind, TEXT("hold")) || payment_pending(payment) ? "held "
-                       : text_equal(kind, TEXT("release")) || refused             ? "freed "
-                       : is_debit == history->debit_normal                        ? "+"
-                                                                                  : "-";
+    const bool holds = text_equal(kind, TEXT("hold")) || text_equal(kind, TEXT("raise"));
+    const char *sign = holds || payment_pending(payment)              ? "held "
+                       : text_equal(kind, TEXT("release")) || refused ? "freed "
+                       : is_debit == history->debit_normal            ? "+"
+                                                                      : "-";
     (void)snprintf(change, sizeof(change), "%s%s", sign,
                    member_amount(leg, "amount", history->scale, text));
     table_cell(&history->table, member_time(payment, "time"));

@@ -313,9 +313,10 @@ async function refresh() {
 
 /* ---- finding ---- */
 
-/* With what captures or refunds took of each leg, where any did. */
+/* With each leg's ceiling, raises, captures and refunds, where it has any. */
 function legsTable(legs) {
-  const taken = ["captured", "refunded"].filter((name) => legs.some((leg) => leg[name]));
+  const taken = ["asked", "raised", "captured", "refunded"]
+    .filter((name) => legs.some((leg) => leg[name]));
   return table(["from", "to", ">amount", ...taken.map((name) => ">" + name),
     ">payer's balance then", ">payee's balance then"], legs.map((leg) => [
     link("account", leg.debit), link("account", leg.credit),
@@ -329,15 +330,21 @@ const followerRows = (payment) => (payment.legs.length > 0 ? payment.legs : [{}]
     ...[leg.debit, leg.credit].map((account) => account ? link("account", account) : "-"),
     money(leg.amount, leg.currency), link("payment", payment.id, payment.reference)]);
 
-/* What followed a payment, newest first. Of a hold it is the capture that is refunded. */
+const CAPTURES_MAX = 8; /* whose refunds are shown with their hold */
+
+/* What followed a payment, newest first. Of a hold it is each capture that is refunded. */
 async function followers(id, page) {
-  const capture = page.payments.find((one) => one.kind === "capture" && one.status === "posted");
-  const pages = [...(capture ? [await need("payment.list", { original: capture.id, stale: true })]
-    : []), page];
-  const rows = pages.flatMap((one) => one.payments).flatMap(followerRows);
+  const captures = page.payments.filter((one) => one.kind === "capture" && one.status === "posted");
+  const pages = [page];
+  for (const capture of captures.slice(0, CAPTURES_MAX)) {
+    pages.push(await need("payment.list", { original: capture.id, stale: true }));
+  }
+  const rows = pages.flatMap((one) => one.payments).sort((a, b) => b.seq - a.seq)
+    .flatMap(followerRows);
+  const partial = captures.length > CAPTURES_MAX || pages.some((one) => one.cursor !== null);
   return rows.length === 0 ? [] : [make("h3", {}, "Linked payments, newest first"),
     table(["time", "kind", "status", "from", "to", ">amount", "payment"], rows),
-    ...(pages.some((one) => one.cursor !== null) ? [make("p", {}, "These are the newest; ",
+    ...(partial ? [make("p", {}, "These are the newest; ",
       make("code", {}, "payledger payment get " + id), " lists all.")] : [])];
 }
 
@@ -352,7 +359,8 @@ function paymentSentence(payment) {
   return payment.status === "refused" ? "Refused" + at + ": " + reason(payment.error) + "."
     : payment.status === "held" ? "Held" + at + "." + end
       : payment.status === "posted" ? "Posted" + at + "."
-        : "Held" + at + ", then " + payment.status + ".";
+        : payment.status === "raised" ? "Raised the hold" + at + "."
+          : "Held" + at + ", then " + payment.status + ".";
 }
 
 async function showPayment(id) {
@@ -383,7 +391,8 @@ function historyRows(account, payments) {
     for (const leg of [...payment.legs].reverse()) {
       for (const side of ["credit", "debit"].filter((one) => leg[one] === account.id)) {
         const other = side === "debit" ? "credit" : "debit";
-        const sign = payment.kind === "hold" || payment.status === "pending" ? "held "
+        const holds = ["hold", "raise"].includes(payment.kind) || payment.status === "pending";
+        const sign = holds ? "held "
           : payment.kind === "release" || payment.status === "refused" ? "freed "
           : side === account.normal ? "+" : "\u2212";
         rows.push([moment(payment.time), sign + money(leg.amount, account.currency),

@@ -125,6 +125,7 @@ async def it_finds_by_keyboard_alone(run):
             == "TypeError", "no text becomes markup"
         await refusals_are_found_and_stay(client, show, book, alice)
         await what_became_of_a_hold(client, show, book, alice)
+        await a_hold_is_raised_and_captured_in_parts(client, show, book, alice)
 
 
 async def find(show, text):
@@ -165,6 +166,28 @@ async def what_became_of_a_hold(client, show, book, shop):
     await show.until(f"{TEXT.format('found')}.includes('then captured')")
     found = await show(TEXT.format("found"))
     assert found.count("44.20 ") == 2 and "12.34 " in found, found
+
+
+async def a_hold_is_raised_and_captured_in_parts(client, show, book, shop):
+    hold, more = payment(book.bank, shop, 9000, hold_seconds=600), new_id()
+    await client.call("payment.create", hold)
+    await client.call("payment.create", {"id": more, "raise": hold["id"], "amount": "777",
+                                         "reference": "<b>tip</b>"})
+    for refund in ("111", "222"):
+        capture = new_id()
+        await client.call("payment.create",
+                          {"id": capture, "capture": hold["id"], "amount": "2000", "keep": True})
+        await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": refund})
+    await client.call("payment.list", {"original": capture})  # the file has it from now on
+    for address, shown, texts in (
+            (f"account/{shop}", "Payments, newest first", ["held 7.77 "]),
+            (f"payment/{more}", "Original:", ["Raised the hold at", "<b>tip</b>"]),
+            (f"payment/{hold['id']}", "Linked payments", ["1.11 ", "2.22 "])):
+        await show(f"location.hash = '#{address}'")
+        await show.until(f"{TEXT.format('found')}.includes('{shown}')")
+        found = await show(TEXT.format("found"))
+        assert all(text in found for text in texts), found
+    assert found.count("7.77 ") == 2, "the raise is listed, and shown beside the hold's leg"
 
 
 @case(120)
