@@ -11,6 +11,10 @@
 /* `payledger help`, `payledger help account open`, `payledger --help` */
 static enum client_exit help(int count, char *const *words)
 {
+    if (count == 1 && strcmp(words[0], "--man") == 0) {
+        verbs_man(stdout);
+        return CLIENT_DONE;
+    }
     char topic[128] = "";
     for (int i = 0; i < count; i++) {
         size_t used = strlen(topic);

@@ -455,6 +455,11 @@ static const struct verb verbs[] = {
      "not\n"
      "be completed, 4 no request was answered.\n",
      bench_options, 0, 0, bench_run},
+    {"completion bash", "", "print the completion script for bash",
+     "    source <(payledger completion bash)\n", no_options, 0, 0, completion_run},
+    {"completion zsh", "", "print the completion script for zsh",
+     "Load it after compinit:\n    source <(payledger completion zsh)\n", no_options, 0, 0,
+     completion_run},
 };
 
 const struct verb *verb_table(uint32_t *count)

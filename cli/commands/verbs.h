@@ -45,6 +45,8 @@ const struct verb *verb_find(char *const *words, int count, int *used, struct co
 /* Prints the help: of one verb, of all whose first word is `topic`, or the overview (NULL). False
  * where the topic is unknown. */
 bool verb_help(FILE *out, const char *topic);
+/* Prints the man page payledger(1), dated today. */
+void verbs_man(FILE *out);
 /* Reports that the words name no command, and suggests some. `second` may be NULL. */
 void verb_unknown(FILE *out, const char *first, const char *second);
 
@@ -99,6 +101,7 @@ enum client_exit cluster_lead_run(struct console *console);
 enum client_exit pki_add_run(struct console *console);
 enum client_exit call_run(struct console *console);
 enum client_exit bench_run(struct console *console);
+enum client_exit completion_run(struct console *console);
 
 /* An account as it stands before a change of it. */
 struct account_found {

@@ -32,7 +32,7 @@ static const struct {
     {"limits and approvals", {"waiting", "approve", "reject", "mandate", "rule"}},
     {"users and API keys", {"whoami", "user", "key", "access"}},
     {"cluster and certificates", {"status", "cluster", "pki"}},
-    {"tools", {"call", "bench"}},
+    {"tools", {"call", "bench", "completion"}},
 };
 
 static bool verb_begins(const struct verb *verb, const char *words)
@@ -86,7 +86,7 @@ static void overview_print(FILE *out)
         }
     }
     (void)fprintf(out, "  payledger %-16s %s\n\n", "help [COMMAND]",
-                  "show this list, or the help of a command");
+                  "show this list, or the help of a command; --man prints the man page");
     options_print(out, "options of every command:", verb_options());
     (void)fprintf(out,
                   "\n"
