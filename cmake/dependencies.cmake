@@ -1,4 +1,4 @@
-# Every foreign library comes from Debian's packages (scripts/install-deps).
+# The foreign libraries. scripts/missing-deps looks for the same ones.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
@@ -17,4 +17,9 @@ if(NOT RAFT_FOUND OR RAFT_VERSION VERSION_LESS 0.22.1)
         "suite enabled: apt-get install libraft-dev/bookworm-backports libraft0/bookworm-backports")
 endif()
 
-find_package(wslay CONFIG REQUIRED)
+# Distributions disagree on whether wslay has a file for pkg-config or for CMake.
+find_path(WSLAY_INCLUDE_DIR wslay/wslay.h HINTS ENV CPATH REQUIRED)
+find_library(WSLAY_LIBRARY wslay HINTS ENV LIBRARY_PATH REQUIRED)
+add_library(wslay INTERFACE)
+target_include_directories(wslay SYSTEM INTERFACE ${WSLAY_INCLUDE_DIR})
+target_link_libraries(wslay INTERFACE ${WSLAY_LIBRARY})

@@ -8,6 +8,10 @@ set(PAYLEDGER_WARNINGS
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
     list(APPEND PAYLEDGER_WARNINGS -Wlogical-op -Wduplicated-cond -Wduplicated-branches)
 endif()
+# A newer compiler's warnings must not stop a user's build.
+if(NOT PAYLEDGER_WERROR AND NOT "$ENV{PAYLEDGER_WERROR}")
+    list(REMOVE_ITEM PAYLEDGER_WARNINGS -Werror)
+endif()
 
 add_compile_options(-fstack-protector-strong -fno-common -fno-omit-frame-pointer)
 if(PAYLEDGER_HARDENED)

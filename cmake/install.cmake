@@ -1,0 +1,35 @@
+# Installs everything but the programs below CMAKE_INSTALL_PREFIX. `cmake --install` includes this
+# script, and scripts/package runs it for the Debian package and the archive. CLIENT is the command
+# that runs payledger, or empty in a cross build without an emulator.
+get_filename_component(top ${CMAKE_CURRENT_LIST_DIR} DIRECTORY)
+set(share ${CMAKE_INSTALL_PREFIX}/share)
+
+function(install_text path text)
+    set(file "$ENV{DESTDIR}${share}/${path}")
+    file(WRITE "${file}" "${text}")
+    file(CHMOD "${file}" PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+    set(CMAKE_INSTALL_MANIFEST_FILES ${CMAKE_INSTALL_MANIFEST_FILES} ${share}/${path} PARENT_SCOPE)
+endfunction()
+
+macro(install_output path)
+    execute_process(COMMAND ${CLIENT} ${ARGN} OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
+    install_text(${path} "${text}")
+endmacro()
+
+macro(install_files directory)
+    file(INSTALL ${ARGN} DESTINATION ${share}/${directory} MESSAGE_NEVER
+         PATTERN __pycache__ EXCLUDE)
+endmacro()
+
+install_files(doc/payledger
+    ${top}/README.md ${top}/CHANGELOG.md ${top}/LICENSE ${top}/docs ${top}/examples)
+install_files(man/man8 ${top}/scripts/packaging/payledgerd.8)
+install_files(payledger ${top}/monitoring/alerts.yml ${top}/scripts/packaging/payledger.service)
+file(READ ${top}/cluster.conf sample)
+string(REGEX REPLACE "\"var/node{id}\" *" "\"/var/lib/payledger/node{id}\" " sample "${sample}")
+install_text(payledger/cluster.conf "${sample}")
+if(CLIENT)
+    install_output(man/man1/payledger.1 help --man)
+    install_output(bash-completion/completions/payledger completion bash)
+    install_output(zsh/site-functions/_payledger completion zsh)
+endif()
