@@ -1,0 +1,75 @@
+"""monitoring/grafana.json: every query has data in a real Prometheus that scrapes real nodes."""
+import asyncio
+import json
+import math
+import re
+import subprocess
+import urllib.parse
+import urllib.request
+from pathlib import Path
+
+from book import Book, Pulse
+from cluster import free_ports, wait_until
+from harness import TREE, case, require_program
+
+DASHBOARD = json.loads(Path(TREE, "monitoring", "grafana.json").read_text())
+
+
+async def query(port, expression):
+    """The values of a query. Grafana would replace the variables in the same way."""
+    text = expression.replace("$job", "payledger").replace("$__rate_interval", "5s")
+    url = f"http://127.0.0.1:{port}/api/v1/query?" + urllib.parse.urlencode({"query": text})
+    with await asyncio.to_thread(urllib.request.urlopen, url) as response:
+        return [(row["metric"], float(row["value"][1]))
+                for row in json.load(response)["data"]["result"]]
+
+
+async def shows(port, expected):
+    """Waits until all queries have data, and the named panels show these values."""
+    async def look():
+        for panel in DASHBOARD["panels"]:
+            for target in panel["targets"]:
+                rows = await query(port, target["expr"])
+                assert rows and all(math.isfinite(value) for _, value in rows), (target, rows)
+                labels = set(re.findall(r"{{(\w+)}}", target.get("legendFormat", "")))
+                if panel["title"] in expected:
+                    assert expected[panel["title"]](rows), (panel["title"], rows)
+                else:
+                    assert all(labels <= set(metric) for metric, _ in rows), (target, rows)
+        return True
+    await wait_until("the dashboard's data", 30, look, 0.5)
+
+
+def only(wanted):
+    return lambda rows: [value for _, value in rows] == [wanted]
+
+
+@case(90, slow=True)
+async def every_query_has_data(run):
+    program = require_program("prometheus", "prometheus")
+    cluster = await run.started(nodes=3)
+    leader, follower = await cluster.wait_leader(), await cluster.follower()
+    client = await run.client(cluster, leader)
+    book = await Book.make(client)
+    targets = [f"127.0.0.1:{node.client_port}" for node in cluster.nodes.values()]
+    Path(cluster.dir, "prometheus.yml").write_text(json.dumps({"scrape_configs": [{
+        "job_name": "payledger", "scrape_interval": "500ms",
+        "static_configs": [{"targets": targets}]}]}))
+    port, = free_ports(1)
+    prometheus = subprocess.Popen(
+        ["setpriv", "--pdeathsig", "KILL", program, "--config.file=prometheus.yml",
+         "--storage.tsdb.path=tsdb", f"--web.listen-address=127.0.0.1:{port}", "--log.level=error"],
+        cwd=cluster.dir)
+    try:
+        async with Pulse(cluster, leader, book.bank, await book.customer(client), 0.05):
+            await shows(port, {"Payments accepted": only(1), "Spare nodes": only(1),
+                               "Problems": only(0), "Books balanced": only(0)})
+            cluster.kill(follower)
+            await shows(port, {"Spare nodes": only(0), "Problems": lambda rows: any(
+                metric == {"code": "node_silent", "about": str(follower)} for metric, _ in rows)})
+        jobs = DASHBOARD["templating"]["list"][1]["query"]
+        name, label = re.fullmatch(r"label_values\((\w+), (\w+)\)", jobs).groups()
+        assert {metric[label] for metric, _ in await query(port, name)} == {"payledger"}
+    finally:
+        prometheus.kill()
+        prometheus.wait()
