@@ -8,17 +8,23 @@
 #include "base/system/log.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 static const char *const PART = "node";
 
 static void key_check(const char *path)
 {
     struct stat entry;
-    const mode_t others = S_IRWXG | S_IRWXO;
-    if (stat(path, &entry) == 0 && (entry.st_mode & others) != 0) {
+    if (stat(path, &entry) != 0) {
+        return;
+    }
+    /* Root may share a key with the node's group, as Kubernetes does with a Secret. */
+    const bool shared = entry.st_uid == 0 && geteuid() != 0;
+    const mode_t excessive = (shared ? S_IWGRP | S_IXGRP : S_IRWXG) | S_IRWXO;
+    if ((entry.st_mode & excessive) != 0) {
         log_warn(PART,
-                 "%s: the private key is accessible to group or others (mode %04o): run chmod 600",
-                 path, (unsigned)(entry.st_mode & 07777));
+                 "%s: the private key is accessible to group or others (mode %04o): run chmod %s",
+                 path, (unsigned)(entry.st_mode & 07777), shared ? "640" : "600");
     }
 }
 
