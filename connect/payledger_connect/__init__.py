@@ -1,0 +1,1 @@
+"""Connects payledger to webhooks, PostgreSQL, accounting files and bank statements."""

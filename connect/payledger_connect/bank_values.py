@@ -1,0 +1,95 @@
+"""Reads the amounts and dates of a bank's file. Ambiguous values raise ValueError."""
+from __future__ import annotations
+
+import contextlib
+import re
+from datetime import date
+from typing import NamedTuple
+
+from payledger import format_amount
+
+from .ledger import YEAR_MAX, YEAR_MIN
+from .text import quoted
+
+AMOUNT_LIMIT = 1 << 126
+AMOUNT_LENGTH_MAX = 127
+SYMBOLS = {"EUR": "€", "GBP": "£", "USD": "$"}
+MONTHS = ("january february march april may june july august september october november "
+          "december").split()
+_WHOLE = re.compile(r"[0-9]+|[1-9][0-9]{0,2}([ \u00a0\u202f.,'’])[0-9]{3}(\1[0-9]{3})*")
+_SIGNED = re.compile(r"[-−](.*)|(.*)[-−]|\((.*)\)")
+_DATE = re.compile(r"(\w+)([-/.]|,? |\. )(\w+)(?:[-/.]|,? |\. )([0-9]+)"
+                   r"(?:(?:t|,? )[0-9]{1,2}:[0-9:.]+ ?(?:[ap]m|z|utc|[-+][0-9:]+)?)?")
+
+
+class Line(NamedTuple):
+    """One booking. A positive amount is money that came in."""
+    number: int  # the line of the file
+    day: date
+    amount: int
+    reference: str
+
+
+def minor_units(whole: str, decimals: str, scale: int) -> int:
+    if len(decimals := decimals.rstrip("0")) > scale:
+        raise ValueError(f"it has more than the currency's {scale} decimals")
+    if len(whole) > AMOUNT_LENGTH_MAX or \
+            (amount := int("0" + whole + decimals.ljust(scale, "0"))) >= AMOUNT_LIMIT:
+        raise ValueError("it is too large")
+    return amount
+
+
+def read_amount(text: str, currency: str, scale: int, *, mark: str | None, usual: str | None,
+                major_units: bool) -> int:
+    """The rules of `payledger batch`, plus signs. `usual` is the mark that the separator hints."""
+    unit = f"(?i:{currency}|{re.escape(SYMBOLS.get(currency, currency))})"
+    text, units = re.subn(rf"^([-−+(]?)\s*{unit}\s*|(?<=[0-9)−-])\s*{unit}(?=[-)]?$)", r"\1", text,
+                          count=1)
+    signed = _SIGNED.fullmatch(text)
+    text = ("".join(signed.groups("")) if signed else text.removeprefix("+")).strip()
+    whole, decimals, ambiguous = text, "", False
+    if found := re.fullmatch("(.*)([.,])([0-9]+)", text):
+        if found[2] == mark or (mark is None and found[2] not in found[1]):
+            whole, last, decimals = found.groups()
+            ambiguous = mark is None and bool(re.fullmatch("[1-9][0-9]{0,2}.[0-9]{3}", text)) \
+                and not (last == usual and (scale >= 3 or text[-1] != "0"))
+            mark = last
+    padded = not decimals and whole.startswith("0") and whole != "0"
+    if padded or not (_WHOLE.fullmatch(whole) or (decimals and not whole)) or \
+            (mark and mark in whole):
+        raise ValueError("a spreadsheet may have rounded it: format the column as a number"
+                         if re.search("[0-9][eE][-+]?[0-9]", text) else
+                         f"it is not a number of {currency} like -19{mark or '.'}99")
+    if ambiguous:
+        raise ValueError("the separator could mark thousands or decimals: use --decimal-mark")
+    amount = minor_units(re.sub("[^0-9]", "", whole), decimals, scale)
+    if amount and scale and not (decimals or units or major_units):
+        raise ValueError(f"it could be minor units: write {format_amount(amount, scale)} or use "
+                         "--major-units")
+    return -amount if signed else amount
+
+
+def read_date(text: str, order: str | None) -> date:
+    """Accepts a date that has one reading. A time after it is ignored."""
+    plain = re.sub("^([0-9]{4})([0-9]{2})([0-9]{2})$", r"\1-\2-\3", " ".join(text.lower().split()))
+    readings = set()
+    if found := _DATE.fullmatch(plain):
+        parts = found.group(1, 3, 4)
+        if parts[0].isalpha() or len(parts[0]) == 4:
+            order = "mdy" if parts[0].isalpha() else "ymd"
+        elif parts[1].isalpha() or (order is None and found[2].startswith(".")):
+            order = "ymd" if order == "ymd" else "dmy"
+        for one in [order] if order else ["dmy", "mdy", "ymd"]:
+            year, month, day = (parts[one.index(letter)] for letter in "ymd")
+            named = [at for at, name in enumerate(MONTHS, 1) if name.startswith(month[:9])]
+            with contextlib.suppress(ValueError, OverflowError):
+                if len(year) in (2, 4) and len(day) <= 2:
+                    readings.add(date(int(year if len(year) == 4 else "20" + year),
+                                      named[0] if len(named) == 1 else int(month), int(day)))
+    if len(readings) > 1:
+        raise ValueError(f"date {quoted(text)} could be {' or '.join(map(str, sorted(readings)))}: "
+                         "use --date-order dmy, mdy or ymd")
+    if not readings or not YEAR_MIN <= min(readings).year <= YEAR_MAX:
+        raise ValueError(f"date {quoted(text)} is not a valid date"
+                         + (f" in the order {order}" if order else " like 2026-12-31"))
+    return readings.pop()

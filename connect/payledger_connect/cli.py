@@ -1,0 +1,137 @@
+"""The command line, and the exit status of each kind of error."""
+from __future__ import annotations
+
+import argparse
+import importlib
+import io
+import os
+import signal
+import sqlite3
+import sys
+from pathlib import Path
+from typing import Any, NoReturn
+
+from payledger import Client, LedgerError, Unavailable, __version__
+
+from .text import FAILED, INVALID, UNREACHABLE, Failure, log
+
+NODES_DEFAULT = "127.0.0.1:2346,127.0.0.1:2347,127.0.0.1:2348"
+TIMEOUT_MS_DEFAULT = 15000
+FOLLOWERS = ("webhook", "postgres")  # they run until they are stopped
+INTERRUPTED = 128 + signal.SIGINT
+
+
+class Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        raise Failure(f"{message}; see {self.prog} --help")
+
+
+def parser() -> Parser:
+    shared = Parser(add_help=False, argument_default=argparse.SUPPRESS)
+    add = shared.add_argument_group("connection (the API key is in PAYLEDGER_KEY)").add_argument
+    add("--node", action="append", metavar="HOST:PORT",
+        help="a node; repeatable (default: PAYLEDGER_NODES, or the local cluster)")
+    add("--ca", metavar="FILE", help="use TLS with this CA certificate (default: PAYLEDGER_CA)")
+    add("--timeout", type=int, metavar="MS",
+        help=f"how long to retry a request (default: {TIMEOUT_MS_DEFAULT})")
+
+    def command(group: Any, name: str, module: str, text: str) -> Any:
+        one = group.add_parser(name, help=text, description=text, parents=[shared])
+        one.set_defaults(module=module)
+        return one.add_argument
+
+    top = Parser(prog="payledger-connect", parents=[shared],
+                 description="Connect payledger to other software. It only reads the ledger.")
+    top.add_argument("--version", action="version", version=f"payledger-connect {__version__}")
+    commands = top.add_subparsers(required=True, metavar="COMMAND")
+    many: dict[str, Any] = {"action": "append", "default": []}
+
+    add = command(commands, "webhook", "webhook", "send each event to a URL, signed and in order")
+    add("url", metavar="URL")
+    add("--secret-file", type=Path, required=True, metavar="FILE", help="one whsec_ secret a line")
+    add("--state", type=Path, required=True, metavar="FILE", help="where to keep the position")
+    add("--from", dest="start", metavar="0|now|TIME", help="where to start if there is no state")
+    add("--account", **many, metavar="PATTERN", help="only events of these accounts; repeatable")
+    add("--type", **many, help="only events of this type; repeatable")
+    add("--skip", **many, metavar="ID", help="pass over the event with this webhook-id")
+    add("--allow-http", action="store_true", help="allow plain HTTP beyond this machine")
+
+    add = command(commands, "postgres", "postgres", "keep a copy of the ledger in PostgreSQL")
+    add("conninfo", metavar="CONNINFO", help="a libpq connection string or URI")
+    add("--schema", default="payledger", help="the schema of the tables (default: payledger)")
+
+    export = commands.add_parser("export", help="write csv, hledger or camt053", parents=[shared])
+    formats = export.add_subparsers(dest="format", required=True, metavar="FORMAT")
+    for name, text in (("csv", "write one row for each posted leg"),
+                       ("hledger", "write a journal that asserts every balance")):
+        add = command(formats, name, "export", text)
+        add("--from", dest="start", default="0", metavar="POINT", help="a seq, date or time")
+        add("--to", dest="end", metavar="POINT", help="a seq, date or time (default: now)")
+    add = command(formats, "camt053", "camt_export", "write a monthly ISO 20022 statement")
+    add("account", metavar="ACCOUNT")
+    add("--month", required=True, metavar="YYYY-MM", help="the month, in UTC")
+    add("--iban", help="identify the account by this IBAN instead of its id")
+
+    add = command(commands, "reconcile", "reconcile", "compare an account with a bank statement")
+    add("account", metavar="ACCOUNT", help="the debit-normal account that mirrors the bank's")
+    add("file", metavar="FILE", help="camt.053, or CSV with date,amount,currency,reference")
+    add("--days", type=int, default=3, help="how far the two dates may differ (default: 3)")
+    add("--column", **many, metavar="FIELD=NAME", help="read a field from this CSV column")
+    add("--set", **many, metavar="FIELD=VALUE", help="give all lines this value")
+    add("--ignore", **many, metavar="NAME", help="skip this column")
+    add("--major-units", action="store_true", help="read 500 as 500.00")
+    add("--decimal-mark", choices=(".", ","), metavar=".|,", help="the mark before the decimals")
+    add("--date-order", choices=("dmy", "mdy", "ymd"), help="how to read 01/02/2026")
+    return top
+
+
+def connect(given: dict[str, Any]) -> Client:
+    nodes = ",".join(given.get("node", [])) or os.environ.get("PAYLEDGER_NODES") or NODES_DEFAULT
+    ca = given.get("ca", os.environ.get("PAYLEDGER_CA"))
+    try:
+        return Client(nodes, ca=Path(ca).read_text("ascii", "ignore") if ca else None,
+                      timeout=given.get("timeout", TIMEOUT_MS_DEFAULT) / 1000)
+    except OSError as error:
+        raise Failure(f"{ca}: {error.strerror}") from None
+    except ValueError as error:
+        raise Failure(f"{ca} is not a PEM certificate" if str(error).startswith("ca must")
+                      else str(error)) from None
+
+
+def run() -> int:
+    options = parser().parse_args()
+    if options.module in FOLLOWERS:
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, lambda *_: sys.exit(0))
+    module = importlib.import_module(f".{options.module}", __package__)
+    status: int = module.run(connect(vars(options)), options)
+    sys.stdout.flush()
+    return status
+
+
+def main() -> int:
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(encoding="utf-8")
+    try:
+        return run()
+    except Failure as error:
+        log(str(error))
+        return error.status
+    except LedgerError as error:
+        advice = ". The ledger was restored, or is another one: see \"Resume after a restore\" " \
+            "in docs/guides/events.md" if error.code == "cursor_foreign" else ""
+        log(f"{error} ({error.code}){advice}")
+        return UNREACHABLE if isinstance(error, Unavailable) else \
+            INVALID if error.code.endswith("_invalid") else FAILED
+    except ImportError as error:
+        name = (error.name or "psycopg").partition(".")[0]
+        log(f"this command needs {name}: run apt install python3-{name}, or pip install {name} "
+            f"({error})")
+        return INVALID
+    except (OSError, sqlite3.Error) as error:
+        if not isinstance(error, BrokenPipeError):
+            log(f"cannot write: {error}")
+        os.dup2(os.open(os.devnull, os.O_WRONLY), 1)  # or the exit would flush and fail again
+        return FAILED
+    except KeyboardInterrupt:
+        return INTERRUPTED

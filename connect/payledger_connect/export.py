@@ -1,0 +1,78 @@
+"""Writes the posted payments of a period as CSV or as an hledger journal."""
+from __future__ import annotations
+
+import sqlite3
+import sys
+from argparse import Namespace
+from typing import Iterator
+
+from payledger import Client, format_amount
+from payledger.types import PaymentEvent
+
+from . import ledger
+from .text import Failure, masked, text_cell, write_row
+
+# In a description, `;` would start a comment and `|` would end the payee.
+DESCRIPTION = str.maketrans(";|", ",/")
+
+
+def posted(client: Client, start: int, end: int) -> Iterator[PaymentEvent]:
+    for event in client.event.list(types=["payment.posted"], from_=start, to=end):
+        assert event["type"] == "payment.posted"
+        yield event
+
+
+def write_csv(client: Client, start: int, end: int) -> None:
+    print("seq,time,payment,kind,original,debit,credit,amount,currency,reference")
+    for payment in posted(client, start, end):
+        reference = text_cell(payment.get("reference", ""))
+        for leg in payment["legs"]:
+            write_row((payment["seq"], payment["time"], payment["id"], payment.get("kind", ""),
+                       payment.get("original", ""), text_cell(leg["debit"]),
+                       text_cell(leg["credit"]),
+                       format_amount(leg["amount"], client.scale(leg["currency"])),
+                       leg["currency"], reference))
+
+
+def write_hledger(client: Client, start: int, end: int) -> None:
+    def write_posting(account: str, currency: str, amount: int, balance: int) -> None:
+        scale = client.scale(currency)
+        sys.stdout.write(f'    {account}  {format_amount(amount, scale)} "{currency}" = '
+                         f'{format_amount(balance, scale)} "{currency}"\n')
+
+    def sign(account: str) -> int:
+        return 1 if spill.execute("SELECT 1 FROM debit_normal WHERE id = ?",
+                                  [account]).fetchone() else -1
+
+    ledger.require_full_visibility(client)
+    spill = sqlite3.connect("")  # a temporary file, so that memory does not grow with accounts
+    spill.execute("CREATE TABLE debit_normal (id PRIMARY KEY) WITHOUT ROWID")
+    spill.executemany("INSERT INTO debit_normal VALUES (?)", (
+        [account["id"]] for account in client.account.list() if account["normal"] == "debit"))
+    print("decimal-mark .")
+    if start > 0:
+        # The balances of each currency add up to zero, so they need no equity account.
+        for number, page in enumerate(client.account.list(at=start).pages()):
+            if number == 0:
+                print(f"\n{page['time'][:10]} opening balances")
+            for account in page["accounts"]:
+                if balance := account["posted"] * sign(account["id"]):
+                    write_posting(account["id"], account["currency"], balance, balance)
+    for payment in posted(client, start, end):
+        description = masked(payment.get("reference", "")).translate(DESCRIPTION)
+        print(f"\n{payment['time'][:10]} ({payment['id']}) {description}".rstrip())
+        for leg in payment["legs"]:
+            for side, name, amount, balance in ledger.entries(leg):
+                write_posting(name, leg["currency"], amount if side == "debit" else -amount,
+                              balance * sign(name))
+    ledger.require_full_visibility(client)  # or else payments were hidden
+
+
+def run(client: Client, options: Namespace) -> int:
+    start = ledger.seq_at(client, options.start, "--from")
+    end = ledger.now(client)[0] if options.end is None else \
+        ledger.seq_at(client, options.end, "--to")
+    if start > end:
+        raise Failure("--from is after --to")
+    (write_csv if options.format == "csv" else write_hledger)(client, start, end)
+    return 0

@@ -1,0 +1,100 @@
+"""Reads the ledger: points in its history, and the event feed."""
+from __future__ import annotations
+
+import re
+import time
+from datetime import date, timedelta
+from typing import Any, Callable, Iterator, TypeVar
+
+from payledger import Client, Refused, Unavailable
+from payledger._json import encode
+from payledger.types import Event, EventListResult, LegResult
+
+from .text import FAILED, Failure, log, quoted
+
+PAGE_EVENTS = 1000
+POLL_SECONDS_MAX = 20  # a node ends a long poll much earlier
+OUTAGE_PAUSE_SECONDS = 1
+YEAR_MIN, YEAR_MAX = 1970, 2261  # the protocol's range of times
+_TIME = re.compile(r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[-+]\d\d:\d\d)")
+T = TypeVar("T")
+
+
+def to_json(event: Event | dict[str, Any]) -> bytes:
+    """The protocol's form, with amounts as strings. `payledger.dumps` would write numbers."""
+    return encode(event)
+
+
+def midnight(day: date, days_later: int = 0) -> str:
+    day = max(date(YEAR_MIN, 1, 1), min(day + timedelta(days_later), date(YEAR_MAX, 12, 31)))
+    return f"{day}T00:00:00Z"
+
+
+def now(client: Client) -> tuple[int, str]:
+    """The newest seq and the ledger time. Any key may read them."""
+    page = next(client.currency.list(limit=1).pages())
+    return page["seq"], page["time"]
+
+
+def seq_at(client: Client, point: str, option: str) -> int:
+    """Resolves a seq, date or time as `payledger` does. A date in --to includes that day."""
+    if re.fullmatch("[0-9]{1,15}", point):
+        if int(point) > (last := now(client)[0]):
+            raise Failure(f"{option} {point}: the ledger ends at seq {last}. "
+                          "Write a date like 2026-12-31")
+        return int(point)
+    try:
+        if found := _TIME.fullmatch(point.upper()):
+            moment = f"{found[1]}T{found[2]}{found[3] or ':00'}{found[4]}"
+        elif re.fullmatch(r"\d{4}-\d\d-\d\d", point):
+            moment = midnight(date.fromisoformat(point), option == "--to")
+        else:
+            raise ValueError
+    except (ValueError, OverflowError):
+        raise Failure(f"{option} {quoted(point)}: give a seq, a date like 2026-12-31, or a time "
+                      "with its zone like 2026-12-31T23:00:00Z") from None
+    page = next(client.event.list(to=moment, order="newest", limit=1).pages())
+    return page["events"][0]["seq"] if page["events"] else 0
+
+
+def require_full_visibility(client: Client) -> None:
+    try:
+        client.ledger.info()
+    except Refused as error:
+        if error.code != "not_allowed":
+            raise
+        raise Failure("this command needs a key that sees all accounts. Create one with: "
+                      "payledger user create NAME --role read --accounts '*'", FAILED) from error
+
+
+def patiently(read: Callable[[], T]) -> T:
+    """Repeats a read until the ledger answers, and logs the outage."""
+    while True:
+        try:
+            return read()
+        except Unavailable as error:
+            log(f"{error}; retrying")
+            time.sleep(OUTAGE_PAUSE_SECONDS)
+
+
+def follow(client: Client, cursor: str | None, filters: dict[str, list[str]]
+           ) -> Iterator[EventListResult]:
+    """Yields the pages after a cursor for ever, empty ones too. None is the ledger's start."""
+    def read() -> EventListResult:
+        page: EventListResult = client.call(
+            "event.list", {**filters, "cursor": cursor, "limit": PAGE_EVENTS, "wait": True},
+            timeout=POLL_SECONDS_MAX)
+        return page
+
+    while True:
+        page = patiently(read)
+        yield page
+        cursor = page["cursor"]
+
+
+def entries(leg: LegResult) -> list[tuple[str, str, int, int]]:
+    """Side, account, amount and new balance for both sides of a posted leg."""
+    if "debit_balance" not in leg or "credit_balance" not in leg:
+        raise Failure("the key no longer sees all accounts", FAILED)
+    return [("debit", leg["debit"], leg["amount"], leg["debit_balance"]),
+            ("credit", leg["credit"], leg["amount"], leg["credit_balance"])]

@@ -1,0 +1,172 @@
+"""Keeps a copy of the ledger in PostgreSQL. Each event is applied exactly once."""
+from __future__ import annotations
+
+import time
+from argparse import Namespace
+from typing import Any, Sequence
+
+import psycopg
+from payledger import Client
+from payledger.types import Event
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
+from psycopg.sql import Identifier
+
+from . import ledger
+from .text import FAILED, UNREACHABLE, Failure, log
+
+NAME_BYTES_MAX = 63  # PostgreSQL would truncate a longer name
+RECONNECT_SECONDS_MIN, RECONNECT_SECONDS_MAX = 0.25, 30.0
+CONNECTION_DEFAULTS = {"application_name": "payledger-connect", "connect_timeout": "15",
+                       "keepalives_idle": "30", "tcp_user_timeout": "60000"}
+# A stalled process must not keep the lock on `progress` from a second one.
+BEGIN = ("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "
+         "SET LOCAL idle_in_transaction_session_timeout = '60s'")
+# A balance is below 2^126, which has 38 digits.
+TABLES = """
+CREATE TABLE {0}.events (seq bigint PRIMARY KEY, time timestamptz NOT NULL, type text NOT NULL,
+    payment_id uuid, reference text, body json NOT NULL);
+CREATE INDEX ON {0}.events (payment_id);
+CREATE INDEX ON {0}.events (reference);
+CREATE INDEX ON {0}.events (time);
+CREATE TABLE {0}.entries (seq bigint, leg smallint, side text, account text NOT NULL,
+    currency text NOT NULL, amount numeric(38,0) NOT NULL, balance_after numeric(38,0) NOT NULL,
+    PRIMARY KEY (seq, leg, side));
+CREATE INDEX ON {0}.entries (account, seq);
+CREATE TABLE {0}.accounts (id text PRIMARY KEY, currency text NOT NULL, scale smallint NOT NULL,
+    normal text NOT NULL, state text NOT NULL, posted numeric(38,0) NOT NULL);
+CREATE TABLE {0}.progress (cursor text, seq bigint NOT NULL, time timestamptz);
+INSERT INTO {0}.progress VALUES (NULL, 0, NULL);
+"""
+COLUMNS = {"events": "seq, time, type, payment_id, reference, body",
+           "entries": "seq, leg, side, account, currency, amount, balance_after",
+           "accounts": "id, currency, scale, normal, state, posted"}
+
+
+class Changes:
+    """What one page of events does to the tables."""
+
+    def __init__(self, client: Client, events: Sequence[Event], after_seq: int) -> None:
+        self.rows: dict[str, list[tuple[object, ...]]] = {table: [] for table in COLUMNS}
+        self.updates: dict[str, dict[str, str]] = {"posted": {}, "state": {}}
+        for seq, event in enumerate(events, after_seq + 1):
+            if event["seq"] != seq:
+                raise Failure(f"expected the event with seq {seq}, but got {event['seq']}. The key "
+                              "must see all accounts, and `progress` must not be edited", FAILED)
+            self.add(client, event)
+
+    def add(self, client: Client, event: Any) -> None:
+        seq, type_ = event["seq"], event["type"]
+        moment = event["time"][:26] + "Z"  # PostgreSQL would round, perhaps into the next month
+        self.progress = (event["cursor"], seq, moment)
+        self.rows["events"].append((
+            seq, moment, type_, event["id"] if type_.startswith("payment.") else None,
+            event.get("reference"), ledger.to_json(event).decode()))
+        if type_ == "account.opened":
+            scale = ledger.patiently(lambda: client.scale(event["currency"]))
+            self.rows["accounts"].append(
+                (event["id"], event["currency"], scale, event["normal"], "open", 0))
+        elif type_ == "account.updated" and "state" in event:
+            self.updates["state"][event["id"]] = event["state"]
+        elif type_ == "payment.posted":
+            for number, leg in enumerate(event["legs"]):
+                for side, account, amount, balance in ledger.entries(leg):
+                    self.rows["entries"].append(
+                        (seq, number, side, account, leg["currency"], amount, balance))
+                    self.updates["posted"][account] = str(balance)
+
+
+class Copy:
+    def __init__(self, connection: psycopg.Connection[Any], schema: str) -> None:
+        self.connection = connection
+        self.schema = Identifier(schema).as_string(connection)
+        self.escaped = self.schema.replace("%", "%%")  # for statements with parameters
+        if (encoding := connection.info.parameter_status("server_encoding")) != "UTF8":
+            raise Failure(f"the database's encoding is {encoding}, which cannot hold every "
+                          "reference. Create it with ENCODING 'UTF8'", FAILED)
+        with connection.transaction():
+            connection.execute(BEGIN)
+            connection.execute("SELECT pg_advisory_xact_lock(hashtext(%s))", [schema])
+            found = connection.execute(
+                "SELECT (SELECT 1 FROM pg_class WHERE relnamespace = n.oid AND relname = "
+                "'progress') FROM pg_namespace n WHERE nspname = %s", [schema]).fetchone()
+            if found is None:
+                connection.execute(f"CREATE SCHEMA {self.schema}")
+            if found != (1,):
+                connection.execute(TABLES.format(self.schema))
+
+    def position(self) -> tuple[str | None, int]:
+        """The stored cursor and seq. Within a transaction, the row stays locked."""
+        rows = self.connection.execute(
+            f"SELECT cursor, seq FROM {self.schema}.progress FOR UPDATE").fetchall()
+        if len(rows) != 1:
+            raise Failure(f"{self.schema}.progress must have one row. Drop the schema to copy "
+                          "the ledger again", FAILED)
+        return rows[0][0], rows[0][1]
+
+    def apply(self, changes: Changes, position: tuple[str | None, int]) -> bool:
+        """Returns False, and changes nothing, if another process has moved the position."""
+        with self.connection.transaction(), self.connection.cursor() as sql:
+            sql.execute(BEGIN)
+            if self.position() != position:
+                return False
+            for table, rows in changes.rows.items():
+                if rows:
+                    with sql.copy(f"COPY {self.schema}.{table} ({COLUMNS[table]}) FROM STDIN") \
+                            as copy:
+                        for row in rows:
+                            copy.write_row(row)
+            for column, type_ in (("posted", "numeric"), ("state", "text")):
+                if values := changes.updates[column]:
+                    sql.execute(f"UPDATE {self.escaped}.accounts a SET {column} = v.value::{type_} "
+                                "FROM unnest(%s::text[], %s::text[]) v (id, value) "
+                                "WHERE a.id = v.id", [list(values), list(values.values())])
+            sql.execute(f"UPDATE {self.escaped}.progress SET cursor = %s, seq = %s, time = %s",
+                        changes.progress)
+        return True
+
+    def follow(self, client: Client) -> None:
+        """Returns when another process was faster."""
+        position = self.position()
+        for page in ledger.follow(client, position[0], {}):
+            if not page["events"]:  # a quiet ledger, or a key that has lost its visibility
+                ledger.patiently(lambda: ledger.require_full_visibility(client))
+                continue
+            changes = Changes(client, page["events"], position[1])
+            if not self.apply(changes, position):
+                return
+            position = changes.progress[:2]
+
+
+def run(client: Client, options: Namespace) -> int:
+    if not 0 < len(options.schema.encode(errors="replace")) <= NAME_BYTES_MAX:
+        raise Failure(f"--schema must have 1 to {NAME_BYTES_MAX} bytes")
+    try:
+        conninfo = make_conninfo("", **{**CONNECTION_DEFAULTS, **conninfo_to_dict(options.conninfo),
+                                        "client_encoding": "UTF8"})
+    except psycopg.Error:  # its message could quote a password
+        raise Failure("CONNINFO must be like 'host=db dbname=reports' or "
+                      "postgresql://db/reports") from None
+    ledger.require_full_visibility(client)
+    connection, wait = None, RECONNECT_SECONDS_MIN
+    while True:
+        began = time.monotonic()
+        try:
+            connection = psycopg.connect(conninfo, autocommit=True, prepare_threshold=None)
+            with connection:
+                copy = Copy(connection, options.schema)
+                log(f"copying the events after seq {copy.position()[1]} to {copy.schema}")
+                while True:
+                    copy.follow(client)
+        except psycopg.Error as error:
+            message = "PostgreSQL: " + " ".join(str(error).split())
+            if connection is None:
+                raise Failure(message, UNREACHABLE) from None
+            # Class 25 is a transaction that timed out, or a server that has become a standby.
+            if not isinstance(error, psycopg.OperationalError) and \
+                    not (error.sqlstate or "").startswith("25"):
+                raise Failure(message, FAILED) from None
+        if time.monotonic() - began > RECONNECT_SECONDS_MAX:
+            wait = RECONNECT_SECONDS_MIN
+        log(f"{message}; reconnecting in {wait:g} s")
+        time.sleep(wait)
+        wait = min(2 * wait, RECONNECT_SECONDS_MAX)

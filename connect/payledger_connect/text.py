@@ -1,0 +1,65 @@
+"""Errors, and the ways in which text enters and leaves the program."""
+from __future__ import annotations
+
+import re
+import sys
+from typing import Sequence
+
+FAILED, INVALID, UNREACHABLE = 1, 2, 4  # exit statuses
+QUOTED_LENGTH_MAX = 40
+
+# Characters that act on a terminal or on the text around them, or that XML cannot hold.
+_CONTROL = re.compile("[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069"
+                      "\ud800-\udfff\ufffe\uffff]")
+# A spreadsheet that splits at semicolons does not see the quotes around a cell.
+_FORMULA = re.compile(r'(^|;)(?=[ "]*[-=+@])')
+_NEEDS_QUOTES = re.compile('[,;"]')
+_NOT_TEXT = {
+    b"PK\3\4": "a workbook (.xlsx, .ods) or a ZIP archive",
+    b"\xd0\xcf\x11\xe0": "a workbook (.xls) or another Office document",
+    b"%PDF-": "a PDF document", b"{\\rtf": "a rich text document",
+    b"\x1f\x8b": "compressed with gzip", b"\xff\xfe\0\0": "UTF-32", b"\0\0\xfe\xff": "UTF-32",
+}
+
+
+class Failure(Exception):
+    """Ends the program with a message and an exit status."""
+
+    def __init__(self, message: str, status: int = INVALID) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+def masked(text: str) -> str:
+    return _CONTROL.sub("?", text)
+
+
+def quoted(text: str) -> str:
+    """A value from a file or an option, for a message."""
+    return f"'{text[:QUOTED_LENGTH_MAX]}{'...' if len(text) > QUOTED_LENGTH_MAX else ''}'"
+
+
+def log(message: str) -> None:
+    print(f"payledger-connect: {masked(message)}", file=sys.stderr, flush=True)
+
+
+def text_cell(text: str) -> str:
+    """A CSV cell that no spreadsheet runs as a formula. Numbers are written without it."""
+    text = _FORMULA.sub(r"\1'", masked(text))
+    return '"' + text.replace('"', '""') + '"' if _NEEDS_QUOTES.search(text) else text
+
+
+def write_row(cells: Sequence[object]) -> None:
+    sys.stdout.write(",".join(map(str, cells)) + "\n")
+
+
+def encoding_of(head: bytes) -> str:
+    """The encoding of a file that starts with these bytes. It keeps a byte order mark."""
+    for signature, kind in _NOT_TEXT.items():
+        if head.startswith(signature):
+            raise ValueError(f"the file is {kind}, not UTF-8 or UTF-16 text")
+    if head.startswith(b"\xff\xfe") or head[1:4:2] == b"\0\0":
+        return "utf-16-le"
+    if head.startswith(b"\xfe\xff") or head[0:3:2] == b"\0\0":
+        return "utf-16-be"
+    return "utf-8"

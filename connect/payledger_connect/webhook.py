@@ -1,0 +1,266 @@
+"""Delivers events to one endpoint as Standard Webhooks: in order, and at least once."""
+from __future__ import annotations
+
+import base64
+import contextlib
+import fcntl
+import hmac
+import http.client
+import ipaddress
+import json
+import os
+import random
+import re
+import signal
+import time
+from argparse import Namespace
+from datetime import datetime, timezone
+from email.utils import parsedate_to_datetime
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from payledger import Client, Refused, __version__, is_final_refusal
+from payledger.types import Event
+
+from . import ledger
+from .text import FAILED, Failure, encoding_of, log
+
+ATTEMPT_SECONDS_MAX = 15.0
+BACKOFF_SECONDS_MIN, BACKOFF_SECONDS_MAX = 1.0, 300.0
+RETRY_AFTER_SECONDS_MAX = 3600.0
+FAILING_SECONDS_MAX = 72 * 3600.0
+SAVE_SECONDS = 1.0
+RESPONSE_BYTES_MAX = 64 << 10  # a longer response only ends the connection
+SECRET_BYTES_MIN, SECRET_BYTES_MAX = 24, 64  # as Standard Webhooks specifies
+SMALL_FILE_BYTES_MAX = 16 << 10  # the secret file and the state file
+
+
+def read_small(path: Path) -> bytes:
+    with path.open("rb") as file:
+        content = file.read(SMALL_FILE_BYTES_MAX + 1)
+    if len(content) > SMALL_FILE_BYTES_MAX:
+        raise ValueError(f"the file has more than {SMALL_FILE_BYTES_MAX} bytes")
+    return content
+
+
+class Secrets:
+    """The signing secrets. No message shows the content of their file."""
+
+    def __init__(self, path: Path) -> None:
+        self.path, self.content, self.problem = path, b"", ""
+        self.keys: list[bytes] = []
+        self.refresh()
+
+    def refresh(self) -> None:
+        """Reads the file. While it is invalid, as during an edit, the previous secrets stay."""
+        try:
+            content = read_small(self.path)
+            if content != self.content or not self.keys:
+                self.keys, self.content = self.parse(content), content
+            self.problem = ""
+        except (OSError, ValueError) as error:
+            problem = f"{self.path}: {getattr(error, 'strerror', error)}"
+            if not self.keys:
+                raise Failure(problem) from None
+            if problem != self.problem:
+                log(f"{problem}; signing with the previous secrets")
+            self.problem = problem
+
+    @staticmethod
+    def parse(content: bytes) -> list[bytes]:
+        keys = []
+        text = content.decode(encoding_of(content), "replace").replace("\ufeff", "").rstrip("\x1a")
+        for number, line in enumerate(map(str.strip, text.splitlines()), 1):
+            if not line or line.startswith("#"):
+                continue
+            found = re.fullmatch("whsec_([A-Za-z0-9+/]+)=*", line)
+            key = base64.b64decode(found[1] + "==") if found and len(found[1]) % 4 != 1 else b""
+            if not SECRET_BYTES_MIN <= len(key) <= SECRET_BYTES_MAX:
+                raise ValueError(f"line {number} is not whsec_ followed by {SECRET_BYTES_MIN} to "
+                                 f"{SECRET_BYTES_MAX} bytes in base64")
+            keys.append(key)
+        if not keys:
+            raise ValueError('there is no secret. Add the line "whsec_$(openssl rand -base64 32)"')
+        return keys
+
+    def headers(self, id_: str, body: bytes) -> dict[str, str]:
+        self.refresh()
+        timestamp = str(int(time.time()))
+        signed = f"{id_}.{timestamp}.".encode() + body
+        signatures = (base64.b64encode(hmac.digest(key, signed, "sha256")) for key in self.keys)
+        return {"webhook-id": id_, "webhook-timestamp": timestamp,
+                "webhook-signature": " ".join(f"v1,{one.decode()}" for one in signatures),
+                "Content-Type": "application/json",
+                "User-Agent": f"payledger-connect/{__version__}"}
+
+
+class State:
+    """The cursor of the last delivered event."""
+
+    def __init__(self, path: Path, filters: dict[str, list[str]]) -> None:
+        self.path, self.filters, self.saved_at = path, filters, 0.0
+        self.cursor = self.saved = ""
+        try:
+            stored = json.loads(read_small(self.path))
+            self.cursor = self.saved = stored["cursor"].strip()
+            same = stored["filter"] == filters
+            if not self.cursor:
+                raise ValueError
+        except FileNotFoundError:
+            return
+        except (ValueError, LookupError, TypeError, AttributeError):
+            raise Failure(f"{path} is not a state file of payledger-connect. Restore it, or "
+                          "start again with a new file and --from") from None
+        if not same:
+            raise Failure(f"{path} was made for the filter {json.dumps(stored['filter'])}. Give "
+                          "the same --account and --type, or use a new state file")
+
+    def save(self) -> None:
+        if self.cursor == self.saved:
+            return
+        with open(f"{self.path}.new", "w", encoding="utf-8") as file:
+            print(json.dumps({"cursor": self.cursor, "filter": self.filters}), file=file,
+                  flush=True)
+            os.fsync(file.fileno())
+        os.replace(file.name, self.path)
+        directory = os.open(self.path.parent, os.O_RDONLY)
+        os.fsync(directory)
+        os.close(directory)
+        self.saved, self.saved_at = self.cursor, time.monotonic()
+
+
+class Endpoint:
+    def __init__(self, url: str, allow_http: bool) -> None:
+        try:
+            parts = urlsplit(url)
+            host, tls = parts.hostname or "", parts.scheme == "https"
+            port = parts.port or (443 if tls else 80)
+            if not (re.fullmatch("(?i)https?://[!-~]+", url) and host.encode("idna")) \
+                    or "@" in parts.netloc:
+                raise ValueError
+        except ValueError:
+            raise Failure("the URL must be like https://example.com/hook, in ASCII and without "
+                          "a user name or password") from None
+        local = host == "localhost"
+        with contextlib.suppress(ValueError):
+            local = ipaddress.ip_address(host).is_loopback
+        if not (tls or local or allow_http):
+            raise Failure(f"plain HTTP would expose payments on the way to {host}. Use https, "
+                          "or pass --allow-http")
+        self.name = parts.netloc  # the rest of the URL may hold a token
+        self.target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
+        self.http = (http.client.HTTPSConnection if tls else http.client.HTTPConnection)(host, port)
+        # A socket's timeout would not end a response that arrives byte by byte.
+        signal.signal(signal.SIGALRM, self.time_out)
+
+    @staticmethod
+    def time_out(*_: object) -> None:
+        raise TimeoutError(f"no response within {ATTEMPT_SECONDS_MAX:g} s")
+
+    def post(self, body: bytes, headers: dict[str, str]) -> http.client.HTTPResponse:
+        reused = self.http.sock is not None
+        response: http.client.HTTPResponse | None = None
+        try:
+            try:
+                # It repeats, because a connect tries the host's next address after an error.
+                signal.setitimer(signal.ITIMER_REAL, ATTEMPT_SECONDS_MAX, ATTEMPT_SECONDS_MAX)
+                self.http.request("POST", self.target, body, headers)
+                response = answer = self.http.getresponse()
+                answer.read(RESPONSE_BYTES_MAX)
+            finally:
+                signal.setitimer(signal.ITIMER_REAL, 0)
+        except (OSError, ValueError, http.client.HTTPException) as error:
+            self.http.close()
+            if response is None:
+                if reused and not isinstance(error, TimeoutError):  # it was closed while idle
+                    return self.post(body, headers)
+                raise
+        assert response is not None
+        if not response.isclosed():
+            response.close()
+            self.http.close()
+        return response
+
+
+def retry_after(value: str) -> float:
+    """The seconds that a Retry-After header asks for. It has a number or a date."""
+    try:
+        seconds = float(value) if value.strip().isdigit() else \
+            parsedate_to_datetime(value).timestamp() - time.time()
+    except (TypeError, ValueError, OverflowError):
+        return 0
+    return min(seconds, RETRY_AFTER_SECONDS_MAX)
+
+
+def deliver(event: Event, endpoint: Endpoint, secrets: Secrets, state: State) -> None:
+    id_ = f"evt_{event['cursor']}"
+    body = ledger.to_json({"type": event["type"], "timestamp": event["time"], "data": event})
+    began, backoff = time.monotonic(), BACKOFF_SECONDS_MIN
+    while True:
+        wait, gone = backoff * random.uniform(0.8, 1), False
+        try:
+            response = endpoint.post(body, secrets.headers(id_, body))
+            if 200 <= response.status < 300:
+                return
+            cause, gone = f"HTTP {response.status}", response.status == 410
+            cause += " (redirects are not followed)" if 300 <= response.status < 400 else ""
+            wait = max(wait, retry_after(response.getheader("Retry-After", "")))
+        except (OSError, ValueError, http.client.HTTPException) as error:
+            cause = f"{type(error).__name__}: {error!s:.200}"
+        state.save()
+        born = datetime.fromisoformat(event["time"][:19]).replace(tzinfo=timezone.utc)
+        failed = (f"{id_} (age {max(0, time.time() - born.timestamp()):.0f} s) was not delivered "
+                  f"to {endpoint.name}: {cause}")
+        if gone or time.monotonic() - began >= FAILING_SECONDS_MAX:
+            raise Failure(f"{failed}; giving up. A restart continues with this event, unless you "
+                          f"pass --skip {id_}", FAILED)
+        log(f"{failed}; retrying in {wait:.0f} s")
+        time.sleep(wait)
+        backoff = min(2 * backoff, BACKOFF_SECONDS_MAX)
+
+
+def run(client: Client, options: Namespace) -> int:
+    endpoint, secrets = Endpoint(options.url, options.allow_http), Secrets(options.secret_file)
+    filters = {name: sorted(set(values)) for name, values in
+               (("accounts", options.account), ("types", options.type)) if values}
+    path = options.state.resolve()
+    with open(f"{path}.lock", "wb") as lock:  # the state file itself gets replaced
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise Failure(f"another process is using {path}", FAILED) from None
+        send(client, options, endpoint, secrets, State(path, filters))
+    return 0
+
+
+def send(client: Client, options: Namespace, endpoint: Endpoint, secrets: Secrets,
+         state: State) -> None:
+    if not state.cursor and options.start is None:
+        raise Failure(f"{options.state} does not exist, so say where to start: --from 0, "
+                      "--from now or --from TIME")
+    seq = ledger.now(client)[0]
+    if not state.cursor:
+        seq = seq if options.start == "now" else ledger.seq_at(client, options.start, "--from")
+        state.cursor = client.call("event.list", {**state.filters, "from": seq, "to": seq}
+                                   )["cursor"]
+        state.save()
+    for account in (one for one in options.account if not one.endswith("*")):
+        try:
+            client.account.get(id=account)
+        except Refused:
+            log(f"note: there is no account {account} yet, or the key cannot see it")
+    log(f"delivering the events after {state.cursor} to {endpoint.name}")
+    try:
+        for page in ledger.follow(client, state.cursor, state.filters):
+            for event in page["events"]:
+                if f"evt_{event['cursor']}" in options.skip:
+                    log(f"skipped evt_{event['cursor']}")
+                elif event["type"] != "payment.refused" or is_final_refusal(event):
+                    deliver(event, endpoint, secrets, state)
+                state.cursor = event["cursor"]
+                if time.monotonic() - state.saved_at >= SAVE_SECONDS:
+                    state.save()
+            state.cursor = page["cursor"] or state.cursor
+            state.save()
+    finally:
+        state.save()

@@ -1,0 +1,177 @@
+"""Export, judged by hledger, xmllint and the ledger's own balances."""
+import csv
+import io
+import json
+import os
+import re
+import subprocess
+import sys
+from collections import Counter
+from decimal import Decimal
+from pathlib import Path
+from xml.etree import ElementTree
+
+from cluster import free_ports
+from payledger import __version__, new_id, parse_amount
+from support import PROGRAM, TOP, Case, add_history, pay
+
+SCHEMA = Path(os.environ.get("PAYLEDGER_CAMT_SCHEMA")
+              or TOP.parent / "shared/data/camt.053.001.08.xsd")
+
+
+class ExportCase(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.share_ledger()
+        cls.restricted = add_history(cls.client, cls.nodes)
+
+
+class Quick(ExportCase):
+    def test_csv_adds_up_to_every_balance(self):
+        sums, rows = Counter(), self.connect("export", "csv").rows()
+        for row in rows:
+            scale = self.client.scale(row["currency"])
+            self.assertEqual(len(row["amount"].partition(".")[2]), scale)
+            sums[row["debit"].lstrip("'")] += parse_amount(row["amount"], scale)
+            sums[row["credit"].lstrip("'")] -= parse_amount(row["amount"], scale)
+        for one in self.client.account.list():
+            self.assertEqual(sums[one["id"]], one["posted"] * (-1, 1)[one["normal"] == "debit"])
+        self.assertEqual({(row["kind"], bool(row["original"])) for row in rows},
+                         {("", False), ("capture", True), ("refund", True)})
+
+    def test_csv_has_no_formula_and_no_control_character(self):
+        text = subprocess.check_output([PROGRAM, "--node", self.nodes, "export", "csv"],
+                                       env={"PYTHONIOENCODING": "ascii"}).decode()
+        self.assertIn("é😀", text)
+        self.assertIsNone(re.search("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]", text))
+        for separator in ",;":
+            for row in csv.reader(io.StringIO(text), delimiter=separator):
+                self.assertEqual([cell for cell in row if re.match('[ "]*[-=+@]', cell)], [])
+
+    def test_periods_meet_without_overlap(self):
+        def rows(*options):
+            return self.connect("export", "csv", *options).rows()
+
+        january, february = rows("--to", "2100-01-31"), rows("--from", "2100-02-01")
+        self.assertEqual(january + february, rows())
+        self.assertEqual(february[0]["time"][:10], "2100-02-01")
+        self.assertEqual(rows("--to", "2100-01-15"), january)
+        self.assertEqual(rows("--from", january[-1]["seq"]), february)
+        self.assertEqual(rows("--from", "2100-02-01 01:00+01:00", "--to", "9999-12-30"), february)
+        for point, cause in (("21000201", "ledger ends at seq"), ("01/02/2100", "give a seq"),
+                             ("2100-02-30", "give a seq"), ("2100-02-01T00:00", "its zone")):
+            self.rejected(cause, "export", "csv", "--from", point)
+        self.rejected("is after", "export", "csv", "--from", "9", "--to", "3")
+
+    def test_a_restricted_key_gets_its_own_payments_and_no_journal(self):
+        own = self.connect("export", "csv", key=self.restricted).rows()
+        self.assertEqual({row["payment"] for row in own},
+                         {line["payment"] for line in self.client.account.statement(id="ann")})
+        self.rejected("sees all accounts", "export", "hledger", status=1, key=self.restricted)
+
+    def test_an_unreachable_ledger_and_a_full_disk_are_reported(self):
+        self.rejected("unreachable", "export", "csv", "--node", f"127.0.0.1:{free_ports(1)[0]}",
+                      "--timeout", "100", status=4)
+        done = subprocess.run([PROGRAM, "export", "csv", "--node", self.nodes], text=True,
+                              stdout=open("/dev/full", "w"), stderr=subprocess.PIPE)
+        self.assertEqual((done.returncode, done.stderr.count("\n")), (1, 1))
+        self.assertIn("No space left", done.stderr)
+
+    def camt(self, account, month, *more):
+        return self.connect("export", "camt053", account, "--month", month, *more).out
+
+    def test_camt053_has_the_statement(self):
+        def amounts(name):
+            return [int(Decimal(one.findtext("{*}Amt")) * 100) *
+                    {"CRDT": 1, "DBIT": -1}[one.findtext("{*}CdtDbtInd")]
+                    for one in root.iterfind(f".//{{*}}{name}")]
+
+        root = ElementTree.fromstring(self.camt("ann", "2100-02"))
+        lines = list(self.client.account.statement(id="ann", from_="2100-02-01T00:00:00Z"))
+        self.assertEqual(amounts("Bal"), [100000, self.client.account.get(id="ann")["posted"]])
+        self.assertEqual(100000 + sum(amounts("Ntry")), amounts("Bal")[1])
+        self.assertEqual([one.text for one in root.iterfind(".//{*}AcctSvcrRef")],
+                         [line["payment"].replace("-", "") for line in lines])
+        self.assertIn("</Ustrd>&amp;]]>?", [one.text for one in root.iterfind(".//{*}Ustrd")])
+        root = ElementTree.fromstring(self.camt("bank", "2100-01"))
+        self.assertEqual((amounts("Bal"), amounts("Ntry")), ([0, -100000], [-100000]))
+
+    def test_camt053_is_valid_by_the_iso_schema(self):
+        if not SCHEMA.exists():
+            self.skipTest(f"{SCHEMA} is missing")
+        for arguments in (("ann", "2100-02"), ("ann", "2099-12"), ("ann:JPY", "2100-01"),
+                          ("bank:KWD", "2100-03", "--iban", "de89 3704 0044 0532 0130 00")):
+            done = subprocess.run(["xmllint", "--noout", "--nonet", "--schema", SCHEMA, "-"],
+                                  input=self.camt(*arguments).encode(), capture_output=True)
+            self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_camt053_refuses_what_it_cannot_hold(self):
+        self.client.currency.create(code="BTC", scale=8)
+        for name, currency in (("a" * 35, "EUR"), ("coin", "BTC"), ("rich", "JPY")):
+            self.client.account.open(id=name, currency=currency)
+        pay(self.client, "bank:JPY", "rich", 10 ** 18)
+        pay(self.client, "rich", "bank:JPY", 10 ** 18)
+        for cause, status, account, *more in (
+                ("three letters", 1, "ann:W2"), ("5 decimals", 1, "coin"), ("18 digits", 1, "rich"),
+                ("--iban", 1, "a" * 35), ("not_found", 1, "nobody"),
+                ("check digits", 2, "ann", "--iban", "DE88370400440532013000"),
+                ("has not begun", 2, "ann", "--month", "2100-04"),
+                ("month like", 2, "ann", "--month", "2100-13")):
+            self.rejected(cause, "export", "camt053", account, "--month", "2100-03", *more,
+                          status=status)
+
+
+class Full(ExportCase):
+    def hledger(self, journal, *arguments):
+        return subprocess.run(["hledger", "-f", "-", *arguments], input=journal, encoding="utf-8",
+                              capture_output=True, env={**os.environ, "LC_ALL": "C.UTF-8"})
+
+    def test_hledger_recomputes_every_balance(self):
+        for options in ((), ("--from", "2100-02-01")):
+            journal = self.connect("export", "hledger", *options).out
+            self.assertEqual(self.hledger(journal, "check").stderr, "")
+            rows = list(csv.DictReader(io.StringIO(self.hledger(journal, "print", "-Ocsv").stdout)))
+            self.assertEqual({row["code"] for row in rows} - {""}, {
+                row["payment"] for row in self.connect("export", "csv", *options).rows()})
+            self.assertEqual({(row["comment"], row["status"]) for row in rows}, {("", "")})
+            self.assertIn("a / b , tag:c", self.hledger(journal, "payees").stdout)
+            self.assertEqual({row["account"] for row in rows},
+                             {one["id"] for one in self.client.account.list()})
+            # The transaction still balances, so only an assertion can notice.
+            forged = re.sub(r'(  -?)60\.00 "EUR" =', r'\g<1>60.01 "EUR" =', journal)
+            self.assertIn("balance assertion", self.hledger(forged, "check").stderr)
+            self.assertEqual(self.hledger(journal.replace("  60.00", "  60.01"), "check")
+                             .returncode, 1)
+
+    def test_imported_history_keeps_its_dates(self):
+        def restore(cluster):
+            lines = [("1999-12-31T08:00:00Z", "currency.create", {"code": "EUR", "scale": 2})]
+            lines += [(lines[0][0], "account.open", {"id": name, "currency": "EUR", "normal": side})
+                      for name, side in (("bank", "debit"), ("ann", "credit"))]
+            lines += [(time, "payment.create",
+                       {"id": new_id(), "debit": "bank", "credit": "ann", "amount": "100"})
+                      for time in ("1999-12-31T23:59:59.999999999Z", "2000-01-01T00:00:00Z")]
+            cluster.daemon("import", "--from", "-", "--to", "old", check=True, stdin="".join(
+                json.dumps(dict(zip(("time", "method", "params"), one))) + "\n" for one in lines))
+            cluster.make_pki()
+            cluster.write_config()
+            cluster.daemon("restore", "--config", cluster.config, "--node", "1", "--from", "old",
+                           check=True)
+
+        self.new_cluster(nodes=1, prepare=restore)
+        pay(self.client)
+        journal = self.connect("export", "hledger", "--from", "2000-01-01").out
+        self.assertEqual(self.hledger(journal, "check").stderr, "")
+        self.assertEqual(re.findall(r"(?m)^(\S+) [o(]", journal)[:2], ["1999-12-31", "2000-01-01"])
+        self.assertEqual(self.connect("export", "camt053", "ann", "--month", "1999-12").out
+                         .count("<Ntry>"), 1)
+
+    def test_pip_installs_a_working_program(self):
+        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-index",
+                        "--no-deps", "--no-build-isolation", "--no-compile", "--target",
+                        self.folder, TOP / "sdk/python", TOP / "connect"],
+                       check=True, capture_output=True)
+        self.assertTrue((self.folder / f"payledger_connect-{__version__}.dist-info").is_dir())
+        self.assertEqual(subprocess.check_output(
+            [self.folder / "bin/payledger-connect", "export", "csv", "--node", self.nodes],
+            env={"PYTHONPATH": self.folder}).decode(), self.connect("export", "csv").out)

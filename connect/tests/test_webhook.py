@@ -1,0 +1,247 @@
+"""Webhooks, verified by the npm package standardwebhooks."""
+import asyncio
+import base64
+import json
+import os
+import re
+import ssl
+import subprocess
+import threading
+import time
+import urllib.error
+import urllib.request
+from decimal import Decimal
+from email.utils import formatdate
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from unittest import mock
+
+from cluster import free_ports
+from payledger_connect.webhook import Secrets, retry_after
+from support import METADATA, TOP, Case, add_history, open_books, pay, wait_until
+
+OLD, NEW = ("whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 255))
+QUICK = "webhook.BACKOFF_SECONDS_MIN = 0.01"
+
+
+def setUpModule():
+    subprocess.run([TOP / "sdk/prepare"], check=True)
+
+
+class Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers["Content-Length"])).decode()
+        self.server.seen.append({"headers": dict(self.headers), "body": body, "path": self.path,
+                                 "at": time.monotonic()})
+        answer = self.server.answers.pop(0) if self.server.answers else self.server.usual
+        self.close_connection = answer in ("drop", "drip", "204, then close")
+        try:
+            if answer == "drip":
+                self.wfile.write(b"HTTP/1.1 200 OK\r\nX: ")
+                for _ in range(600):
+                    time.sleep(0.1)
+                    self.wfile.write(b"x")
+            elif answer != "drop":
+                status, _, header = answer.partition(";")
+                self.wfile.write(f"HTTP/1.1 {status[:3]} X\r\n{header or 'X: 1'}\r\n"
+                                 "Content-Length: 0\r\n\r\n".encode())
+        except OSError:
+            pass
+
+
+class WebhookCase(Case):
+    def setUp(self):
+        super().setUp()
+        self.server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        self.server.seen, self.server.answers, self.server.usual = [], [], "204"
+        self.server.handle_error = lambda *_: None
+        threading.Thread(target=self.server.serve_forever, args=[0.02], daemon=True).start()
+        self.addCleanup(self.server.shutdown)
+        self.url = f"http://127.0.0.1:{self.server.server_port}/hook?token=private"
+        self.secret, self.state = self.folder / "secret", self.folder / "state"
+        self.secret.write_text(OLD + "\n")
+
+    def command(self, *more):
+        return ["webhook", self.url, "--secret-file", self.secret, "--state", self.state, *more]
+
+    def ids(self):
+        return [one["headers"]["webhook-id"] for one in self.server.seen]
+
+    def expected(self, **filters):
+        return [f"evt_{event['cursor']}" for event in self.client.event.list(**filters)]
+
+    def wait_delivered(self):
+        last = self.expected()[-1]
+        wait_until(last, lambda: self.state.exists() and last[4:] in self.state.read_text())
+
+    def verified(self, secret):
+        return json.loads(subprocess.check_output(
+            ["node", TOP / "connect/tests/verify.mjs"], text=True,
+            input=json.dumps([{**one, "secret": secret} for one in self.server.seen])))
+
+
+class Quick(WebhookCase):
+    def setUp(self):
+        super().setUp()
+        self.new_ledger()
+
+    def test_every_final_event_arrives_as_the_protocol_has_it(self):
+        add_history(self.client, self.nodes)
+        self.start(*self.command("--from", "0"))
+        self.wait_delivered()
+        with urllib.request.urlopen(urllib.request.Request(
+                f"{self.nodes}/v1", headers={"Content-Type": "application/json"},
+                data=b'{"jsonrpc":"2.0","id":1,"method":"event.list","params":{}}')) as reply:
+            events = json.load(reply, parse_float=Decimal)["result"]["events"]
+        final = [one for one in events if "error" not in one or one["error"]["data"]["recorded"]]
+        self.assertEqual(len(events) - len(final), 1)
+        bodies = [json.loads(one["body"], parse_float=Decimal) for one in self.server.seen]
+        self.assertEqual(bodies, [{"type": one["type"], "timestamp": one["time"], "data": one}
+                                  for one in final])
+        self.assertIn(METADATA, [body["data"].get("metadata") for body in bodies])
+        self.assertEqual(self.ids(), [f"evt_{one['cursor']}" for one in final])
+        self.assertEqual(self.server.seen[0]["path"], "/hook?token=private")
+        self.assertEqual(set(self.verified(OLD)), {True})
+
+    def test_failures_are_retried_in_order_and_logged(self):
+        open_books(self.client)
+        self.server.answers = ["drop", "500", "307;Location: /other", "drip", "429;Retry-After: 1",
+                               "204, then close"]
+        sender = self.start(*self.command("--from", "0"),
+                            patch=f"{QUICK}; webhook.ATTEMPT_SECONDS_MAX = 2")
+        self.wait_delivered()
+        ids, seen = self.expected(), self.server.seen
+        self.assertEqual(self.ids(), [ids[0]] * 5 + ids)
+        self.assertGreaterEqual(seen[5]["at"] - seen[4]["at"], 1)
+        self.assertLess(*(seen[n]["headers"]["webhook-timestamp"] for n in (4, 5)))
+        self.assertEqual(len(re.findall(rf"{ids[0]} \(age \d+ s\)", sender.log())), 5)
+        self.assertIn("no response within 2 s", sender.log())
+        self.assertNotIn(ids[1], sender.log())
+        self.assertNotIn("private", sender.log())
+
+    def test_giving_up_keeps_the_event_and_skip_passes_over_it(self):
+        open_books(self.client)
+        ids = self.expected()
+        self.server.answers, self.server.usual = ["200", "410"], "503"
+        gone = self.start(*self.command("--from", "0"))
+        self.assertEqual(gone.wait(), 1)
+        self.assertIn(f"--skip {ids[1]}", gone.log())
+        dead = self.start(*self.command(), patch=f"{QUICK}; webhook.FAILING_SECONDS_MAX = 0.1")
+        self.assertEqual(dead.wait(), 1)
+        self.assertEqual(set(self.ids()[1:]), {ids[1]})
+        self.server.seen, self.server.usual = [], "200"
+        self.start(*self.command("--from", "0", "--skip", ids[1]))
+        self.wait_delivered()
+        self.assertEqual(self.ids(), ids[2:])
+
+    def test_the_state_keeps_the_start_the_filter_and_the_ledger(self):
+        open_books(self.client)
+        pay(self.client)
+        filters = ["--account", "ann", "--account", "anm", "--type", "payment.posted"]
+        self.rejected("--from now", *self.command())
+        self.rejected("types", *self.command("--from", "0", "--type", "payment.postd"))
+        first = self.start(*self.command("--from", "now", *filters))
+        first.wait_log("delivering")
+        self.assertIn("no account anm", first.log())
+        self.rejected("another process", *self.command(*filters), status=1)
+        first.kill()
+        seq = pay(self.client)["seq"]
+        pay(self.client, credit="shop")
+        second = self.start(*self.command("--from", "now", *filters))
+        self.wait_delivered()
+        second.stop()
+        self.assertEqual(self.ids(), self.expected(from_=seq - 1, to=seq))
+        self.rejected("was made for the filter", *self.command())
+        self.new_ledger()
+        self.rejected("cursor_foreign", *self.command(*filters), status=1)
+        self.state.write_text("")
+        self.rejected("not a state file", *self.command("--from", "now"))
+
+    def test_secrets_rotate_without_a_restart(self):
+        open_books(self.client)
+        sender = self.start(*self.command("--from", "now"))
+        sender.wait_log("delivering")
+        for content in (OLD, f"{OLD}\n{NEW}\n", "whsec_half", NEW):
+            self.secret.write_text(content)
+            pay(self.client)
+            self.wait_delivered()
+        self.assertEqual(self.verified(OLD), [True, True, True, False])
+        self.assertEqual(self.verified(NEW), [False, True, True, True])
+        self.assertIn("signing with the previous secrets", sender.log())
+
+    def test_bad_input_names_its_cause(self):
+        for content in (f"\ufeff# old\r\n\r\n {OLD} \r\n".encode(), OLD.encode("utf-16")):
+            self.assertEqual(Secrets.parse(content), [b"\1" * 32])
+        for content, cause in (("", "no secret"), (f"{OLD}\n{NEW[:20]}", "line 2 is not whsec_")):
+            self.secret.write_text(content)
+            self.assertNotIn(NEW[6:20], self.rejected(cause, *self.command()))
+        self.secret.unlink()
+        self.rejected("No such file", *self.command())
+        # Without a secret file, none of these could send anything.
+        for self.url, cause in (("http://hook.invalid/", "--allow-http"), ("ftp://[::1]/", "URL"),
+                                ("http://a:b@127.0.0.1/", "password")):
+            self.rejected(cause, *self.command())
+        self.assertEqual([retry_after(one) for one in ("7", "9" * 400, "soon")], [7, 3600, 0])
+        self.assertAlmostEqual(retry_after(formatdate(time.time() + 600, usegmt=True)), 600, -2)
+
+    def test_the_documented_receiver_verifies_and_drops_repeats(self):
+        page = (TOP / "docs/guides/webhooks.md").read_text()
+        (self.folder / "receiver.mjs").write_text(re.search(r"(?s)```js.*?\n(.*?)```", page)[1])
+        (self.folder / "node_modules").symlink_to(TOP / "sdk/node_modules")
+        port, output = free_ports(1)[0], self.folder / "output"
+        receiver = self.enterContext(subprocess.Popen(
+            ["node", "receiver.mjs"], cwd=self.folder, stdout=output.open("w"),
+            env={**os.environ, "WEBHOOK_SECRET": OLD, "PORT": str(port)}))
+        self.addCleanup(receiver.kill)
+        open_books(self.client)
+        pay(self.client, reference="é 😀")
+        self.url = f"http://127.0.0.1:{port}/"
+        for self.state in (self.folder / "first", self.folder / "replay"):
+            self.start(*self.command("--from", "0"), patch=QUICK)
+            self.wait_delivered()
+        self.assertEqual([line.split()[0] for line in output.read_text().splitlines()],
+                         self.expected())
+        with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
+            urllib.request.urlopen(self.url, b"{}")
+
+
+class Full(WebhookCase):
+    def test_nothing_is_lost_when_the_sender_and_the_leader_are_killed(self):
+        cluster = self.new_cluster()
+        open_books(self.client)
+        with self.load(batch=3):
+            for round_ in range(4):
+                count = len(self.server.seen)
+                sender = self.start(*self.command("--from", "0"))
+                wait_until("deliveries", lambda: len(self.server.seen) > count + 20)
+                if round_ == 1:
+                    cluster.kill(leader := asyncio.run(cluster.wait_leader()))
+                    pay(self.client)
+                    id_ = self.expected()[-1]
+                    wait_until("a delivery from the new leader", lambda: id_ in self.ids())
+                    cluster.start(leader)
+                self.server.answers, count = ["drip"], len(self.server.seen)
+                wait_until("a hanging delivery", lambda: not self.server.answers)
+                sender.kill()
+        self.start(*self.command())
+        self.wait_delivered()
+        self.assertEqual(list(dict.fromkeys(self.ids())), self.expected())
+        self.assertEqual(set(self.verified(OLD)), {True})
+
+    def test_tls_is_verified_on_both_sides(self):
+        cluster = self.new_cluster(nodes=1, tls=True)
+        open_books(self.client)
+        context, ca = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), f"{cluster.pki}/ca.pem"
+        context.load_cert_chain(f"{cluster.pki}/node1.pem", f"{cluster.pki}/node1.key")
+        accept = self.server.socket.accept
+        self.server.get_request = lambda: (context.wrap_socket(accept()[0], server_side=True), None)
+        self.url = self.url.replace("http", "https")
+        sender = self.start(*self.command("--from", "0", "--ca", ca))
+        sender.wait_log("certificate verify failed")
+        sender.stop()
+        self.assertEqual(self.ids(), [])
+        with mock.patch.dict(os.environ, SSL_CERT_FILE=ca, PAYLEDGER_CA=ca):
+            self.start(*self.command())
+        self.wait_delivered()
+        self.assertEqual(self.ids(), self.expected())
