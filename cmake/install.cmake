@@ -25,6 +25,7 @@ install_files(doc/payledger
     ${top}/README.md ${top}/CHANGELOG.md ${top}/LICENSE ${top}/docs ${top}/examples)
 install_files(man/man8 ${top}/scripts/packaging/payledgerd.8)
 install_files(payledger ${top}/monitoring/alerts.yml ${top}/scripts/packaging/payledger.service)
+install_files(payledger ${top}/monitoring/grafana.json ${top}/deploy USE_SOURCE_PERMISSIONS)
 file(READ ${top}/cluster.conf sample)
 string(REGEX REPLACE "\"var/node{id}\" *" "\"/var/lib/payledger/node{id}\" " sample "${sample}")
 install_text(payledger/cluster.conf "${sample}")

@@ -1,0 +1,233 @@
+"""deploy/: the commands, configuration and mounts of its files, run as processes by the steps of
+docs/operations/containers.md."""
+import base64
+import json
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import yaml
+
+from client import payment
+from cluster import DATA_STATUS, wait_until
+from containers import USER, Engine, execute
+from harness import TREE, case
+from test_lagging import SMALL_LOG
+
+DEPLOY = Path(TREE, "deploy")
+NODES = (1, 2, 3)
+KEY = re.compile(r"plk1_[\w-]{43}")
+
+
+async def whole(payledger):
+    async def look():
+        return "any one node may fail" in payledger("status")
+    await wait_until("three healthy nodes", 40, look, 0.3)
+
+
+def first_payment(payledger):
+    payledger("currency", "create", "EUR", "2")
+    payledger("account", "open", "bank", "EUR", "--normal", "debit", "--overdraft", "unlimited")
+    payledger("account", "open", "shop", "EUR")
+    assert "posted: bank to shop" in payledger("pay", "bank", "shop", "19.99 EUR")
+
+
+class Compose(Engine):
+    services = yaml.safe_load((DEPLOY / "compose.yaml").read_text())["services"]
+
+    def container(self, name, *command):
+        service = self.services[name]
+        assert service["read_only"]
+        mounts = [(DEPLOY / "compose.conf", service["configs"][0]["target"], True)]
+        for source, target, *mode in (volume.split(":") for volume in service["volumes"]):
+            (self.dir / source).mkdir(exist_ok=True)
+            os.chown(self.dir / source, USER, USER)  # a new volume gets the owner from the image
+            mounts.append((self.dir / source, target, mode == ["ro"]))
+        return {"args": [*service.get("entrypoint", ["payledgerd"]),
+                         *(command or service["command"])],
+                "env": service.get("environment", {}), "mounts": mounts}
+
+    def order(self, name):
+        """The services that `docker compose run NAME` runs. Each must succeed for the next."""
+        needs = self.services[name].get("depends_on", {})
+        assert all(one["condition"] == "service_completed_successfully" for one in needs.values())
+        return list(dict.fromkeys([*(one for need in needs for one in self.order(need)), name]))
+
+    def up(self, *numbers):
+        for number in numbers:
+            self.start(number, self.container(f"node{number}"))
+        self.publish({f"node{number}": self.networks[number][1] for number in numbers})
+
+    def inside(self, number, *args):
+        return self.exec(number, self.container(f"node{number}"), *args)
+
+
+@case(120, slow=True)
+async def compose_pays_and_replaces_a_volume(run):
+    with Compose(run) as compose:
+        always = [name for name, one in compose.services.items() if "profiles" not in one]
+        assert [compose.order(name) for name in always] == [["node1"], ["node2"], ["node3"]]
+        assert all(port.startswith("127.0.0.1:")
+                   for name in always for port in compose.services[name]["ports"])
+        for name in compose.order("init"):
+            compose.run(compose.container(name), network=["unshare", "--net"])
+        compose.up(*NODES)
+
+        async def closed():
+            return compose.inside(1, "payledger", "access", "close")
+        await wait_until("the first key", 20, closed)
+        key = KEY.search(compose.inside(1, "payledger", "key", "create", "admin"))[0]
+
+        def payledger(*args, node=1):
+            return execute([*compose.networks[node][0], run.binary("payledger"), "--node",
+                            "127.0.0.1:2346", "--ca", compose.dir / "pki/ca.pem", *args],
+                           env={"PAYLEDGER_KEY": key, "PATH": os.environ["PATH"]})
+        await whole(payledger)
+        first_payment(payledger)
+        config = ("--config", "/etc/payledger/cluster.conf", "--node")
+        assert "has all up to" in compose.inside(2, "payledgerd", "backup", *config, "2", "--to",
+                                                 "/backup")
+
+        await compose.stop(3)
+        shutil.rmtree(compose.dir / "data3")
+        compose.run(compose.container("node3"), DATA_STATUS)
+        assert "exists" in compose.run(compose.container(compose.order("init")[0]), 1)
+        assert not os.listdir(compose.dir / "data3")
+        compose.run(compose.container("node3", "join", *config, "3"))
+        compose.up(3)
+        await whole(payledger)
+        await compose.stop(1)
+        assert "20.00" in payledger("pay", "bank", "shop", "0.01 EUR", node=3)
+
+
+class Kubernetes(Engine):
+    objects = {(one["kind"], one["metadata"]["name"]): one for one in
+               yaml.safe_load_all((DEPLOY / "kubernetes/cluster.yaml").read_text())}
+    stateful = objects["StatefulSet", "payledger"]["spec"]
+    spec = stateful["template"]["spec"]
+
+    def __init__(self, run):
+        super().__init__(run)
+        printed = execute([DEPLOY / "kubernetes/secret", "--new", self.dir / "pki"],
+                          env={"PATH": f"{run.build}:{os.environ['PATH']}"})
+        secret = yaml.safe_load(printed)
+        assert "ca.key" not in secret["data"]
+        config = self.objects["ConfigMap", "payledger"]["data"]["cluster.conf"]
+        self.sources = {
+            ("secret", secret["metadata"]["name"]):
+                {name: base64.b64decode(text).decode() for name, text in secret["data"].items()},
+            ("configMap", "payledger"): {"cluster.conf": f"{config}raft {{ {SMALL_LOG} }}\n"}}
+
+    def volume(self, volume, group):
+        """As the kubelet prepares it: everything is root's, and open to the pod's fsGroup."""
+        claim = volume.get("persistentVolumeClaim")
+        path = self.dir / (claim["claimName"] if claim else f"projected{next(self.numbers)}")
+        if not path.exists():
+            path.mkdir()
+            os.chown(path, 0, group)
+            path.chmod(0o2775)
+            (path / ("lost+found" if claim else "..data")).mkdir(0o700 if claim else 0o755)
+        for source in volume.get("projected", {}).get("sources", []):
+            (kind, reference), = source.items()
+            for name, text in self.sources[kind, reference["name"]].items():
+                (path / "..data" / name).write_text(text)
+                (path / name).symlink_to(f"..data/{name}")
+                (path / name).chmod(volume["projected"]["defaultMode"])
+        return path
+
+    def container(self, spec, env):
+        one, = spec["containers"]
+        assert one["securityContext"]["readOnlyRootFilesystem"]
+        assert one["image"] == self.spec["containers"][0]["image"]
+        assert set(env) == {variable["name"] for variable in one.get("env", [])}
+        paths = {volume["name"]: self.volume(volume, spec["securityContext"]["fsGroup"])
+                 for volume in spec["volumes"]}
+        args = [re.sub(r"\$\((\w+)\)", lambda name: env[name[1]], arg) for arg in one["args"]]
+        return {"args": ["payledgerd", *args], "env": env,
+                "mounts": [(paths[mount["name"]], mount["mountPath"], mount.get("readOnly"))
+                           for mount in one["volumeMounts"]]}
+
+    def pod(self, number):
+        name = self.stateful["volumeClaimTemplates"][0]["metadata"]["name"]
+        claim = {"name": name, "persistentVolumeClaim": {"claimName": f"{name}-payledger-{number}"}}
+        return self.container({**self.spec, "volumes": [*self.spec["volumes"], claim]},
+                              {"NODE": str(number)})
+
+    def job(self, file, number, command="", **env):
+        text = (DEPLOY / "kubernetes" / file).read_text()
+        job = yaml.safe_load(text.replace("COMMAND", command).replace("NUMBER", str(number)))
+        spec = job["spec"].get("jobTemplate", job)["spec"]["template"]["spec"]
+        return self.run(self.container(spec, env))
+
+    def name_pods(self):
+        self.publish({f"payledger-{number}.{self.stateful['serviceName']}": address
+                      for number, (_, address) in self.networks.items()})
+
+    def probe(self, number, kind):
+        get = self.spec["containers"][0][kind]["httpGet"]
+        url = f"{get['scheme']}://{self.networks[number][1]}:{get['port']}{get['path']}"
+        return subprocess.run([*self.host, "curl", "-fsk", "--noproxy", "*", "-m", "5", url],
+                              capture_output=True, check=False).returncode == 0
+
+    async def passes(self, kind, *numbers):
+        async def look():
+            return all(self.probe(number, kind) for number in numbers)
+        await wait_until(f"the {kind} of {numbers}", 40, look, 0.3)
+
+
+@case(180, slow=True)
+async def kubernetes_pays_moves_and_replaces_a_volume(run):
+    with Kubernetes(run) as kube:
+        kube.run(kube.pod(1), DATA_STATUS)
+        assert os.listdir(kube.dir / "data-payledger-1") == ["lost+found"]
+        for number in NODES:
+            kube.job("job.yaml.in", number, "format")
+            kube.start(number, kube.pod(number))
+        await kube.passes("livenessProbe", *NODES)
+        assert not kube.probe(1, "readinessProbe"), "ready although no peer's name resolves"
+        kube.name_pods()
+        await kube.passes("readinessProbe", *NODES)
+
+        def forwarded(*args):
+            """kubectl port-forward connects from the pod's loopback."""
+            return execute([*kube.networks[1][0], run.binary("payledger"), "--node",
+                            "127.0.0.1:2346", "--ca", kube.dir / "pki/ca.pem", *args],
+                           env={"HOME": kube.dir, "PATH": os.environ["PATH"]})
+        forwarded("access", "close")
+        first_payment(forwarded)
+        key = KEY.search(forwarded("user", "create", "backup", "--role", "read", "--accounts", "*"))
+        assert "has all up to" in kube.job("backup.yaml.in", 1, PAYLEDGER_KEY=key[0])
+
+        # Pod 2 gets a new address, and pod 3 the one that pod 2 had.
+        former = kube.networks[2]
+        for number, network in ((2, None), (3, former)):
+            await kube.stop(number)
+            kube.start(number, kube.pod(number), network)
+            kube.name_pods()
+            await kube.passes("readinessProbe", number)
+
+        # The log moves on, so that the replacement needs a state transfer.
+        for _ in range(5):
+            items = [payment("bank", "shop", 1, metadata={"text": "x" * 3000}) for _ in range(400)]
+            (kube.dir / "batch").write_text(json.dumps(
+                {"method": "payment.batch", "params": {"mode": "independent", "items": items}}))
+            forwarded("call", "--file", kube.dir / "batch")
+        await kube.stop(3)
+        shutil.rmtree(kube.dir / "data-payledger-3")
+        kube.run(kube.pod(3), DATA_STATUS)
+        kube.job("job.yaml.in", 3, "join")
+        kube.start(3, kube.pod(3))
+        kube.name_pods()
+        await kube.passes("readinessProbe", 3)
+        assert kube.cluster.log_text(3).count("feature levels") > 3, "no in-place restart"
+        await whole(forwarded)
+        await kube.stop(1)
+
+        kube.publish({"payledger": kube.networks[3][1]})
+        key = (kube.dir / ".config/payledger/key").read_text().strip()
+        client = {"args": ["payledger", "--node", "payledger:2346", "--ca", "/etc/payledger/ca.pem",
+                           "pay", "bank", "shop", "0.01 EUR"], "env": {"PAYLEDGER_KEY": key}}
+        assert "40.00" in kube.run({**kube.pod(3), **client})
+        assert not any("private key" in kube.cluster.log_text(number) for number in NODES)
