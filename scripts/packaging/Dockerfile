@@ -1,15 +1,28 @@
 # From the top of the tree: docker build -f scripts/packaging/Dockerfile -t payledger .
+# See docs/operations/containers.md for --build-context archive=DIR.
 FROM debian:12-slim AS build
 COPY . /source
-RUN /source/scripts/install-deps && /source/scripts/package --to /packages
-RUN cd /packages && rm python3-*.deb && apt-get download libraft0/bookworm-backports
+RUN /source/scripts/install-deps --package && /source/scripts/package --to /packages \
+    && mkdir /archive && tar -xzf /packages/*.tar.gz -C /archive --strip-components=1
 
-FROM debian:12-slim
-COPY --from=build /packages /packages
-RUN useradd --uid 10001 --user-group --home-dir /var/lib/payledger --shell /bin/false payledger \
-    && apt-get update \
-    && apt-get install -y --no-install-recommends systemd-standalone-sysusers /packages/*.deb \
-    && rm -r /packages /var/lib/apt/lists/*
+FROM scratch AS archive
+COPY --from=build /archive /
+
+# Without a shell, only WORKDIR creates a directory, and only COPY sets its owner.
+FROM scratch AS directories
+WORKDIR /parents/etc/payledger
+WORKDIR /parents/var/lib
+WORKDIR /empty
+
+FROM scratch
+COPY --from=archive / /usr/
+COPY --from=directories /parents /
+# A new named volume gets the owner of the directory that it covers.
+COPY --from=directories --chown=10001:10001 /empty /var/lib/payledger
+COPY --from=directories --chown=10001:10001 /empty /etc/payledger/pki
+COPY --from=directories --chown=10001:10001 /empty /backup
+COPY --from=directories --chown=10001:10001 /empty /tmp
+ENV PATH=/usr/bin HOME=/var/lib/payledger
 USER 10001:10001
 VOLUME /var/lib/payledger
 EXPOSE 2346 7101
