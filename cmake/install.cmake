@@ -25,7 +25,12 @@ install_files(doc/payledger
     ${top}/README.md ${top}/CHANGELOG.md ${top}/LICENSE ${top}/docs ${top}/examples)
 install_files(man/man8 ${top}/scripts/packaging/payledgerd.8)
 install_files(payledger ${top}/monitoring/alerts.yml ${top}/scripts/packaging/payledger.service)
-install_files(payledger ${top}/monitoring/grafana.json ${top}/deploy USE_SOURCE_PERMISSIONS)
+install_files(payledger ${top}/monitoring/grafana.json)
+# Only the templates, because an operator may have created keys or backups beside them.
+file(GLOB manifests ${top}/deploy/kubernetes/*.yaml.in)
+install_files(payledger/deploy ${top}/deploy/compose.yaml ${top}/deploy/compose.conf)
+install_files(payledger/deploy/kubernetes ${manifests} ${top}/deploy/kubernetes/cluster.yaml
+    ${top}/deploy/kubernetes/secret USE_SOURCE_PERMISSIONS)
 file(READ ${top}/cluster.conf sample)
 string(REGEX REPLACE "\"var/node{id}\" *" "\"/var/lib/payledger/node{id}\" " sample "${sample}")
 install_text(payledger/cluster.conf "${sample}")
