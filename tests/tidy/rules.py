@@ -3,7 +3,7 @@ import os
 import re
 
 CODE_FOLDERS = ("base", "ledger", "consensus", "gateway", "node", "cli")
-FOLDERS = CODE_FOLDERS + ("tests", "jepsen", "bench", "scripts", "cmake", ".ci", "sdk")
+FOLDERS = CODE_FOLDERS + ("tests", "jepsen", "bench", "scripts", "cmake", ".ci", "sdk", "connect")
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
 COLUMNS_MAX = 100
