@@ -1,9 +1,24 @@
 # From the top of the tree: docker build -f scripts/packaging/Dockerfile -t payledger .
-# See docs/operations/containers.md for --build-context archive=DIR.
+# See docs/operations/containers.md for --build-context archive=DIR and --target connect.
 FROM debian:12-slim AS build
 COPY . /source
 RUN /source/scripts/install-deps --package && /source/scripts/package --to /packages \
     && mkdir /archive && tar -xzf /packages/*.tar.gz -C /archive --strip-components=1
+
+FROM debian:12-slim AS connect
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends ca-certificates python3-defusedxml \
+        python3-psycopg \
+    && rm -r /var/lib/apt/lists/* \
+    && install -d -o 10001 -g 10001 /var/lib/payledger
+COPY sdk/python/payledger /usr/lib/python3/dist-packages/payledger
+COPY connect/payledger_connect /usr/lib/python3/dist-packages/payledger_connect
+COPY connect/payledger-connect /usr/bin/
+COPY LICENSE /usr/share/doc/payledger-connect/
+USER 10001:10001
+WORKDIR /var/lib/payledger
+ENTRYPOINT ["payledger-connect"]
+CMD ["--help"]
 
 FROM scratch AS archive
 COPY --from=build /archive /
