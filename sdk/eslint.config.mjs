@@ -10,6 +10,7 @@ export default [
   js.configs.recommended,
   { languageOptions: { globals: Object.fromEntries(globals.map((name) => [name, 'readonly'])) },
     rules: { eqeqeq: 'error', 'max-len': ['error', 100], 'prefer-const': 'error' } },
+  { files: ['gateway/page/*.js'], rules: { 'no-undef': 'off' } }, // tsc knows the browser's names
   ...typescript.configs.recommended.map((config) => ({ ...config, files: ['**/*.{ts,mts}'] })),
   { files: ['**/*.{ts,mts}'],
     rules: { '@typescript-eslint/explicit-module-boundary-types': 'error' } },

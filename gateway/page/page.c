@@ -1,8 +1,6 @@
 /*
- * The status page of GET /: page.html with page.js in it, embedded at build time. One document
- * without foreign parts. It asks the node by POST /v1 every second and shows texts only
- * (textContent), so that no name of an account or a cluster can become markup; amounts stay
- * strings.
+ * The console at GET /: page.html with page.css and the scripts in it, joined at build time by
+ * cmake/page.cmake. It is one document that loads nothing from elsewhere.
  */
 #include "gateway/render/render.h"
 

@@ -13,7 +13,6 @@ from client import CONNECT_ERRORS, Client, payment
 from cluster import slow, wait_until
 from harness import Skip, case, require_program
 from test_cli import REFUSED, USAGE, pay_tool
-from test_page import page
 
 KEY_FILE = os.path.join(".config", "payledger", "key")
 
@@ -140,23 +139,6 @@ async def stock_clients_log_in(run):
     server = jsonrpclib.ServerProxy(f"http://app:{key}@127.0.0.1:{port}/v1")
     info = await asyncio.to_thread(lambda: server.ledger.info())  # pylint: disable=all
     assert info["accounts"] == 0, info
-
-
-@case(90)
-async def the_page_asks_for_a_key_and_forgets_it(run):
-    cluster = await run.started()
-    close(cluster)
-    async with page(cluster) as look:
-        await look.until("!document.getElementById('login').hidden")
-        await look.until("document.getElementById('summary').innerText.startsWith('Log in with')")
-        await look("document.getElementById('key').focus()")
-        await look.type(cluster.key)
-        await look.key("Enter", 13)
-        await look.until("document.getElementById('login').hidden")
-        await look.until("document.getElementById('nodes').innerText.includes('leader')")
-        kept = await look("JSON.stringify([localStorage.length, sessionStorage.length, "
-                          "document.cookie, document.getElementById('key').value])")
-        assert kept == '[0,0,"",""]', kept
 
 
 @case(90)

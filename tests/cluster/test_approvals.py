@@ -12,7 +12,7 @@ from test_access import new_user
 from test_cli import REFUSED, USAGE, pay_tool
 from test_examples import addresses, example
 from test_missing import copied, missing, put_all_back, send
-from test_page import TEXT, page
+from test_page import page
 
 PENDING = 5  # exit status
 
@@ -217,9 +217,10 @@ async def the_command_line(run):
 async def the_page_says_that_it_waits(run):
     office = await Office.make(run, await run.common(), need=2)
     one = await office.waiting(600)
+    await office.admin.call("account.list")  # commits the ledger file, which the console reads
     async with page(office.cluster, address="#payment/" + one["id"]) as show:
-        await show.until(f"{TEXT.format('found')}.includes('Not paid yet')")
-        assert f"{office.rule}: 0 of 2" in await show(TEXT.format("found"))
+        await show.sees("Not paid yet", f"{office.rule}: 0 of 2")
+        await show.go("#approvals", "Deadline", one["id"][-12:], f"{office.rule}: 0 of 2")
 
 
 @case(120)

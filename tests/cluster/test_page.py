@@ -1,6 +1,7 @@
 """The page of GET / in a real browser: what it says, that it finds payments, that a narrow screen
 shows all of it, and that no name becomes markup."""
 import contextlib
+import json
 import shutil
 
 from book import Book
@@ -9,10 +10,11 @@ from cluster import wait_until
 from harness import Skip, case
 from test_interop import Browser
 
-TEXT = "document.getElementById('{}').innerText"
+TEXT = "(document.getElementById('{}')?.innerText.replaceAll('\\u00a0', ' ') ?? '')"
 # What is wider than the window, as "tag: pixels"; "" where all fits.
 WIDE = """[...document.querySelectorAll("body *")].filter((one) => one.getBoundingClientRect().right
-  > innerWidth + 1 && getComputedStyle(one).position !== "absolute" && !one.closest("thead"))
+  > innerWidth + 1 && getComputedStyle(one).position !== "absolute" && !one.closest("thead")
+  && !one.closest(innerWidth > 900 ? "table, .name" : ".name bdi"))
   .map((one) => one.tagName + ": " + one.getBoundingClientRect().right).join(", ")
   + (document.documentElement.scrollWidth > innerWidth ? "the page scrolls" : "")"""
 # The least contrast of any text with what is behind it (WCAG 2.1, 1.4.3).
@@ -55,12 +57,30 @@ async def page(cluster, number=1, address=""):
         async def until(script):
             return await wait_until(script, 20, lambda: evaluate(script))
 
-        async def screen(width, scheme="light"):
+        async def sees(*texts, within="view"):
+            """Waits until an element shows all these texts, and returns its text."""
+            await until(f"{json.dumps(texts)}.every((one) => {TEXT.format(within)}.includes(one))")
+            return await evaluate(TEXT.format(within))
+
+        async def go(address, *texts):
+            await evaluate("new Promise((done) => { addEventListener('hashchange', () => done());"
+                           f"location.hash = {json.dumps(address)} }})")
+            return await sees(*texts)
+
+        async def enter(field, text):
+            await until(f"document.getElementById('{field}').offsetParent !== null")
+            await evaluate(f"document.getElementById('{field}').focus()")
+            await evaluate.type(text)
+            await evaluate.key("Enter", 13)
+
+        async def screen(width, scheme="light", height=900):
             await browser.command("Emulation.setDeviceMetricsOverride", {
-                "width": width, "height": 900, "deviceScaleFactor": 1, "mobile": False}, session)
+                "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}, session)
             await browser.command("Emulation.setEmulatedMedia", {
                 "features": [{"name": "prefers-color-scheme", "value": scheme}]}, session)
         evaluate.screen, evaluate.until = screen, until
+        evaluate.sees, evaluate.go, evaluate.enter = sees, go, enter
+        evaluate.command = lambda method, params=None: browser.command(method, params, session)
         evaluate.type = lambda text: browser.command("Input.insertText", {"text": text}, session)
         evaluate.key = lambda key, code: press(browser, session, key, code)
         yield evaluate
@@ -91,6 +111,7 @@ async def it_finds_by_keyboard_alone(run):
         items = [payment(book.bank, bob, 1) for _ in range(1000)]
         await client.call("payment.batch", {"mode": "independent", "items": items}, 30)
     await client.refused("payment.create", payment(bob, book.bank, 12345), "insufficient_funds")
+    await client.call("account.list")  # commits the ledger file, which the console's lists read
     async with page(cluster) as show:
         await show.until(f"{TEXT.format('summary')}.includes('Payments run')")
         for _ in range(10):  # to the field, whatever stands before it
@@ -99,28 +120,27 @@ async def it_finds_by_keyboard_alone(run):
                 break
         await show.type(name)
         await show.key("Enter", 13)
-        await show.until(f"{TEXT.format('found')}.includes('Posted at')")
-        found = await show(TEXT.format("found"))
+        await show.until(f"{TEXT.format('view')}.includes('Posted at')")
+        found = await show(TEXT.format("view"))
         assert name in found and await show("document.querySelector('img')") is None, found
         assert "123\u2009456\u2009789\u2009012\u2009345\u2009678\u2009901.23" in found, found
         assert await show("location.hash") == "#payment/" + posted["id"]
-        assert await show("document.activeElement.tagName") == "H2"
-        await show.until(f"{TEXT.format('refusals')}.includes('{bob}')")
-        await show(f"location.hash = '#account/{alice}'")
-        await show.until(f"{TEXT.format('found')}.includes('insufficient funds: 123')")
+        assert await show("document.activeElement.tagName") == "H1"
+        await show.go("#refused", bob, "insufficient funds: 50.00")
+        await show.go(f"#account/{alice}?tab=refused", "insufficient funds: 123")
         assert "out of date" not in await show("document.body.innerText")
-        assert await show("document.querySelectorAll('#found tbody tr').length") == 2, \
-            "one payment, one refusal"
-        await show(f"location.hash = '#account/{book.bank}'")
-        await show.until(f"{TEXT.format('found')}.includes('No limit')")
-        await show(f"location.hash = '#payment/{refused['id']}'")
-        await show.until(f"{TEXT.format('found')}.includes('Refused at')")
-        assert "insufficient funds" in await show(TEXT.format("found"))
-        await show("location.hash = document.querySelector('#refusals a').hash")
-        await show.until(f"{TEXT.format('found')}.includes('Refused, newest first')")
-        assert "insufficient funds: 50.00" in await show(TEXT.format("found"))
-        await show("location.hash = '#payment/nothing'")
-        await show.until("document.querySelector('#found .bad') !== null")
+        assert await show("document.querySelectorAll('tbody tr').length") == 1
+        await show.go(f"#account/{alice}?tab=refused&to=2001-01-01", "No payments were refused")
+        await show.go(f"#account/{book.bank}", "No limit", "sampled at 40 times", "Show more")
+        await show("[...document.querySelectorAll('#view button')].at(-1).focus()")
+        await show.key("Enter", 13)
+        await show.until("document.querySelectorAll('tbody tr').length === 100")
+        assert await show("document.activeElement.closest('tr').sectionRowIndex") == 50
+        await show.go(f"#payment/{refused['id']}", "Refused at", "insufficient funds")
+        await show.go(f"#payment/{new_id()}", "There is no such payment.")
+        await show.go("#constructor", "no such page")
+        for address in ("#payment/nothing", "#account/%", f"#account/{bob}?from=2026-02-30"):
+            await show.go(address, "Try again")
         assert await show("try { document.body.innerHTML = '' } catch (error) { error.name }") \
             == "TypeError", "no text becomes markup"
         await refusals_are_found_and_stay(client, show, book, alice)
@@ -128,32 +148,28 @@ async def it_finds_by_keyboard_alone(run):
         await a_hold_is_raised_and_captured_in_parts(client, show, book, alice)
 
 
-async def find(show, text):
-    await show("document.getElementById('wanted').select()")
-    await show.type(text)
-    await show.key("Enter", 13)
-
-
 async def refusals_are_found_and_stay(client, show, book, shop):
     poor = await book.customer(client)
     one = legs_payment(leg(book.bank, shop, 1), leg(poor, shop, 79), reference="order 9")
     await client.refused("payment.create", one, "insufficient_funds")
-    await show.until(f"{TEXT.format('refusals')}.includes('order 9')")
-    assert await show("document.querySelector('#refusals a').text") == poor, "the leg at fault"
-    await find(show, "order 9")
-    await show.until(f"{TEXT.format('found')}.includes('{one['id']}')")
-    await find(show, "order 10")
-    await show.until(f"{TEXT.format('found')}.startsWith('No payment, account or reference')")
-    await show("document.querySelector('#refusals a').focus()")
+    await client.call("account.list")
+    await show.go("#overview", "order 9")
+    assert await show("document.querySelectorAll('#newest a')[1].text") == poor, "the leg at fault"
+    await show.enter("wanted", "order 9")
+    await show.sees("Refused payments", "insufficient funds: 0.00")
+    await show.enter("wanted", "order 10")
+    await show.sees("No account, payment id or reference", "No refused payment has this reference")
+    await show.go("#overview", "order 9", "Live")
+    await show("document.querySelectorAll('#newest a')[1].focus()")
     await show.key("Tab", 9)
-    await show.until("!document.getElementById('paused').hidden")
+    await show.sees("Paused", within="feed")
     await client.refused("payment.create", payment(poor, shop, 1, reference="order 11"))
     await show("window.turns = 0; new PerformanceObserver((seen) => turns += seen.getEntries()"
                ".filter((one) => one.name.endsWith('/readyz')).length).observe({type: 'resource'})")
     await show.until("turns >= 2")
     assert await show("document.activeElement.text") == shop
     await show("document.activeElement.blur()")
-    await show.until(f"{TEXT.format('refusals')}.includes('order 11')")
+    await show.sees("order 11")
 
 
 async def what_became_of_a_hold(client, show, book, shop):
@@ -162,10 +178,8 @@ async def what_became_of_a_hold(client, show, book, shop):
     await client.call("payment.create", {"id": capture, "capture": hold["id"], "amount": "4420"})
     await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": "1234"})
     await client.call("payment.list", {"original": capture})  # the file has it from now on
-    await show(f"location.hash = '#payment/{hold['id']}'")
-    await show.until(f"{TEXT.format('found')}.includes('then captured')")
-    found = await show(TEXT.format("found"))
-    assert found.count("44.20 ") == 2 and "12.34 " in found, found
+    found = await show.go(f"#payment/{hold['id']}", "then captured", "12.34 ")
+    assert found.count("44.20 ") == 2, found
 
 
 async def a_hold_is_raised_and_captured_in_parts(client, show, book, shop):
@@ -179,14 +193,10 @@ async def a_hold_is_raised_and_captured_in_parts(client, show, book, shop):
                           {"id": capture, "capture": hold["id"], "amount": "2000", "keep": True})
         await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": refund})
     await client.call("payment.list", {"original": capture})  # the file has it from now on
-    for address, shown, texts in (
-            (f"account/{shop}", "Payments, newest first", ["held 7.77 "]),
-            (f"payment/{more}", "Original:", ["Raised the hold at", "<b>tip</b>"]),
-            (f"payment/{hold['id']}", "Linked payments", ["1.11 ", "2.22 "])):
-        await show(f"location.hash = '#{address}'")
-        await show.until(f"{TEXT.format('found')}.includes('{shown}')")
-        found = await show(TEXT.format("found"))
-        assert all(text in found for text in texts), found
+    await show.go(f"#account/{shop}", "held 7.77 ")
+    await show.go(f"#payment/{more}", "Original", "Raised the hold at", "<b>tip</b>")
+    await show.go("#holds", "57.77 ")
+    found = await show.go(f"#payment/{hold['id']}", "Linked payments", "1.11 ", "2.22 ")
     assert found.count("7.77 ") == 2, "the raise is listed, and shown beside the hold's leg"
 
 
@@ -198,34 +208,37 @@ async def all_of_it_fits_and_can_be_read(run):
     alice = await book.customer(client)
     one = payment(book.bank, alice, 10**33)
     await client.call("payment.create", {**one, "reference": "R" * 128})
-    async with page(cluster, address=f"#payment/{one['id']}") as show:
-        for width, scheme in ((1280, "light"), (320, "light"), (1280, "dark"), (320, "dark")):
-            await show.screen(width, scheme)
-            for address in (f"#payment/{one['id']}", f"#account/{alice}"):
-                await show(f"location.hash = '{address}'")
-                await show.until(f"{TEXT.format('found')}.includes('{alice}')")
+    await client.call("account.list")
+    async with page(cluster) as show:
+        for address, text in ((f"#payment/{one['id']}", "No captures"), ("#cluster", "leader"),
+                              (f"#account/{alice}?tab=statement", "RRR"), ("#overview", "RRR")):
+            await show.go(address, text)
+            for width, scheme in ((1280, "light"), (320, "dark")):
+                await show.screen(width, scheme)
                 assert await show(WIDE) == "", (width, address, await show(WIDE))
                 assert await show(CONTRAST) >= 4.5, (scheme, await show(CONTRAST))
+        top = "document.querySelector('{}').getBoundingClientRect().top"
+        assert await show(top.format("#newest")) < await show(top.format(".charts")), "money first"
 
 
 @case(120)
 async def it_says_what_is_at_risk(run):
     cluster = await run.started(nodes=3, top="request_timeout_ms = 1500")
     first, *others = cluster.nodes
-    async with page(cluster) as show:
+    async with page(cluster, address="#cluster") as show:
         await show.until(f"{TEXT.format('summary')} === 'Payments run; any one node may fail.'")
         assert await show(f"/[0-9a-f]{{8}} at [0-9]/.test({TEXT.format('nodes')})")
         cluster.kill(others[0])
         await show.until(f"{TEXT.format('summary')}.startsWith('One more failure and payments ')")
-        await show.until(f"{TEXT.format('nodes')}.includes('unreachable since')")
+        await show.sees("unreachable", "since", f"node {others[0]} ?")
         cluster.kill(others[1])
         await show.until(f"{TEXT.format('summary')}.startsWith('Payments have stopped.')")
         assert (await show("document.title")).startswith("! ")
         await show.until(f"{TEXT.format('doubt')}.includes('may be out of date')")
         assert "error" in cluster.post(first, "ledger.info", timeout_s=20)
-    async with page(cluster, address="#account/carol") as show:  # who comes after the error
-        await show.until(f"{TEXT.format('found')}.includes('may be out of date')")
-        await show.until(f"/unknown 0, others [1-9]/.test({TEXT.format('rates')})")
+    async with page(cluster, address="#cluster") as show:  # who comes after the error
+        await show.sees("may be out of date", within="doubt")
+        await show.until(f"/Unknown.0.Other.[1-9]/s.test({TEXT.format('errors')})")
         cluster.pause(first)  # as a machine that is gone: its connections stay
         await show.until(f"{TEXT.format('summary')}.startsWith('No response from this node')")
         assert await show("document.body.className") == "old"

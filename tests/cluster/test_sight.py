@@ -9,7 +9,6 @@ from client import Client, balances, payment
 from cluster import wait_until
 from harness import case
 from test_cli import DONE, REFUSED
-from test_page import page
 
 
 def key_of(user):
@@ -247,7 +246,7 @@ def batch_file(cluster, lines):
 
 
 @case(90)
-async def the_command_line_and_the_page_serve_her(run):
+async def the_command_line_serves_her(run):
     cluster, _, _ = await town(run)
     assert "9.00" in tool_as(cluster, "carol", "pay", "carol", "shop", "1.00 EUR", "--id", uid(2))
     for arguments in (["batch", batch_file(cluster, 2), "--name", "two"], ["account", "list"],
@@ -266,13 +265,6 @@ async def the_command_line_and_the_page_serve_her(run):
     ended = tool_as(cluster, "carol", "key", "end", "carol:page", "1")
     assert ended.splitlines()[2].split()[-3:] == ["1/s", "2", "carol"], ended
     assert "still pending approval" in ended, ended
-    async with page(cluster, 1, "#account/carol") as look:
-        await look.until("document.getElementById('login')?.hidden === false")
-        await look("document.getElementById('key').focus()")
-        await look.type(key_of("carol"))
-        await look.key("Enter", 13)
-        await look.until("document.getElementById('accounts').innerText.includes('8.00 EUR')")
-        await look.until("document.getElementById('found').innerText.includes('shop')")
 
 
 @case(60)

@@ -1,0 +1,81 @@
+// Requests to the node that served the page. Every read uses that node's own copy of the ledger.
+/** @import { List, Results } from './types.js' */
+
+const REQUEST_MS_MAX = 15000 // a frozen machine closes no connection
+const ATTEMPTS_MAX = 5 // of a request that meets a rate limit
+const SCAN_MS_MAX = 5000
+const SCAN_PAGES_RESTRICTED_MAX = 8 // such a user may have a rate limit
+export const SILENT = 'No response from this node. Try another node.'
+
+/** `full` is whether the key sees all accounts. The session dispatches `rejected` on HTTP 401. */
+export const session = Object.assign(new EventTarget(), { key: '', full: false })
+
+export const sleep = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms))
+export const codeOf = (/** @type {unknown} */ error) => error instanceof Error && error.cause
+
+/** @param {string} path @param {string} [body] */
+export async function request(path, body) {
+  const { key } = session
+  const headers = { 'Content-Type': 'application/json',
+    ...(key && { Authorization: `Bearer ${key}` }) }
+  try {
+    const response = await fetch(path, { method: body ? 'POST' : 'GET', body, headers,
+      signal: AbortSignal.timeout(REQUEST_MS_MAX) })
+    if (response.status === 401 && key === session.key) session.dispatchEvent(new Event('rejected'))
+    return { status: response.status, text: await response.text() }
+  } catch {
+    throw new Error(SILENT)
+  }
+}
+
+/** Keeps a number in metadata as it was written, where a double would change it.
+ * @param {string} _ @param {unknown} value @param {{ source: string }} [context] */
+const exact = (_, value, context) => typeof value === 'number' && context
+  && context.source !== String(value) ? Reflect.get(JSON, 'rawJSON')(context.source) : value
+
+/** Returns a method's result, or throws an Error whose `cause` is the error code.
+ * @template {keyof Results} M @param {M} method @param {object} params
+ * @returns {Promise<Results[M]>} */
+export async function read(method, params) {
+  const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method,
+    params: { stale: true, ...params } })
+  for (let attempt = 1; ; attempt++) {
+    const { status, text } = await request('/v1', body)
+    if (!text.startsWith('{')) throw new Error(`HTTP status ${status}. ${text.slice(0, 200)}`)
+    const { result, error } = JSON.parse(text, method.endsWith('.get') ? exact : undefined)
+    if (!error) return result
+    if (error.data.code !== 'overloaded' || attempt === ATTEMPTS_MAX) {
+      throw new Error(error.message, { cause: error.data.code })
+    }
+    await sleep(1000 * attempt)
+  }
+}
+
+/** Reads a list up to the first page with a row. The node examines a bounded number of records for
+ * a page, so many pages can be empty. A scan that gives up returns no rows, and a cursor.
+ * @template {List} M @template Row @param {M} method @param {object} params
+ * @param {(page: Results[M]) => Row[] | Promise<Row[]>} rowsOf @param {AbortSignal} signal */
+export async function scan(method, params, rowsOf, signal) {
+  const end = performance.now() + SCAN_MS_MAX
+  let page = await read(method, params)
+  const { seq } = page
+  for (let pages = 1; ; pages++) {
+    const [rows, cursor] = [await rowsOf(page), page.cursor]
+    if (rows.length > 0 || cursor === null || signal.aborted || performance.now() > end
+      || (!session.full && pages === SCAN_PAGES_RESTRICTED_MAX)) return { rows, cursor, seq }
+    page = await read(method, { ...params, cursor })
+  }
+}
+
+/** Opens a WebSocket, logs in if there is a key, and subscribes if there is a `subscription`.
+ * @param {object} [subscription] */
+export function connect(subscription) {
+  const socket = new WebSocket(`${location.origin.replace('http', 'ws')}/v1`)
+  const send = (/** @type {string} */ method, /** @type {object} */ params) =>
+    socket.send(JSON.stringify({ jsonrpc: '2.0', id: method, method, params }))
+  socket.onopen = () => {
+    if (session.key) send('session.login', { key: session.key })
+    if (subscription) send('event.subscribe', subscription)
+  }
+  return socket
+}

@@ -1,0 +1,117 @@
+// The building blocks of every view. Strings always become text nodes, never markup.
+import { codeOf, scan } from './api.js'
+/** @import { Child, List, Results } from './types.js' */
+
+const PAGE_ROWS = 50
+/** Characters that could reorder or hide the text around them. They are shown as escapes. */
+const CONTROLS = /(?!\n)[\p{Cc}\p{Bidi_Control}]/gu
+
+export const byId = (/** @type {string} */ id) =>
+  /** @type {HTMLInputElement} */ (document.getElementById(id))
+
+/** @template {keyof HTMLElementTagNameMap} Tag @param {Tag} tag @param {Child[]} children
+ * @param {string | Partial<HTMLElementTagNameMap[Tag]>} traits a class, or properties */
+export function make(tag, traits, ...children) {
+  const element = document.createElement(tag)
+  Object.assign(element, typeof traits === 'string' ? { className: traits } : traits)
+  for (const child of children) {
+    if (typeof child === 'string' && child) {
+      element.append(child.replace(CONTROLS,
+        (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`))
+    } else if (child) element.append(child)
+  }
+  return element
+}
+
+/** Replaces the children only if they differ, so that a selection stays and a screen reader does
+ * not repeat them. @param {Element} target @param {Child[]} children */
+export function update(target, ...children) {
+  const [old, fresh] = [target.childNodes, [...make('div', '', ...children).childNodes]]
+  if (old.length !== fresh.length || fresh.some((one, index) => !one.isEqualNode(old[index]))) {
+    target.replaceChildren(...fresh)
+  }
+}
+
+/** @param {'account' | 'payment'} kind @param {string} id */
+export const link = (kind, id, text = kind === 'payment' ? id.replace(/-.*-/, '\u2026') : id) =>
+  make('a', { href: `#${kind}/${id}`, className: 'name', title: id }, make('bdi', '', text))
+export const note = (/** @type {Child[]} */ ...text) => make('p', 'note', ...text)
+export const badge = (/** @type {string} */ text, look = text) =>
+  make('span', `badge ${look}`, text)
+/** @param {string} title @param {Child[]} children */
+export const section = (title, ...children) =>
+  make('section', '', make('h2', '', title), ...children)
+/** @param {Child} title @param {Child[]} children */
+export const heading = (title, ...children) =>
+  make('div', 'heading', make('h1', { tabIndex: -1 }, title), ...children)
+/** Names and values; an entry without a value is left out.
+ * @param {string} look @param {Record<string, Child>} entries */
+export const facts = (look, entries) => make('dl', look, ...Object.entries(entries)
+  .map(([name, value]) => value && make('div', '', make('dt', '', name), make('dd', '', value))))
+export const metadata = (/** @type {object | undefined} */ value) =>
+  value && make('pre', '', JSON.stringify(value, null, 2))
+
+/** @param {string} heads such as 'Name|>Number|=Amount'. Both marks align right, and a phone shows
+ * the `=` column beside the first. @param {Child[][]} rows */
+export function table(heads, rows) {
+  const columns = heads.split('|').map((head) => ({ name: head.replace(/^[>=]/, ''),
+    className: { '>': 'number', '=': 'number main' }[head[0]] ?? '' }))
+  // The explicit roles survive the phone's layout, which is not `display: table`.
+  const row = (/** @type {Child[]} */ cells) => make('tr', { role: 'row' }, ...cells)
+  return make('div', 'table', make('table', { role: 'table' },
+    make('thead', '', row(columns.map(({ name, className }) =>
+      make('th', { role: 'columnheader', className }, name)))),
+    make('tbody', '', ...rows.map((cells) => row(columns.map(({ name, className }, index) => {
+      const cell = make('td', { role: 'cell', className }, cells[index])
+      cell.dataset.name = name
+      return cell
+    }))))))
+}
+
+/** @param {unknown} error */
+export function failure(error) {
+  const { message } = /** @type {Error} */ (error)
+  if (codeOf(error) === 'not_allowed') return note(`Your API key may not see this: ${message}.`)
+  return make('p', { className: 'note bad', role: 'alert' }, message)
+}
+
+/** A part of a view that loads by itself. It shows a placeholder, and then its content or the
+ * error. @param {() => Promise<Child[]>} load */
+export function part(load) {
+  const element = make('div', '', make('p', 'note loading', 'Loading\u2026'))
+  const retry = make('button', { onclick: () => element.replaceWith(part(load)) }, 'Try again')
+  load().then((children) => update(element, ...children),
+    (error) => update(element, failure(error), retry))
+  return element
+}
+
+/** A table that grows by a page with each press of its button.
+ * @template {List} M @param {M} method @param {object} params @param {AbortSignal} signal
+ * @param {{ heads: string, empty: string,
+ *   rows: (page: Results[M]) => Child[][] | Promise<Child[][]> }} list */
+export const paged = (method, params, signal, list) => part(async () => {
+  const [grid, state] = [table(list.heads, []), make('div', { role: 'status' })]
+  const body = grid.getElementsByTagName('tbody')[0]
+  let [cursor, busy] = [/** @type {string | null} */ (null), false]
+  const load = async () => {
+    const page = await scan(method, { limit: PAGE_ROWS, ...params, cursor }, list.rows, signal)
+    const added = [...table(list.heads, page.rows).querySelectorAll('tbody tr')]
+    body.append(...added)
+    if (document.activeElement === more) added[0]?.querySelector('a')?.focus()
+    cursor = page.cursor
+    grid.hidden = body.rows.length === 0
+    more.hidden = cursor === null
+    more.textContent = added.length > 0 ? 'Show more' : 'Search further'
+    update(state, cursor === null ? grid.hidden && note(list.empty)
+      : added.length === 0 && note('Nothing found in the records searched so far.'))
+  }
+  const more = make('button', { onclick: async () => {
+    if (busy) return
+    busy = true
+    update(state, make('p', 'note loading', 'Loading\u2026'))
+    await load().catch((error) => update(state, failure(error)))
+    busy = false
+  } })
+  await load()
+  return [grid, state, more]
+})

@@ -1,0 +1,61 @@
+// Amounts, times and sizes as text. An amount is a string or a BigInt, and never a float.
+import { read } from './api.js'
+/** @import { Payment } from './types.js' */
+
+/** The number of decimals of each currency. @type {Map<string | undefined, number>} */
+const scales = new Map()
+/** How far the list of currencies, which only grows, has been read. */
+const listed = { seq: 0, cursor: /** @type {string | null} */ (null) }
+
+/** Loads the scales that `money` needs for these payments. @param {Payment[]} payments */
+export async function learnScales(payments) {
+  const seq = Math.max(0, ...payments.filter((one) => [...one.legs, one.error?.data]
+    .some((part) => part?.currency && !scales.has(part.currency))).map((one) => one.seq))
+  while (seq > listed.seq) {
+    const page = await read('currency.list',
+      { limit: 1000, cursor: listed.cursor, stale: null, min_seq: seq })
+    for (const { code, scale } of page.currencies) scales.set(code, scale)
+    Object.assign(listed, page.cursor ? { cursor: page.cursor } : { seq })
+  }
+}
+
+/** Separates thousands with thin spaces. @param {string | number} number */
+export const grouped = (number) => String(number)
+  .replace(/\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, '\u2009'))
+
+/** `decimal('-1999', 2)` is `'-19.99'`. @param {string | bigint} amount @param {number} scale */
+export const decimal = (amount, scale) => String(amount).replace(/\d+/, (digits) => scale === 0
+  ? digits : `${digits.slice(0, -scale) || 0}.${digits.slice(-scale).padStart(scale, '0')}`)
+
+/** @param {string | bigint | undefined} amount @param {{ currency?: string, scale?: number }} of */
+export function money(amount, { currency, scale = scales.get(currency) }) {
+  if (amount === undefined) return ''
+  if (scale === undefined) return `${grouped(String(amount))} minor units`
+  return `${grouped(decimal(amount, scale)).replace('-', '\u2212')}\u00a0${currency}`
+}
+
+export const moment = (/** @type {string | null | undefined} */ time) =>
+  time ? time.slice(0, 19).replace('T', ' ') : ''
+
+/** @param {number} value @param {Record<string, number>} units from the largest to the smallest */
+function inUnits(value, units) {
+  const [unit, size] = Object.entries(units)
+    .find(([, one], index, all) => Math.abs(value) >= 2 * one || index === all.length - 1) ?? []
+  return `${Math.trunc(value / Number(size))} ${unit}`
+}
+
+export const duration = (/** @type {number} */ ms) =>
+  inUnits(ms, { days: 864e5, hours: 36e5, min: 6e4, s: 1e3, ms: 1 })
+export const bytes = (/** @type {number} */ count) =>
+  inUnits(count, { TB: 2 ** 40, GB: 2 ** 30, MB: 2 ** 20 })
+export const capital = (/** @type {string} */ text) => text.charAt(0).toUpperCase() + text.slice(1)
+
+/** Why a payment was refused, with amounts in major units. @param {Payment} payment */
+export function reason({ error }) {
+  if (!error || error.data.needed === undefined || error.data.available === undefined) {
+    return error?.message ?? ''
+  }
+  const { code, available, needed, rule, mandate } = error.data
+  return `${code.replaceAll('_', ' ')}${rule ?? mandate ? ` (${rule ?? mandate})` : ''}: `
+    + `${money(available, error.data)} of ${money(needed, error.data)}`
+}

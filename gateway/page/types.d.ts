@@ -1,0 +1,25 @@
+// The protocol's types, taken from the client library. On the wire, amounts are strings.
+import type * as t from '../../sdk/typescript/src/generated/types.js'
+
+type Wire<T> = T extends bigint ? string : T extends object ? { [K in keyof T]: Wire<T[K]> } : T
+
+export type Account = Wire<t.Account>
+export type Payment = Wire<t.Payment>
+export type Status = t.ClusterStatusResult
+export type Results = Wire<{
+  'account.get': t.AccountGetResult
+  'account.list': t.AccountListResult
+  'account.statement': t.AccountStatementResult
+  'cluster.status': t.ClusterStatusResult
+  'currency.list': t.CurrencyListResult
+  'event.list': Omit<t.EventListResult, 'events'> & { events: t.PaymentEvent[] }
+  'ledger.totals': t.LedgerTotalsResult
+  'payment.get': t.PaymentGetResult
+  'payment.list': t.PaymentListResult
+}>
+export type List = Exclude<keyof Results, 'account.get' | 'cluster.status' | 'payment.get'>
+export type Child = Node | string | null | undefined | false
+/** The address `#view/id?query`. The signal aborts when the user leaves the view. */
+export type Route = { id: string, query: URLSearchParams, signal: AbortSignal }
+/** A chart's line. A null value is a gap, and `text` gives the exact value at an index. */
+export type Series = { name: string, values: (number | null)[], text: (index: number) => string }
