@@ -38,7 +38,9 @@ class Engine(contextlib.ExitStack):
         (self.dir / "nsswitch.conf").write_text("hosts: files\n")
         self.publish({})
         self.host = self.namespace()[1]
-        self.ip(self.host, "link add hub up type bridge", "address add 10.9.0.254/24 dev hub")
+        # Without a fixed MAC, a bridge takes that of a new port, and ARP caches go stale.
+        self.ip(self.host, "link add hub address 02:00:00:00:01:00 up type bridge",
+                "address add 10.9.0.254/24 dev hub")
 
     def namespace(self):
         """A process that holds a new network, and the command prefix that enters it."""
