@@ -149,7 +149,9 @@ async def each_key_is_shown_what_it_may_see(run):
         await show.sees("looks like an API key")
         assert await show("location.hash + localStorage.length + document.cookie") \
             == "#account/carol0"
+        await show("window.before = true")
         await show.command("Page.reload")
+        await show.until("!window.before")
         await show.sees("+10.00 EUR")
         await ann.call("key.end", {"user": "olga", "number": 1})
         await show.sees("unknown, revoked or expired", within="login")

@@ -18,7 +18,7 @@ static struct origins *origins_of(const char *const *texts, uint32_t count)
 
 static const char *request_once(struct rig *rig, const char *request, uint16_t wanted)
 {
-    static char text[65536];
+    static char text[256 * 1024];
     struct peer peer;
     peer_open(&peer, rig->port, NULL);
     assert_int_equal(peer_request(&peer, request), wanted);
