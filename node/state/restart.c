@@ -1,6 +1,7 @@
 /* Restarts the process in place. Alone in this file, so that the simulator can replace it. */
 #include "node/state/internal.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -43,8 +44,10 @@ void node_restart(struct node *node)
      * be given to the next file that one of them opens, while the ledger still writes to its
      * number.
      */
-    if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {
-        fail_stop(EXIT_DISK, PART, "cannot close file descriptors for the restart");
+    if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) != 0) { /* Linux before 5.11 */
+        for (int fd = getdtablesize() - 1; fd >= 3; fd--) {
+            (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+        }
     }
     /* Those that come now are for the process to come: what is blocked stays so, and waits. */
     const sigset_t held = signals_held();

@@ -2,7 +2,7 @@
  * A file system without one feature, which PAYLEDGER_TEST_LACKS names: preloaded into payledgerd by
  * test_file_systems.py. With "space" a store to LMDB's lock file is SIGBUS, as on a full btrfs.
  * With "power" there is no RENAME_EXCHANGE, and the process dies between the renames that replace
- * it.
+ * it. "Linux 5.11" stands for a kernel without close_range.
  */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
@@ -62,6 +62,11 @@ int renameat2(int from_dir, const char *from, int to_dir, const char *to, unsign
         return -1;
     }
     return NEXT(renameat2)(from_dir, from, to_dir, to, flags);
+}
+
+int close_range(unsigned first, unsigned last, int flags)
+{
+    return lacks("Linux 5.11", ENOSYS) ? -1 : NEXT(close_range)(first, last, flags);
 }
 
 int rename(const char *from, const char *to)

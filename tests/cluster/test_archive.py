@@ -98,16 +98,19 @@ async def pays_and_repairs_itself(root):
     assert "posted: bank to shop" in root.client("pay", "bank", "shop", "12.50 EUR")
     assert "+05:30" in root.client("statement", "shop", "--tz", "Asia/Kolkata", "--csv")
 
-    # A state transfer runs /proc/self/exe as a child, and then in place of the node.
+    # A node on a copied directory executes /proc/self/exe in its own place when it rejoins, and
+    # as a child to check a transferred ledger.
     nodes[2].terminate()
     assert nodes[2].wait(slow(20)) == 0
-    (root.path / "data/node2/damaged").touch()
+    data = root.path / "data/node2"
+    output("cp", "-a", data.rename(root.path / "old"), data)
+    (data / "damaged").touch()
     node = root.start(2)
 
     async def repaired():
-        return not (root.path / "data/node2/damaged").exists() and "12.50" in root.client(
-            "account", "get", "shop", "--stale", "--node", f"{HOSTS[2]}:7202")
+        return not (data / "damaged").exists() and (data / "raft.old").exists()
     await wait_until("the repair of node 2", 30, repaired, 0.2)
+    assert "12.50" in root.client("account", "get", "shop", "--node", f"{HOSTS[2]}:7202")
     assert node.poll() is None and "fetch:" in (root.path / "node2.log").read_text()
     assert Path(f"/proc/{node.pid}/comm").read_text() == "payledgerd\n"
 

@@ -40,6 +40,18 @@ async def a_missing_feature_is_named_before_anything_is_stored(run):
     await logged(cluster, 2, "tmpfs")
 
 
+@case(60, slow=True)
+async def a_node_restarts_in_place_on_an_old_kernel(run):
+    cluster, _book, _account = await filled(run, 10)
+    victim = await cluster.follower()
+    await rest(cluster, victim)
+    folder = cluster.data_dir(victim)
+    put_back(shutil.copytree(folder, folder + ".copy"), folder)
+    cluster.start(victim, env=lacking(run, cluster)("Linux 5.11"))
+    await cluster.wait_new_life(victim)
+    await taken_in(cluster, victim)
+
+
 @case(120, slow=True)
 async def a_node_is_replaced_without_rename_exchange(run):
     cluster, book, account = await filled(run, 70, raft=SMALL_LOG)
