@@ -1,6 +1,7 @@
 """The Debian package, as docs/operations/install.md uses it: under a real systemd, on a
 copy of this machine that exists in namespaces alone (`machine`)."""
 import contextlib
+import glob
 import os
 import subprocess
 import tempfile
@@ -108,8 +109,22 @@ def use_python_library(machine):
         {PAY} account open dave EUR
         /usr/bin/python3 -c 'from payledger import *; print(Client("127.0.0.1:2347").pay(
             id=new_id(), debit="bank", credit="dave", amount=1)["status"])'
-        dpkg --purge python3-payledger
-        test ! -e /usr/lib/python3/dist-packages/payledger""")
+        dpkg -i /mnt/payledger-connect_*-1_all.deb
+        payledger-connect export csv --node 127.0.0.1:2347 | grep ,dave,
+        systemd-analyze verify --man=no payledger-webhook@shop.service
+        dpkg --purge payledger-connect python3-payledger
+        ! ls -d /usr/lib/python3/dist-packages/payledger*""")
+
+
+@case(240, slow=True)
+async def lintian_finds_no_error(run):
+    with tempfile.TemporaryDirectory(prefix="payledger-package-") as folder:
+        printed = output(os.path.join(TREE, "scripts", "package"), "--build", run.build, "--to",
+                         folder)
+        packages = glob.glob(f"{folder}/*.deb")
+        assert len(packages) == 3 and printed in packages and "/payledger_" in printed, printed
+        report = output("lintian", "--fail-on", "error", *packages)
+        assert "no-manual-page" not in report, report
 
 
 @case(240)
