@@ -144,7 +144,7 @@ class Reader:
             text.rstrip().endswith('"') or re.fullmatch(whole, cells[-1]))
 
     def read(self, file: TextIO) -> Iterator[Line]:
-        lines, errors = self.text_lines(file), 0
+        lines, errors = self.text_lines(file), []
         lines = itertools.chain(self.read_header(lines), lines)
         for self.number, text in lines:
             quotes = text.count('"')
@@ -154,8 +154,10 @@ class Reader:
                 if line := self.booking(text):
                     yield line
             except ValueError as error:
-                log(f"{self.options.file}: line {self.number}: {error}")
-                if (errors := errors + 1) == ERRORS_MAX:
+                errors.append(f"line {self.number}: {error}")
+                if len(errors) == ERRORS_MAX:
                     break
+        for message in errors[:-1]:
+            log(f"{self.options.file}: {message}")
         if errors:
-            raise ValueError("the file has invalid lines, so nothing was compared")
+            raise ValueError(errors[-1])

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import re
 import time
-from datetime import date, timedelta
+from datetime import date
 from typing import Any, Callable, Iterator, TypeVar
 
 from payledger import Client, Refused, Unavailable
@@ -26,8 +26,9 @@ def to_json(event: Event | dict[str, Any]) -> bytes:
 
 
 def midnight(day: date, days_later: int = 0) -> str:
-    day = max(date(YEAR_MIN, 1, 1), min(day + timedelta(days_later), date(YEAR_MAX, 12, 31)))
-    return f"{day}T00:00:00Z"
+    """The start of a day in UTC, moved into the protocol's range."""
+    first, last = date(YEAR_MIN, 1, 1).toordinal(), date(YEAR_MAX, 12, 31).toordinal()
+    return f"{date.fromordinal(max(first, min(day.toordinal() + days_later, last)))}T00:00:00Z"
 
 
 def now(client: Client) -> tuple[int, str]:
@@ -50,7 +51,7 @@ def seq_at(client: Client, point: str, option: str) -> int:
             moment = midnight(date.fromisoformat(point), option == "--to")
         else:
             raise ValueError
-    except (ValueError, OverflowError):
+    except ValueError:
         raise Failure(f"{option} {quoted(point)}: give a seq, a date like 2026-12-31, or a time "
                       "with its zone like 2026-12-31T23:00:00Z") from None
     page = next(client.event.list(to=moment, order="newest", limit=1).pages())

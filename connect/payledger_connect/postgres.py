@@ -18,9 +18,11 @@ NAME_BYTES_MAX = 63  # PostgreSQL would truncate a longer name
 RECONNECT_SECONDS_MIN, RECONNECT_SECONDS_MAX = 0.25, 30.0
 CONNECTION_DEFAULTS = {"application_name": "payledger-connect", "connect_timeout": "15",
                        "keepalives_idle": "30", "tcp_user_timeout": "60000"}
-# A stalled process must not keep the lock on `progress` from a second one.
+# A stalled process must not keep the lock on `progress` from a second one. Without the
+# planner settings, each page would scan all of a medium-sized `accounts` table.
 BEGIN = ("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "
-         "SET LOCAL idle_in_transaction_session_timeout = '60s'")
+         "SET LOCAL idle_in_transaction_session_timeout = '60s'; "
+         "SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off")
 # A balance is below 2^126, which has 38 digits.
 TABLES = """
 CREATE TABLE {0}.events (seq bigint PRIMARY KEY, time timestamptz NOT NULL, type text NOT NULL,
@@ -138,12 +140,12 @@ class Copy:
 
 
 def run(client: Client, options: Namespace) -> int:
-    if not 0 < len(options.schema.encode(errors="replace")) <= NAME_BYTES_MAX:
-        raise Failure(f"--schema must have 1 to {NAME_BYTES_MAX} bytes")
+    if not (options.schema.isprintable() and 0 < len(options.schema.encode()) <= NAME_BYTES_MAX):
+        raise Failure(f"--schema must have 1 to {NAME_BYTES_MAX} bytes of printable text")
     try:
         conninfo = make_conninfo("", **{**CONNECTION_DEFAULTS, **conninfo_to_dict(options.conninfo),
                                         "client_encoding": "UTF8"})
-    except psycopg.Error:  # its message could quote a password
+    except (psycopg.Error, UnicodeError):  # its message could quote a password
         raise Failure("CONNINFO must be like 'host=db dbname=reports' or "
                       "postgresql://db/reports") from None
     ledger.require_full_visibility(client)

@@ -170,6 +170,7 @@ class Endpoint:
             finally:
                 signal.setitimer(signal.ITIMER_REAL, 0)
         except (OSError, ValueError, http.client.HTTPException) as error:
+            signal.setitimer(signal.ITIMER_REAL, 0)  # the alarm may have cut the call above short
             self.http.close()
             if response is None:
                 if reused and not isinstance(error, TimeoutError):  # it was closed while idle
@@ -241,8 +242,8 @@ def send(client: Client, options: Namespace, endpoint: Endpoint, secrets: Secret
     seq = ledger.now(client)[0]
     if not state.cursor:
         seq = seq if options.start == "now" else ledger.seq_at(client, options.start, "--from")
-        state.cursor = client.call("event.list", {**state.filters, "from": seq, "to": seq}
-                                   )["cursor"]
+        empty = client.call("event.list", {**state.filters, "from": seq, "to": seq})
+        state.cursor = empty["cursor"]
         state.save()
     for account in (one for one in options.account if not one.endswith("*")):
         try:

@@ -117,6 +117,7 @@ class Running:
             f"from payledger_connect import cli, webhook\n{patch}\nsys.exit(cli.main())"]
         self.process = subprocess.Popen(
             ["setpriv", "--pdeathsig", "KILL", *program, *arguments], stderr=handle,
+            stdout=subprocess.DEVNULL,
             env={**os.environ, "PAYLEDGER_NODES": nodes, "PAYLEDGER_KEY": key})
         os.close(handle)
 

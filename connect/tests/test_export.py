@@ -57,7 +57,7 @@ class Quick(ExportCase):
         self.assertEqual(february[0]["time"][:10], "2100-02-01")
         self.assertEqual(rows("--to", "2100-01-15"), january)
         self.assertEqual(rows("--from", january[-1]["seq"]), february)
-        self.assertEqual(rows("--from", "2100-02-01 01:00+01:00", "--to", "9999-12-30"), february)
+        self.assertEqual(rows("--from", "2100-02-01 01:00+01:00", "--to", "9999-12-31"), february)
         for point, cause in (("21000201", "ledger ends at seq"), ("01/02/2100", "give a seq"),
                              ("2100-02-30", "give a seq"), ("2100-02-01T00:00", "its zone")):
             self.rejected(cause, "export", "csv", "--from", point)

@@ -1,9 +1,7 @@
 """Reconciliation against statements with planted differences, and the rules for bank files."""
 import os
 import subprocess
-import sys
 from datetime import date
-from unittest import mock
 
 from payledger import new_id
 from payledger_connect.bank_values import read_amount, read_date
@@ -206,5 +204,9 @@ class Quick(Case):
                 (camt(*(statement(0, entry(1), account=one) for one in "12")), "several accounts")):
             with self.subTest(cause=cause):
                 self.rejected(cause, *self.command(content))
-        with mock.patch.dict(sys.modules, defusedxml=None):
-            self.assert_matches(PLAIN)
+
+    def test_only_camt_needs_defusedxml(self):
+        for content, status in ((PLAIN, 0), (CAMT, 2)):
+            running = self.start(*self.command(content), patch="sys.modules['defusedxml'] = None")
+            self.assertEqual(running.wait(), status)
+        self.assertIn("apt install python3-defusedxml", running.log())

@@ -15,7 +15,7 @@ from email.utils import formatdate
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from unittest import mock
 
-from cluster import free_ports
+from cluster import free_ports, slow
 from payledger_connect.webhook import Secrets, retry_after
 from support import METADATA, TOP, Case, add_history, open_books, pay, wait_until
 
@@ -109,14 +109,14 @@ class Quick(WebhookCase):
         self.server.answers = ["drop", "500", "307;Location: /other", "drip", "429;Retry-After: 1",
                                "204, then close"]
         sender = self.start(*self.command("--from", "0"),
-                            patch=f"{QUICK}; webhook.ATTEMPT_SECONDS_MAX = 2")
+                            patch=f"{QUICK}; webhook.ATTEMPT_SECONDS_MAX = {slow(4):g}")
         self.wait_delivered()
         ids, seen = self.expected(), self.server.seen
         self.assertEqual(self.ids(), [ids[0]] * 5 + ids)
         self.assertGreaterEqual(seen[5]["at"] - seen[4]["at"], 1)
         self.assertLess(*(seen[n]["headers"]["webhook-timestamp"] for n in (4, 5)))
         self.assertEqual(len(re.findall(rf"{ids[0]} \(age \d+ s\)", sender.log())), 5)
-        self.assertIn("no response within 2 s", sender.log())
+        self.assertIn(f"no response within {slow(4):g} s", sender.log())
         self.assertNotIn(ids[1], sender.log())
         self.assertNotIn("private", sender.log())
 
@@ -228,6 +228,29 @@ class Full(WebhookCase):
         self.wait_delivered()
         self.assertEqual(list(dict.fromkeys(self.ids())), self.expected())
         self.assertEqual(set(self.verified(OLD)), {True})
+
+    def test_a_restore_stops_the_sender_until_it_gets_a_new_state(self):
+        def restore(cluster):
+            cluster.make_pki()
+            cluster.write_config()
+            cluster.daemon("restore", "--config", cluster.config, "--node", "1", "--from",
+                           self.folder / "backup", check=True)
+
+        old = self.new_cluster(nodes=1)
+        open_books(self.client)
+        old.daemon("backup", "--config", old.config, "--node", "1", "--to", self.folder / "backup",
+                   check=True)
+        lost = pay(self.client)["seq"]
+        sender = self.start(*self.command("--from", "0"))
+        self.wait_delivered()
+        sender.stop()
+        self.new_cluster(nodes=1, prepare=restore)
+        self.assertEqual(pay(self.client)["seq"], lost)
+        self.rejected("Resume after a restore", *self.command(), status=1)
+        self.state.unlink()
+        self.start(*self.command("--from", str(lost - 1)))
+        self.wait_delivered()
+        self.assertEqual(len(set(self.ids())), lost + 1)  # the same seq has another webhook-id
 
     def test_tls_is_verified_on_both_sides(self):
         cluster = self.new_cluster(nodes=1, tls=True)
