@@ -146,19 +146,15 @@ static void wait_read(struct fields *fields, struct call *call)
     call->query.until_seq = SEQ_MAX;
 }
 
-/* What this node does not have yet is waited for. A read barrier reaches every valid cursor. */
+/* What this node does not have yet is waited for. */
 static void seq_wait(struct call *call)
 {
     struct query *query = &call->query;
-    if (query->has_after && call->read_mode == READ_LINEARIZABLE) {
+    if (query->has_after) {
         query->cursor_seq = query->after.seq;
-        return;
-    }
-    const uint64_t seq = query->has_after                ? query->after.seq
-                         : query->from.kind == POINT_SEQ ? query->from.seq
-                                                         : 0;
-    if (call->read_mode != READ_STALE && call->min_seq < seq) {
-        call->min_seq = seq;
+    } else if (query->from.kind == POINT_SEQ && call->read_mode != READ_STALE &&
+               call->min_seq < query->from.seq) {
+        call->min_seq = query->from.seq;
     }
 }
 

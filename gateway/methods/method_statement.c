@@ -55,11 +55,7 @@ void fields_span_cursor(struct fields *fields, uint32_t index, struct call *call
 void call_continue_at(struct call *call, uint64_t seq)
 {
     call->query.to = (struct point){.kind = POINT_SEQ, .seq = seq};
-    if (call->read_mode == READ_LINEARIZABLE) {
-        call->query.cursor_seq = seq; /* the read barrier reaches every valid cursor */
-        return;
-    }
-    call->min_seq = call->min_seq > seq ? call->min_seq : seq;
+    call->query.cursor_seq = seq;
 }
 
 static enum code parse(const struct value *params, struct call *call, bool *immediate,

@@ -62,8 +62,8 @@ struct query {
     /* Lists, TOTALS: 1..LIST_ITEMS_MAX; an answer of many bytes ends earlier. TOTALS, 0: all. */
     uint32_t limit;
     uint64_t cursor; /* the same: 0 from the start; else what an earlier answer gave */
-    /* The seq that the client's cursor has seen, or 0. Set only for a read behind a read barrier:
-     * if the state is before this seq even then, the cursor is from a history that was lost. */
+    /* The seq that the client's cursor has seen, or 0. The node reaches it, or passes a read
+     * barrier: if the state is before this seq even then, the cursor's history was lost. */
     uint64_t cursor_seq;
     /* A log time that has been reached, or 0. The file of an idle ledger may be of yesterday. */
     int64_t now_ns;

@@ -77,6 +77,17 @@ static bool simulation_fits(const struct node *node, const struct call *call)
            atomic_load(&node->admission.bytes) + call->request.size <= NODE_REQUEST_BYTES_MAX / 2;
 }
 
+/* Only a read barrier can tell a node that lags from a cursor whose history was discarded. */
+static void cursor_reach(struct node *node, struct call *call)
+{
+    const uint64_t seq = call->query.cursor_seq;
+    if (seq > ledger_thread_position(node->ledger_thread).seq) {
+        call->read_mode = READ_LINEARIZABLE;
+    } else if (seq > call->min_seq) {
+        call->min_seq = seq;
+    }
+}
+
 /* A worker's thread. */
 enum status node_submit(void *data, struct call *call)
 {
@@ -84,6 +95,9 @@ enum status node_submit(void *data, struct call *call)
     struct admission *admission = &node->admission;
     if (atomic_load(&admission->closed)) {
         return STATUS_CLOSED;
+    }
+    if (call->kind != CALL_EXECUTE && call->query.cursor_seq > 0) {
+        cursor_reach(node, call);
     }
     const enum read_mode places = call->kind == CALL_EXECUTE ? READ_STALE : places_of(node, call);
     const uint32_t cost = call_cost(call);

@@ -50,7 +50,7 @@ static void a_statement_goes_on_to_where_it_ended(void **state)
     assert_int_equal(
         prepare("account.statement", "\"id\":\"a\",\"cursor\":\"57-120\",\"stale\":true"),
         PREPARED_CALL);
-    assert_true(call.min_seq == 120);
+    assert_true(call.query.cursor_seq == 120);
     assert_int_equal(
         prepare("account.statement", "\"id\":\"a\",\"cursor\":\"57-120\",\"min_seq\":130"),
         PREPARED_CALL);
