@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 bool directory_sync(const char *path)
@@ -104,6 +105,16 @@ enum status directory_empty_but(const char *path, const char *const *names, size
     const enum status status = name != NULL ? STATUS_EXISTS : errno != 0 ? STATUS_IO : STATUS_OK;
     (void)closedir(dir);
     return status;
+}
+
+const char *directory_failure_text(const char *path, enum status status)
+{
+    enum { FULL_BELOW_BYTES = 1024 * 1024 };
+    struct statvfs disk;
+    const bool full = (status == STATUS_IO || status == STATUS_FULL) && statvfs(path, &disk) == 0 &&
+                      (uint64_t)disk.f_bavail * disk.f_frsize < FULL_BELOW_BYTES;
+    return full ? "the disk is full. Free some space, and run the command again"
+                : status_text(status);
 }
 
 void directory_remove_ledger(const char *path)

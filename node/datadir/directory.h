@@ -31,6 +31,12 @@ enum status MUST_CHECK directory_empty(const char *path);
 enum status MUST_CHECK directory_empty_but(const char *path, const char *const *names,
                                            size_t count);
 
+/*
+ * Why a write under `path` failed with this status. Call it before anything is removed: LMDB
+ * reports a short write as an I/O error, so only the free space shows that the disk is full.
+ */
+const char *directory_failure_text(const char *path, enum status status);
+
 /* Removes a directory with LMDB's files and nothing else in it; what is not there is fine. */
 void directory_remove_ledger(const char *path);
 /* The same with whatever files are in it. */

@@ -50,7 +50,8 @@ static bool fail(struct import *import, enum exit_status status, const char *pat
 
 static bool ledger_fine(struct import *import, enum status status)
 {
-    return status == STATUS_OK || fail(import, EXIT_DISK, import->scratch, status_text(status));
+    return status == STATUS_OK || fail(import, EXIT_DISK, import->scratch,
+                                       directory_failure_text(import->scratch, status));
 }
 
 /* ---- executing ------------------------------------------------------------------------------ */

@@ -28,6 +28,7 @@ struct restore {
     struct backup_files files;
     struct backup_until until;
     struct ledger *ledger; /* NULL: the pieces are only looked at */
+    const char *path;      /* of the ledger */
     uint64_t map_bytes;
     struct position begin; /* what the ledger has already */
     struct position end;
@@ -43,6 +44,15 @@ static enum exit_status failed(struct restore *restore, enum exit_status status,
     (void)snprintf(restore->files.error, sizeof(restore->files.error), "%s: seq %llu: %s",
                    restore->files.path, (unsigned long long)seq, what);
     return status;
+}
+
+static enum exit_status write_failed(struct restore *restore, enum status status)
+{
+    restore->is_full = status == STATUS_MAP_FULL;
+    (void)snprintf(restore->files.error, sizeof(restore->files.error),
+                   "%s: cannot write the ledger: %s", restore->path,
+                   directory_failure_text(restore->path, status));
+    return EXIT_DISK;
 }
 
 /* Adds to the error about a file what can be had without it. */
@@ -81,10 +91,9 @@ static enum exit_status piece_replay(struct restore *restore, const struct archi
             const enum status status =
                 restore->ledger != NULL ? ledger_replay(restore->ledger, record) : STATUS_OK;
             if (status != STATUS_OK) {
-                restore->is_full = status == STATUS_MAP_FULL;
-                return failed(restore, status == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, seq,
-                              status == STATUS_CORRUPT ? "the journal record cannot be replayed"
-                                                       : status_text(status));
+                return status == STATUS_CORRUPT ? failed(restore, EXIT_DATA, seq,
+                                                         "the journal record cannot be replayed")
+                                                : write_failed(restore, status);
             }
         }
     }
@@ -131,8 +140,10 @@ static enum exit_status pieces_take(struct restore *restore)
     struct digest before = restore->begin.digest;
     enum exit_status status = EXIT_DONE;
     bool stopped = false;
-    if (restore->ledger != NULL && ledger_replay_begin(restore->ledger) != STATUS_OK) {
-        return failed(restore, EXIT_DISK, 1, "cannot write the ledger");
+    const enum status begun =
+        restore->ledger != NULL ? ledger_replay_begin(restore->ledger) : STATUS_OK;
+    if (begun != STATUS_OK) {
+        return write_failed(restore, begun);
     }
     const uint64_t last = backup_files_before(&restore->files, restore->files.count);
     restore->progress = progress_begin(
@@ -162,8 +173,7 @@ static enum exit_status pieces_take(struct restore *restore)
     }
     const enum status ended = ledger_replay_end(restore->ledger, LOG_RESTORED_INDEX);
     if (ended != STATUS_OK) {
-        restore->is_full = ended == STATUS_MAP_FULL;
-        return failed(restore, EXIT_DISK, piece.last, status_text(ended));
+        return write_failed(restore, ended);
     }
     restore->end = ledger_written(restore->ledger);
     const bool took_all = !stopped || restore->end.seq == piece.last;
@@ -257,6 +267,7 @@ static bool target_open(struct restore *restore, const char *path, char *error, 
         }
         return false;
     }
+    restore->path = path;
     restore->begin = ledger_written(restore->ledger);
     return true;
 }

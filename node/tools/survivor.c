@@ -256,7 +256,8 @@ static enum status tail_apply(const struct survivor *survivor, struct log_tail *
     }
     if (status == STATUS_OK && tail->is_legacy) {
         status = ledger_replay_end(tail->ledger, tail->at.index);
-        (void)snprintf(error, error_size, "%s: %s", survivor->config->data, status_text(status));
+        (void)snprintf(error, error_size, "%s: %s", survivor->config->data,
+                       directory_failure_text(survivor->config->data, status));
     } else if (status != STATUS_OK && tail->is_legacy) {
         (void)snprintf(error, error_size,
                        "%s: its log does not continue its ledger (%s). Start the cluster with the "
@@ -324,7 +325,7 @@ static enum status ledger_make(struct survivor *survivor, bool is_legacy, const 
         /* As from a backup: nodes with the same records must begin with the same log. */
         ledger_replay_level(remade.ledger, LEVEL_NEWEST);
         status = ledger_replay_place(remade.ledger, LOG_RESTORED_INDEX, tail.record_term);
-        (void)snprintf(error, error_size, "%s: %s", path, status_text(status));
+        (void)snprintf(error, error_size, "%s: %s", path, directory_failure_text(path, status));
     }
     survivor->end = ledger_written(remade.ledger);
     survivor->tail_count = survivor->end.seq - remade.source.seq;

@@ -11,6 +11,7 @@ from client import RpcError, payment
 from cluster import slow, wait_until
 from harness import Skip, case, require_program
 from preload import preloaded
+from test_backup import Backup, prepared
 
 DISK_STATUS = 74
 DISK_MIB = 420  # above the reserve of 256 MiB, below which a leader refuses payments
@@ -18,7 +19,7 @@ MEBIBYTE = 1024 * 1024
 MESSAGE = re.compile(r"error.*(no space|space left|input/output|disk|i/o|write|sync)", re.I)
 
 
-def own_disk(cluster, number):
+def own_disk(cluster, number, size=f"{DISK_MIB}m", verb="format"):
     """A command that runs what follows it on a small disk of its own (tmpfs in a mount namespace),
     freshly formatted. The disk goes with the process."""
     if os.geteuid() != 0:
@@ -30,8 +31,8 @@ def own_disk(cluster, number):
                            capture_output=True, text=True, check=False)
     if probe.returncode != 0:
         raise Skip(f"no mount namespaces here: {probe.stderr.strip()}")
-    script = (f"mount -t tmpfs -o size={DISK_MIB}m none {path} && "
-              f"{cluster.build}/payledgerd format --config {cluster.config} --node {number} && "
+    script = (f"mount -t tmpfs -o size={size} none {path} && "
+              f"{cluster.build}/payledgerd {verb} --config {cluster.config} --node {number} && "
               'exec "$@"')
     return ["unshare", "-m", "--propagation", "private", "sh", "-c", script, "sh"]
 
@@ -323,3 +324,19 @@ async def a_copy_without_room_waits_for_it(run):
     Balloon(cluster, victim).burst()
     await cluster.wait_leader()
     await check_cluster(cluster)
+
+
+@case(60)
+async def a_restore_onto_a_full_disk_names_the_cause_and_the_path(run):
+    old = await run.started(nodes=1)
+    client = await run.client(old, 1)
+    book = await Book.make(client)
+    backup = Backup(old)
+    done = await heavy(client, book, await book.customer(client))
+    await backup.reach(1, done["result"]["seq"])
+    new = prepared(run, nodes=1)
+    for size in ("200k", "600k"):
+        done = subprocess.run(own_disk(new, 1, size, f"restore --from {backup.dir}"), cwd=new.dir,
+                              capture_output=True, text=True, timeout=slow(30), check=False)
+        assert done.returncode == DISK_STATUS, done
+        assert f"{new.data_dir(1)}/ledger: cannot write the ledger: the disk is full" in done.stderr
