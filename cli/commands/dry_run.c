@@ -1,9 +1,13 @@
 /* Sends payments to payment.simulate, and prints the predictions. */
 #include "cli/commands/dry_run.h"
 
+#include "base/system/progress.h"
+#include "cli/commands/dry_run_parts.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
 #include "cli/console/table.h"
+
+#include <stdlib.h>
 
 static const struct value *first_of(const struct value *object, const char *name)
 {
@@ -100,18 +104,22 @@ enum client_exit dry_run_payment(struct console *console)
 
 /* ---- files ---------------------------------------------------------------------------------- */
 
+enum line_fate { LINE_ACCEPTED, LINE_ACCEPTED_BEFORE, LINE_PENDING, LINE_REFUSED, LINE_FATES };
+
 struct dry_batch {
     const struct batch_run *run;
     struct table table;
-    struct buffer json;
-    uint32_t accepted, accepted_before, pending, refused;
+    struct buffer json;    /* the results */
+    struct buffer overall; /* the same for refusals that only the whole file shows */
+    uint8_t *fates;        /* enum line_fate of each line */
+    struct dry_parts parts;
 };
 
-/* The id that the real command would use: the line's newest attempt, with --again one more. */
+/* From a line's first id to the one that the real command would use: its newest attempt, with
+ * --again one more. */
 static enum client_exit try_find(const struct batch_run *run, const struct batch_item *item,
                                  struct batch_try *try)
 {
-    *try = (struct batch_try){item->number, item->old ? BATCH_ATTEMPT_OLD : 0};
     struct batch_try next = *try;
     for (uint32_t i = 0; item->derived && i < CLIENT_ATTEMPTS_MAX; i++, next.attempt++) {
         char id[UUID_TEXT_BYTES];
@@ -142,91 +150,167 @@ static enum client_exit try_find(const struct batch_run *run, const struct batch
     return CLIENT_DONE;
 }
 
-static void line_add(struct dry_batch *dry, uint64_t line, const struct value *result)
+static void row_add(struct dry_batch *dry, uint32_t index, struct text would, struct text code,
+                    const char *message)
+{
+    char line[U128_TEXT_BYTES];
+    (void)u128_format(batch_file_item(dry->run->file, index).line, line);
+    table_string(&dry->table, line);
+    table_cell(&dry->table, would);
+    table_cell(&dry->table, code);
+    table_string(&dry->table, message);
+}
+
+static void line_add(struct dry_batch *dry, uint32_t index, const struct value *result)
 {
     const enum client_exit end = end_of(result);
     const bool before = member_boolean(result, "replayed");
     const struct text source = value_source(result);
-    *(end == CLIENT_REFUSED   ? &dry->refused
-      : end == CLIENT_PENDING ? &dry->pending
-      : before                ? &dry->accepted_before
-                              : &dry->accepted) += 1;
+    dry->fates[index] = end == CLIENT_REFUSED   ? LINE_REFUSED
+                        : end == CLIENT_PENDING ? LINE_PENDING
+                        : before                ? LINE_ACCEPTED_BEFORE
+                                                : LINE_ACCEPTED;
     if (dry->run->console->json && source.size > 1) {
         write_format(&dry->json, "%s\n{\"line\":%llu,", dry->json.size > 0 ? "," : "",
-                     (unsigned long long)line);
+                     (unsigned long long)batch_file_item(dry->run->file, index).line);
         write_bytes(&dry->json, source.data + 1, source.size - 1);
     }
     const struct text code = member_text(member(member(result, "error"), "data"), "code");
     if (end != CLIENT_DONE && !text_equal(code, TEXT("batch_aborted"))) {
         char text[REFUSAL_TEXT_BYTES];
-        (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)line);
-        table_string(&dry->table, text);
-        table_cell(&dry->table, before && end == CLIENT_REFUSED ? TEXT("refused before")
-                                                                : member_text(result, "would"));
-        table_cell(&dry->table, code);
-        table_string(&dry->table, reason_of(dry->run->console, result, text));
+        row_add(dry, index,
+                before && end == CLIENT_REFUSED ? TEXT("refused before")
+                                                : member_text(result, "would"),
+                code, reason_of(dry->run->console, result, text));
     }
 }
 
-static enum client_exit part_simulate(struct dry_batch *dry, uint32_t first, uint32_t end_index)
+static void line_refuse(void *data, uint32_t index, const char *code, const char *message)
 {
-    const struct batch_run *run = dry->run;
+    struct dry_batch *dry = data;
+    if (dry->fates[index] != LINE_REFUSED) {
+        dry->fates[index] = LINE_REFUSED;
+        row_add(dry, index, TEXT("refused"), text_of(code), message);
+        write_format(&dry->overall, "%s\n{\"line\":%llu,\"code\":\"%s\"}",
+                     dry->overall.size > 0 ? "," : "",
+                     (unsigned long long)batch_file_item(dry->run->file, index).line, code);
+    }
+}
+
+/* Without `finds` every line has its first id, which saves a request for each. */
+static enum client_exit part_ask(const struct batch_run *run, uint32_t first, uint32_t end_index,
+                                 bool finds, const struct value **results)
+{
     struct buffer items;
     struct reply reply;
     enum client_exit end = CLIENT_DONE;
     buffer_init(&items, MESSAGE_BYTES_MAX);
     for (uint32_t i = first; i < end_index && end == CLIENT_DONE; i++) {
         const struct batch_item item = batch_file_item(run->file, i);
-        struct batch_try try;
-        end = try_find(run, &item, &try);
+        struct batch_try try = {item.number, item.old ? BATCH_ATTEMPT_OLD : 0};
+        end = finds ? try_find(run, &item, &try) : end;
         write_bytes(&items, ",", i > first ? 1 : 0);
         batch_item_write(run->file, &item, try, &items);
     }
     end = end == CLIENT_DONE ? simulate(run->console, run->atomic, &items, &reply) : end;
     buffer_deinit(&items);
-    const struct value *result = end == CLIENT_DONE ? first_of(reply.result, "results") : NULL;
+    *results = end == CLIENT_DONE ? first_of(reply.result, "results") : NULL;
+    return end;
+}
+
+static enum client_exit part_simulate(struct dry_batch *dry, uint32_t first, uint32_t end_index)
+{
+    const struct value *result = NULL;
+    enum client_exit end = part_ask(dry->run, first, end_index, false, &result);
+    const struct value *refused = result;
+    while (refused != NULL && end_of(refused) != CLIENT_REFUSED) {
+        refused = value_next(refused);
+    }
+    end = refused != NULL ? part_ask(dry->run, first, end_index, true, &result) : end;
     for (uint32_t i = first; i < end_index && result != NULL; i++, result = value_next(result)) {
-        line_add(dry, batch_file_item(run->file, i).line, result);
+        line_add(dry, i, result);
+        dry_parts_add(&dry->parts, i, result);
     }
     return end;
 }
 
-enum client_exit dry_run_batch(const struct batch_run *run)
+static enum client_exit lines_simulate(struct dry_batch *dry)
 {
-    struct console *console = run->console;
-    const uint32_t count = run->file->items_count;
-    const bool whole = count <= SIMULATE_ITEMS_MAX;
-    struct dry_batch dry = {.run = run};
+    const uint32_t count = dry->run->file->items_count;
+    struct progress progress = progress_begin("checking", count, "lines");
     enum client_exit end = CLIENT_DONE;
-    table_init(&dry.table, ">line|would be|code|message");
-    buffer_init(&dry.json, CLIENT_FILE_BYTES_MAX);
     for (uint32_t first = 0; first < count && end == CLIENT_DONE; first += SIMULATE_ITEMS_MAX) {
         const uint32_t next = first + SIMULATE_ITEMS_MAX;
-        end = part_simulate(&dry, first, next < count ? next : count);
+        progress_show(&progress, first);
+        end = part_simulate(dry, first, next < count ? next : count);
     }
-    if (end == CLIENT_DONE && console->json) {
-        (void)fprintf(console->out, "{\"results\":[%.*s\n],\"in_parts\":%s}\n", (int)dry.json.size,
-                      (const char *)dry.json.data, whole ? "false" : "true");
-    } else if (end == CLIENT_DONE) {
-        if (dry.refused + dry.pending > 0) {
-            table_print(&dry.table, console->out);
+    progress_clear(&progress);
+    return end == CLIENT_DONE && count > SIMULATE_ITEMS_MAX ? dry_parts_check(&dry->parts) : end;
+}
+
+static enum client_exit verdict_print(struct dry_batch *dry)
+{
+    struct console *console = dry->run->console;
+    const uint32_t count = dry->run->file->items_count;
+    const bool certain = dry->parts.doubt[0] == '\0';
+    uint32_t counts[LINE_FATES] = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        counts[dry->fates[i]]++;
+    }
+    if (dry->run->atomic && counts[LINE_REFUSED] > 0) {
+        counts[LINE_REFUSED] += counts[LINE_ACCEPTED];
+        counts[LINE_ACCEPTED] = 0;
+    }
+    if (console->json) {
+        (void)fprintf(console->out,
+                      "{\"results\":[%.*s\n],\"in_parts\":%s,\"refused_overall\":[%.*s],"
+                      "\"certain\":%s}\n",
+                      (int)dry->json.size, (const char *)dry->json.data,
+                      count > SIMULATE_ITEMS_MAX ? "true" : "false", (int)dry->overall.size,
+                      (const char *)dry->overall.data, certain ? "true" : "false");
+    } else {
+        if (counts[LINE_REFUSED] + counts[LINE_PENDING] > 0) {
+            table_print(&dry->table, console->out);
         }
         (void)fprintf(console->out,
                       "dry run: %u would be accepted, %u accepted before, %u pending, %u refused\n",
-                      dry.accepted, dry.accepted_before, dry.pending, dry.refused);
+                      counts[LINE_ACCEPTED], counts[LINE_ACCEPTED_BEFORE], counts[LINE_PENDING],
+                      counts[LINE_REFUSED]);
     }
-    if (end == CLIENT_DONE && !whole) {
+    if (!certain) {
         (void)fflush(console->out);
-        (void)fprintf(console->errors,
-                      "warning: the file was checked in parts of %d lines, each against the "
-                      "current balances and limits. The whole file can have another outcome\n",
-                      SIMULATE_ITEMS_MAX);
+        (void)console_fail(console,
+                           "warning: the real run can differ: the file was checked in parts of %d "
+                           "lines, and %s",
+                           SIMULATE_ITEMS_MAX, dry->parts.doubt);
     }
+    return counts[LINE_REFUSED] > 0 && !dry->parts.doubts_refusals ? CLIENT_REFUSED
+           : !certain                                              ? CLIENT_UNKNOWN
+           : counts[LINE_PENDING] > 0                              ? CLIENT_PENDING
+                                                                   : CLIENT_DONE;
+}
+
+enum client_exit dry_run_batch(const struct batch_run *run)
+{
+    const uint32_t count = run->file->items_count;
+    if (run->atomic && count > BATCH_ITEMS_MAX) {
+        return console_fail(run->console, "%u payments do not fit one atomic request (at most %d)",
+                            count, BATCH_ITEMS_MAX);
+    }
+    struct dry_batch dry = {.run = run,
+                            .fates = calloc(count, sizeof(*dry.fates)),
+                            .parts = {.run = run, .refuse = line_refuse, .data = &dry}};
+    table_init(&dry.table, ">line|would be|code|message");
+    buffer_init(&dry.json, CLIENT_FILE_BYTES_MAX);
+    buffer_init(&dry.overall, CLIENT_FILE_BYTES_MAX);
+    enum client_exit end = dry_parts_open(&dry.parts) && dry.fates != NULL
+                               ? lines_simulate(&dry)
+                               : console_fail(run->console, "out of memory");
+    end = end == CLIENT_DONE ? verdict_print(&dry) : end;
+    dry_parts_close(&dry.parts);
     table_deinit(&dry.table);
     buffer_deinit(&dry.json);
-    return end != CLIENT_DONE ? end
-           : dry.refused > 0  ? CLIENT_REFUSED
-           : !whole           ? CLIENT_UNKNOWN
-           : dry.pending > 0  ? CLIENT_PENDING
-                              : CLIENT_DONE;
+    buffer_deinit(&dry.overall);
+    free(dry.fates);
+    return end;
 }

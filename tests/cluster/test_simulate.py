@@ -149,7 +149,6 @@ async def dry_run_exits_as_the_real_command_would(run):
     assert "2 would be accepted" in batch(DONE, ["4.00", "5.00"], "--dry-run")
     assert "3 refused insufficient_funds" in batch(REFUSED, ["4.00", "6.00"], "--dry-run")
     assert "0 would be accepted" in batch(REFUSED, ["4.00", "6.00"], "--dry-run", "--atomic")
-    assert "in parts of 64" in batch(UNKNOWN, ["0.14"] * 70, "--dry-run")
     assert (await ann.call("ledger.info"))["seq"] == seq
 
     batch(REFUSED, ["4.00", "6.00"])
@@ -160,3 +159,46 @@ async def dry_run_exits_as_the_real_command_would(run):
     batch(DONE, ["4.00", "6.00"], "--again")
     results = json.loads(batch(DONE, ["4.00", "6.00"], "--dry-run", "--json"))["results"]
     assert [(one["line"], one["replayed"]) for one in results] == [(2, True), (3, True)]
+
+
+@case(60)
+async def a_long_file_is_followed_through_its_parts(run):
+    cluster, ann, _ = await town(run)
+    names = itertools.count()
+
+    def batch(status, lines, *words, user="carol"):
+        text = "".join(json.dumps(one) + "\n" for one in lines)
+        done = cluster.tool("batch", "-", *words, "--node",
+                            f"127.0.0.1:{cluster.nodes[1].client_port}", stdin=text,
+                            env={"PAYLEDGER_KEY": key_of(user)}, check=False)
+        assert done.returncode == status, done
+        return done.stdout if "--json" in words else " ".join((done.stdout + done.stderr).split())
+
+    def payouts(count, amount, debit="carol", credit="shop"):
+        return [payment(debit, credit, amount, reference=f"row {next(names)}")
+                for _ in range(count)]
+    assert "200 would be accepted" in batch(DONE, payouts(200, 5), "--dry-run")  # all she has
+    twice = payouts(130, 1)
+    twice[129]["reference"] = twice[3]["reference"]
+    assert "130 refused reference_conflict" in batch(REFUSED, twice, "--dry-run")
+    sweep = payouts(64, 1) + [payment("carol", "shop", 5000, up_to=True)]
+    assert "line 65 depends" in batch(UNKNOWN, sweep, "--dry-run")
+    funded = payouts(64, 1, "bank") + payouts(1, 64, "shop", "carol")
+    assert "shop might afford" in batch(UNKNOWN, funded, "--dry-run", user="ann")
+
+    lines = payouts(70, 14) + payouts(1, 21) + payouts(1, 20) + payouts(1, 1)
+    assert "71 refused insufficient_funds carol has 0.20 EUR available after the earlier lines, " \
+           "0.21 EUR needed" in batch(REFUSED, lines, "--dry-run")
+    assert "0 would be accepted" in batch(REFUSED, lines, "--dry-run", "--atomic")
+    would = json.loads(batch(REFUSED, lines, "--dry-run", "--json"))
+    real = json.loads(batch(REFUSED, lines, "--json"))["payments"]
+    assert would["certain"] and [one["line"] for one in would["refused_overall"]] == [
+        one["line"] for one in real if one["status"] == "refused"] == [71, 73]
+
+    await ann.call("payment.create", payment("bank", "carol", 100))
+    limit = {"debit": "carol", "currency": "EUR", "max": "69", "per": "day"}
+    await ann.call("mandate.create", {"id": "lent", "holder": "carol", **limit})
+    assert "the limit lent on carol" in batch(UNKNOWN, payouts(70, 1), "--dry-run")
+    batch(DONE, payouts(70, 1), "--dry-run", user="ann")
+    await ann.call("rule.create", {"id": "daily", **limit})
+    assert "the limit daily on carol" in batch(UNKNOWN, payouts(70, 1), "--dry-run", user="ann")
