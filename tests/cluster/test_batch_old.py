@@ -1,12 +1,16 @@
-"""A file that `batch --name` of release ce315c18 has sent is not paid again."""
+"""A file that `batch --name` of an earlier release has sent is not paid again."""
 import hashlib
 import json
+import os
+import pathlib
 import struct
+import unicodedata
 import uuid
 
 from harness import case
+from releases import SECOND, release_build
 from test_cli_batch import HEAD, Batch
-from test_cli_money import REFUSED, USAGE
+from test_cli_money import DONE, REFUSED, USAGE
 
 
 def old_id(name, number, line):
@@ -108,3 +112,49 @@ async def a_user_with_a_rate_gets_through_the_lookups(run):
     done = batch.cluster.tool("batch", batch.path, "--name", batch.name, "--json", *batch.options,
                               env={"PAYLEDGER_KEY": made["key"]})
     assert json.loads(done.stdout)["posted"] == 607
+
+
+@case(60, slow=True)
+async def what_the_second_release_paid_is_not_paid_again_in_any_form(run):
+    program = os.path.join(release_build(SECOND), "payledger")
+    batch = Batch(await run.common(nodes=1)).setup()
+    batch.name += " z\u00fcrich"
+    bank, alice, code = batch.bank, batch.alice, batch.currency
+    texts = [f"caf\u00e9, {alice}", f"{alice} 2"]
+    rows = [("1500.50", texts[0]), ("20.00", ""), ("20.00", ""), ("2300.00", texts[1])]
+    head = "debit,credit,amount,currency,reference"
+
+    def saved(separator=",", amounts=None, end="\n", head=head, currency=code):
+        cells = [(bank, alice, amount, currency, f'"{text}"' if text else "")
+                 for amount, (_, text) in zip(amounts or [row[0] for row in rows], rows)]
+        return "".join(separator.join(row) + end for row in [head.split(","), *cells])
+
+    def send_second(*options, status=DONE):
+        done = batch.cluster.program(program, "batch", batch.path, "--name", batch.name, *options,
+                                     *batch.options)
+        assert done.returncode == status, done
+    file = pathlib.Path(batch.path)
+    file.write_text(saved(), encoding="utf-8")
+    send_second()
+    lines = [{"debit": bank, "credit": alice, "amount": amount.replace(".", ""),
+              **({"reference": text} if text else {})} for amount, text in rows]
+    for form, encoding, *options in (
+            (saved(), "utf-8"), (saved(end="\r\n"), "utf-8-sig"), (saved("\t"), "utf-16"),
+            (saved(", ", head=head.upper(), currency=code.lower()), "utf-8"),
+            ("Payouts\n\n" + saved(end="\n,,,,\n"), "utf-8"),
+            (saved(";", ("1.500,50", "20,00", "20,00", "2300,00")), "utf-8"),
+            (saved(amounts=("1500.5", "20", "20", "2300")), "utf-8", "--major-units"),
+            (saved(head=head.replace("credit", "Payee")), "utf-8", "--column", "credit=Payee"),
+            (unicodedata.normalize("NFD", saved()), "utf-8"),
+            ("\r\n".join(map(json.dumps, reversed(lines))), "utf-8-sig")):
+        file.write_bytes(form.encode(encoding))
+        assert batch.send(*options) == batch.send(*options, "--again") == (0, 4, 0, 0), form
+    assert batch.posted(alice) == 384050
+
+    # A line that the release paid at its second attempt.
+    batch.name = alice
+    batch.write(batch.row("4000.00", debit=alice, credit=bank))
+    send_second(status=REFUSED)
+    batch.run("pay", bank, alice, f"9000.00 {code}")
+    send_second("--again")
+    assert batch.send() == batch.send("--again") == (0, 1, 0, 0)
