@@ -199,23 +199,29 @@ void rule_accounts_note(struct console *console, struct text currency)
     }
 }
 
+enum client_exit filter_note(struct console *console, bool is_user, const char *value)
+{
+    enum match match = MATCH_UNKNOWN;
+    bool found = !is_user || !account_id_valid(text_of(value));
+    const enum client_exit end = !is_user
+                                     ? accounts_match(console, text_of(value), TEXT(""), &match)
+                                 : found ? CLIENT_DONE
+                                         : users_check(console, value, false, &found);
+    if (end == CLIENT_DONE && (!found || match == MATCH_NONE)) {
+        (void)fprintf(console->errors, "note: there is no %s %s that you can read\n",
+                      is_user ? "user" : "account", value);
+    }
+    return end;
+}
+
 enum client_exit filters_note(struct console *console)
 {
     enum client_exit end = CLIENT_DONE;
     for (uint32_t i = 0; i < console->args.options_count && end == CLIENT_DONE; i++) {
-        const char *name = console->args.options[i].option->name;
-        const char *value = console->args.options[i].value;
-        const bool is_user = strcmp(name, "--user") == 0;
-        enum match match = MATCH_UNKNOWN;
-        bool found = !is_user || !account_id_valid(text_of(value));
-        if (!found) {
-            end = users_check(console, value, false, &found);
-        } else if (strcmp(name, "--account") == 0) {
-            end = accounts_match(console, text_of(value), TEXT(""), &match);
-        }
-        if (end == CLIENT_DONE && (!found || match == MATCH_NONE)) {
-            (void)fprintf(console->errors, "note: there is no %s %s that you can read\n",
-                          is_user ? "user" : "account", value);
+        const struct args_option *given = &console->args.options[i];
+        const bool is_user = strcmp(given->option->name, "--user") == 0;
+        if (is_user || strcmp(given->option->name, "--account") == 0) {
+            end = filter_note(console, is_user, given->value);
         }
     }
     return end;

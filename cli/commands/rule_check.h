@@ -22,5 +22,7 @@ void rule_accounts_note(struct console *console, struct text currency);
  * look like an empty result. That is no error: an account can be opened later.
  */
 enum client_exit filters_note(struct console *console);
+/* The same for one user or account pattern. */
+enum client_exit filter_note(struct console *console, bool is_user, const char *value);
 
 #endif

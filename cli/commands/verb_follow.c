@@ -167,9 +167,10 @@ static void legs_print(struct console *console, const struct value *legs)
     table_deinit(&table);
 }
 
-static const char *done_text(const char *verb)
+static const char *done_text(const char *verb, bool only_extends)
 {
-    return strcmp(verb, "refund") == 0    ? "refunded"
+    return only_extends                   ? "extended"
+           : strcmp(verb, "refund") == 0  ? "refunded"
            : strcmp(verb, "capture") == 0 ? "captured"
            : strcmp(verb, "raise") == 0   ? "raised"
                                           : "released";
@@ -195,16 +196,20 @@ enum client_exit follow_run(struct console *console)
         return end == CLIENT_DONE ? payment_end(console, reply.result) : end;
     }
     const struct text time = member_text(reply.result, "time");
+    const bool only_extends = follow.hold_seconds > 0 && !follow.has_money;
     const bool before =
         member_boolean(reply.result, "replayed") && !caller_doubtful(console->caller);
     (void)fprintf(console->out, "%s%s (seq %lld, %.*s)\n",
-                  payment_pending(reply.result) ? "pending" : done_text(console->verb->name),
+                  payment_pending(reply.result) ? "pending"
+                                                : done_text(console->verb->name, only_extends),
                   before ? " before" : "", (long long)member_integer(reply.result, "seq"),
                   (int)time.size, time.data);
     if (text_equal(member_text(reply.result, "status"), TEXT("raised"))) {
         const struct text ends = member_time(reply.result, "ends_at");
         (void)fprintf(console->out, "the hold expires at %.*s UTC\n", (int)ends.size, ends.data);
     }
-    legs_print(console, member(reply.result, "legs"));
+    if (!only_extends) {
+        legs_print(console, member(reply.result, "legs"));
+    }
     return payment_end(console, reply.result);
 }

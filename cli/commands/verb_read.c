@@ -51,7 +51,12 @@ static void history_side(struct history *history, const struct value *payment,
     (void)snprintf(change, sizeof(change), "%s%s", sign,
                    member_amount(leg, "amount", history->scale, text));
     table_cell(&history->table, member_time(payment, "time"));
-    table_string(&history->table, change);
+    bool extends = text_equal(kind, TEXT("raise"));
+    for (const struct value *one = value_first(member(payment, "legs")); one != NULL;
+         one = value_next(one)) {
+        extends = extends && text_equal(member_text(one, "amount"), TEXT("0"));
+    }
+    table_string(&history->table, extends ? "extended" : change);
     table_string(&history->table, member_amount(leg, is_debit ? "debit_balance" : "credit_balance",
                                                 history->scale, text));
     table_cell(&history->table, member_text(leg, is_debit ? "credit" : "debit"));

@@ -131,6 +131,9 @@ enum client_exit rule_list_run(struct console *console)
                               .row = rule_row,
                               .data = &rules};
     enum client_exit end = console_currencies(console);
+    if (end == CLIENT_DONE && params[0] != '\0' && !args_has(&console->args, "--stale")) {
+        end = filter_note(console, true, console->args.words[0]);
+    }
     end = end == CLIENT_DONE ? list_run(console, &list) : end;
     rules_end(&rules, end == CLIENT_DONE && !console->json ? console->out : NULL);
     return end;

@@ -84,7 +84,7 @@ static enum client_exit span_write(struct console *console, const struct zone *z
     }
     return month_write(writer, zone, month)
                ? CLIENT_DONE
-               : console_usage(console, "--month %.40s: must be like 2026-12", month);
+               : console_usage(console, "--month %.40s: must be like 2026-12, " TIME_RANGE, month);
 }
 
 enum client_exit statement_run(struct console *console)

@@ -36,20 +36,23 @@ static enum client_exit sum_ask(struct console *console, const char *currency, i
     return end;
 }
 
-static void side_add(struct table *table, const struct value *sum, bool debit_normal)
+/* Returns the number of accounts. */
+static int64_t side_add(struct table *table, const struct value *sum, bool debit_normal)
 {
     const struct value *side = member(sum, debit_normal ? "debit_normal" : "credit_normal");
     const uint8_t scale = (uint8_t)member_integer(sum, "scale");
     char text[AMOUNT_TEXT_BYTES];
-    if (member_integer(side, "accounts") == 0) {
-        return;
+    const int64_t accounts = member_integer(side, "accounts");
+    if (accounts == 0) {
+        return 0;
     }
     table_cell(table, member_text(sum, "currency"));
     table_string(table, debit_normal ? "debit" : "credit");
-    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(side, "accounts"));
+    (void)snprintf(text, sizeof(text), "%lld", (long long)accounts);
     table_string(table, text);
     table_string(table, member_amount(side, "posted", scale, text));
     table_string(table, member_amount(side, "held", scale, text));
+    return accounts;
 }
 
 enum client_exit sums_run(struct console *console)
@@ -60,6 +63,7 @@ enum client_exit sums_run(struct console *console)
     struct table table;
     struct buffer json;
     int64_t seq = -1;
+    int64_t accounts = 0;
     table_init(&table, "currency|normal|>accounts|>posted|>held");
     buffer_init(&json, CLIENT_TABLE_BYTES_MAX);
     struct json_writer writer = json_writer_of(&json);
@@ -74,8 +78,8 @@ enum client_exit sums_run(struct console *console)
         if (end == CLIENT_DONE) {
             seq = member_integer(reply.result, "seq");
             json_raw(&writer, value_source(reply.result));
-            side_add(&table, reply.result, false);
-            side_add(&table, reply.result, true);
+            accounts += side_add(&table, reply.result, false);
+            accounts += side_add(&table, reply.result, true);
         }
     }
     json_array_close(&writer);
@@ -84,6 +88,11 @@ enum client_exit sums_run(struct console *console)
     } else if (end == CLIENT_DONE) {
         table_print(&table, console->out);
         (void)fprintf(console->out, "at seq %lld\n", (long long)(seq < 0 ? 0 : seq));
+    }
+    if (end == CLIENT_DONE && accounts == 0 && args_has(&console->args, "--prefix")) {
+        (void)fprintf(console->errors, "note: no account that you can read starts with %s%s\n",
+                      args_value(&console->args, "--prefix", 0),
+                      args_has(&console->args, "--at") ? " at that point" : "");
     }
     buffer_deinit(&json);
     table_deinit(&table);

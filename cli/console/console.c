@@ -181,7 +181,7 @@ static enum client_exit refused_print(struct console *console, const struct repl
     (void)fprintf(console->errors, "%s (%.*s%s%.*s)%s\n", text, (int)reply->code.size,
                   reply->code.data, reply->param.size > 0 ? ", " : "", (int)reply->param.size,
                   reply->param.data,
-                  again ? "; this id stays refused: to try again, pay with a new one" : "");
+                  again ? "; this id stays refused: to try again, use a new id" : "");
     return CLIENT_REFUSED;
 }
 

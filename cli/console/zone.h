@@ -7,7 +7,9 @@
 #include "base/system/clock.h"
 
 /* What a message says of a time that time_read rejects. */
-#define TIME_FORMS "like 2026-11-23T10:15:30Z, or with a UTC offset like 2026-11-23T11:15:30+01:00"
+#define TIME_FORMS                                                                                 \
+    "like 2026-11-23T10:15:30Z, or with a UTC offset like 2026-11-23T11:15:30+01:00, " TIME_RANGE
+#define TIME_RANGE "in the years 1970 to 2261"
 
 /*
  * RFC 3339, and what else has one meaning: a space for the T, no seconds, and an offset written as

@@ -168,6 +168,10 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
         misfit_message(outcome, out);
         return;
     }
+    if (outcome->code == CODE_EXCEEDS_ORIGINAL && outcome->needed == 0) {
+        write_format(out, "nothing is left of the payment"); /* its first leg was 0 */
+        return;
+    }
     if (outcome->code == CODE_EXCEEDS_ORIGINAL) {
         char available[U128_TEXT_BYTES];
         char needed[U128_TEXT_BYTES];
@@ -203,7 +207,7 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
     }
 }
 
-/* False: the refusal is about neither a condition nor the right to raise a hold. */
+/* False: the refusal is about neither a condition nor a raise. */
 static bool extras_message(const struct outcome *outcome, struct buffer *out)
 {
     const bool barred = outcome->code == CODE_NOT_ALLOWED;
@@ -211,6 +215,9 @@ static bool extras_message(const struct outcome *outcome, struct buffer *out)
         write_format(out, "a condition needs read access to its account");
     } else if (barred && outcome->field == FIELD_RAISE) {
         write_format(out, "raising or extending a hold needs the right to pay its legs");
+    } else if (outcome->code == CODE_OVERFLOW && outcome->field == FIELD_RAISE) {
+        write_format(out, "the raise is too large: a leg with all its raises must stay below 2^112 "
+                          "minor units, and all holds of an account below 2^126");
     } else if (outcome->code == CODE_CONDITION_FAILED && outcome->subject.size > 0) {
         write_format(out, "%.*s %s", (int)outcome->subject.size, outcome->subject.data,
                      outcome->field == FIELD_MIN ? "would fall below the condition's minimum"

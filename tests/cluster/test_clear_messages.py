@@ -9,6 +9,7 @@ from client import payment
 from cluster import wait_until
 from harness import case
 from test_backup import Backup, prepared
+from test_cli_money import USAGE, Cli
 
 
 @case(60)
@@ -35,7 +36,9 @@ async def a_cursor_from_dropped_history_is_foreign(run):
     new.start()
     client = await run.client(new, await new.wait_leader())
     for method, params in reads:
-        await client.refused(method, params, "cursor_foreign", retryable=False, param="cursor")
+        for mode in ({}, {"stale": True}, {"min_seq": 1})[:1 if "subscribe" in method else 3]:
+            await client.refused(method, {**params, **mode}, "cursor_foreign", retryable=False,
+                                 param="cursor")
     assert (await asyncio.to_thread(new.http, 1, "GET", f"/v1/events?cursor={lost}"))[0] == 409
     assert (await client.call("event.list", {"cursor": kept}))["events"] == []
 
@@ -92,3 +95,13 @@ async def a_revoked_key_is_logged_as_revoked(run):
     log = cluster.log_text(1)
     assert "link to node 3 is down: the certificate's key is revoked" in log, log
     assert "no error" not in log and "node 3 is up" not in log.split("revoked", 1)[1], log
+
+
+@case()
+async def a_filter_without_a_match_and_a_date_out_of_range_are_named(run):
+    cli = Cli(await run.common()).setup()
+    assert "starts with nob" in cli.run("totals", "--prefix", "nob").stderr
+    assert cli.run("totals", "--prefix", cli.alice).stderr == ""
+    assert "there is no user nob" in cli.run("mandate", "list", "nob").stderr
+    for option in (("--to", "9999-12-31"), ("--from", "1969-12-31"), ("--month", "9999-12")):
+        assert "1970 to 2261" in cli.run("statement", cli.alice, *option, status=USAGE).stderr

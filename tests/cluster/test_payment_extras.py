@@ -142,6 +142,39 @@ async def sweeps_take_what_is_there(run):
 
 
 @case()
+async def an_empty_leg_of_a_hold_does_not_keep_an_account_open(run):
+    _, client, _, bonus, carol, shop, fees = await accounts(run, 0, 1000, 0, 0)
+
+    async def state(account, name):
+        return await client.reply("account.update", {"id": account, "state": name})
+    holds = [{**legs_payment(leg(bonus, fees, 50, up_to=True), leg(carol, shop, 100, up_to=True)),
+              "hold_seconds": seconds} for seconds in (600, 600, 1)]
+    for hold in holds:
+        assert amounts(await client.call(CREATE, hold)) == [0, 100]
+    for account in (bonus, fees):
+        assert (await state(account, "closed"))["result"]["state"] == "closed"
+    assert (await state(shop, "closed"))["error"]["data"]["code"] == "account_not_empty"
+    hold = holds[0]
+    await client.refused(CREATE, follow("raise", hold, amounts=["1", "0"]), "account_closed")
+    await client.refused(CREATE, follow("capture", hold, amounts=["1", "0"]), "exceeds_original")
+    error = await client.refused(CREATE, follow("raise", hold, amounts=["0", str(2 ** 112 - 1)]),
+                                 "overflow")
+    assert "2^112" in error.text, error
+    await client.call(CREATE, follow("raise", hold, amounts=["0", "5"], hold_seconds=900))
+    await client.call(CREATE, follow("capture", hold, amounts=["0", "30"], keep=True))
+    rest = await client.call(CREATE, follow("capture", hold))
+    assert amounts(rest) == amounts(await client.call(CREATE, follow("refund", rest))) == [0, 75]
+    error = await client.refused(CREATE, follow("refund", rest), "exceeds_original")
+    assert error.text == "nothing is left of the payment", error
+    await client.call(CREATE, follow("release", holds[1]))
+
+    async def expired():
+        return await funds(client, carol) == (970, 0)
+    await wait_until("the last hold to expire", 20, expired)
+    assert [await funds(client, one) for one in (bonus, fees, shop)] == [(0, 0), (0, 0), (30, 0)]
+
+
+@case()
 async def conditions_guard_a_payment(run):
     _, client, _, carol, shop = await accounts(run, 1000, 0)
     await client.call(CREATE, payment(carol, shop, 100, hold_seconds=600))
@@ -273,6 +306,10 @@ async def the_command_line_has_all_of_it(run):
     hold = cli.json("hold", alice, shop, money(100))["id"]
     cli.run("capture", hold, money(30), "--keep")
     assert "expires at" in cli.run("raise", hold, money(5), "--for", "9d").stdout
+    extended = cli.run("raise", hold, "--for", "10d").stdout
+    assert "extended" in extended and "0.00" not in extended.split("UTC")[1], extended
+    assert "extended" in cli.run("history", alice, "--limit", "1").stdout
+    assert "use a new id" in cli.run("raise", hold, money(9999), status=REFUSED).stderr
     assert " 75.00 " in cli.run("holds", "--account", alice).stdout
     cli.run("refund", hold, money(1))
     cli.run("capture", hold)
