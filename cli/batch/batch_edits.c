@@ -189,9 +189,8 @@ static enum client_exit payments_read(struct edits *edits)
             return console_fail(console, "out of memory");
         }
         const struct value *result = member(root, "result");
-        const struct value *payments = member(result, "payments");
-        for (const struct value *payment = payments == NULL ? NULL : value_first(payments);
-             payment != NULL; payment = value_next(payment)) {
+        for (const struct value *payment = value_first(member(result, "payments")); payment != NULL;
+             payment = value_next(payment)) {
             payment_take(edits, payment);
         }
         cursor = member_text(result, "cursor");

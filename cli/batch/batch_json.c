@@ -26,7 +26,7 @@ static const struct value *given(const struct value *object, const char *name)
 static struct text given_text(const struct value *object, const char *name)
 {
     const struct value *value = given(object, name);
-    return value == NULL ? TEXT("") : value_text(value);
+    return value_text(value);
 }
 
 /* The amount is no string of minor units. Says what it would be as one, where that is clear. */
@@ -197,7 +197,7 @@ static enum status content_read(struct batch_parser *parser, const struct value 
     if (legs == NULL) {
         status = leg_read(parser, root, "");
     }
-    const struct value *leg = legs == NULL ? NULL : value_first(legs);
+    const struct value *leg = value_first(legs);
     for (uint32_t index = 0; leg != NULL && status == STATUS_OK; index++, leg = value_next(leg)) {
         char path[32];
         (void)snprintf(path, sizeof(path), "legs[%u].", index);

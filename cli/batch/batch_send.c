@@ -237,8 +237,7 @@ static enum client_exit chunk_ask(struct batch_run *run, struct chunk *chunk)
     if (end != CALL_DONE) {
         return call_fail(run, end, &reply, chunk_end(run, chunk, end == CALL_UNKNOWN));
     }
-    const struct value *results = member(reply.result, "results");
-    const struct value *result = results == NULL ? NULL : value_first(results);
+    const struct value *result = value_first(member(reply.result, "results"));
     chunk->pause_ms = 0;
     uint32_t missing = 0;
     for (uint32_t i = chunk->first; i < chunk->first + chunk->count; i++) {

@@ -10,8 +10,7 @@
 
 static void totals_add(const struct value *result, struct bench_totals *totals)
 {
-    const struct value *rows = member(result, "totals");
-    for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
+    for (const struct value *row = value_first(member(result, "totals")); row != NULL;
          row = value_next(row)) {
         const struct text debits = member_text(row, "debits_posted");
         totals->balanced = totals->balanced && debits.size > 0 &&

@@ -9,12 +9,6 @@
 
 #include <stdlib.h>
 
-static const struct value *first_of(const struct value *object, const char *name)
-{
-    const struct value *array = member(object, name);
-    return array == NULL ? NULL : value_first(array);
-}
-
 /* `items` are JSON objects with commas between them. */
 static enum client_exit simulate(struct console *console, bool atomic, const struct buffer *items,
                                  struct reply *reply)
@@ -55,7 +49,8 @@ static void legs_print(struct console *console, const struct value *result)
 {
     struct table table;
     table_init(&table, "from|to|>amount|currency|>from after|>to after");
-    for (const struct value *leg = first_of(result, "legs"); leg != NULL; leg = value_next(leg)) {
+    for (const struct value *leg = value_first(member(result, "legs")); leg != NULL;
+         leg = value_next(leg)) {
         char text[AMOUNT_TEXT_BYTES];
         uint8_t scale = 0;
         (void)console_scale(console, member_text(leg, "currency"), &scale);
@@ -65,7 +60,7 @@ static void legs_print(struct console *console, const struct value *result)
         table_string(&table, member_amount(leg, "amount", scale, text));
         table_cell(&table, member_text(leg, "currency"));
         for (size_t i = 0; i < 2; i++) {
-            const struct value *row = first_of(result, "balances");
+            const struct value *row = value_first(member(result, "balances"));
             while (row != NULL && !text_equal(member_text(row, "account"), accounts[i])) {
                 row = value_next(row);
             }
@@ -87,7 +82,7 @@ enum client_exit dry_run_payment(struct console *console)
     if (end != CLIENT_DONE) {
         return end;
     }
-    const struct value *result = first_of(reply.result, "results");
+    const struct value *result = value_first(member(reply.result, "results"));
     if (!console_json(console, &reply)) {
         char text[REFUSAL_TEXT_BYTES];
         const struct text would = member_text(result, "would");
@@ -214,7 +209,7 @@ static enum client_exit part_ask(const struct batch_run *run, uint32_t first, ui
     }
     end = end == CLIENT_DONE ? simulate(run->console, run->atomic, &items, &reply) : end;
     buffer_deinit(&items);
-    *results = end == CLIENT_DONE ? first_of(reply.result, "results") : NULL;
+    *results = end == CLIENT_DONE ? value_first(member(reply.result, "results")) : NULL;
     return end;
 }
 

@@ -46,13 +46,12 @@ static bool line_depends(const struct value *line)
 {
     static const char *const names[] = {"up_to",   "conditions", "refund",
                                         "capture", "release",    "raise"};
-    const struct value *legs = member(line, "legs");
     bool depends = false;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         const struct value *value = member(line, names[i]);
         depends = depends || (value != NULL && value_kind(value) != VALUE_NULL);
     }
-    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+    for (const struct value *leg = value_first(member(line, "legs")); leg != NULL;
          leg = value_next(leg)) {
         depends = depends || member_boolean(leg, "up_to");
     }
@@ -85,8 +84,8 @@ void dry_parts_add(struct dry_parts *parts, uint32_t index, const struct value *
     use.posts = text_equal(member_text(result, "would"), TEXT("posted"));
     /* A capture or release of an older hold needs no funds. */
     const bool is_funded = member(line, "capture") != NULL || member(line, "release") != NULL;
-    for (const struct value *leg = legs == NULL || is_funded ? NULL : value_first(legs);
-         leg != NULL; leg = value_next(leg)) {
+    for (const struct value *leg = is_funded ? NULL : value_first(legs); leg != NULL;
+         leg = value_next(leg)) {
         use.kind = USE_DEBIT;
         use_add(parts, use, member_text(leg, "debit"), member_text(leg, "amount"));
         use.kind = USE_CREDIT;
@@ -181,8 +180,7 @@ static enum client_exit limits_find(struct dry_parts *parts, const char *method,
     struct reply reply;
     const enum client_exit end = console_call(parts->run->console, method, &reply);
     const struct value *list = end == CLIENT_DONE ? member(reply.result, rows) : NULL;
-    for (const struct value *rule = list == NULL ? NULL : value_first(list); rule != NULL;
-         rule = value_next(rule)) {
+    for (const struct value *rule = value_first(list); rule != NULL; rule = value_next(rule)) {
         const struct text per = member_text(rule, "per");
         const struct text id = member_text(rule, "id");
         const struct text debit = member_text(rule, "debit");

@@ -33,8 +33,7 @@ static enum client_exit accounts_match(struct console *console, struct text patt
         return end != CLIENT_DONE || sent == CALL_REFUSED ? end
                                                           : console_end(console, sent, &reply);
     }
-    const struct value *list = member(reply.result, "accounts");
-    const struct value *first = list == NULL ? NULL : value_first(list);
+    const struct value *first = value_first(member(reply.result, "accounts"));
     /* An id is the first of those that begin with it. */
     if ((!is_prefix && first != NULL) || member_text(reply.result, "cursor").size == 0) {
         *match = MATCH_NONE;
@@ -69,9 +68,8 @@ static bool is_among(const char *list, struct text id)
 static bool owns_some(const struct console *console, const struct value *user, const char *option)
 {
     const struct text pattern = text_of(args_value(&console->args, option, 0));
-    const struct value *list = member(user, "accounts");
     bool found = false;
-    for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL && !found;
+    for (const struct value *one = value_first(member(user, "accounts")); one != NULL && !found;
          one = value_next(one)) {
         found =
             pattern_within(pattern, value_text(one)) || pattern_within(value_text(one), pattern);
@@ -106,8 +104,7 @@ static void role_note(struct console *console, const struct value *user, bool gu
 static enum client_exit users_page_check(struct console *console, const char *ids,
                                          const struct value *users, bool guarded, bool *found)
 {
-    for (const struct value *one = users == NULL ? NULL : value_first(users); one != NULL;
-         one = value_next(one)) {
+    for (const struct value *one = value_first(users); one != NULL; one = value_next(one)) {
         const struct text id = member_text(one, "id");
         const struct text maker = member_text(one, "maker");
         if (!is_among(ids, id)) {

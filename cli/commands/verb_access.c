@@ -82,8 +82,7 @@ static enum client_exit key_have(struct console *console, bool *drawn)
 
 static void ids_print(struct console *console, const struct value *ids)
 {
-    for (const struct value *id = ids == NULL ? NULL : value_first(ids); id != NULL;
-         id = value_next(id)) {
+    for (const struct value *id = value_first(ids); id != NULL; id = value_next(id)) {
         (void)fprintf(console->out, " %.*s", (int)value_text(id).size, value_text(id).data);
     }
     (void)fputc('\n', console->out);

@@ -15,7 +15,7 @@ static void rule_write(struct buffer *out, const struct value *approval)
 {
     const struct text rule = member_text(approval, "rule");
     const struct value *by = member(approval, "by");
-    const struct value *first = by == NULL ? NULL : value_first(by);
+    const struct value *first = value_first(by);
     write_format(out, "%s%.*s: %u of %lld", out->size > 0 ? "; " : "", (int)rule.size, rule.data,
                  first == NULL ? 0 : value_count(by), (long long)member_integer(approval, "need"));
     for (const struct value *user = first; user != NULL; user = value_next(user)) {
@@ -27,11 +27,10 @@ static void rule_write(struct buffer *out, const struct value *approval)
 
 const char *approvals_text(const struct value *payment, char text[APPROVALS_TEXT_BYTES])
 {
-    const struct value *approvals = member(payment, "approvals");
     struct buffer out;
     buffer_init(&out, MESSAGE_BYTES_MAX);
-    for (const struct value *approval = approvals == NULL ? NULL : value_first(approvals);
-         approval != NULL; approval = value_next(approval)) {
+    for (const struct value *approval = value_first(member(payment, "approvals")); approval != NULL;
+         approval = value_next(approval)) {
         rule_write(&out, approval);
     }
     (void)snprintf(text, APPROVALS_TEXT_BYTES, "%.*s", (int)out.size,

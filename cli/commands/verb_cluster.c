@@ -58,8 +58,7 @@ static void clock_print(const struct console *console, const struct value *resul
     }
     struct table table;
     table_init(&table, "node|>its clock");
-    const struct value *rows = member(result, "nodes");
-    for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
+    for (const struct value *row = value_first(member(result, "nodes")); row != NULL;
          row = value_next(row)) {
         clock_node(&table, row);
     }

@@ -123,8 +123,7 @@ static void event_print(struct console *console, struct text event)
 
 static void page_print(struct console *console, struct events *events, const struct value *result)
 {
-    const struct value *list = member(result, "events");
-    for (const struct value *one = list == NULL ? NULL : value_first(list);
+    for (const struct value *one = value_first(member(result, "events"));
          one != NULL && events->left > 0; one = value_next(one)) {
         event_print(console, value_source(one));
         events->left--;
@@ -184,8 +183,7 @@ static enum client_exit events_last(struct console *console, struct events *even
             break;
         }
         seq = seq < 0 ? member_integer(reply.result, "seq") : seq;
-        const struct value *list = member(reply.result, "events");
-        for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
+        for (const struct value *one = value_first(member(reply.result, "events")); one != NULL;
              one = value_next(one)) {
             const struct text source = value_source(one);
             write_bytes(&rows, source.data, source.size);

@@ -82,8 +82,7 @@ static enum client_exit original_look(struct console *console, struct follow *fo
                              "omit AMOUNT, or pass `amounts` to payment.create",
                              follow->money.text, legs_count);
     }
-    for (const struct value *leg = legs_count == 0 ? NULL : value_first(legs); leg != NULL;
-         leg = value_next(leg)) {
+    for (const struct value *leg = value_first(legs); leg != NULL; leg = value_next(leg)) {
         const struct text currency = member_text(leg, "currency");
         (void)snprintf(code, sizeof(code), "%.*s", (int)currency.size, currency.data);
         if (follow->has_money && !text_equal(currency, follow->money.currency)) {
@@ -153,8 +152,7 @@ static void legs_print(struct console *console, const struct value *legs)
 {
     struct table table;
     table_init(&table, "from|to|>amount|currency");
-    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
-         leg = value_next(leg)) {
+    for (const struct value *leg = value_first(legs); leg != NULL; leg = value_next(leg)) {
         char amount[AMOUNT_TEXT_BYTES];
         uint8_t scale = 0;
         (void)console_scale(console, member_text(leg, "currency"), &scale);

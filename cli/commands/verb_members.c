@@ -44,8 +44,7 @@ static enum client_exit members_call(struct console *console, const char *method
 static void members_print(const struct console *console, const struct value *result)
 {
     (void)fprintf(console->out, "nodes that vote:");
-    const struct value *members = member(result, "members");
-    for (const struct value *value = members == NULL ? NULL : value_first(members); value != NULL;
+    for (const struct value *value = value_first(member(result, "members")); value != NULL;
          value = value_next(value)) {
         int64_t id = 0;
         (void)value_integer(value, &id);

@@ -168,7 +168,7 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
                   status.data, before ? " before" : "", pay->from, pay->to, amount,
                   (int)pay->money.currency.size, pay->money.currency.data,
                   (long long)member_integer(result, "seq"), (int)time.size, time.data);
-    further_legs_print(console, payment, decided != NULL ? value_first(decided) : NULL);
+    further_legs_print(console, payment, value_first(decided));
     if (text_equal(status, TEXT("held"))) {
         const struct text ends = member_time(result, "ends_at");
         (void)fprintf(console->out, "the hold expires at %.*s UTC\n", (int)ends.size, ends.data);
@@ -176,8 +176,7 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
     struct table table;
     table_init(&table, "account|>posted|>available|currency");
     const struct value *rows = member(result, "balances");
-    for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
-         row = value_next(row)) {
+    for (const struct value *row = value_first(rows); row != NULL; row = value_next(row)) {
         char text[AMOUNT_TEXT_BYTES];
         const struct value *available = member(row, "available");
         const bool unlimited = available != NULL && value_kind(available) == VALUE_NULL;

@@ -66,9 +66,8 @@ enum client_exit payment_look(struct console *console, struct reply *reply)
 
 bool payment_captured(const struct value *payment)
 {
-    const struct value *legs = member(payment, "legs");
     bool captured = false;
-    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+    for (const struct value *leg = value_first(member(payment, "legs")); leg != NULL;
          leg = value_next(leg)) {
         captured = captured || member(leg, "captured") != NULL;
     }
@@ -91,9 +90,8 @@ enum client_exit payment_captures(struct console *console, const struct uuid *ho
     if (end != CLIENT_DONE) {
         return end;
     }
-    const struct value *rows = member(reply.result, "payments");
     *captures = (struct captures){.more = member_text(reply.result, "cursor").size > 0};
-    for (const struct value *row = rows == NULL ? NULL : value_first(rows);
+    for (const struct value *row = value_first(member(reply.result, "payments"));
          row != NULL && captures->count < CAPTURES_SHOWN_MAX; row = value_next(row)) {
         if (text_equal(member_text(row, "kind"), TEXT("capture")) &&
             uuid_parse(member_text(row, "id"), &captures->ids[captures->count])) {
@@ -129,10 +127,9 @@ static void payment_print(struct shown *shown, const struct value *payment)
 static void legs_print(struct shown *shown, const struct value *payment)
 {
     const bool is_hold = text_equal(member_text(payment, "kind"), TEXT("hold"));
-    const struct value *legs = member(payment, "legs");
     table_init(&shown->table, is_hold ? "from|to|>amount|currency|>captured"
                                       : "from|to|>amount|currency|>refunded");
-    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+    for (const struct value *leg = value_first(member(payment, "legs")); leg != NULL;
          leg = value_next(leg)) {
         char taken[AMOUNT_TEXT_BYTES];
         const uint8_t scale = leg_cells(shown, leg, 0);
@@ -149,8 +146,7 @@ static void follower_row(void *data, const struct value *payment)
     const struct text status = member_text(payment, "status");
     const bool done = text_equal(status, TEXT("posted")) || text_equal(status, TEXT("released")) ||
                       text_equal(status, TEXT("raised"));
-    const struct value *legs = member(payment, "legs");
-    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+    for (const struct value *leg = value_first(member(payment, "legs")); leg != NULL;
          leg = value_next(leg)) {
         table_cell(&shown->table, member_time(payment, "time"));
         table_cell(&shown->table, done ? member_text(payment, "kind") : status);
@@ -237,8 +233,7 @@ enum client_exit payment_get_run(struct console *console)
 static void hold_row(void *data, const struct value *hold)
 {
     struct shown *shown = data;
-    const struct value *legs = member(hold, "legs");
-    for (const struct value *leg = legs == NULL ? NULL : value_first(legs); leg != NULL;
+    for (const struct value *leg = value_first(member(hold, "legs")); leg != NULL;
          leg = value_next(leg)) {
         table_cell(&shown->table, member_time(hold, "ends_at"));
         (void)leg_cells(shown, leg, minor_of(leg, "captured"));

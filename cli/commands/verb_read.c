@@ -77,8 +77,7 @@ static void history_payment(void *data, const struct value *payment)
     struct history *history = data;
     const struct value *legs[LEGS_MAX];
     uint32_t count = 0;
-    const struct value *all = member(payment, "legs");
-    for (const struct value *leg = all == NULL ? NULL : value_first(all);
+    for (const struct value *leg = value_first(member(payment, "legs"));
          leg != NULL && count < LEGS_MAX; leg = value_next(leg)) {
         legs[count] = leg;
         count += 1;
@@ -212,8 +211,7 @@ static void status_level(const struct console *console, const struct value *stat
     int64_t known = INT64_MAX;
     bool used = false;
     struct text version = {0};
-    const struct value *nodes = member(status, "nodes");
-    for (const struct value *node = nodes == NULL ? NULL : value_first(nodes); node != NULL;
+    for (const struct value *node = value_first(member(status, "nodes")); node != NULL;
          node = value_next(node)) {
         const int64_t level =
             member_boolean(node, "reachable") ? member_integer(node, "level_known") : 0;
@@ -250,9 +248,8 @@ static void status_problem(const struct console *console, const struct value *pr
 static bool status_problems(const struct console *console, const struct value *status, bool print)
 {
     bool failed = !member_boolean(status, "payments_accepted");
-    const struct value *problems = member(status, "problems");
-    for (const struct value *problem = problems == NULL ? NULL : value_first(problems);
-         problem != NULL; problem = value_next(problem)) {
+    for (const struct value *problem = value_first(member(status, "problems")); problem != NULL;
+         problem = value_next(problem)) {
         failed = failed || text_equal(member_text(problem, "severity"), TEXT("error"));
         if (print && !text_equal(member_text(problem, "text"), member_text(status, "summary"))) {
             status_problem(console, problem);
@@ -328,8 +325,7 @@ enum client_exit status_run(struct console *console)
         status_head(console, reply.result);
         struct table table;
         table_init(&table, "node|role|>term|>seq|>index|reachable|votes|version|client|digest");
-        const struct value *rows = member(reply.result, "nodes");
-        for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
+        for (const struct value *row = value_first(member(reply.result, "nodes")); row != NULL;
              row = value_next(row)) {
             status_node(&table, row);
         }

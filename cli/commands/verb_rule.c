@@ -413,8 +413,7 @@ static enum client_exit twin_refuse(struct console *console, const struct giving
         if (sent != CALL_DONE) {
             return console_end(console, sent, &reply);
         }
-        const struct value *list = member(reply.result, "mandates");
-        for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
+        for (const struct value *one = value_first(member(reply.result, "mandates")); one != NULL;
              one = value_next(one)) {
             const struct text id = member_text(one, "id");
             if (giving->id == giving->drawn && is_twin(console, giving, one)) {

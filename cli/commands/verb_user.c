@@ -161,15 +161,13 @@ static void user_row(void *data, const struct value *user)
     char keys[USER_KEYS_MAX * sizeof("4294967295 (until 2026-12-22T10:11:12)")] = "";
     char rate[32];
     const struct value *list = member(user, "accounts");
-    for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
-         one = value_next(one)) {
+    for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {
         const size_t used = strlen(accounts);
         (void)snprintf(accounts + used, sizeof(accounts) - used, "%s%.*s", used > 0 ? "," : "",
                        (int)value_text(one).size, value_text(one).data);
     }
     list = member(user, "keys");
-    for (const struct value *one = list == NULL ? NULL : value_first(list); one != NULL;
-         one = value_next(one)) {
+    for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {
         const size_t used = strlen(keys);
         const struct text until = member_time(one, "until");
         (void)snprintf(keys + used, sizeof(keys) - used, "%s%lld%s%.*s%s", used > 0 ? "," : "",

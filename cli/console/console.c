@@ -361,8 +361,7 @@ static enum client_exit currencies_page(struct console *console, char *cursor, s
     if (end != CLIENT_DONE) {
         return end;
     }
-    const struct value *rows = member(reply.result, "currencies");
-    for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
+    for (const struct value *row = value_first(member(reply.result, "currencies")); row != NULL;
          row = value_next(row)) {
         struct currency_scale scale = {.scale = (uint8_t)member_integer(row, "scale")};
         const struct text code = member_text(row, "code");
@@ -446,13 +445,13 @@ enum client_exit console_money(struct console *console, uint32_t word, struct mo
 
 const struct value *member(const struct value *object, const char *name)
 {
-    return object == NULL ? NULL : value_member(object, name);
+    return value_member(object, name);
 }
 
 struct text member_text(const struct value *object, const char *name)
 {
     const struct value *value = member(object, name);
-    return value == NULL ? TEXT("") : value_text(value);
+    return value_text(value);
 }
 
 struct text member_time(const struct value *object, const char *name)

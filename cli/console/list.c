@@ -64,13 +64,12 @@ static void head_take(struct progress *progress, const struct list *list,
 static void page_take(struct console *console, const struct list *list, struct progress *progress,
                       const struct value *result)
 {
-    const struct value *rows = member(result, list->rows);
     if (!progress->first_done && console->json) {
         head_take(progress, list, result);
     } else if (!progress->first_done && list->begin != NULL) {
         list->begin(list->data, result);
     }
-    for (const struct value *row = rows == NULL ? NULL : value_first(rows); row != NULL;
+    for (const struct value *row = value_first(member(result, list->rows)); row != NULL;
          row = value_next(row)) {
         progress->left -= progress->left > 0 ? 1 : 0;
         if (!console->json) {

@@ -170,8 +170,7 @@ void message_write_request(struct buffer *out, uint64_t id, struct text method, 
 
 static struct text text_member(const struct value *object, const char *name)
 {
-    const struct value *member = value_member(object, name);
-    return member == NULL ? (struct text){.data = "", .size = 0} : value_text(member);
+    return value_text(value_member(object, name));
 }
 
 static bool reply_error_read(const struct value *error, struct reply *reply)

@@ -251,7 +251,7 @@ enum value_kind value_kind(const struct value *value)
 
 const struct value *value_first(const struct value *container)
 {
-    return value_of(node_of(container)->child);
+    return container == NULL ? NULL : value_of(node_of(container)->child);
 }
 
 const struct value *value_next(const struct value *value)
@@ -267,7 +267,8 @@ const char *value_name(const struct value *member)
 
 const struct value *value_member(const struct value *object, const char *name)
 {
-    return value_of(cJSON_GetObjectItemCaseSensitive(node_of(object), name));
+    return object == NULL ? NULL
+                          : value_of(cJSON_GetObjectItemCaseSensitive(node_of(object), name));
 }
 
 uint32_t value_count(const struct value *container)
@@ -277,8 +278,9 @@ uint32_t value_count(const struct value *container)
 
 struct text value_text(const struct value *value)
 {
-    return value_kind(value) == VALUE_STRING ? text_of(node_of(value)->valuestring)
-                                             : (struct text){.data = "", .size = 0};
+    return value != NULL && value_kind(value) == VALUE_STRING
+               ? text_of(node_of(value)->valuestring)
+               : (struct text){.data = "", .size = 0};
 }
 
 struct text value_source(const struct value *value)

@@ -41,7 +41,8 @@ enum value_kind {
 };
 
 enum value_kind value_kind(const struct value *value);
-/* Members of an object or array in source order: for (v = value_first(o); v; v = value_next(v)). */
+/* Members of an object or array in source order: for (v = value_first(o); v; v = value_next(v)).
+ * value_first, value_member and value_text take NULL as an empty value. */
 const struct value *value_first(const struct value *container);
 const struct value *value_next(const struct value *value);
 /* The key of an object's member; "" elsewhere. */

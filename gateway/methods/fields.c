@@ -70,7 +70,7 @@ struct fields fields_read(const struct value *object, const struct field_spec *s
         fail_at(&fields, "", CODE_FIELD_INVALID, "must be an object");
         return fields;
     }
-    const struct value *member = object == NULL ? NULL : value_first(object);
+    const struct value *member = value_first(object);
     for (; member != NULL; member = value_next(member)) {
         const char *name = value_name(member);
         uint32_t index = 0;

@@ -32,14 +32,13 @@ void about_command(struct request_about *about, const struct command *command, u
 
 static struct text member_of(const struct value *object, const char *name)
 {
-    const struct value *member = object == NULL ? NULL : value_member(object, name);
-    return member == NULL ? TEXT("") : value_text(member);
+    return value_text(value_member(object, name));
 }
 
 /* The leg that a path names, or the first; in the short form the payment itself. NULL: none. */
 static const struct value *leg_at(const struct value *payment, const char *path)
 {
-    const struct value *legs = payment == NULL ? NULL : value_member(payment, "legs");
+    const struct value *legs = value_member(payment, "legs");
     if (legs == NULL || value_kind(legs) != VALUE_ARRAY) {
         return payment;
     }

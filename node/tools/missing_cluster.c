@@ -49,7 +49,7 @@ const struct value *missing_answer(struct missing *missing)
 struct text missing_text(const struct value *object, const char *name)
 {
     const struct value *value = value_member(object, name);
-    return value != NULL ? value_text(value) : TEXT("");
+    return value_text(value);
 }
 
 struct json_writer missing_question(struct missing *missing, const char *method)
@@ -74,7 +74,7 @@ bool missing_payment(struct missing *missing, const struct uuid *id, const struc
     json_object_close(&writer);
     json_object_close(&writer);
     const struct value *answer = missing_answer(missing);
-    *payment = answer != NULL ? value_member(answer, "result") : NULL;
+    *payment = value_member(answer, "result");
     return answer != NULL;
 }
 
@@ -99,9 +99,9 @@ bool missing_events(struct missing *missing, uint64_t from, const char *const *t
         json_object_close(&writer);
         json_object_close(&writer);
         const struct value *answer = missing_answer(missing);
-        const struct value *page = answer != NULL ? value_member(answer, "result") : NULL;
-        const struct value *events = page != NULL ? value_member(page, "events") : NULL;
-        const struct value *is_end = page != NULL ? value_member(page, "end") : NULL;
+        const struct value *page = value_member(answer, "result");
+        const struct value *events = value_member(page, "events");
+        const struct value *is_end = value_member(page, "end");
         if (events == NULL || is_end == NULL || !value_boolean(is_end, &end)) {
             return false;
         }
@@ -233,8 +233,7 @@ bool missing_common(struct missing *missing, uint64_t last, uint64_t *common)
 /* The currency in a page of the cluster's list; NULL where it is not there. */
 static const struct value *currency_in(const struct value *page, struct text code)
 {
-    const struct value *list = value_member(page, "currencies");
-    const struct value *row = list != NULL ? value_first(list) : NULL;
+    const struct value *row = value_first(value_member(page, "currencies"));
     while (row != NULL && !text_equal(missing_text(row, "code"), code)) {
         row = value_next(row);
     }
@@ -254,7 +253,7 @@ static bool cluster_scale(struct missing *missing, struct text code, int64_t *sc
         json_object_close(&writer);
         json_object_close(&writer);
         const struct value *answer = missing_answer(missing);
-        const struct value *page = answer != NULL ? value_member(answer, "result") : NULL;
+        const struct value *page = value_member(answer, "result");
         if (page == NULL) {
             return false;
         }

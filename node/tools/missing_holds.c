@@ -132,9 +132,9 @@ static bool has_expired(struct missing *missing, const struct payment *capture, 
     json_object_close(&writer);
     json_object_close(&writer);
     const struct value *answer = missing_answer(missing);
-    found = answer != NULL ? value_member(answer, "result") : NULL;
-    found = found != NULL ? value_member(found, "payments") : NULL;
-    found = found != NULL ? value_first(found) : NULL;
+    found = value_member(answer, "result");
+    found = value_member(found, "payments");
+    found = value_first(found);
     *expired = found != NULL && text_equal(missing_text(found, "status"), TEXT("expired"));
     return answer != NULL;
 }

@@ -190,9 +190,9 @@ static bool rules_read(struct obstacles *obstacles)
     json_object_close(&writer);
     json_object_close(&writer);
     const struct value *answer = missing_answer(obstacles->missing);
-    const struct value *page = answer != NULL ? value_member(answer, "result") : NULL;
-    const struct value *rows = page != NULL ? value_member(page, "rules") : NULL;
-    for (const struct value *row = rows != NULL ? value_first(rows) : NULL;
+    const struct value *page = value_member(answer, "result");
+    const struct value *rows = value_member(page, "rules");
+    for (const struct value *row = value_first(rows);
          row != NULL && obstacles->rules_count < IN_FORCE_MAX; row = value_next(row)) {
         rule_take(&obstacles->rules[obstacles->rules_count++], row);
     }
@@ -215,11 +215,10 @@ static void account_event_take(void *data, const struct value *event)
 static void payment_event_take(void *data, const struct value *event)
 {
     struct obstacles *obstacles = data;
-    const struct value *legs = value_member(event, "legs");
     struct uuid id;
     const bool is_back =
         uuid_parse(missing_text(event, "id"), &id) && since_is_back(obstacles->since, &id);
-    for (const struct value *row = legs != NULL ? value_first(legs) : NULL; row != NULL;
+    for (const struct value *row = value_first(value_member(event, "legs")); row != NULL;
          row = value_next(row)) {
         const struct leg leg = {.debit.text = missing_text(row, "debit"),
                                 .credit.text = missing_text(row, "credit"),
@@ -347,7 +346,7 @@ static void terms_ask(struct obstacles *obstacles, struct terms *terms)
     json_object_close(&writer);
     json_object_close(&writer);
     const struct value *answer = missing_answer(obstacles->missing);
-    const struct value *row = answer != NULL ? value_member(answer, "result") : NULL;
+    const struct value *row = value_member(answer, "result");
     obstacles->failed = obstacles->failed || answer == NULL;
     terms->is_asked = true;
     if (row == NULL) {

@@ -68,9 +68,8 @@ static void event_take(void *data, const struct value *event)
 {
     struct since *since = data;
     struct since_payment payment = {0};
-    const struct value *legs = value_member(event, "legs");
     buffer_clear(&since->pays);
-    for (const struct value *leg = legs != NULL ? value_first(legs) : NULL; leg != NULL;
+    for (const struct value *leg = value_first(value_member(event, "legs")); leg != NULL;
          leg = value_next(leg)) {
         const struct text digits = missing_text(leg, "amount");
         u128 amount = 0;
