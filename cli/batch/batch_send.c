@@ -268,10 +268,8 @@ static enum client_exit try_find(struct batch_run *run, uint32_t index, struct b
     struct console *console = run->console;
     const struct batch_item item = batch_file_item(run->file, index);
     const struct uuid uuid = batch_item_id(&item, try);
-    char id[UUID_TEXT_BYTES];
-    uuid_format(&uuid, id);
     struct json_writer writer = console_params(console);
-    json_field_string(&writer, "id", id);
+    json_field_uuid(&writer, "id", &uuid);
     json_field_signed(&writer, "min_seq", run->begin_seq);
     json_object_close(&writer);
     struct reply reply;

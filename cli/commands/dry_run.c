@@ -117,13 +117,11 @@ static enum client_exit try_find(const struct batch_run *run, const struct batch
 {
     struct batch_try next = *try;
     for (uint32_t i = 0; item->derived && i < CLIENT_ATTEMPTS_MAX; i++, next.attempt++) {
-        char id[UUID_TEXT_BYTES];
         const struct uuid uuid = batch_item_id(item, next);
         struct reply reply;
         enum call_end sent = CALL_REFUSED;
-        uuid_format(&uuid, id);
         struct json_writer writer = console_params(run->console);
-        json_field_string(&writer, "id", id);
+        json_field_uuid(&writer, "id", &uuid);
         json_object_close(&writer);
         const enum client_exit end = console_send(run->console, "payment.get", &sent, &reply);
         if (end != CLIENT_DONE) {

@@ -342,13 +342,11 @@ static void batch_print_json(const struct batch_run *run, const struct counts *c
         const struct batch_outcome *outcome = &run->outcomes[i];
         const struct uuid uuid = batch_item_id(&item, outcome->try);
         const struct text error = batch_error(run, outcome);
-        char id[UUID_TEXT_BYTES];
-        uuid_format(&uuid, id);
         buffer_clear(&row);
         struct json_writer writer = json_writer_of(&row);
         json_object_open(&writer);
         json_field_unsigned(&writer, "line", item.line);
-        json_field_string(&writer, "id", id);
+        json_field_uuid(&writer, "id", &uuid);
         json_field_string(&writer, "status", batch_state_name((enum batch_state)outcome->state));
         json_field_boolean(&writer, "replayed", outcome->before);
         if (error.size > 0) {

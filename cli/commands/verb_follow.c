@@ -22,13 +22,6 @@ struct follow {
     uint64_t hold_seconds; /* of a raise; 0: the end stays */
 };
 
-static void uuid_write(struct json_writer *writer, const char *name, const struct uuid *id)
-{
-    char text[UUID_TEXT_BYTES];
-    uuid_format(id, text);
-    json_field_string(writer, name, text);
-}
-
 /* The ledger divides one amount over several legs only if they have the same payer. */
 static bool is_divisible(const struct console *console, const struct value *legs)
 {
@@ -128,8 +121,8 @@ static enum client_exit follow_read(struct console *console, struct follow *foll
 static enum client_exit follow_write(struct console *console, const struct follow *follow)
 {
     struct json_writer writer = console_params(console);
-    uuid_write(&writer, "id", &follow->id);
-    uuid_write(&writer, console->verb->name, &follow->original);
+    json_field_uuid(&writer, "id", &follow->id);
+    json_field_uuid(&writer, console->verb->name, &follow->original);
     if (follow->has_money) {
         json_field_u128(&writer, "amount", follow->money.minor);
     }

@@ -114,5 +114,7 @@ void json_field_u192(struct json_writer *writer, const char *key, struct u192 va
 void json_field_u128(struct json_writer *writer, const char *key, u128 value);
 void json_field_i128(struct json_writer *writer, const char *key, i128 value);
 void json_field_time(struct json_writer *writer, const char *key, int64_t time_ns);
+struct uuid;
+void json_field_uuid(struct json_writer *writer, const char *key, const struct uuid *uuid);
 
 #endif

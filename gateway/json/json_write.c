@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text/json_text.h"
 #include "gateway/json/json.h"
+#include "ledger/model/types.h"
 
 #include <string.h>
 
@@ -233,6 +234,13 @@ void json_field_i128(struct json_writer *writer, const char *key, i128 value)
 {
     json_key(writer, key);
     json_i128(writer, value);
+}
+
+void json_field_uuid(struct json_writer *writer, const char *key, const struct uuid *uuid)
+{
+    char text[UUID_TEXT_BYTES];
+    uuid_format(uuid, text);
+    json_field_string(writer, key, text);
 }
 
 void json_field_time(struct json_writer *writer, const char *key, int64_t time_ns)

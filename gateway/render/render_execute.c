@@ -61,14 +61,12 @@ const char *payment_status_text(enum payment_status status)
 
 void kind_write(struct json_writer *writer, const struct payment *payment)
 {
-    char original[UUID_TEXT_BYTES];
     if (payment_is_plain(payment)) {
         return;
     }
     json_field_string(writer, "kind", payment_kinds[payment->kind].name);
     if (payment_follows(payment)) {
-        uuid_format(&payment->original, original);
-        json_field_string(writer, "original", original);
+        json_field_uuid(writer, "original", &payment->original);
     }
     if (payment->force) {
         json_field_boolean(writer, "force", true);
@@ -125,7 +123,6 @@ static void legs_write(struct json_writer *writer, const struct payment *payment
 bool payment_result_write(struct json_writer *writer, const struct outcome *outcome,
                           struct reader *reader, bool terse, bool simulated)
 {
-    char id[UUID_TEXT_BYTES];
     struct payment payment;
     const bool plain = outcome->status == PAYMENT_PLAIN && !simulated;
     const bool waited = payment_waited(outcome->status);
@@ -134,13 +131,12 @@ bool payment_result_write(struct json_writer *writer, const struct outcome *outc
         (waited && !wait_shown_read(reader, &wait))) {
         return false;
     }
-    uuid_format(&outcome->id, id);
     struct position_shown position = position_of(outcome);
     json_object_open(writer);
     if (simulated) {
         wait.first_seq = 0;
     } else {
-        json_field_string(writer, "id", id);
+        json_field_uuid(writer, "id", &outcome->id);
     }
     if (!plain) {
         kind_write(writer, &payment);

@@ -32,7 +32,6 @@ bool account_past_item_write(struct json_writer *writer, struct reader *reader, 
 static bool line_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
 {
     struct line_shown line;
-    char id[UUID_TEXT_BYTES];
     if (line_shown_read(reader, &line) != STATUS_OK) {
         return false;
     }
@@ -40,11 +39,10 @@ static bool line_write(struct json_writer *writer, struct reader *reader, uint64
                                             : line.capture ? KIND_CAPTURE
                                                            : KIND_PLAIN,
                                     .original = line.original};
-    uuid_format(&line.payment, id);
     json_object_open(writer);
     json_field_unsigned(writer, "seq", line.seq);
     json_field_time(writer, "time", line.time_ns);
-    json_field_string(writer, "payment", id);
+    json_field_uuid(writer, "payment", &line.payment);
     kind_write(writer, &payment);
     if (line.original_reference.size > 0) {
         json_field_text(writer, "original_reference", line.original_reference);

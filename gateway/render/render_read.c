@@ -141,9 +141,7 @@ static void payment_head_write(struct json_writer *writer, const struct payment_
                                const struct position_shown *position)
 {
     const struct outcome *outcome = &view->outcome;
-    char id[UUID_TEXT_BYTES];
-    uuid_format(&outcome->id, id);
-    json_field_string(writer, "id", id);
+    json_field_uuid(writer, "id", &outcome->id);
     kind_write(writer, &view->payment);
     if (view->original_reference.size > 0) {
         json_field_text(writer, "original_reference", view->original_reference);

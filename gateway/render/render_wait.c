@@ -35,11 +35,9 @@ static void rejected_write(struct json_writer *writer, const struct outcome *out
 {
     const struct position_shown position = {
         .seq = outcome->seq, .term = outcome->term, .time_ns = outcome->time_ns};
-    char id[UUID_TEXT_BYTES];
-    uuid_format(&outcome->id, id);
     json_key(writer, "result");
     json_object_open(writer);
-    json_field_string(writer, "id", id);
+    json_field_uuid(writer, "id", &outcome->id);
     json_field_string(writer, "status", "refused");
     position_write(writer, &position);
     json_field_boolean(writer, "replayed", outcome->replayed);

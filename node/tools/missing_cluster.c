@@ -67,10 +67,8 @@ struct json_writer missing_question(struct missing *missing, const char *method)
 
 bool missing_payment(struct missing *missing, const struct uuid *id, const struct value **payment)
 {
-    char text[UUID_TEXT_BYTES];
-    uuid_format(id, text);
     struct json_writer writer = missing_question(missing, "payment.get");
-    json_field_string(&writer, "id", text);
+    json_field_uuid(&writer, "id", id);
     json_object_close(&writer);
     json_object_close(&writer);
     const struct value *answer = missing_answer(missing);
@@ -134,7 +132,6 @@ static void probe_use(void *data, const struct decision *decision, const struct 
         probe->standing = NOT_ASKED;
         return;
     }
-    char id[UUID_TEXT_BYTES];
     char time[TIME_TEXT_BYTES];
     /* Of the beginning of a wait these stay as they are: its seq, and the time of its end. */
     const bool waited = payment_waited(decision->wait.status);
@@ -142,8 +139,7 @@ static void probe_use(void *data, const struct decision *decision, const struct 
     struct json_writer writer =
         missing_question(missing, is_payment ? "payment.get" : "account.get");
     if (is_payment) {
-        uuid_format(&command->payment.id, id);
-        json_field_string(&writer, "id", id);
+        json_field_uuid(&writer, "id", &command->payment.id);
     } else {
         json_field_text(&writer, "id", command->account_open.id);
     }

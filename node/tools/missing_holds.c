@@ -124,10 +124,8 @@ static bool has_expired(struct missing *missing, const struct payment *capture, 
     if (found != NULL && missing_text(found, "kind").size > 0) {
         return true; /* the cluster has this capture already */
     }
-    char id[UUID_TEXT_BYTES];
-    uuid_format(&capture->original, id);
     struct json_writer writer = missing_question(missing, "payment.list");
-    json_field_string(&writer, "original", id);
+    json_field_uuid(&writer, "original", &capture->original);
     json_field_unsigned(&writer, "limit", 1);
     json_object_close(&writer);
     json_object_close(&writer);
