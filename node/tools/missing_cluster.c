@@ -19,8 +19,10 @@ struct probe {
     enum standing_there standing;
 };
 
-const struct value *missing_answer(struct missing *missing)
+const struct value *missing_answer(struct missing *missing, struct json_writer *question)
 {
+    json_object_close(question);
+    json_object_close(question);
     struct failure failure = {0};
     const struct value *root = NULL;
     struct reply reply = {.result = NULL};
@@ -69,11 +71,23 @@ bool missing_payment(struct missing *missing, const struct uuid *id, const struc
 {
     struct json_writer writer = missing_question(missing, "payment.get");
     json_field_uuid(&writer, "id", id);
-    json_object_close(&writer);
-    json_object_close(&writer);
-    const struct value *answer = missing_answer(missing);
+    const struct value *answer = missing_answer(missing, &writer);
     *payment = value_member(answer, "result");
     return answer != NULL;
+}
+
+/* Asks for the page at the cursor, and moves the cursor on. NULL: an error was told. */
+static const struct value *page_next(struct missing *missing, struct json_writer *question,
+                                     char cursor[CURSOR_BYTES])
+{
+    json_field_unsigned(question, "limit", LIST_ITEMS_MAX);
+    if (cursor[0] != '\0') {
+        json_field_string(question, "cursor", cursor);
+    }
+    const struct value *page = value_member(missing_answer(missing, question), "result");
+    const struct text next = missing_text(page, "cursor");
+    (void)snprintf(cursor, CURSOR_BYTES, "%.*s", (int)next.size, next.data);
+    return page;
 }
 
 bool missing_events(struct missing *missing, uint64_t from, const char *const *types,
@@ -84,20 +98,13 @@ bool missing_events(struct missing *missing, uint64_t from, const char *const *t
     while (!end) {
         struct json_writer writer = missing_question(missing, "event.list");
         json_field_unsigned(&writer, "from", from);
-        json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
         json_key(&writer, "types");
         json_array_open(&writer);
         for (size_t i = 0; types[i] != NULL; i++) {
             json_string(&writer, types[i]);
         }
         json_array_close(&writer);
-        if (cursor[0] != '\0') {
-            json_field_string(&writer, "cursor", cursor);
-        }
-        json_object_close(&writer);
-        json_object_close(&writer);
-        const struct value *answer = missing_answer(missing);
-        const struct value *page = value_member(answer, "result");
+        const struct value *page = page_next(missing, &writer, cursor);
         const struct value *events = value_member(page, "events");
         const struct value *is_end = value_member(page, "end");
         if (events == NULL || is_end == NULL || !value_boolean(is_end, &end)) {
@@ -107,8 +114,6 @@ bool missing_events(struct missing *missing, uint64_t from, const char *const *t
              event = value_next(event)) {
             take(data, event);
         }
-        const struct text next = missing_text(page, "cursor");
-        (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
     }
     return true;
 }
@@ -143,9 +148,7 @@ static void probe_use(void *data, const struct decision *decision, const struct 
     } else {
         json_field_text(&writer, "id", command->account_open.id);
     }
-    json_object_close(&writer);
-    json_object_close(&writer);
-    const struct value *answer = missing_answer(missing);
+    const struct value *answer = missing_answer(missing, &writer);
     if (answer == NULL) {
         probe->standing = ASK_FAILED;
         return;
@@ -242,14 +245,7 @@ static bool cluster_scale(struct missing *missing, struct text code, int64_t *sc
     char cursor[CURSOR_BYTES] = "";
     do {
         struct json_writer writer = missing_question(missing, "currency.list");
-        json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
-        if (cursor[0] != '\0') {
-            json_field_string(&writer, "cursor", cursor);
-        }
-        json_object_close(&writer);
-        json_object_close(&writer);
-        const struct value *answer = missing_answer(missing);
-        const struct value *page = value_member(answer, "result");
+        const struct value *page = page_next(missing, &writer, cursor);
         if (page == NULL) {
             return false;
         }
@@ -258,8 +254,6 @@ static bool cluster_scale(struct missing *missing, struct text code, int64_t *sc
             const struct value *value = value_member(row, "scale");
             return value != NULL && value_integer(value, scale);
         }
-        const struct text next = missing_text(page, "cursor");
-        (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
     } while (cursor[0] != '\0');
     *scale = -1;
     return true;

@@ -127,13 +127,9 @@ static bool has_expired(struct missing *missing, const struct payment *capture, 
     struct json_writer writer = missing_question(missing, "payment.list");
     json_field_uuid(&writer, "original", &capture->original);
     json_field_unsigned(&writer, "limit", 1);
-    json_object_close(&writer);
-    json_object_close(&writer);
-    const struct value *answer = missing_answer(missing);
-    found = value_member(answer, "result");
-    found = value_member(found, "payments");
-    found = value_first(found);
-    *expired = found != NULL && text_equal(missing_text(found, "status"), TEXT("expired"));
+    const struct value *answer = missing_answer(missing, &writer);
+    found = value_first(value_member(value_member(answer, "result"), "payments"));
+    *expired = text_equal(missing_text(found, "status"), TEXT("expired"));
     return answer != NULL;
 }
 

@@ -27,8 +27,8 @@ struct missing {
 
 /* Begins a request to the cluster; its params are to be written, and two objects closed. */
 struct json_writer missing_question(struct missing *missing, const char *method);
-/* Sends it. The answer, with a result or `not_found`; NULL: an error was told. */
-const struct value *missing_answer(struct missing *missing);
+/* Closes and sends it. The answer, with a result or `not_found`; NULL: an error was told. */
+const struct value *missing_answer(struct missing *missing, struct json_writer *question);
 
 /* A text of an answer; empty where it is not there. */
 struct text missing_text(const struct value *object, const char *name);

@@ -187,9 +187,7 @@ static bool rules_read(struct obstacles *obstacles)
 {
     struct json_writer writer = missing_question(obstacles->missing, "rule.list");
     json_field_unsigned(&writer, "limit", IN_FORCE_MAX);
-    json_object_close(&writer);
-    json_object_close(&writer);
-    const struct value *answer = missing_answer(obstacles->missing);
+    const struct value *answer = missing_answer(obstacles->missing, &writer);
     const struct value *page = value_member(answer, "result");
     const struct value *rows = value_member(page, "rules");
     for (const struct value *row = value_first(rows);
@@ -343,9 +341,7 @@ static void terms_ask(struct obstacles *obstacles, struct terms *terms)
 {
     struct json_writer writer = missing_question(obstacles->missing, "account.get");
     json_field_string(&writer, "id", terms->name.id);
-    json_object_close(&writer);
-    json_object_close(&writer);
-    const struct value *answer = missing_answer(obstacles->missing);
+    const struct value *answer = missing_answer(obstacles->missing, &writer);
     const struct value *row = value_member(answer, "result");
     obstacles->failed = obstacles->failed || answer == NULL;
     terms->is_asked = true;
