@@ -23,8 +23,7 @@ static void currency_row(void *data, const struct value *row)
     struct table *table = data;
     char number[32];
     table_cell(table, member_text(row, "code"));
-    (void)snprintf(number, sizeof(number), "%lld", (long long)member_integer(row, "scale"));
-    table_string(table, number);
+    table_integer(table, member_integer(row, "scale"));
     (void)snprintf(number, sizeof(number), "%lld", (long long)member_integer(row, "accounts"));
     table_string(table, member(row, "accounts") != NULL ? number : "");
 }
@@ -35,12 +34,7 @@ enum client_exit currency_list_run(struct console *console)
     const struct list list = {
         .method = "currency.list", .rows = "currencies", .row = currency_row, .data = &table};
     table_init(&table, "currency|>decimals|>accounts");
-    enum client_exit end = list_run(console, &list);
-    if (end == CLIENT_DONE && !console->json) {
-        table_print(&table, console->out);
-    }
-    table_deinit(&table);
-    return end;
+    return list_print(console, &list, &table);
 }
 
 static void account_row(void *data, const struct value *account)
@@ -57,8 +51,7 @@ static void account_row(void *data, const struct value *account)
     table_cell(table, member_text(account, "currency"));
     table_cell(table, member_text(account, "normal"));
     table_cell(table, member_text(account, "state"));
-    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(account, "entries"));
-    table_string(table, text);
+    table_integer(table, member_integer(account, "entries"));
 }
 
 static const char account_heads[] =

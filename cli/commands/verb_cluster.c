@@ -34,8 +34,7 @@ static void clock_node(struct table *table, const struct value *node)
     char text[SPAN_TEXT_BYTES + 16];
     char span[SPAN_TEXT_BYTES];
     const int64_t offset_ns = member_ns(node, "offset_ms");
-    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(node, "id"));
-    table_string(table, text);
+    table_integer(table, member_integer(node, "id"));
     span_format(offset_ns, span);
     (void)snprintf(text, sizeof(text), "%s %s", span, offset_ns < 0 ? "behind" : "ahead");
     table_string(table, member_boolean(node, "reachable") ? text : "not heard");

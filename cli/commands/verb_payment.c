@@ -266,20 +266,16 @@ static enum client_exit due_run(struct console *console, bool waiting)
                               .row = hold_row,
                               .data = &shown};
     enum client_exit end = console_currencies(console);
-    table_init(&shown.table,
-               waiting ? "ends (UTC)|from|to|>amount|currency|id|reference|approvals|sent by"
-                       : "ends (UTC)|from|to|>amount|currency|id|reference");
     if (end == CLIENT_DONE) {
-        end = list_run(console, &list);
-    }
-    if (end == CLIENT_DONE && !console->json) {
-        table_print(&shown.table, console->out);
+        table_init(&shown.table,
+                   waiting ? "ends (UTC)|from|to|>amount|currency|id|reference|approvals|sent by"
+                           : "ends (UTC)|from|to|>amount|currency|id|reference");
+        end = list_print(console, &list, &shown.table);
     }
     if (end == CLIENT_REFUSED && waiting && account != NULL) {
         (void)fprintf(console->errors, "an approver may lack read access to the account: omit "
                                        "--account to list all payments that await your approval\n");
     }
-    table_deinit(&shown.table);
     return end;
 }
 

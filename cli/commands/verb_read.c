@@ -60,11 +60,8 @@ static void history_side(struct history *history, const struct value *payment,
     table_string(&history->table, member_amount(leg, is_debit ? "debit_balance" : "credit_balance",
                                                 history->scale, text));
     table_cell(&history->table, member_text(leg, is_debit ? "credit" : "debit"));
-    (void)snprintf(text, sizeof(text), "%lld",
-                   (long long)member_integer(leg, is_debit ? "debit_entry" : "credit_entry"));
-    table_string(&history->table, text);
-    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(payment, "seq"));
-    table_string(&history->table, text);
+    table_integer(&history->table, member_integer(leg, is_debit ? "debit_entry" : "credit_entry"));
+    table_integer(&history->table, member_integer(payment, "seq"));
     table_cell(&history->table, member_text(payment, "id"));
     table_cell(&history->table, member_text(payment, "reference"));
     table_cell(&history->table, member_text(payment, "original"));
@@ -118,15 +115,11 @@ enum client_exit history_run(struct console *console)
                               .params = {(const char *)params.data, params.size},
                               .row = history_payment,
                               .data = &history};
-    table_init(&history.table, "time (UTC)|>change|>balance|with|>entry|>seq|id|reference|original"
-                               "|original reference");
     if (end == CLIENT_DONE) {
-        end = list_run(console, &list);
+        table_init(&history.table, "time (UTC)|>change|>balance|with|>entry|>seq|id|reference"
+                                   "|original|original reference");
+        end = list_print(console, &list, &history.table);
     }
-    if (end == CLIENT_DONE && !console->json) {
-        table_print(&history.table, console->out);
-    }
-    table_deinit(&history.table);
     buffer_deinit(&params);
     return end;
 }
@@ -149,8 +142,7 @@ static void totals_row(void *data, const struct value *row)
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         table_string(&totals->table, member_amount(row, names[i], scale, text));
     }
-    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(row, "accounts"));
-    table_string(&totals->table, text);
+    table_integer(&totals->table, member_integer(row, "accounts"));
     const bool same = text_equal(member_text(row, names[0]), member_text(row, names[1])) &&
                       text_equal(member_text(row, names[2]), member_text(row, names[3]));
     table_string(&totals->table, same ? "yes" : "NO");
@@ -171,12 +163,10 @@ enum client_exit totals_run(struct console *console)
                               .seq = &seq};
     table_init(&totals.table,
                "currency|>debits|>credits|>debits held|>credits held|>accounts|balanced");
-    enum client_exit end = list_run(console, &list);
+    const enum client_exit end = list_print(console, &list, &totals.table);
     if (end == CLIENT_DONE && !console->json) {
-        table_print(&totals.table, console->out);
         (void)fprintf(console->out, "at seq %lld\n", (long long)seq);
     }
-    table_deinit(&totals.table);
     if (!totals.balanced) {
         (void)fprintf(console->errors, "the totals do not balance\n");
     }
@@ -188,13 +178,10 @@ enum client_exit totals_run(struct console *console)
 static void status_node(struct table *table, const struct value *node)
 {
     static const char *const numbers[] = {"term", "seq", "index"};
-    char text[32];
-    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(node, "id"));
-    table_string(table, text);
+    table_integer(table, member_integer(node, "id"));
     table_cell(table, member_text(node, "role"));
     for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
-        (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(node, numbers[i]));
-        table_string(table, text);
+        table_integer(table, member_integer(node, numbers[i]));
     }
     table_string(table, member_boolean(node, "reachable") ? "yes" : "NO");
     table_string(table, member_boolean(node, "votes") ? "yes" : "no");

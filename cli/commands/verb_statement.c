@@ -63,8 +63,7 @@ static void statement_line(void *data, const struct value *line)
     table_string(table, member_amount(line, "posted", statement->scale, text));
     table_string(table, statement->currency);
     table_cell(table, member_text(line, "counterpart"));
-    (void)snprintf(text, sizeof(text), "%lld", (long long)member_integer(line, "seq"));
-    table_string(table, text);
+    table_integer(table, member_integer(line, "seq"));
     table_cell(table, member_text(line, "payment"));
     table_cell(table, member_text(line, "reference"));
     table_cell(table, member_text(line, "original"));

@@ -48,8 +48,7 @@ static int64_t side_add(struct table *table, const struct value *sum, bool debit
     }
     table_cell(table, member_text(sum, "currency"));
     table_string(table, debit_normal ? "debit" : "credit");
-    (void)snprintf(text, sizeof(text), "%lld", (long long)accounts);
-    table_string(table, text);
+    table_integer(table, accounts);
     table_string(table, member_amount(side, "posted", scale, text));
     table_string(table, member_amount(side, "held", scale, text));
     return accounts;

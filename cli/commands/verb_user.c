@@ -218,10 +218,5 @@ enum client_exit user_list_run(struct console *console)
     const struct list list = {
         .method = "user.list", .rows = "users", .row = user_row, .data = &table};
     table_init(&table, user_heads);
-    const enum client_exit end = list_run(console, &list);
-    if (end == CLIENT_DONE && !console->json) {
-        table_print(&table, console->out);
-    }
-    table_deinit(&table);
-    return end;
+    return list_print(console, &list, &table);
 }

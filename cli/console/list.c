@@ -163,3 +163,13 @@ enum client_exit list_run(struct console *console, const struct list *list)
     buffer_deinit(&progress.head);
     return end;
 }
+
+enum client_exit list_print(struct console *console, const struct list *list, struct table *table)
+{
+    const enum client_exit end = list_run(console, list);
+    if (end == CLIENT_DONE && !console->json) {
+        table_print(table, console->out);
+    }
+    table_deinit(table);
+    return end;
+}

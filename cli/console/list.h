@@ -6,6 +6,7 @@
 #define CLIENT_LIST_H
 
 #include "cli/console/console.h"
+#include "cli/console/table.h"
 
 struct list {
     const char *method; /* "payment.list" */
@@ -26,5 +27,7 @@ struct list {
  * The verb has the options of console_read_mode and --limit.
  */
 enum client_exit list_run(struct console *console, const struct list *list);
+/* The same for rows that go into `table`: prints it unless --json is given, and frees it. */
+enum client_exit list_print(struct console *console, const struct list *list, struct table *table);
 
 #endif

@@ -128,6 +128,13 @@ void table_string(struct table *table, const char *text)
     table_cell(table, text_of(text));
 }
 
+void table_integer(struct table *table, int64_t value)
+{
+    char text[sizeof("-9223372036854775808")];
+    (void)snprintf(text, sizeof(text), "%lld", (long long)value);
+    table_string(table, text);
+}
+
 static void pad(FILE *out, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {

@@ -29,6 +29,7 @@ void table_deinit(struct table *table);
  */
 void table_cell(struct table *table, struct text text);
 void table_string(struct table *table, const char *text);
+void table_integer(struct table *table, int64_t value);
 
 /*
  * From now on cells are written to `out` as CSV (RFC 4180), however many there are; what the table
