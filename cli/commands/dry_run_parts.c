@@ -135,9 +135,7 @@ static enum client_exit funds_follow(struct dry_parts *parts, const struct use *
     struct reply reply;
     enum call_end sent = CALL_REFUSED;
     i128 available = 0;
-    struct json_writer writer = console_params(console);
-    json_field_string(&writer, "id", use->key);
-    json_object_close(&writer);
+    console_param(console, "id", text_of(use->key));
     enum client_exit end = console_send(console, "account.get", &sent, &reply);
     if (end != CLIENT_DONE || (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_found")))) {
         return end;
@@ -210,16 +208,12 @@ static enum client_exit limits_check(struct dry_parts *parts)
     if (end != CLIENT_DONE || caller_keyless(console->caller)) {
         return end;
     }
-    writer = console_params(console);
-    json_field_string(&writer, "key", console->options.key);
-    json_object_close(&writer);
+    console_param(console, "key", text_of(console->options.key));
     end = console_call(console, "session.login", &reply);
     if (end != CLIENT_DONE || text_equal(member_text(reply.result, "role"), TEXT("admin"))) {
         return end;
     }
-    writer = console_params(console);
-    json_field_text(&writer, "holder", member_text(reply.result, "user"));
-    json_object_close(&writer);
+    console_param(console, "holder", member_text(reply.result, "user"));
     return limits_find(parts, "mandate.list", "mandates");
 }
 

@@ -160,9 +160,7 @@ enum client_exit whoami_run(struct console *console)
     if (key->of_file && console_in_clear(console)) {
         return console_fail(console, KEY_WITHHELD, key->path);
     }
-    struct json_writer writer = console_params(console);
-    json_field_string(&writer, "key", key->text);
-    json_object_close(&writer);
+    console_param(console, "key", text_of(key->text));
     end = console_call(console, "session.login", &reply);
     if (end != CLIENT_DONE || console_json(console, &reply)) {
         return end;

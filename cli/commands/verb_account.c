@@ -138,9 +138,7 @@ enum client_exit account_find(struct console *console, const char *id, struct ac
     if (!account_check(console, id, &end)) {
         return end;
     }
-    struct json_writer writer = console_params(console);
-    json_field_string(&writer, "id", id);
-    json_object_close(&writer);
+    console_param(console, "id", text_of(id));
     struct reply reply;
     end = console_call(console, "account.get", &reply);
     if (end != CLIENT_DONE) {

@@ -66,9 +66,7 @@ enum client_exit approve_run(struct console *console)
                              id);
     }
     struct reply reply;
-    struct json_writer writer = console_params(console);
-    json_field_string(&writer, "id", id);
-    json_object_close(&writer);
+    console_param(console, "id", text_of(id));
     const enum client_exit end =
         console_call(console, approves ? "payment.approve" : "payment.reject", &reply);
     if (end != CLIENT_DONE || console_json(console, &reply)) {

@@ -124,9 +124,7 @@ static enum status account_ask(struct asker *asker, struct text id,
                                struct account_currency *account)
 {
     struct console *console = asker->console;
-    struct json_writer writer = console_params(console);
-    json_field_text(&writer, "id", id);
-    json_object_close(&writer);
+    console_param(console, "id", id);
     struct reply reply;
     enum call_end sent = CALL_REFUSED;
     asker->end = console_send(console, "account.get", &sent, &reply);

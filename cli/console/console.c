@@ -299,6 +299,13 @@ struct json_writer console_params(struct console *console)
     return writer;
 }
 
+void console_param(struct console *console, const char *name, struct text value)
+{
+    struct json_writer writer = console_params(console);
+    json_field_text(&writer, name, value);
+    json_object_close(&writer);
+}
+
 enum client_exit console_send(struct console *console, const char *method, enum call_end *sent,
                               struct reply *reply)
 {

@@ -97,6 +97,8 @@ enum client_exit console_send(struct console *console, const char *method, enum 
 
 /* Begins the params of the next call, an object that the caller fills and closes. */
 struct json_writer console_params(struct console *console);
+/* Sets the params of the next call to an object with this one member. */
+void console_param(struct console *console, const char *name, struct text value);
 
 /*
  * Says which id a payment gets that was given none, before it is sent: who does not learn what
