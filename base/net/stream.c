@@ -394,12 +394,6 @@ const char *stream_error(const struct stream *stream)
     return stream->reason != STATUS_OK ? status_text(stream->reason) : "no error";
 }
 
-void *stream_data(const struct stream *stream)
-{
-    assert(stream != NULL);
-    return stream->options.data;
-}
-
 void stream_set_callbacks(struct stream *stream, const struct stream_callbacks *callbacks,
                           void *data)
 {

@@ -112,7 +112,6 @@ struct digest stream_peer_key(const struct stream *stream);
 const char *stream_peer_address(const struct stream *stream);
 /* Why the stream broke; a sentence. */
 const char *stream_error(const struct stream *stream);
-void *stream_data(const struct stream *stream);
 /* Exchanges callbacks and data: a connection whose first bytes said what it is. */
 void stream_set_callbacks(struct stream *stream, const struct stream_callbacks *callbacks,
                           void *data);

@@ -52,14 +52,6 @@ static enum client_exit pay_read(struct console *console, struct pay *pay)
                              "order number goes in --reference",
                              id);
     }
-    for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
-        const char *time = args_value(args, times[i].option, 0);
-        int64_t ignored_ns = 0;
-        if (time != NULL && !time_parse(text_of(time), &ignored_ns)) {
-            return console_usage(console, "%s %.80s: must be like 2026-11-23T10:15:30Z, in UTC",
-                                 times[i].option, time);
-        }
-    }
     return console_money(console, 2, &pay->money);
 }
 

@@ -42,7 +42,6 @@ struct caller {
     bool answered;
     bool doubtful; /* an attempt at this call may have been executed */
     struct reply reply;
-    char address[ADDRESS_TEXT_BYTES];
     struct tried tried[CLIENT_NODES_MAX]; /* in this call */
     uint64_t begin_ms;
     uint64_t notice_ms; /* when what is tried is said; UINT64_MAX: said */
@@ -108,8 +107,6 @@ static void on_open(struct connection *connection, void *data)
     struct caller *caller = data;
     assert(caller->connection == connection);
     caller->connection_open = true;
-    const struct client_node *node = &caller->options.nodes[caller->node];
-    address_format(node->host, node->port, caller->address);
 }
 
 /* An array answers an array, as a whole: it has no id of its own. */
@@ -499,11 +496,6 @@ const char *caller_reason(struct caller *caller)
         used += (size_t)size;
     }
     return caller->reason;
-}
-
-const char *caller_node(const struct caller *caller)
-{
-    return caller->address;
 }
 
 /* ---- life --------------------------------------------------------------------------------- */

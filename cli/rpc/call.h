@@ -72,8 +72,6 @@ struct text caller_put_off(const struct caller *caller);
 struct text caller_text(const struct caller *caller);
 /* "127.0.0.1:2346: connection refused; ..." of all nodes that were tried. As caller_text(). */
 const char *caller_reason(struct caller *caller);
-/* "127.0.0.1:2346", of the node that answered last. */
-const char *caller_node(const struct caller *caller);
 
 /* A batch was more than its user's rate lets in now, or ever: the caller has not sent it again. */
 bool reply_wants_fewer(const struct reply *reply);

@@ -206,7 +206,6 @@ static void test_callbacks_can_be_exchanged(void **state)
     struct buffer seen;
     buffer_init(&seen, 100);
     stream_set_callbacks(pair->server.stream, &second, &seen);
-    assert_ptr_equal(stream_data(pair->server.stream), &seen);
     check_ok(stream_write(pair->client.stream, "new", 3));
     pair_run_until(pair, seen.size == 3);
     stream_close(pair->client.stream, STATUS_OK, 100);

@@ -46,9 +46,6 @@ static void test_a_payment_is_answered(void **state)
         assert_non_null(value_member(reply.result, "status"));
         assert_true(caller_text(caller).size > 0);
     }
-    char address[64];
-    (void)snprintf(address, sizeof(address), "127.0.0.1:%u", (unsigned)rig->port);
-    assert_string_equal(caller_node(caller), address);
     assert_int_equal(atomic_load(&rig->node.submitted), 3);
     caller_close(caller);
     rig_close(rig);

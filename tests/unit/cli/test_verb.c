@@ -4,6 +4,7 @@
  * runs them as programs against a real cluster.
  */
 #include "cli/commands/verbs.h"
+#include "cli/console/point.h"
 
 #include "tests/support/check.h"
 #include "tests/support/gateway_rig.h"
@@ -60,7 +61,9 @@ static struct run run_line(uint16_t port, const char *line)
     const struct option *const tables[] = {verb_options(), verb->options};
     char error[ARGS_ERROR_BYTES];
     check_ok(args_parse(&console.args, count - used, words + used, tables, 2, error));
+    char times[CLIENT_OPTIONS_MAX][TIME_TEXT_BYTES];
     run.end = console_open(&console, verb);
+    run.end = run.end == CLIENT_DONE ? points_check(&console, times) : run.end;
     if (run.end == CLIENT_DONE) {
         run.end = verb->run(&console);
     }
