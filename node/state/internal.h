@@ -31,13 +31,8 @@ enum {
     TICK_MS = 10,          /* the core's timer: deadlines, retries, marks */
     EPOCH_RETRY_MS = 50,   /* a leader whose proposal was refused tries a new barrier after this */
     BOUNCES_MAX = 3,       /* how often a job may be routed anew when leadership moves */
-    ENTRIES_WINDOW = 2,    /* entries in flight: while they are, requests gather for the next.
-                            * With four, few clients got a third less (docs/performance.md) */
     COPIES_OF_PEER_MAX = 2 /* the copy that a peer fetches, and its last one, which ends */
 };
-
-static_assert((int)ENTRIES_WINDOW <= (int)ENTRIES_IN_FLIGHT_MAX,
-              "the window is within raft's bound");
 
 /* A request that was forwarded to the leader and has no answer yet. */
 struct forward_slot {
