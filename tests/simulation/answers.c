@@ -1,7 +1,9 @@
 #include "tests/simulation/answers.h"
 
 #include "base/check.h"
+#include "base/system/clock.h"
 #include "tests/simulation/agents.h"
+#include "tests/simulation/history.h"
 #include "tests/simulation/oracle.h"
 
 #include <stdlib.h>
@@ -267,16 +269,20 @@ static void judge_fresh(const struct attempt *attempt, uint64_t seq, enum read_m
     }
 }
 
-static void judge_account(const struct value *view, uint64_t seq)
+/* An account of the past has no metadata. */
+static void judge_account(const struct value *view, uint64_t seq, bool is_now)
 {
-    int account = account_of(view, "id");
-    i128 posted = 0;
-    uint64_t entries = 0;
+    const int account = account_of(view, "id");
+    const struct model_account *state = history_at(account, seq);
     if (!oracle_entry_ends(seq)) {
         return;
     }
-    if (!oracle_balance(account, seq, &posted, &entries) || posted != money_of(view, "posted") ||
-        entries != integer_of(view, "entries")) {
+    const struct value *metadata = value_member(view, "metadata");
+    if (state == NULL || model_posted(state) != money_of(view, "posted") ||
+        (i128)model_held(state) != money_of(view, "held") ||
+        state->entries != integer_of(view, "entries") ||
+        (is_now && !text_equal(metadata == NULL ? TEXT("") : value_source(metadata),
+                               text_of(model_metadata(state->metadata))))) {
         world_fail("%s at seq %llu is not what the model has", model_account_name(account),
                    (unsigned long long)seq);
     }
@@ -298,7 +304,7 @@ static void judge_list(const struct value *result, uint64_t seq)
 {
     const struct value *accounts = value_member(result, "accounts");
     for (const struct value *view = value_first(accounts); view != NULL; view = value_next(view)) {
-        judge_account(view, seq);
+        judge_account(view, seq, true);
     }
 }
 
@@ -312,14 +318,68 @@ static void judge_totals(const struct value *result)
     }
 }
 
+static void judge_sum(const struct value *result, uint64_t seq)
+{
+    for (int normal = 0; normal < 2 && oracle_entry_ends(seq); normal++) {
+        const struct value *side = value_member(result, normal ? "debit_normal" : "credit_normal");
+        i128 posted = 0;
+        u128 held = 0;
+        uint64_t count = 0;
+        for (int i = 0; i < ORACLE_ACCOUNTS; i++) {
+            const struct model_account *state = history_at(i, seq);
+            if (state != NULL && state->currency == 0 && state->debit_normal == normal) {
+                posted += model_posted(state);
+                held += model_held(state);
+                count++;
+            }
+        }
+        if (count != integer_of(side, "accounts") || posted != money_of(side, "posted") ||
+            (i128)held != money_of(side, "held")) {
+            world_fail("the sums at seq %llu are not the model's", (unsigned long long)seq);
+        }
+    }
+}
+
+/* The model knows only the newest state, and not how far the node's clock is beyond that state. */
+static void judge_simulation(const struct operation *operation, const struct value *result)
+{
+    const struct value *item = value_first(value_member(result, "results"));
+    const struct value *data = value_member(value_member(item, "error"), "data");
+    struct model_outcome outcome;
+    int64_t time_ns = 0;
+    if (integer_of(result, "seq") != oracle_seq() || text_is(data, "code", "payment_expired") ||
+        text_is(data, "code", "hold_ended") ||
+        !time_parse(value_text(value_member(result, "time")), &time_ns)) {
+        return;
+    }
+    const struct model_posted *posted =
+        oracle_simulate(operation->simulated, time_ns + 1, &outcome);
+    bool same = posted != NULL ? data == NULL
+                               : outcome.code == CODE_LIMIT_EXCEEDED || /* its day may have ended */
+                                     text_is(data, "code", code_info(outcome.code)->name);
+    const struct value *leg = value_first(value_member(item, "legs"));
+    for (uint32_t i = 0; same && posted != NULL && i < posted->legs_count; i++) {
+        same = money_of(leg, "amount") == (i128)posted->legs[i].amount;
+        leg = value_next(leg);
+    }
+    if (!same) {
+        world_fail("payment %llu is simulated otherwise than by the model (code %d)",
+                   (unsigned long long)operation->number, (int)outcome.code);
+    }
+    if (posted != NULL) {
+        judge_rows(item, &outcome);
+    }
+    model_outcome_free(&outcome);
+}
+
 /* Each line goes on from the balance before it, and the last one ends at the closing balance. */
 static void judge_statement(const struct operation *operation, const struct value *result)
 {
     i128 opening = 0;
     i128 closing = 0;
     uint64_t entries = 0;
-    (void)oracle_balance(operation->account, operation->from, &opening, &entries);
-    (void)oracle_balance(operation->account, operation->at, &closing, &entries);
+    (void)history_balance(operation->account, operation->from, &opening, &entries);
+    (void)history_balance(operation->account, operation->at, &closing, &entries);
     const bool is_debit = operation->account == 0; /* the others are credit-normal */
     int64_t balance = money_of(result, "opening");
     bool right = (balance == opening || !oracle_entry_ends(operation->from)) &&
@@ -351,7 +411,7 @@ static enum verdict judge_read(const struct attempt *attempt, const struct value
         if (integer_of(result, "seq") != operation->at) {
             world_fail("an account is shown at another seq than it was asked for");
         }
-        judge_account(result, operation->at);
+        judge_account(result, operation->at, false);
         return VERDICT_DEFINITE;
     }
     if (operation->kind == OPERATION_PAYMENT_GET) {
@@ -359,9 +419,17 @@ static enum verdict judge_read(const struct attempt *attempt, const struct value
         return VERDICT_DEFINITE;
     }
     uint64_t seq = integer_of(result, "seq");
+    if (operation->kind == OPERATION_SUM && operation->at != 0) {
+        judge_sum(result, operation->at);
+        return VERDICT_DEFINITE;
+    }
     judge_fresh(attempt, seq, operation->mode);
-    if (operation->kind == OPERATION_ACCOUNT_GET) {
-        judge_account(result, seq);
+    if (operation->kind == OPERATION_SUM) {
+        judge_sum(result, seq);
+    } else if (operation->kind == OPERATION_SIMULATE) {
+        judge_simulation(operation, result);
+    } else if (operation->kind == OPERATION_ACCOUNT_GET) {
+        judge_account(result, seq, true);
     } else if (operation->kind == OPERATION_LIST) {
         judge_list(result, seq);
     } else {
@@ -376,6 +444,9 @@ static enum verdict judge_absent(const struct attempt *attempt, const struct rep
     const struct operation *operation = attempt->operation;
     uint64_t seq = integer_of(reply->data, "seq");
     enum read_mode mode = attempt->asks ? READ_LINEARIZABLE : operation->mode;
+    if (operation->kind == OPERATION_SUM && operation->mode == READ_STALE) {
+        return VERDICT_DEFINITE; /* the node's file lacks the currency */
+    }
     if (operation->kind != OPERATION_PAST) {
         judge_fresh(attempt, seq, mode);
     }
@@ -383,7 +454,7 @@ static enum verdict judge_absent(const struct attempt *attempt, const struct rep
         operation->kind == OPERATION_STATEMENT) {
         i128 posted = 0;
         uint64_t entries = 0;
-        if (oracle_balance(operation->account, seq, &posted, &entries)) {
+        if (history_balance(operation->account, seq, &posted, &entries)) {
             world_fail("an account is said to be absent at seq %llu, and is open",
                        (unsigned long long)seq);
         }
@@ -492,6 +563,8 @@ enum verdict answers_judge(const struct attempt *attempt, const struct reply *re
     case OPERATION_PAYMENT_GET:
     case OPERATION_LIST:
     case OPERATION_TOTALS:
+    case OPERATION_SUM:
+    case OPERATION_SIMULATE:
         figures->reads++;
         return reply->result == NULL ? judge_read_error(attempt, reply)
                                      : judge_read(attempt, reply->result);

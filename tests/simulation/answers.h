@@ -18,7 +18,9 @@ enum operation_kind {
     OPERATION_STATEMENT, /* between two */
     OPERATION_PAYMENT_GET,
     OPERATION_LIST,
-    OPERATION_TOTALS
+    OPERATION_TOTALS,
+    OPERATION_SUM, /* now, or `at` a seq */
+    OPERATION_SIMULATE
 };
 
 enum { BATCH_MAX = 6 };
@@ -33,6 +35,7 @@ struct operation {
     uint32_t count;
     size_t item_at[BATCH_MAX + 1]; /* in a batch's request, each a comma behind the other */
     uint32_t aborted;              /* a bit for each item whose id is said to be free */
+    const struct payment *simulated;
     int account;
     uint64_t from, at; /* seqs of the past */
     enum read_mode mode;

@@ -28,7 +28,7 @@ bool approvals_begun(void)
 
 void approvals_ask(struct process *process, struct dice *dice)
 {
-    const struct command command =
+    struct command command =
         opened < OFFICE_OPENING
             ? office_opening(opened)
             : office_draw(&office, dice_below(dice, UINT64_MAX), clock_wall_ns(&process->clock));
@@ -37,7 +37,10 @@ void approvals_ask(struct process *process, struct dice *dice)
     struct buffer text;
     buffer_init(&text, REQUEST_BYTES_MAX);
     if (pays) {
-        uuid_format(&command.payment.id, id);
+        struct payment *payment = &command.payment;
+        uuid_format(&payment->id, id);
+        payment->divided = payment_follows(payment) && payment->short_form; /* as `amount` */
+        payment->total = payment->divided ? payment->legs[0].amount : 0;
     }
     write_format(&text, "{\"jsonrpc\":\"2.0\",\"id\":\"%s\",\"method\":", id);
     if (pays && command.payment.step != STEP_NONE) {

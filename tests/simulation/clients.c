@@ -175,8 +175,44 @@ static struct operation *make_past(void)
     return operation;
 }
 
+static struct operation *make_sum(void)
+{
+    struct operation *operation = operation_make(OPERATION_SUM);
+    char text[64];
+    operation->method = "account.sum";
+    operation->at = dice_chance(&dice, 50) ? dice_below(&dice, answers_acknowledged() + 1) : 0;
+    write_format(&operation->request, "{\"currency\":\"%s\"", model_currency_name(0));
+    if (operation->at != 0) {
+        write_format(&operation->request, ",\"at\":%llu}", (unsigned long long)operation->at);
+    } else {
+        write_format(&operation->request, "%s}", freshness(text, sizeof(text), operation));
+    }
+    return operation;
+}
+
+/* Its id must never appear in the log. */
+static struct operation *make_simulation(void)
+{
+    struct operation *operation = operation_make(OPERATION_SIMULATE);
+    struct buffer *request = &operation->request;
+    char text[64];
+    operation->method = "payment.simulate";
+    operation->number = number_take(1);
+    oracle_forbid(operation->number);
+    write_format(request, "{\"mode\":\"independent\",\"items\":[");
+    const size_t begin = request->size;
+    payments_write(&dice, request, operation->number);
+    operation->simulated =
+        payments_read((struct text){(const char *)request->data + begin, request->size - begin});
+    write_format(request, "]%s}", freshness(text, sizeof(text), operation));
+    return operation;
+}
+
 static struct operation *make_read(void)
 {
+    if (dice_chance(&dice, 20)) {
+        return dice_chance(&dice, 40) ? make_sum() : make_simulation();
+    }
     if (dice_chance(&dice, 15)) {
         return make_past();
     }

@@ -40,8 +40,10 @@ bool oracle_aborted(uint64_t seq);
 /* Does an entry of the log end with seq? The model applies an atomic batch as a whole: within one
  * it knows no balances. */
 bool oracle_entry_ends(uint64_t seq);
-/* An account's balance after seq, where an entry ends; false: it was not open then. */
-bool oracle_balance(int account, uint64_t seq, i128 *posted, uint64_t *entries);
+/* What the model would make of a new payment now; NULL if it is refused. Changes nothing. The
+ * result lasts until the next call, and the outcome is the caller's. */
+const struct model_posted *oracle_simulate(const struct payment *asked, int64_t time_ns,
+                                           struct model_outcome *outcome);
 /* This payment may never appear: it was refused as surely not executed and never sent again. */
 void oracle_forbid(uint64_t number);
 

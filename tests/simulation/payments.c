@@ -2,8 +2,11 @@
 #include "tests/simulation/payments.h"
 
 #include "base/check.h"
+#include "gateway/methods/method_table.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/oracle.h"
+
+#include <stdlib.h>
 
 /* A condition on the account of a leg, which fails now and then. */
 static void write_condition(struct dice *dice, struct buffer *out, int account)
@@ -111,4 +114,29 @@ void payments_write(struct dice *dice, struct buffer *out, uint64_t number)
         write_format(out, ",\"valid_until\":\"%s\"", time);
     }
     write_format(out, "}");
+}
+
+const struct payment *payments_read(struct text json)
+{
+    struct message_reader *reader = NULL;
+    const struct value *params = NULL;
+    struct failure failure;
+    struct call *call = malloc(sizeof(*call));
+    struct command *command = malloc(sizeof(*command));
+    enum request_mode mode = REQUEST_SINGLE;
+    uint32_t count = 0;
+    bool immediate = false;
+    assert(call != NULL && command != NULL);
+    call_init(call);
+    call->rpc.method = (enum method_kind)COMMAND_PAYMENT;
+    bool read = message_reader_open(&reader, MESSAGE_BYTES_MAX) == STATUS_OK &&
+                message_parse(reader, json, &params, &failure) == CODE_OK &&
+                method_row(call->rpc.method).parse(params, call, &immediate, &failure) == CODE_OK;
+    struct reader form = reader_of(call->request.data, call->request.size);
+    read = read && request_read_head(&form, &mode, &count) == STATUS_OK &&
+           command_read(&form, command, NULL) == STATUS_OK;
+    assert(read);
+    message_reader_close(reader);
+    free(call); /* the command borrows its request */
+    return &command->payment;
 }

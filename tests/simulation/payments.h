@@ -2,7 +2,7 @@
 #ifndef TESTS_SIMULATION_PAYMENTS_H
 #define TESTS_SIMULATION_PAYMENTS_H
 
-#include "base/bytes.h"
+#include "ledger/model/command.h"
 #include "tests/simulation/world.h"
 
 enum {
@@ -12,5 +12,9 @@ enum {
 
 /* Writes the params of a random payment with this number, and tells the oracle to expect it. */
 void payments_write(struct dice *dice, struct buffer *out, uint64_t number);
+
+/* What payments_write wrote, as the gateway reads it. It has no amounts of the leader's yet, and is
+ * never freed. */
+const struct payment *payments_read(struct text json);
 
 #endif

@@ -51,6 +51,10 @@ void driver_settle(struct driver *driver);
 /* Submits and settles. */
 void driver_call(struct driver *driver, struct call *call);
 
+/* payment.simulate of a call that is not submitted: it gets the outcomes, which the reader
+ * borrows, or a code. */
+struct reader driver_simulate(struct driver *driver, struct call *call, int64_t now_ns);
+
 /* One command by itself; returns its outcome's code. outcome may be NULL; its texts die with the
  * next call of this function. */
 enum code driver_do(struct driver *driver, const struct command *command, struct outcome *outcome);

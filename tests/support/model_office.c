@@ -4,6 +4,8 @@
 #include "base/check.h"
 #include "ledger/model/rule.h"
 
+#include <string.h>
+
 #define SECOND_NS ((int64_t)1000000000)
 
 static const char *const accounts[] = {"", "seller", "shop"};
@@ -52,6 +54,17 @@ struct office_payment *office_payment(struct office *office, const struct uuid *
     const uint64_t number = get_u64(id->bytes + 8);
     assert(number >= 1 && number <= office->count);
     return &office->payments[number];
+}
+
+/* Posted, or it may still be. */
+static bool stands(const struct office_payment *one)
+{
+    return one->known && one->code == CODE_OK;
+}
+
+static bool is_active_hold(const struct office_payment *one)
+{
+    return stands(one) && one->kind == KIND_HOLD && !one->ended;
 }
 
 /* ---- what is asked for ---------------------------------------------------------------------- */
@@ -134,27 +147,81 @@ static uint32_t below(uint64_t *random, uint32_t bound)
 static struct command payment_of(const struct office *office, uint32_t number)
 {
     const struct office_payment *one = &office->payments[number];
-    return (struct command){
-        .kind = COMMAND_PAYMENT,
-        .sender = {one->sender, 1},
-        .payment = {.id = office_id(number),
-                    .kind = one->original != 0 ? KIND_REFUND : KIND_PLAIN,
-                    .original = office_id(one->original),
-                    .short_form = true,
-                    .has_amounts = true,
-                    .has_reference = one->reference != 0,
-                    .reference = text_of(references[one->reference]),
-                    .has_valid_until = one->valid_until_ns != 0,
-                    .valid_until_ns = one->valid_until_ns,
-                    .legs_count = 1,
-                    .legs = {{.debit = {.text = text_of(accounts[one->from])},
-                              .credit = {.text = text_of(accounts[other(one->from)])},
-                              .amount = (u128)one->amount}}}};
+    const bool by_total = one->kind == KIND_REFUND || one->kind == KIND_CAPTURE;
+    struct command command = {.kind = COMMAND_PAYMENT,
+                              .sender = {one->sender, 1},
+                              .payment = {.id = office_id(number),
+                                          .kind = (uint8_t)one->kind,
+                                          .original = office_id(one->original),
+                                          .has_amounts = one->kind != KIND_RELEASE,
+                                          .has_reference = one->reference != 0,
+                                          .reference = text_of(references[one->reference]),
+                                          .has_valid_until = one->valid_until_ns != 0,
+                                          .valid_until_ns = one->valid_until_ns,
+                                          .hold_seconds = one->kind == KIND_HOLD ? 86400 : 0}};
+    struct payment *payment = &command.payment;
+    payment->legs_count = one->kind == KIND_RELEASE ? 0 : by_total ? 1 : one->legs_count;
+    payment->short_form = payment->legs_count == 1;
+    payment->keep = one->keep;
+    payment->up_to = one->up_to[0] || one->up_to[1];
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        payment->legs[i] = (struct leg){.debit = {.text = text_of(accounts[one->from])},
+                                        .credit = {.text = text_of(accounts[other(one->from)])},
+                                        .up_to = one->up_to[i],
+                                        .amount = (u128)one->asked[i]};
+    }
+    payment->has_conditions = one->condition != FIELD_NONE;
+    payment->conditions_count = payment->has_conditions ? 1 : 0;
+    payment->conditions[0] =
+        one->condition == FIELD_MIN
+            ? (struct condition){.has_min = true, .min = one->bound}
+            : (struct condition){.side = 1, .has_max = true, .max = one->bound};
+    return command;
 }
 
 static uint32_t recent(const struct office *office, uint64_t *random, uint32_t reach)
 {
     return office->count - below(random, office->count < reach ? office->count : reach);
+}
+
+/* The clerk refunds a recent payment, or goes on with the newest active hold. */
+static void follower_draw(const struct office *office, uint64_t *random, struct office_payment *one)
+{
+    static const enum payment_kind kinds[] = {KIND_CAPTURE, KIND_CAPTURE, KIND_CAPTURE, KIND_RAISE,
+                                              KIND_RAISE,   KIND_RAISE,   KIND_RELEASE};
+    uint32_t hold = office->count;
+    while (hold > 0 && !is_active_hold(&office->payments[hold])) {
+        hold--;
+    }
+    one->original = recent(office, random, 8);
+    one->kind = KIND_REFUND;
+    if (below(random, hold > 0 ? 2 : 8) == 0) {
+        one->original = hold > 0 ? hold : one->original;
+        one->kind = kinds[below(random, ARRAY_COUNT(kinds))];
+        one->asked[0] = 1 + one->asked[0] / 5;
+        one->keep = one->kind == KIND_CAPTURE && below(random, 4) != 0;
+    }
+    const struct office_payment *original = &office->payments[one->original];
+    one->from = one->kind == KIND_REFUND ? other(original->from) : original->from;
+    one->legs_count = original->legs_count;
+    one->asked[1] = one->kind == KIND_RAISE && one->legs_count > 1 ? below(random, 2) : 0;
+}
+
+static void extras_draw(uint64_t *random, struct office_payment *one)
+{
+    one->legs_count = 1 + below(random, OFFICE_LEGS);
+    one->asked[1] = one->legs_count > 1 ? 13 : 0;
+    one->up_to[0] = below(random, 4) == 0;
+    one->up_to[1] = one->up_to[0] && one->legs_count > 1 && below(random, 2) == 0;
+    if (below(random, 4) == 0) {
+        one->kind = KIND_HOLD;
+        one->asked[0] /= 3;
+        one->reference = 0;
+    }
+    if (one->sender == OFFICE_CLERK && below(random, 3) == 0) {
+        one->condition = below(random, 2) == 0 ? FIELD_MIN : FIELD_MAX;
+        one->bound = (one->condition == FIELD_MIN ? -200 : 200) * (int64_t)below(random, 5);
+    }
 }
 
 static struct command payment_draw(struct office *office, uint64_t *random, int64_t time_ns)
@@ -164,14 +231,14 @@ static struct command payment_draw(struct office *office, uint64_t *random, int6
     static const int64_t amounts[] = {7, 100, 101, 150, 300, 700};
     struct office_payment one = {.sender = senders[below(random, ARRAY_COUNT(senders))],
                                  .from = OFFICE_SELLER};
-    one.amount = amounts[below(random, ARRAY_COUNT(amounts))];
+    one.asked[0] = amounts[below(random, ARRAY_COUNT(amounts))];
     one.reference = below(random, 4) == 0 ? below(random, ARRAY_COUNT(references)) : 0;
     one.valid_until_ns = below(random, 6) == 0 ? time_ns + SECOND_NS : 0;
     if (one.sender == OFFICE_CLERK && office->count > 0 && below(random, 2) == 0) {
-        one.original = recent(office, random, 8);
-        one.from = other(office->payments[one.original].from);
-    } else if (one.sender == OFFICE_CLERK && below(random, 4) != 0) {
-        one.from = OFFICE_SHOP;
+        follower_draw(office, random, &one);
+    } else {
+        one.from = one.sender == OFFICE_CLERK && below(random, 4) != 0 ? OFFICE_SHOP : one.from;
+        extras_draw(random, &one);
     }
     assert(office->count + 1 < OFFICE_PAYMENTS_MAX);
     office->payments[++office->count] = one;
@@ -183,7 +250,7 @@ struct command office_draw(struct office *office, uint64_t random, int64_t time_
     const uint32_t what = below(&random, 100);
     const uint32_t user = OFFICE_CLERK + below(&random, OFFICE_BOT);
     const bool frozen = below(&random, 6) == 0;
-    if (what < 15 || office->count == 0) {
+    if (what < 16 || office->count == 0) {
         return payment_draw(office, &random, time_ns);
     }
     if (what < 20) {
@@ -210,32 +277,54 @@ struct command office_draw(struct office *office, uint64_t random, int64_t time_
 
 /* ---- the books ------------------------------------------------------------------------------ */
 
-/* Posted, or it may still be. */
-static bool stands(const struct office_payment *one)
+/* A leg's amount plus its raises; with `left`, minus its captures or refunds. */
+static int64_t leg_now(const struct office *office, uint32_t number, uint32_t leg, bool left)
 {
-    return one->known && one->code == CODE_OK;
-}
-
-static int64_t paid_from(const struct office *office, uint32_t account, bool pending)
-{
-    int64_t sum = 0;
+    int64_t sum = office->payments[number].legs[leg];
     for (uint32_t i = 1; i <= office->count; i++) {
         const struct office_payment *one = &office->payments[i];
-        sum += stands(one) && one->from == account && (one->wait == PAYMENT_PENDING) == pending
-                   ? one->amount
-                   : 0;
+        if (stands(one) && one->original == number) {
+            sum += one->kind == KIND_RAISE ? one->legs[leg] : left ? -one->legs[leg] : 0;
+        }
     }
     return sum;
 }
 
+static int64_t legs_now(const struct office *office, uint32_t number, bool left)
+{
+    return leg_now(office, number, 0, left) + leg_now(office, number, 1, left);
+}
+
+static bool reserves(const struct office_payment *one)
+{
+    return one->kind == KIND_HOLD || one->kind == KIND_RAISE;
+}
+
 int64_t office_posted(const struct office *office, uint32_t account)
 {
-    return paid_from(office, other(account), false) - paid_from(office, account, false);
+    int64_t sum = 0;
+    for (uint32_t i = 1; i <= office->count; i++) {
+        const struct office_payment *one = &office->payments[i];
+        if (stands(one) && one->wait != PAYMENT_PENDING && !reserves(one) &&
+            one->kind != KIND_RELEASE) {
+            sum += one->from == account ? -one->amount : one->amount;
+        }
+    }
+    return sum;
 }
 
 int64_t office_held(const struct office *office, uint32_t account)
 {
-    return paid_from(office, account, true);
+    int64_t sum = 0;
+    for (uint32_t i = 1; i <= office->count; i++) {
+        const struct office_payment *one = &office->payments[i];
+        if (one->from == account) {
+            sum += is_active_hold(one)            ? legs_now(office, i, true)
+                   : one->wait == PAYMENT_PENDING ? one->amount
+                                                  : 0;
+        }
+    }
+    return sum;
 }
 
 uint32_t office_count(const struct office *office, enum payment_status wait)
@@ -254,41 +343,94 @@ static bool is_live(const struct office *office, uint32_t user)
     return !office->user_frozen[user] && (user != OFFICE_BOT || !office->user_frozen[OFFICE_CLERK]);
 }
 
-static enum code payment_judge(const struct office *office, const struct office_payment *one,
-                               int64_t time_ns)
+/* Divides a total in proportion to what is left of the original's legs. */
+static enum code original_judge(const struct office *office, struct office_payment *one)
 {
     const struct office_payment *original = &office->payments[one->original];
-    int64_t refunded = one->amount;
+    const bool fits = one->kind != KIND_REFUND
+                          ? original->kind == KIND_HOLD
+                          : original->kind == KIND_PLAIN || original->kind == KIND_CAPTURE;
+    if (!stands(original) || original->wait == PAYMENT_PENDING || !fits) {
+        return original->known ? CODE_ORIGINAL_DIFFERS : CODE_PAYMENT_NOT_FOUND;
+    }
+    if (original->ended || one->kind == KIND_RAISE) {
+        return original->ended ? CODE_HOLD_ENDED : CODE_OK;
+    }
+    const int64_t left = legs_now(office, one->original, true);
+    const int64_t total = one->kind == KIND_RELEASE ? left : one->asked[0];
+    if (total > left) {
+        return CODE_EXCEEDS_ORIGINAL;
+    }
+    /* Of two legs, the first has the larger remainder from one half on. */
+    one->legs[0] = (2 * total * leg_now(office, one->original, 0, true) + left) / (2 * left);
+    one->legs[1] = total - one->legs[0];
+    return CODE_OK;
+}
+
+/* False: its up_to legs take nothing. */
+static bool sweep(struct office_payment *one, int64_t room)
+{
+    int64_t taken = 0;
+    room -= one->up_to[1] ? 0 : one->legs[1];
+    for (uint32_t i = 0; i < OFFICE_LEGS && one->up_to[i]; i++) {
+        const int64_t most = room > taken ? room - taken : 0;
+        one->legs[i] = one->legs[i] < most ? one->legs[i] : most;
+        taken += one->legs[i];
+    }
+    return taken > 0 || !one->up_to[0];
+}
+
+static enum code money_judge(const struct office *office, struct office_payment *one)
+{
+    const int64_t held = office_held(office, one->from);
+    const int64_t room = office_posted(office, one->from) - held;
+    const bool swept = sweep(one, room);
+    one->amount = one->legs[0] + one->legs[1];
+    const int64_t payee_most = office_posted(office, other(one->from)) + held + one->amount;
+    const bool fails = (one->condition == FIELD_MIN && room - one->amount < one->bound) ||
+                       (one->condition == FIELD_MAX && payee_most > one->bound);
+    return !swept                                  ? CODE_INSUFFICIENT_FUNDS
+           : one->kind == KIND_RELEASE             ? CODE_OK
+           : office->account_frozen[one->from]     ? CODE_ACCOUNT_FROZEN
+           : one->kind == KIND_CAPTURE             ? CODE_OK
+           : one->amount > room + OFFICE_OVERDRAFT ? CODE_INSUFFICIENT_FUNDS
+           : fails                                 ? CODE_CONDITION_FAILED
+                                                   : CODE_OK;
+}
+
+static enum code payment_judge(const struct office *office, struct office_payment *one,
+                               int64_t time_ns)
+{
     bool conflict = false;
     for (uint32_t i = 1; i <= office->count; i++) {
         const struct office_payment *earlier = &office->payments[i];
-        refunded += stands(earlier) && earlier->original == one->original ? earlier->amount : 0;
         conflict = conflict ||
                    (stands(earlier) && one->reference != 0 && earlier->reference == one->reference);
     }
-    if (one->original != 0 &&
-        (!stands(original) || original->wait == PAYMENT_PENDING || original->original != 0)) {
-        return original->known ? CODE_ORIGINAL_DIFFERS : CODE_PAYMENT_NOT_FOUND;
-    }
-    const int64_t available =
-        office_posted(office, one->from) - office_held(office, one->from) + OFFICE_OVERDRAFT;
-    return one->original != 0 && refunded > original->amount            ? CODE_EXCEEDS_ORIGINAL
+    memcpy(one->legs, one->asked, sizeof(one->legs));
+    const enum code code = one->original != 0 ? original_judge(office, one) : CODE_OK;
+    return code != CODE_OK                                              ? code
            : office->user_frozen[OFFICE_CLERK]                          ? CODE_NOT_ALLOWED
            : conflict                                                   ? CODE_REFERENCE_CONFLICT
            : one->valid_until_ns != 0 && time_ns >= one->valid_until_ns ? CODE_PAYMENT_EXPIRED
-           : office->account_frozen[one->from]                          ? CODE_ACCOUNT_FROZEN
-           : one->amount > available                                    ? CODE_INSUFFICIENT_FUNDS
-                                                                        : CODE_OK;
+                                                                        : money_judge(office, one);
 }
 
-static void rules_apply(const struct office *office, struct office_payment *one, int64_t time_ns)
+/* A hold or raise cannot wait. A limit per payment is for a hold with all its raises. */
+static enum code rules_apply(const struct office *office, struct office_payment *one,
+                             int64_t time_ns)
 {
     int64_t total = one->amount;
     for (uint32_t i = 1; i <= office->count; i++) {
         const struct office_payment *earlier = &office->payments[i];
         total += earlier->counted && earlier->from == one->from ? earlier->amount : 0;
     }
-    one->beyond[0] = one->from == OFFICE_SELLER && one->amount > rules[0].max;
+    const int64_t before = one->kind == KIND_RAISE ? legs_now(office, one->original, false) : 0;
+    const bool each = one->from == OFFICE_SELLER && before + one->amount > rules[0].max;
+    if (reserves(one) && (each || total > rules[1].max)) {
+        return CODE_APPROVAL_NEEDED;
+    }
+    one->beyond[0] = each;
     one->beyond[1] = total > rules[1].max;
     one->counted = !one->beyond[1];
     one->wait = one->beyond[0] || one->beyond[1] ? PAYMENT_PENDING : PAYMENT_PLAIN;
@@ -296,6 +438,7 @@ static void rules_apply(const struct office *office, struct office_payment *one,
     if (one->valid_until_ns != 0 && one->valid_until_ns < one->ends_ns) {
         one->ends_ns = one->valid_until_ns;
     }
+    return CODE_OK;
 }
 
 static enum code payment_run(struct office *office, struct office_payment *one, int64_t time_ns,
@@ -305,8 +448,11 @@ static enum code payment_run(struct office *office, struct office_payment *one, 
         return one->code;
     }
     one->code = payment_judge(office, one, time_ns);
-    if (one->code == CODE_OK) {
-        rules_apply(office, one, time_ns);
+    if (one->code == CODE_OK && (one->kind == KIND_CAPTURE || one->kind == KIND_RELEASE)) {
+        office->payments[one->original].ended =
+            !one->keep || one->amount == legs_now(office, one->original, true);
+    } else if (one->code == CODE_OK) {
+        one->code = rules_apply(office, one, time_ns);
     }
     one->known = one->code != CODE_NOT_ALLOWED;
     *recorded = one->known;

@@ -5,7 +5,7 @@
  * `seller` and `shop` pay each other. The clerk pays from both, and has lent `seller` to a friend
  * and to a bot of his own making. All three are among the approvers, and try whatever they can.
  * Rule `each`: above 100 from seller, two approvals in 4 s. Rule `total`: above 1500 in all from
- * either, one in 2 s.
+ * either, one in 2 s. Payments have one or two legs between the same accounts; holds never expire.
  */
 #ifndef TESTS_SUPPORT_MODEL_OFFICE_H
 #define TESTS_SUPPORT_MODEL_OFFICE_H
@@ -15,17 +15,27 @@
 /* The ledger's own numbers. */
 enum { OFFICE_SELLER = 1, OFFICE_SHOP };
 enum { OFFICE_CLERK = 1, OFFICE_ANNA, OFFICE_BEN, OFFICE_CLEO, OFFICE_FRIEND, OFFICE_BOT };
+enum { OFFICE_LEGS = 2 };
 enum { OFFICE_RULES = 2, OFFICE_OVERDRAFT = 1500, OFFICE_PAYMENTS_MAX = 2048, OFFICE_OPENING = 13 };
 
 struct office_payment {
     /* As it is asked for. */
+    enum payment_kind kind;
     uint32_t sender, from;
-    uint32_t original;  /* of a refund; else 0 */
+    uint32_t original;  /* of one that follows; else 0 */
     uint32_t reference; /* 0: none */
-    int64_t amount;
+    uint32_t legs_count;
+    int64_t asked[OFFICE_LEGS]; /* of a refund or capture: the first is the total */
+    bool up_to[OFFICE_LEGS];
+    bool keep;
+    enum field condition; /* FIELD_MIN of the payer, FIELD_MAX of the payee, or none */
+    int64_t bound;
     int64_t valid_until_ns; /* 0: none */
     /* What became of it. */
+    int64_t legs[OFFICE_LEGS];
+    int64_t amount; /* their sum */
     bool known, counted;
+    bool ended; /* a hold */
     enum code code;
     enum payment_status wait; /* PAYMENT_PLAIN: it never waited */
     bool beyond[OFFICE_RULES];

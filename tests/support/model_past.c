@@ -2,7 +2,9 @@
 #include "tests/support/model_world.h"
 
 #include "ledger/api/past_shown.h"
+#include "ledger/api/sum.h"
 #include "tests/support/check.h"
+#include "tests/support/model_internal.h"
 
 #include <string.h>
 
@@ -288,6 +290,76 @@ static void compare_moment(struct model_world *world, int account, struct buffer
     assert_true(past.entries == (count > 0 ? list->lines[count - 1].entries : 0));
 }
 
+/* Balances may be negative, and their sum may need more than 128 bits. */
+static void side_add(struct sum_side *side, const struct past_list *list, uint32_t count)
+{
+    const i128 posted = posted_after(list, count);
+    struct u192 wide = u192_of((u128)posted);
+    wide.words[2] = posted < 0 ? UINT64_MAX : 0;
+    side->accounts++;
+    side->posted = u192_sum(side->posted, wide);
+    side->held = u192_plus(side->held, count > 0 ? list->lines[count - 1].held : 0);
+}
+
+static struct sum sum_expected(const struct model *model, int sender, int currency,
+                               struct text prefix, uint64_t seq)
+{
+    const struct point point = {.kind = POINT_SEQ, .seq = seq};
+    struct sum sum = {.seq = seq};
+    for (int i = 0; i < MODEL_ACCOUNTS; i++) {
+        const struct model_account *account = &model->books.accounts[i];
+        if (account->exists && account->seq <= seq && account->currency == currency &&
+            (model_seen_by(model, sender) >> i & 1) != 0 &&
+            memcmp(model_account_name(i), prefix.data, prefix.size) == 0) {
+            side_add(&sum.sides[account->debit_normal], &lists[i],
+                     lines_before(&lists[i], &point, 0));
+        }
+    }
+    return sum;
+}
+
+/* For a random user, prefix and currency, now or at a seq. */
+static void compare_sum(struct model_world *world, struct buffer *answer)
+{
+    const struct model *model = &world->model;
+    struct model_command asks = {.kind = COMMAND_PAYMENT};
+    model_random_sender(world, &asks);
+    const int currency = (int)model_below(world, 3);
+    const struct text prefix = {model_account_name(model_random_account(world)),
+                                model_below(world, sizeof("acct:00"))};
+    const bool is_past = model_one_in(world, 2);
+    const uint64_t seq = is_past ? model_below(world, model->seq) : model->seq;
+    struct buffer bytes;
+    buffer_init(&bytes, 2 * SUM_BYTES_MAX);
+    struct query query = {.kind = QUERY_SUM,
+                          .limit = 1,
+                          .asker = model_sender(&model->users, asks.sender, asks.sender_key),
+                          .to = {.kind = is_past ? POINT_SEQ : POINT_NOW, .seq = seq},
+                          .account_size = (uint8_t)prefix.size};
+    memcpy(query.account, prefix.data, prefix.size);
+    struct answer_head head = {.cursor = 1};
+    struct sum sum = {0};
+    write_text(&bytes, text_of(model_currency_name(currency)));
+    for (const size_t size = bytes.size; head.code == CODE_OK && head.cursor != 0;) {
+        query.bytes = (struct text){(const char *)bytes.data, bytes.size};
+        struct reader reader = scan(world, &query, answer, &head);
+        if (head.code == CODE_OK) {
+            assert_int_equal(read_u8(&reader), model->books.currencies[currency].scale);
+            assert_true(sum_read(&reader, &sum));
+            buffer_truncate(&bytes, size);
+            sum_write(&bytes, &sum);
+        }
+    }
+    buffer_deinit(&bytes);
+    if (head.code == CODE_KEY_UNKNOWN && asks.sender > 0) {
+        return;
+    }
+    const struct sum expected = sum_expected(model, asks.sender, currency, prefix, seq);
+    assert_int_equal(head.code, CODE_OK);
+    assert_true(sum.seq == seq);
+    assert_memory_equal(sum.sides, expected.sides, sizeof(sum.sides));
+}
+
 void model_check_past(struct model_world *world)
 {
     struct buffer answer;
@@ -297,6 +369,7 @@ void model_check_past(struct model_world *world)
     for (uint32_t i = 0; i < SPANS; i++) {
         const int account = model_random_account(world);
         compare_moment(world, account, &answer);
+        compare_sum(world, &answer);
         if (world->model.books.accounts[account].exists) {
             compare_statement(world, account, &answer);
         }

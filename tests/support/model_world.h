@@ -58,7 +58,7 @@ struct model_world {
     struct model_payment **made; /* all of them, to be freed: the model borrows them */
     uint64_t made_count, made_capacity;
     uint64_t operations; /* payments that were asked for */
-    uint64_t compared, lost, unknown, restarts;
+    uint64_t compared, simulated, lost, unknown, restarts;
     uint64_t ended; /* holds, by themselves */
     uint64_t by_code[CODE_VALUE_MAX + 1];
     uint64_t done[COMMAND_KINDS]; /* by kind: what was executed */
@@ -95,6 +95,9 @@ struct model_command model_random_rule(struct model_world *world);
 
 /* ---- model_compare.c ----------------------------------------------------------------------- */
 
+const char *model_code_name(enum code code);
+void model_compare_outcome(const struct model_command *command,
+                           const struct model_outcome *expected, const struct outcome *outcome);
 void model_compare_answer(struct model_world *world, const struct model_trial *trial);
 void model_compare_totals(struct model_world *world, struct driver *driver);
 void model_compare_account(struct model_world *world, struct driver *driver, int index);
@@ -103,9 +106,17 @@ void model_compare_follower(struct model_world *world);
 /* Every entry of every account: numbered without gaps, with the balance that the legs make. */
 void model_check_histories(struct model_world *world);
 
+/* ---- model_simulate.c ---------------------------------------------------------------------- */
+
+/* Before the entry is applied: simulates its first payments. NULL if it starts with none. */
+struct call *model_simulate(struct model_world *world, const struct model_flight *flight);
+/* After the model has run the entry. Frees the call, which may be NULL. */
+void model_compare_simulation(struct model_world *world, const struct model_flight *flight,
+                              struct call *call);
+
 /* ---- model_past.c -------------------------------------------------------------------------- */
 
-/* Statements of random spans and accounts at random points. */
+/* Statements of random spans, and accounts and their sums at random points. */
 void model_check_past(struct model_world *world);
 /* All that is held now, in the order of its ends. */
 void model_compare_holds(struct model_world *world);

@@ -12,7 +12,7 @@
 #include "tests/support/users_rig.h"
 
 #define SECOND_NS ((int64_t)1000000000)
-enum { RUNS = 20, ROUNDS = 300, AT_ONCE_MAX = 5 };
+enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 9 };
 
 static struct office office;
 static struct outcome outcome;
@@ -62,6 +62,41 @@ static uint64_t deadlines_run(int64_t time_ns)
     return seqs;
 }
 
+/* What the ledger made of a payment's amounts. */
+static void legs_are(const struct call *call, const struct office_payment *one)
+{
+    static struct payment shown;
+    struct reader reader = reader_of(call->request.outcomes.data, call->request.outcomes.size);
+    check_ok(outcome_read(&reader, &outcome));
+    if (outcome.code == CODE_OK && outcome.status != PAYMENT_PLAIN) {
+        check_ok(payment_read(&reader, &shown));
+        assert_int_equal(shown.legs_count, one->legs_count);
+        for (uint32_t i = 0; i < one->legs_count; i++) {
+            assert_int_equal((int64_t)shown.legs[i].amount, one->legs[i]);
+        }
+    }
+}
+
+/* The clerk sees both accounts, so its simulation says all that the real request does. */
+static void simulation_is_real(const struct call *simulation, const struct call *call)
+{
+    static struct outcome would;
+    const struct buffer *bytes = &simulation->request.outcomes;
+    struct reader reader = reader_of(bytes->data, bytes->size);
+    check_ok(outcome_read(&reader, &would));
+    call_outcome(call, 0, &outcome);
+    assert_int_equal(would.code, outcome.code);
+    assert_int_equal(would.status, outcome.status);
+    assert_int_equal(would.rows_count, outcome.rows_count);
+    for (uint32_t i = 0; i < would.rows_count; i++) {
+        assert_true(would.rows[i].posted == outcome.rows[i].posted &&
+                    would.rows[i].held == outcome.rows[i].held);
+    }
+    if (outcome.code == CODE_OK) {
+        legs_are(simulation, office_payment(&office, &outcome.id));
+    }
+}
+
 /* Several requests in one entry: the later ones see the earlier ones in the overlay alone. */
 static void round_run(uint64_t *random)
 {
@@ -75,33 +110,72 @@ static void round_run(uint64_t *random)
         calls[i] = call_make(REQUEST_SINGLE, &commands[i], 1);
         driver_submit(&driver, calls[i]);
     }
+    struct call *simulation = call_make(REQUEST_INDEPENDENT, commands, 1);
+    const bool simulates = commands[0].kind == COMMAND_PAYMENT &&
+                           commands[0].payment.step == STEP_NONE &&
+                           commands[0].sender.user == OFFICE_CLERK;
+    if (simulates) {
+        (void)driver_simulate(&driver, simulation, driver.now_ns + 1000);
+    }
     driver_settle(&driver);
     const int64_t time_ns = calls[0]->request.time_ns;
-    seq += deadlines_run(time_ns);
+    const uint64_t lapsed = deadlines_run(time_ns);
+    seq += lapsed;
     for (uint64_t i = 0; i < count; i++) {
         bool recorded = false;
         call_outcome(calls[i], 0, &outcome);
         assert_int_equal(outcome.code, office_run(&office, &commands[i], time_ns, &recorded));
         if (commands[i].kind == COMMAND_PAYMENT && outcome.seq != 0) {
             assert_int_equal(outcome.replayed, !recorded);
-            assert_int_equal(outcome.status == PAYMENT_POSTED ? PAYMENT_PLAIN : outcome.status,
-                             office_payment(&office, &outcome.id)->wait);
+            const struct office_payment *one = office_payment(&office, &outcome.id);
+            assert_int_equal(payment_waited(outcome.status) ? outcome.status : PAYMENT_PLAIN,
+                             one->wait);
+            legs_are(calls[i], one);
+        }
+        if (i == 0 && simulates && lapsed == 0) {
+            simulation_is_real(simulation, calls[0]);
         }
         seq += recorded ? 1 : 0;
         call_free(calls[i]);
     }
+    call_free(simulation);
     assert_int_equal(driver_seq(&driver), seq);
     for (uint32_t account = OFFICE_SELLER; account <= OFFICE_SHOP; account++) {
         money_is(account, office_posted(&office, account), office_held(&office, account));
     }
 }
 
+/* A bit for each kind of case that the runs must reach. */
+static uint32_t cases_of(const struct office_payment *one)
+{
+    const bool approved = one->wait == PAYMENT_APPROVED;
+    const bool done = one->known && one->code == CODE_OK;
+    const bool cases[] = {one->wait == PAYMENT_REFUSED,
+                          one->wait == PAYMENT_LAPSED,
+                          approved && one->up_to[0] && one->legs[0] < one->asked[0],
+                          approved && one->condition != FIELD_NONE,
+                          approved && one->kind == KIND_REFUND && one->legs[1] > 0,
+                          one->code == CODE_CONDITION_FAILED,
+                          done && one->keep,
+                          done && one->kind == KIND_RAISE,
+                          one->code == CODE_APPROVAL_NEEDED && one->kind == KIND_RAISE};
+    static_assert(ARRAY_COUNT(cases) == CASES, "all are counted");
+    uint32_t bits = 0;
+    for (uint32_t i = 0; i < CASES; i++) {
+        bits |= cases[i] ? 1U << i : 0;
+    }
+    return bits;
+}
+
 static void the_office_agrees_with_its_model(void **state)
 {
     uint64_t random = test_seed();
-    uint32_t ends[PAYMENT_STATUS_COUNT] = {0};
-    for (uint32_t run = 0; run < RUNS; run++) {
+    uint32_t reached = 0;
+    for (uint32_t run = 0; run < RUNS || reached != (1U << CASES) - 1; run++) {
+        assert_true(run < 10 * RUNS);
         (void)set_up(state);
+        const struct command raise = {.kind = COMMAND_LEVEL_RAISE, .level_raise.to = 2};
+        assert_int_equal(do_it(raise), CODE_OK);
         for (uint32_t round = 0; round < ROUNDS; round++) {
             round_run(&random);
             if (test_random(&random) % 50 == 0) {
@@ -109,13 +183,11 @@ static void the_office_agrees_with_its_model(void **state)
                 driver_lead(&driver);
             }
         }
-        for (uint32_t status = PAYMENT_APPROVED; status <= PAYMENT_LAPSED; status++) {
-            ends[status] += office_count(&office, status);
+        for (uint32_t i = 1; i <= office.count; i++) {
+            reached |= cases_of(&office.payments[i]);
         }
         (void)tear_down(state);
     }
-    assert_true(ends[PAYMENT_APPROVED] > 0 && ends[PAYMENT_REFUSED] > 0 &&
-                ends[PAYMENT_LAPSED] > 0);
 }
 
 /* ---- one by one ----------------------------------------------------------------------------- */

@@ -1,5 +1,4 @@
 /* A simulation predicts the real request, and leaves the ledger as it was. */
-#include "ledger/api/query.h"
 #include "ledger/model/rule.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
@@ -8,16 +7,8 @@ static enum code simulated(struct driver *driver, const struct command *command)
 {
     static struct outcome outcome;
     struct call *call = call_make(REQUEST_INDEPENDENT, command, 1);
-    const struct query query = {.kind = QUERY_SIMULATE, .bytes = call->request.bytes};
-    struct answer_head head;
-    struct buffer answer;
-    buffer_init(&answer, ANSWER_BYTES_MAX);
-    check_ok(ledger_query(driver->ledger, &query, &answer));
-    struct reader reader = reader_of(answer.data, answer.size);
-    check_ok(answer_head_read(&reader, &head));
-    assert_int_equal(head.code, CODE_OK);
+    struct reader reader = driver_simulate(driver, call, 0);
     check_ok(outcome_read(&reader, &outcome));
-    buffer_deinit(&answer);
     call_free(call);
     return outcome.code;
 }

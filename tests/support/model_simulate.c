@@ -1,0 +1,125 @@
+/* A simulation of the next entry's first request must say what the model then makes of it. */
+#include "tests/support/model_world.h"
+
+#include "tests/support/check.h"
+#include "tests/support/model_internal.h"
+
+/* The accounts that each item's sender saw: a later command of the entry may change that. */
+static uint64_t seen_then[SIMULATE_ITEMS_MAX];
+
+static bool starts_with_expiry(struct reader items)
+{
+    static struct command command;
+    struct entry_item item;
+    return reader_left(&items) > 0 && entry_item_read(&items, &item) == STATUS_OK &&
+           item.kind == ENTRY_ITEM_COMMAND && command_read(&items, &command, NULL) == STATUS_OK &&
+           command.kind == COMMAND_PAYMENT && command.payment.kind == KIND_END;
+}
+
+struct call *model_simulate(struct model_world *world, const struct model_flight *flight)
+{
+    static struct command real[SIMULATE_ITEMS_MAX];
+    const struct model_part *part = &flight->parts[0];
+    struct entry_header header;
+    struct reader items;
+    check_ok(entry_read(flight->data, flight->size, &header, &items));
+    if (flight->parts_count == 0 || part->trial->count > SIMULATE_ITEMS_MAX || part->from > 0 ||
+        starts_with_expiry(items)) {
+        return NULL;
+    }
+    const struct model_trial *trial = part->trial;
+    uint32_t count = 0;
+    while (count < trial->count && count < part->to &&
+           trial->commands[count].kind == COMMAND_PAYMENT) {
+        model_real_command(&world->model, &trial->commands[count], &real[count]);
+        seen_then[count] = model_seen_by(&world->model, trial->commands[count].sender);
+        count++;
+    }
+    if (count == 0) {
+        return NULL;
+    }
+    struct call *call = call_make(
+        trial->mode == REQUEST_ATOMIC ? REQUEST_ATOMIC : REQUEST_INDEPENDENT, real, count);
+    (void)driver_simulate(model_one_in(world, 2) ? &world->leader : &world->follower, call,
+                          header.time_ns);
+    return call;
+}
+
+/* Whether the payment would lower an account that its sender cannot read. */
+static bool lowers_unseen(const struct model *model, uint64_t seen,
+                          const struct model_command *command, const struct model_leg *legs,
+                          uint32_t count)
+{
+    const enum field follows = command->payment->follows;
+    bool lowers = false;
+    for (uint32_t i = 0; i < count && follows != FIELD_RELEASE; i++) {
+        const struct model_account *accounts = model->books.accounts;
+        const uint64_t lowered = (uint64_t)!accounts[legs[i].debit].debit_normal << legs[i].debit |
+                                 (uint64_t)accounts[legs[i].credit].debit_normal << legs[i].credit;
+        lowers =
+            lowers || ((lowered & ~seen) != 0 && (follows == FIELD_NONE || legs[i].amount > 0));
+    }
+    return lowers;
+}
+
+/* True if it was withheld, so that the items after it are not judged as the real ones were. */
+static bool item_compare(struct model_world *world, uint64_t seen,
+                         const struct model_command *command, const struct model_outcome *expected,
+                         struct reader *reader)
+{
+    static struct outcome outcome;
+    static struct payment shown;
+    check_ok(outcome_read(reader, &outcome));
+    const struct model_posted *posted = model_posted_payment(&world->model, command->payment->id);
+    const bool is_new = expected->code == CODE_OK && !expected->replayed;
+    const bool withheld = outcome.code == CODE_NOT_ALLOWED && seen != UINT64_MAX;
+    if (is_new) {
+        assert_int_equal(withheld, lowers_unseen(&world->model, seen, command, posted->legs,
+                                                 posted->legs_count));
+    }
+    if (withheld) {
+        return true;
+    }
+    outcome.term = expected->term; /* a simulation has that of the state */
+    model_compare_outcome(command, expected, &outcome);
+    if (outcome.code == CODE_OK) {
+        check_ok(payment_read(reader, &shown));
+        assert_int_equal(shown.legs_count, posted->legs_count);
+        for (uint32_t i = 0; i < posted->legs_count; i++) {
+            assert_true(shown.legs[i].amount == posted->legs[i].amount);
+        }
+    }
+    world->simulated++;
+    return false;
+}
+
+/* An item that is withheld aborts its atomic batch. */
+static bool has_forbidden(struct reader reader)
+{
+    static struct outcome outcome;
+    static struct payment shown;
+    bool found = false;
+    while (reader_left(&reader) > 0 && !found) {
+        check_ok(outcome_read(&reader, &outcome));
+        check_ok(outcome.code == CODE_OK ? payment_read(&reader, &shown) : STATUS_OK);
+        found = outcome.code == CODE_NOT_ALLOWED;
+    }
+    return found;
+}
+
+void model_compare_simulation(struct model_world *world, const struct model_flight *flight,
+                              struct call *call)
+{
+    if (call == NULL) {
+        return;
+    }
+    const struct model_trial *trial = flight->parts[0].trial;
+    struct reader reader = reader_of(call->request.outcomes.data, call->request.outcomes.size);
+    assert_true(call->request.code == CODE_OK || call->request.code == CODE_BATCH_TOO_LARGE);
+    bool withheld = trial->mode == REQUEST_ATOMIC && has_forbidden(reader);
+    for (uint32_t i = 0; reader_left(&reader) > 0 && !withheld; i++) {
+        withheld =
+            item_compare(world, seen_then[i], &trial->commands[i], &trial->expected[i], &reader);
+    }
+    call_free(call);
+}
