@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FAULT_BYTES = 1024, FAULTS_MAX = 20, QUOTED_BYTES_MAX = 80 };
+enum { FAULT_BYTES = 1024, FAULTS_MAX = 20, QUOTED_BYTES_MAX = 80, TITLE_LINES_MAX = 20 };
 
 /* ---- lines ---------------------------------------------------------------------------------- */
 
@@ -121,6 +121,9 @@ bool input_next(struct input *input, struct text *line)
         }
         const size_t mark = size >= 3 && memcmp(begin, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
         *line = trimmed((struct text){begin + mark, size - mark}, " \r\n");
+        if (input->line == 1 && memchr(line->data, '\r', line->size) != NULL) {
+            return input_fail(input, "its lines end with CR alone. Save it with LF or CRLF");
+        }
         if (trimmed(*line, " \t").size > 0) {
             return true;
         }
@@ -162,13 +165,9 @@ static bool is_named(struct text cell, const char *name)
     return cell.size == strlen(name) && strncasecmp(cell.data, name, cell.size) == 0;
 }
 
-static bool header_read(struct balances *balances)
+static bool is_header(struct balances *balances, struct text line)
 {
-    struct text line = TEXT("");
     struct text cell = TEXT("");
-    if (!input_next(balances->input, &line) && balances->input->status != EXIT_DONE) {
-        return false;
-    }
     for (const char *separator = ",;\t"; *separator != '\0'; separator++) {
         balances->separator = *separator;
         balances->id_column = balances->posted_column = UINT32_MAX;
@@ -182,7 +181,22 @@ static bool header_read(struct balances *balances)
             return true;
         }
     }
-    return input_fail(balances->input, "the header must name the columns id and posted");
+    return false;
+}
+
+/* Titles may stand above it. */
+static bool header_read(struct balances *balances)
+{
+    struct input *input = balances->input;
+    struct text line = TEXT("");
+    for (uint32_t i = 0; i <= TITLE_LINES_MAX && input_next(input, &line); i++) {
+        if (is_header(balances, line)) {
+            return true;
+        }
+    }
+    input->line = 1;
+    return input->status == EXIT_DONE &&
+           input_fail(input, "the header must name the columns id and posted");
 }
 
 /* "-1999" is minor units, as in the protocol. "-19.99" and "-19,99" are whole units. */

@@ -61,7 +61,8 @@ async def a_history_keeps_its_dates_ids_and_holds(run):
     done = imported(cluster, HISTORY, BALANCES, check=True)
     assert done.stderr == "" and "3 accounts and 4 payments" in done.stdout, done
     windows = b"\xef\xbb\xbf" + "\r\n\r\n".join(HISTORY).encode() + b"\r\n"
-    spreadsheet = '\ufeffName;Posted;ID\r\n"a;b";100,0;bank\r\n;;\r\n;"75.01"; ann\r\n;2499;shop'
+    spreadsheet = ('\ufeffsep=;\r\nTrial balance\r\n\r\nName;Posted;ID\r\n"a;b";100,0;bank\r\n'
+                   ';;\r\n;"75.01"; ann\r\n;2499;shop')
     again = imported(cluster, windows, spreadsheet, to="new/again/", check=True)
     piped = cluster.daemon("import", "--from", "-", "--to", "piped", stdin="\n".join(HISTORY))
     assert where(done.stdout) == where(again.stdout) == where(piped.stdout)
@@ -131,6 +132,7 @@ async def a_bad_file_is_named_with_its_line_and_leaves_nothing(run):
     for bad, text in BAD_BALANCES:
         fails(imported(cluster, HISTORY, bad), "balances.csv: ", text)
     fails(imported(cluster, "\n".join(START).encode("utf-16")), "line 1: ", "UTF-16")
+    fails(imported(cluster, "\r".join(START).encode()), "line 1: ", "CR alone")
     fails(imported(cluster, b"\n"), "empty")
     assert cluster.daemon("import", "--from", "history.jsonl").returncode == 64
     assert "cannot read none" in cluster.daemon("import", "--from", "none", "--to", "b").stderr
