@@ -114,12 +114,13 @@ class Payledger:
         return total
 
     def written_bytes(self):
-        """What a node has written to storage so far, on average."""
-        counts = []
-        for pid in self.roots():
-            with contextlib.suppress(OSError), open(f"/proc/{pid}/io", encoding="ascii") as file:
-                counts += [int(line.split()[1]) for line in file if line.startswith("write_bytes")]
-        return sum(counts) / max(1, len(counts))
+        """What was written to the nodes' block device so far, divided among them; 0 without one.
+        A process's own count is too high where the page cache has large folios."""
+        device = os.stat(self.cluster.data_dir(1)).st_dev
+        path = f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat"
+        with contextlib.suppress(OSError), open(path, encoding="ascii") as file:
+            return int(file.read().split()[6]) * 512 / len(self.cluster.nodes)
+        return 0
 
     # ---- load --------------------------------------------------------------------------------
 
@@ -166,7 +167,7 @@ class Payledger:
                         load.accounts // 1000)
         self.opened = max(self.opened, load.accounts)
         result = read_report(out)
-        result["written_bytes_per_payment"] = figures.ratio(self.written_bytes() - before,
+        result["written_bytes_per_payment"] = figures.ratio(self.written_bytes() - before or None,
                                                             result["posted_in_all"])
         return result
 
