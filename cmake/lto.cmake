@@ -9,7 +9,11 @@ endif()
 option(PAYLEDGER_LTO "link-time optimization of payledgerd and payledger (gcc)" ${lto_default})
 
 if(PAYLEDGER_LTO)
-    set(PAYLEDGER_LTO_COMPILE -flto -ffat-lto-objects)
+    set(PAYLEDGER_LTO_COMPILE -O3 -flto -ffat-lto-objects)
+    if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+        # For short copies, memcpy is faster than the `rep movs` that gcc would inline.
+        list(APPEND PAYLEDGER_LTO_COMPILE -mstringop-strategy=libcall)
+    endif()
     set(PAYLEDGER_LTO_LINK -flto -flto=auto) # only the plain -flto cancels -fno-lto
     add_link_options(-fno-lto)
 endif()
