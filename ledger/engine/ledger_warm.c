@@ -1,6 +1,7 @@
 /*
- * Prefetches the accounts of upcoming payments. Accounts lie at random addresses, so fetching
- * several at once overlaps their cache misses. Nothing here affects a result.
+ * Prefetches the accounts of upcoming payments, and the filters for their ids and references. These
+ * lie at random addresses, so fetching several at once overlaps their cache misses. Nothing here
+ * affects a result.
  */
 #include "ledger/engine/internal.h"
 
@@ -10,10 +11,13 @@ struct upcoming {
 };
 
 /* Adds the accounts of the next command. False: it is not a payment that names its accounts. */
-static bool upcoming_add(struct upcoming *upcoming, struct reader *ahead)
+static bool upcoming_add(struct store_txn *txn, struct upcoming *upcoming, struct reader *ahead)
 {
     struct reader plain = *ahead;
-    if (payment_accounts_peek(&plain, &upcoming->accounts[upcoming->count])) {
+    const uint8_t *id = payment_accounts_peek(&plain, &upcoming->accounts[upcoming->count]);
+    if (id != NULL) {
+        store_warm_key(txn, TABLE_PAYMENT_IDS,
+                       (struct text){(const char *)id, sizeof(struct uuid)});
         *ahead = plain;
         upcoming->count += 2;
         return true;
@@ -22,6 +26,11 @@ static bool upcoming_add(struct upcoming *upcoming, struct reader *ahead)
     if (command_read(ahead, &command, NULL) != STATUS_OK || command.kind != COMMAND_PAYMENT ||
         payment_follows(&command.payment)) {
         return false;
+    }
+    store_warm_key(txn, TABLE_PAYMENT_IDS,
+                   (struct text){(const char *)command.payment.id.bytes, sizeof(struct uuid)});
+    if (command.payment.has_reference) {
+        store_warm_key(txn, TABLE_REFERENCES, command.payment.reference);
     }
     for (uint32_t i = 0; i < command.payment.legs_count && upcoming->count < WARM_ACCOUNTS; i++) {
         upcoming->accounts[upcoming->count++] = command.payment.legs[i].debit;
@@ -52,7 +61,7 @@ uint32_t warm_commands(struct ledger *ledger, struct reader ahead)
     struct upcoming upcoming;
     upcoming.count = 0;
     uint32_t commands = 0;
-    while (upcoming.count < WARM_ACCOUNTS && upcoming_add(&upcoming, &ahead)) {
+    while (upcoming.count < WARM_ACCOUNTS && upcoming_add(ledger->txn, &upcoming, &ahead)) {
         commands++;
     }
     warm_by_name(ledger, &upcoming);
@@ -73,7 +82,7 @@ uint32_t warm_requests(struct ledger *ledger)
         const struct ledger_request *request = CONTAINER_OF(node, struct ledger_request, node);
         struct reader ahead = request->rest;
         if (request->count == 1) {
-            (void)upcoming_add(&upcoming, &ahead);
+            (void)upcoming_add(ledger->txn, &upcoming, &ahead);
         }
     }
     warm_by_name(ledger, &upcoming);
@@ -87,7 +96,7 @@ uint32_t warm_items(const struct ledger *ledger, struct reader ahead)
     uint32_t commands = 0;
     struct entry_item item;
     while (upcoming.count < WARM_ACCOUNTS && entry_item_read(&ahead, &item) == STATUS_OK &&
-           item.kind == ENTRY_ITEM_COMMAND && upcoming_add(&upcoming, &ahead)) {
+           item.kind == ENTRY_ITEM_COMMAND && upcoming_add(ledger->txn, &upcoming, &ahead)) {
         commands++;
     }
     for (uint32_t i = 0; i < upcoming.count; i++) {

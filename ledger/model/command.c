@@ -383,7 +383,7 @@ enum status payment_read(struct reader *reader, struct payment *payment)
     return payment->kind == KIND_RAISE ? STATUS_INVALID : STATUS_OK;
 }
 
-bool payment_accounts_peek(struct reader *reader, struct ref accounts[2])
+const uint8_t *payment_accounts_peek(struct reader *reader, struct ref accounts[2])
 {
     enum { HEAD_BYTES = sizeof(struct uuid) + 2, FLAGS_AT = sizeof(struct uuid) };
     const uint8_t first = read_u8(reader);
@@ -393,7 +393,7 @@ bool payment_accounts_peek(struct reader *reader, struct ref accounts[2])
     }
     const uint8_t *head = read_bytes(reader, HEAD_BYTES);
     if (head == NULL || command_kind_of(first) != COMMAND_PAYMENT || head[FLAGS_AT] != SHORT_FORM) {
-        return false;
+        return NULL;
     }
     for (uint32_t i = 0; i < 2; i++) {
         accounts[i] = (struct ref){.number = read_varint(reader)};
@@ -405,7 +405,7 @@ bool payment_accounts_peek(struct reader *reader, struct ref accounts[2])
         (void)read_text(reader, CURRENCY_CODE_BYTES_MAX);
     }
     (void)read_varint128(reader);
-    return !reader->failed;
+    return reader->failed ? NULL : head;
 }
 
 /* ---- commands ------------------------------------------------------------------------------ */

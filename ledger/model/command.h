@@ -468,9 +468,9 @@ void payment_write(struct buffer *out, const struct payment *payment);
 enum status MUST_CHECK payment_read(struct reader *reader, struct payment *payment);
 /*
  * Debit and credit of the next command as they stand there, borrowed and unchecked; the reader
- * then stands behind it. False where it is no payment in short form, or has more than a currency.
+ * then stands behind it. Returns the bytes of its id, or NULL if it is not a payment in short form.
  */
-bool payment_accounts_peek(struct reader *reader, struct ref accounts[2]);
+const uint8_t *payment_accounts_peek(struct reader *reader, struct ref accounts[2]);
 
 /* The side and the overdraft of an account, for its view. */
 void terms_write(struct buffer *out, bool debit_normal, enum overdraft_kind kind, u128 limit);

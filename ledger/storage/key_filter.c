@@ -11,8 +11,10 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 enum { SECTION_SHIFT = 9, SECTION_BITS = 1 << SECTION_SHIFT, PROBES = 6 };
+enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
 
 static_assert(KEY_FILTER_RUNS % KEY_GROUP_RUNS == 0, "the filters fill whole groups");
 
@@ -61,12 +63,25 @@ static size_t bit_of(const struct key_filter *filter, uint64_t hash, int probe)
     return section * SECTION_BITS + (mix(hash) >> (SECTION_SHIFT * probe)) % SECTION_BITS;
 }
 
+/* Look-ups go to random addresses, which huge pages make cheaper. */
+static void *group_make(size_t size)
+{
+    void *words = NULL;
+    if (posix_memalign(&words, size < HUGE_PAGE_BYTES ? sizeof(void *) : HUGE_PAGE_BYTES, size) !=
+        0) {
+        return NULL;
+    }
+    if (size >= HUGE_PAGE_BYTES) {
+        (void)madvise(words, size, MADV_HUGEPAGE); /* only a hint */
+    }
+    return memset(words, 0, size);
+}
+
 bool key_filter_begin(struct key_filter *filter, uint64_t run)
 {
     const uint64_t slot = run / KEY_GROUP_RUNS % KEY_FILTER_GROUPS;
     if (atomic_load(&filter->groups[slot]) == NULL) {
-        _Atomic uint64_t *words = calloc(bits_count(filter), sizeof(*words));
-        atomic_store(&filter->groups[slot], words);
+        atomic_store(&filter->groups[slot], group_make(bits_count(filter) * sizeof(uint64_t)));
     }
     free(filter->building);
     filter->building = calloc(bits_count(filter) / 64, sizeof(uint64_t));
@@ -102,6 +117,16 @@ void key_filter_end(struct key_filter *filter, uint64_t run)
         }
     }
     atomic_store(&filter->next, run + 1);
+}
+
+void key_filter_warm(const struct key_filter *filter, uint64_t hash)
+{
+    for (int group = 0; group < KEY_FILTER_GROUPS; group++) {
+        const _Atomic uint64_t *words = atomic_load(&filter->groups[group]);
+        for (int probe = 0; words != NULL && probe < PROBES; probe++) {
+            __builtin_prefetch(&words[bit_of(filter, hash, probe)]);
+        }
+    }
 }
 
 /* The bits of the group's runs that are below `run`. */

@@ -35,6 +35,8 @@ void key_filter_add(struct key_filter *filter, struct text key);
 void key_filter_end(struct key_filter *filter, uint64_t run);
 
 uint64_t key_filter_hash(const struct key_filter *filter, struct text key);
+/* Prefetches what key_filter_runs will read for this hash. */
+void key_filter_warm(const struct key_filter *filter, uint64_t hash);
 /* Bit n is set if run 64 * group + n is in [first, next) and may contain the key of this hash. */
 uint64_t key_filter_runs(const struct key_filter *filter, uint64_t hash, uint64_t group,
                          uint64_t first, uint64_t next);

@@ -18,12 +18,13 @@
 static_assert(sizeof(size_t) == 8, "numbers are MDB_INTEGERKEY keys of 8 bytes");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "keys are little-endian on disk");
 
-/* Format 10 has 26 tables. Each further one makes a new format by itself: else an older file, which
+/* Format 10 has 28 tables. Each further one makes a new format by itself: else an older file, which
  * lacks it, would be taken for damaged. */
-enum { STORE_FORMAT_VERSION = 10 + (STORE_TABLE_COUNT - 26) + NEXT_FORMATS };
+enum { STORE_FORMAT_VERSION = 10 + (STORE_TABLE_COUNT - 28) + NEXT_FORMATS };
 enum { STORE_FILE_MODE = 0600, NEEDS_BYTES = 80 };
 
-struct store_sizes store_sizes = {.run_keys = KEY_RUN_KEYS,
+struct store_sizes store_sizes = {.small_run_keys = KEY_SMALL_RUN_KEYS,
+                                  .run_keys = KEY_RUN_KEYS,
                                   .drain_runs = KEY_DRAIN_RUNS,
                                   .key_block_bytes = KEY_BLOCK_BYTES,
                                   .accounts_min = CHANGES_ACCOUNTS_MIN,
@@ -346,6 +347,7 @@ enum status store_write_commit(struct store *store, const struct position *posit
     const int result = mdb_txn_commit(committed);
     if (result != MDB_SUCCESS) {
         store_cache_clear(store);
+        keys_forget(store);
     }
     store_news_clear(store);
     return store_status(result);
@@ -361,6 +363,7 @@ void store_write_abort(struct store *store)
     }
     memset(store->rows_put, 0, sizeof(store->rows_put));
     store->due_unindexed.size = 0;
+    keys_forget(store);
     store_cache_clear(store);
     store_news_clear(store);
 }

@@ -129,6 +129,8 @@ uint64_t store_warm_number(struct store_txn *txn, struct text id);
 void store_warm_row(struct store_txn *txn, uint64_t number);
 /* The second step where the number is known. */
 void store_warm_place(struct store_txn *txn, uint64_t number);
+/* Prefetches what the writer's look-up of an id or a reference will read from the filters. */
+void store_warm_key(struct store_txn *txn, enum table table, struct text key);
 enum status MUST_CHECK store_currency_number(struct store_txn *txn, struct text code,
                                              uint64_t *number);
 enum status MUST_CHECK store_reference_seq(struct store_txn *txn, struct text reference,

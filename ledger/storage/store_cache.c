@@ -34,6 +34,8 @@ struct held_account {
 /* One for each number that there may be; a power of two. */
 enum { CURRENCY_SLOTS = CURRENCIES_MAX + 1 };
 
+enum { WARM_ROWS = 32 }; /* prefetched at once by a commit */
+
 enum { HELD_STEP_BYTES = 8, HELD_OVERHEAD_BYTES = 8 + sizeof(struct held_account) + 8 + 16 };
 
 static_assert(sizeof(struct held_account) % 8 == 0 && sizeof(struct currency) % 8 == 0,
@@ -69,6 +71,14 @@ static struct text row_of(const struct held_account *held)
 {
     assert(held->bytes != NULL && held->size > 0);
     return (struct text){.data = (const char *)held->bytes, .size = held->size};
+}
+
+static void held_warm(const struct held_account *held)
+{
+    if (held != NULL) {
+        __builtin_prefetch(held->bytes);
+        __builtin_prefetch(held->bytes + 64);
+    }
 }
 
 static enum status account_write(struct store_txn *txn, uint64_t number, struct text row,
@@ -140,6 +150,7 @@ static enum status slice_fold(struct store_txn *txn, uint32_t slice)
     for (uint32_t i = 1; i <= SLICE_ACCOUNTS && status == STATUS_OK; i++) {
         const uint64_t number = (uint64_t)slice * SLICE_ACCOUNTS + i;
         struct held_account *held = cache_find(cache, number);
+        store_warm_row(txn, number + WARM_ROWS);
         if (held != NULL && held->logged) {
             status = account_write(txn, number, row_of(held), 0);
             held->logged = false;
@@ -170,6 +181,17 @@ static enum status log_shorten(struct store_txn *txn, uint64_t blocks_max)
     return status;
 }
 
+/* Prefetches the next changed rows from this slot on, and returns the slot after them. */
+static uint32_t dirty_warm(struct store_txn *txn, uint32_t at)
+{
+    void *value = NULL;
+    for (int i = 0; i < WARM_ROWS && cache_next_dirty(&txn->store->accounts, &at, &value) != 0;
+         i++) {
+        held_warm(value);
+    }
+    return at;
+}
+
 static enum status accounts_write(struct store_txn *txn)
 {
     struct cache *cache = &txn->store->accounts;
@@ -184,9 +206,13 @@ static enum status accounts_write(struct store_txn *txn)
     }
     void *value = NULL;
     uint32_t at = 0;
+    uint32_t warmed = 0;
     for (uint64_t number = cache_next_dirty(cache, &at, &value); number != 0 && status == STATUS_OK;
          number = cache_next_dirty(cache, &at, &value)) {
         struct held_account *held = value;
+        if (at > warmed) {
+            warmed = dirty_warm(txn, at);
+        }
         status = logs ? changes_append(txn, number, row_of(held))
                       : account_write(txn, number, row_of(held), 0);
         held->logged = logs;
@@ -417,9 +443,5 @@ void store_warm_place(struct store_txn *txn, uint64_t number)
 
 void store_warm_row(struct store_txn *txn, uint64_t number)
 {
-    const struct held_account *held = cache_find(&txn->store->accounts, number);
-    if (held != NULL) {
-        __builtin_prefetch(held->bytes);
-        __builtin_prefetch(held->bytes + 64);
-    }
+    held_warm(cache_find(&txn->store->accounts, number));
 }

@@ -25,12 +25,12 @@ struct key_merge {
 static enum status source_next(struct store_txn *txn, enum table table, struct source *source,
                                struct text key)
 {
-    if (source->table != keys_runs_table(table)) {
+    if (source->table == table || source->table == keys_old_table(table)) {
         return store_seek(txn, source->table, key, true, &source->row);
     }
     if (source->rest.size == 0) {
         struct store_row block;
-        const enum status status = keys_block(txn, table, source->run, key, true, &block);
+        const enum status status = keys_block(txn, source->table, source->run, key, true, &block);
         if (status != STATUS_OK) {
             return status;
         }
@@ -61,26 +61,29 @@ static void sift_down(struct key_merge *merge, size_t at)
     }
 }
 
-static enum status merge_begin(struct store_txn *txn, enum table table, struct text key)
+/* Replaces the transaction's merge. It has the small runs, and with `whole` all other parts too. */
+static enum status merge_begin(struct store_txn *txn, enum table table, struct text key, bool whole)
 {
     struct runs *runs = NULL;
     enum status status = keys_runs(txn, table, &runs);
     if (status != STATUS_OK) {
         return status;
     }
-    const size_t runs_count = runs->next - runs->first;
-    struct key_merge *merge = malloc(sizeof(*merge) + (runs_count + 2) * sizeof(struct source));
+    const size_t large = runs->next - runs->first;
+    const size_t count = runs->small + (whole ? large + 2 : 0);
+    struct key_merge *merge = malloc(sizeof(*merge) + count * sizeof(struct source));
     if (merge == NULL) {
         return STATUS_NO_MEMORY;
     }
     merge->table = table;
     merge->count = 0;
-    for (size_t i = 0; i < runs_count + 2 && status == STATUS_OK; i++) {
+    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
         struct source *source = &merge->heap[merge->count];
-        *source = (struct source){.table = i < runs_count    ? keys_runs_table(table)
-                                           : i == runs_count ? keys_old_table(table)
-                                                             : table,
-                                  .run = runs->first + i};
+        const size_t other = i - runs->small;
+        *source = i < runs->small ? (struct source){.table = keys_small_table(table), .run = i}
+                  : other < large
+                      ? (struct source){.table = keys_runs_table(table), .run = runs->first + other}
+                      : (struct source){.table = other == large ? keys_old_table(table) : table};
         status = source_next(txn, table, source, key);
         merge->count += status == STATUS_OK ? 1 : 0;
         status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
@@ -107,6 +110,27 @@ static enum status merge_advance(struct store_txn *txn, struct key_merge *merge,
                : STATUS_OK;
 }
 
+enum status keys_small_merged(struct store_txn *txn, enum table table, struct buffer *entries)
+{
+    struct runs *runs = NULL;
+    uint64_t count = 0;
+    assert(txn == &txn->store->write); /* a reader would continue this partial merge */
+    enum status status = keys_runs(txn, table, &runs);
+    if (status == STATUS_OK) {
+        status = merge_begin(txn, table, TEXT(""), false);
+    }
+    for (; status == STATUS_OK && txn->merge->count > 0; count++) {
+        const struct store_row row = txn->merge->heap[0].row;
+        keys_entry_write(entries, &row);
+        status = merge_advance(txn, txn->merge, row.key);
+    }
+    /* A damaged page can hide blocks, and their keys would then be taken for new ones. */
+    if (status == STATUS_OK && count != runs->small_keys) {
+        return store_found_damage(txn, keys_small_table(table), TEXT(""), "blocks are missing");
+    }
+    return status == STATUS_OK && entries->failed ? STATUS_NO_MEMORY : status;
+}
+
 enum status keys_next(struct store_txn *txn, enum table table, struct text key,
                       struct store_row *row)
 {
@@ -114,7 +138,7 @@ enum status keys_next(struct store_txn *txn, enum table table, struct text key,
     const bool continues = txn != &txn->store->write && merge != NULL && merge->table == table &&
                            merge->count > 0 && text_equal(key, merge->heap[0].row.key);
     const enum status status =
-        continues ? merge_advance(txn, merge, key) : merge_begin(txn, table, key);
+        continues ? merge_advance(txn, merge, key) : merge_begin(txn, table, key, true);
     if (status != STATUS_OK) {
         free(txn->merge);
         txn->merge = NULL;

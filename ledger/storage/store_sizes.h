@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 enum {
+    KEY_SMALL_RUN_KEYS = 4096,
     KEY_RUN_KEYS = 64 * 1024,
     KEY_DRAIN_RUNS = 256,
     /* Keys drained for each new key. A drain therefore ends before KEY_FILTER_RUNS runs exist. */
@@ -19,15 +20,16 @@ enum {
 
     CHANGES_ACCOUNTS_MIN = 64 * 1024,
     CHANGES_BLOCK_BYTES = 4076, /* with its checksum, one overflow page */
-    CHANGES_ACCOUNTS_PER_BLOCK = 48,
+    CHANGES_ACCOUNTS_PER_BLOCK = 24,
     CHANGES_SLICE_BLOCKS = 512
 };
 
 struct store_sizes {
-    uint32_t run_keys;           /* recent keys that become one run */
-    uint32_t drain_runs;         /* runs that are drained together */
-    uint32_t key_block_bytes;    /* at most KEY_BLOCK_BYTES; a block has at least one key */
-    uint32_t accounts_min;       /* a ledger with fewer accounts has no change log */
+    uint32_t small_run_keys;  /* recent keys that become a small run; at most KEY_SMALL_RUN_KEYS */
+    uint32_t run_keys;        /* keys of small runs that become a large one; at most KEY_RUN_KEYS */
+    uint32_t drain_runs;      /* large runs that are drained together */
+    uint32_t key_block_bytes; /* at most KEY_BLOCK_BYTES; a block has at least one key */
+    uint32_t accounts_min;    /* a ledger with fewer accounts has no change log */
     uint32_t change_block_bytes; /* at most CHANGES_BLOCK_BYTES; a block has at least one row */
     uint32_t accounts_per_block; /* the change log may have one block for so many accounts */
     uint32_t slice_blocks;       /* a slice with more blocks is folded */

@@ -121,7 +121,7 @@ enum status store_walk_next(struct store_txn *txn, struct store_walk *walk, stru
     struct runs *runs = NULL;
     enum status status = keys_indexed(walk->table) ? keys_runs(txn, walk->table, &runs) : STATUS_OK;
     if (status == STATUS_OK) {
-        status = runs != NULL && runs->next > 0
+        status = runs != NULL && runs->next + runs->small > 0
                      ? keys_next(txn, walk->table, walk->begun ? walk_key(walk) : TEXT(""), row)
                      : walk_plain(txn, walk, row);
     }
@@ -217,9 +217,8 @@ enum status store_previous(struct store_txn *txn, enum table table, struct text 
                : status;
 }
 
-enum status store_newest(struct store_txn *txn, enum table table, uint64_t *number)
+enum status store_last(struct store_txn *txn, enum table table, struct store_row *row)
 {
-    assert(table_kinds[table].key != KEY_BYTES);
     MDB_cursor *cursor = NULL;
     MDB_val key;
     MDB_val value;
@@ -227,17 +226,18 @@ enum status store_newest(struct store_txn *txn, enum table table, uint64_t *numb
     if (result == MDB_SUCCESS) {
         result = mdb_cursor_get(cursor, &key, &value, MDB_LAST);
     }
-    if (result == MDB_NOTFOUND) {
-        *number = 0;
-        return STATUS_OK;
+    return result == MDB_SUCCESS ? row_take(txn, table, TEXT(""), key, value, row)
+                                 : store_failed(txn->store, table, NULL, result);
+}
+
+enum status store_newest(struct store_txn *txn, enum table table, uint64_t *number)
+{
+    assert(table_kinds[table].key != KEY_BYTES);
+    struct store_row row = {0};
+    const enum status status = store_last(txn, table, &row);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
     }
-    if (result != MDB_SUCCESS) {
-        return store_failed(txn->store, table, NULL, result);
-    }
-    struct store_row row;
-    const enum status status = row_take(txn, table, TEXT(""), key, value, &row);
-    if (status == STATUS_OK) {
-        *number = get_u64(key.mv_data);
-    }
-    return status;
+    *number = status == STATUS_OK ? number_of(row.key) : 0;
+    return STATUS_OK;
 }

@@ -39,7 +39,8 @@ static void tune_store(uint64_t seed)
     dice_seed(&dice, seed * 17 + 3);
     if (dice_chance(&dice, 75)) {
         store_sizes =
-            (struct store_sizes){.run_keys = (uint32_t)dice_between(&dice, 1, 12),
+            (struct store_sizes){.small_run_keys = (uint32_t)dice_between(&dice, 1, 4),
+                                 .run_keys = (uint32_t)dice_between(&dice, 1, 12),
                                  .drain_runs = (uint32_t)dice_between(&dice, 1, 8),
                                  .key_block_bytes = (uint32_t)dice_between(&dice, 1, 120),
                                  .accounts_min = 1,

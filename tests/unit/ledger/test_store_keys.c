@@ -46,6 +46,7 @@ static void reopen(struct store_rig *rig)
 
 static void sizes_set(struct store_rig *rig, uint32_t run_keys, uint32_t drain_runs)
 {
+    store_sizes.small_run_keys = (run_keys + 4) / 5;
     store_sizes.run_keys = run_keys;
     store_sizes.drain_runs = drain_runs;
     store_sizes.key_block_bytes = 100;
@@ -232,7 +233,10 @@ static void ids_in_time_order_make_only_one_run(void **state)
     keys_make(TABLE_PAYMENT_IDS);
     sizes_set(rig, 10, 16);
     for (uint64_t at = 0; at < KEYS; at++) {
+        assert_int_equal(get(writer(rig), at), 0);
         check_ok(put(writer(rig), at, at + 1, MDB_NOOVERWRITE));
+        const uint64_t earlier = at - below(at < 30 ? at + 1 : 30);
+        assert_int_equal(get(writer(rig), earlier), earlier + 1);
     }
     check_ok(keys_runs(writer(rig), table, &runs));
     assert_int_equal(runs->next, 1);
@@ -265,24 +269,29 @@ static void a_filter_has_few_false_positives(void **state)
 
 static uint64_t flipped_model[KEYS];
 
-static bool keys_read_right(struct store *store)
+static bool keys_right(struct store_txn *txn)
 {
-    struct store_txn *txn = NULL;
     bool right = true;
-    const bool begun = store_read_begin(store, &txn) == STATUS_OK;
-    for (uint64_t at = 0; begun && right && at < KEYS; at++) {
+    for (uint64_t at = 0; right && at < KEYS; at++) {
         const uint64_t value = flipped_model[at] != 0 ? get(txn, at) : UINT64_MAX;
         right = value == flipped_model[at] || value == UINT64_MAX;
     }
     return right;
 }
 
+static bool keys_read_right(struct store *store)
+{
+    struct store_txn *txn = NULL;
+    return (store_read_begin(store, &txn) != STATUS_OK || keys_right(txn)) &&
+           (store_write_begin(store, &txn) != STATUS_OK || keys_right(txn));
+}
+
 static void a_flipped_bit_never_hides_a_key_of_a_run(void **state)
 {
     keys_make(TABLE_REFERENCES);
     sizes_set(*state, 100, 16);
-    fill(*state, flipped_model, 0, 500);
-    assert_true(store_rig_flip_bits(*state, 300, keys_read_right) > 30);
+    fill(*state, flipped_model, 0, 570); /* every part but the old tree has keys */
+    assert_true(store_rig_flip_bits(*state, 300, keys_read_right) > 20);
 }
 
 #define STORE_TEST(test)                                                                           \

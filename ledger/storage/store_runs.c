@@ -1,0 +1,378 @@
+/*
+ * The runs of the indexes of ids and references: how they are stored, made and drained. A block is
+ * stored under its run's number and its last key. docs/internals/formats.md has the bytes.
+ */
+#include "ledger/storage/store_internal.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+
+#include <endian.h>
+#include <string.h>
+
+enum { RUNS_ROW_BYTES = 48 };
+
+static_assert((int)RUN_ENTRY_BYTES_MAX <= (int)KEY_BLOCK_BYTES, "a block has room for any key");
+static_assert(KEY_DRAIN_RUNS + KEY_DRAIN_RUNS / KEY_DRAIN_PACE + 2 <= KEY_FILTER_RUNS,
+              "every run has a filter");
+
+/* One zero byte, which sorts before all blocks. */
+static const struct text runs_key = {.data = "", .size = 1};
+
+/* A block in our own memory: a write may move what LMDB has lent. */
+struct block {
+    size_t key_size;
+    size_t size;
+    char key[STORE_KEY_BYTES_MAX];
+    char bytes[KEY_BLOCK_BYTES];
+};
+
+uint64_t key_prefix(struct text key)
+{
+    uint8_t bytes[8] = {0};
+    if (key.size >= sizeof(bytes)) {
+        return be64toh(get_u64((const uint8_t *)key.data));
+    }
+    memcpy(bytes, key.data, key.size);
+    return be64toh(get_u64(bytes));
+}
+
+/* ---- the list of runs ---------------------------------------------------------------------- */
+
+enum status keys_runs(struct store_txn *txn, enum table table, struct runs **runs)
+{
+    *runs = &txn->runs[table == TABLE_REFERENCES];
+    if ((*runs)->loaded) {
+        return STATUS_OK;
+    }
+    struct text row = {0};
+    const enum status status = store_get_head(txn, keys_runs_table(table), runs_key, &row);
+    if (status != STATUS_OK) {
+        **runs = (struct runs){.loaded = status == STATUS_NOT_FOUND};
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    const uint8_t *bytes = (const uint8_t *)row.data;
+    if (row.size != RUNS_ROW_BYTES || get_u64(bytes) > get_u64(bytes + 8)) {
+        return store_found_damage(txn, keys_runs_table(table), TEXT(""), "invalid list of runs");
+    }
+    **runs = (struct runs){.loaded = true,
+                           .first = get_u64(bytes),
+                           .next = get_u64(bytes + 8),
+                           .keys = get_u64(bytes + 16),
+                           .highest = get_u64(bytes + 24),
+                           .small = get_u64(bytes + 32),
+                           .small_keys = get_u64(bytes + 40)};
+    return STATUS_OK;
+}
+
+static enum status runs_write(struct store_txn *txn, enum table table, const struct runs *runs)
+{
+    uint8_t bytes[RUNS_ROW_BYTES];
+    put_u64(bytes, runs->first);
+    put_u64(bytes + 8, runs->next);
+    put_u64(bytes + 16, runs->keys);
+    put_u64(bytes + 24, runs->highest);
+    put_u64(bytes + 32, runs->small);
+    put_u64(bytes + 40, runs->small_keys);
+    return store_put(txn, keys_runs_table(table), store_text_value(runs_key),
+                     (struct text){(const char *)bytes, sizeof(bytes)}, 0);
+}
+
+/* ---- blocks -------------------------------------------------------------------------------- */
+
+static struct text block_key(char room[STORE_KEY_BYTES_MAX], uint64_t run, struct text key)
+{
+    put_u64((uint8_t *)room, htobe64(run));
+    if (key.size > 0) {
+        memcpy(room + RUN_NUMBER_BYTES, key.data, key.size);
+    }
+    return (struct text){room, RUN_NUMBER_BYTES + key.size};
+}
+
+bool keys_entry(struct text *block, struct store_row *entry)
+{
+    const size_t size = block->size > 0 ? (uint8_t)block->data[0] : 0;
+    const size_t whole = 1 + size + RUN_VALUE_BYTES;
+    if (size == 0 || size > KEY_BYTES_MAX || whole > block->size) {
+        return false;
+    }
+    *entry = (struct store_row){.key = {block->data + 1, size},
+                                .value = {block->data + 1 + size, RUN_VALUE_BYTES}};
+    *block = (struct text){block->data + whole, block->size - whole};
+    return true;
+}
+
+void keys_entry_write(struct buffer *entries, const struct store_row *entry)
+{
+    assert(entry->key.size <= KEY_BYTES_MAX && entry->value.size == RUN_VALUE_BYTES);
+    write_u8(entries, (uint8_t)entry->key.size);
+    write_bytes(entries, entry->key.data, entry->key.size);
+    write_bytes(entries, entry->value.data, RUN_VALUE_BYTES);
+}
+
+/* Whole entries, the last of which has the block's key. */
+static bool block_valid(const struct store_row *block)
+{
+    struct text rest = block->value;
+    struct store_row entry = {0};
+    while (keys_entry(&rest, &entry)) {
+    }
+    return rest.size == 0 && entry.key.size > 0 && block->value.size <= KEY_BLOCK_BYTES &&
+           block->key.size == RUN_NUMBER_BYTES + entry.key.size &&
+           memcmp(block->key.data + RUN_NUMBER_BYTES, entry.key.data, entry.key.size) == 0;
+}
+
+enum status keys_block(struct store_txn *txn, enum table blocks, uint64_t run, struct text key,
+                       bool after, struct store_row *block)
+{
+    char room[STORE_KEY_BYTES_MAX];
+    const enum status status = store_seek(txn, blocks, block_key(room, run, key), after, block);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (!block_valid(block)) {
+        return store_found_damage(txn, blocks, block->key, "invalid block");
+    }
+    return key_prefix(block->key) == run ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+static void block_copy(struct block *copy, const struct store_row *block)
+{
+    copy->key_size = block->key.size;
+    copy->size = block->value.size;
+    memcpy(copy->key, block->key.data, copy->key_size);
+    memcpy(copy->bytes, block->value.data, copy->size);
+}
+
+enum status keys_block_replace(struct store_txn *txn, enum table blocks,
+                               const struct store_row *stored, struct text old, struct text value)
+{
+    struct block block;
+    block_copy(&block, stored);
+    memcpy(block.bytes + (old.data - stored->value.data), value.data, value.size);
+    return store_put(txn, blocks, store_text_value((struct text){block.key, block.key_size}),
+                     (struct text){block.bytes, block.size}, 0);
+}
+
+/* ---- the start ----------------------------------------------------------------------------- */
+
+static enum status run_load(struct store_txn *txn, enum table table, uint64_t run, uint64_t *keys,
+                            uint64_t *blocks)
+{
+    struct key_filter *filter = &keys_index(txn, table)->filter;
+    if (!key_filter_begin(filter, run)) {
+        return STATUS_NO_MEMORY;
+    }
+    struct store_row block;
+    struct store_row entry = {0};
+    enum status status = STATUS_OK;
+    while ((status = keys_block(txn, keys_runs_table(table), run, entry.key, true, &block)) ==
+           STATUS_OK) {
+        for (; keys_entry(&block.value, &entry); ++*keys) {
+            if (block.value.size > 0 || !MUTANT("filter-misses-a-key")) {
+                key_filter_add(filter, entry.key);
+            }
+        }
+        ++*blocks;
+    }
+    if (status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    key_filter_end(filter, run);
+    return STATUS_OK;
+}
+
+enum status keys_load(struct store_txn *txn, enum table table)
+{
+    struct runs *runs = NULL;
+    uint64_t keys = 0;
+    uint64_t blocks = 0;
+    uint64_t rows = 0;
+    enum status status = keys_runs(txn, table, &runs);
+    if (status != STATUS_OK || runs->next == 0) {
+        return status;
+    }
+    for (uint64_t run = runs->first; run < runs->next && status == STATUS_OK; run++) {
+        status = run_load(txn, table, run, &keys, &blocks);
+    }
+    if (status == STATUS_OK) {
+        status = store_count_plain(txn, keys_runs_table(table), &rows);
+    }
+    /* A damaged page can hide blocks, and their keys would then be taken for new ones. */
+    if (status == STATUS_OK && (keys != runs->keys || blocks + 1 != rows)) {
+        return store_found_damage(txn, keys_runs_table(table), TEXT(""), "blocks are missing");
+    }
+    return status;
+}
+
+/* ---- making runs ----------------------------------------------------------------------------- */
+
+enum status keys_recent(struct store_txn *txn, enum table table, struct buffer *entries)
+{
+    MDB_cursor *cursor = NULL;
+    MDB_val key;
+    MDB_val value;
+    uint64_t left = 0;
+    struct text last = TEXT("");
+    enum status status = store_count_plain(txn, table, &left);
+    int result = store_cursor(txn, table, &cursor);
+    for (MDB_cursor_op step = MDB_FIRST;
+         status == STATUS_OK && result == MDB_SUCCESS &&
+         (result = mdb_cursor_get(cursor, &key, &value, step)) == MDB_SUCCESS;
+         step = MDB_NEXT, left--) {
+        struct store_row row = {.key = store_text_of(key)};
+        status = store_row_check(txn->store, table, key, value, &row.value);
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (row.value.size != RUN_VALUE_BYTES || key_compare(table, row.key, last) <= 0) {
+            return store_found_damage(txn, table, row.key, "the row is invalid or out of order");
+        }
+        keys_entry_write(entries, &row);
+        last = row.key;
+    }
+    if (status != STATUS_OK || result != MDB_NOTFOUND) {
+        return status != STATUS_OK ? status : store_failed(txn->store, table, NULL, result);
+    }
+    return left != 0         ? store_damaged(txn->store, table, NULL, "LMDB counts other rows")
+           : entries->failed ? STATUS_NO_MEMORY
+                             : STATUS_OK;
+}
+
+/* Appends sorted entries to a table of runs, and empties the table that they came from. */
+static enum status run_write(struct store_txn *txn, enum table blocks, uint64_t run,
+                             struct text entries, enum table from)
+{
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && entries.size > 0) {
+        struct text block = {entries.data, 0};
+        struct store_row last = {0};
+        struct store_row entry;
+        for (struct text rest = entries; keys_entry(&rest, &entry); entries = rest) {
+            const size_t size = (size_t)(rest.data - block.data);
+            if (block.size > 0 && size > store_sizes.key_block_bytes) {
+                break;
+            }
+            block.size = size;
+            last = entry;
+        }
+        char room[STORE_KEY_BYTES_MAX];
+        assert(block.size > 0);
+        status = store_put(txn, blocks, store_text_value(block_key(room, run, last.key)), block,
+                           MDB_APPEND);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    /* A cursor must not keep its place in a tree that is gone. */
+    mdb_cursor_close(txn->cursors[from]);
+    txn->cursors[from] = NULL;
+    return store_failed(txn->store, from, NULL, mdb_drop(txn->txn, txn->store->tables[from], 0));
+}
+
+static enum status small_run_make(struct store_txn *txn, enum table table, struct runs *runs,
+                                  uint64_t count)
+{
+    struct buffer entries;
+    buffer_init(&entries, YOUNG_BYTES_MAX);
+    enum status status = keys_recent(txn, table, &entries);
+    if (status == STATUS_OK) {
+        status =
+            run_write(txn, keys_small_table(table), runs->small, entries_text(&entries), table);
+    }
+    buffer_deinit(&entries);
+    runs->small++;
+    runs->small_keys += count;
+    return status == STATUS_OK ? runs_write(txn, table, runs) : status;
+}
+
+static enum status large_run_make(struct store_txn *txn, enum table table, struct runs *runs)
+{
+    struct key_index *index = keys_index(txn, table);
+    struct buffer entries;
+    buffer_init(&entries, YOUNG_BYTES_MAX);
+    enum status status = key_filter_begin(&index->filter, runs->next)
+                             ? keys_small_merged(txn, table, &entries)
+                             : STATUS_NO_MEMORY;
+    if (status == STATUS_OK) {
+        struct store_row entry = {0};
+        for (struct text rest = entries_text(&entries); keys_entry(&rest, &entry);) {
+            key_filter_add(&index->filter, entry.key);
+        }
+        key_filter_end(&index->filter, runs->next);
+        runs->highest =
+            key_prefix(entry.key) > runs->highest ? key_prefix(entry.key) : runs->highest;
+        status = run_write(txn, keys_runs_table(table), runs->next, entries_text(&entries),
+                           keys_small_table(table));
+    }
+    buffer_deinit(&entries);
+    runs->next++;
+    runs->keys += runs->small_keys;
+    runs->small = runs->small_keys = 0;
+    index->young_room = 0;
+    return status == STATUS_OK ? runs_write(txn, table, runs) : status;
+}
+
+/* ---- from large runs to the old tree ------------------------------------------------------- */
+
+static enum status block_drain(struct store_txn *txn, enum table table, struct runs *runs,
+                               const struct store_row *stored)
+{
+    struct block block;
+    struct store_row entry;
+    block_copy(&block, stored);
+    enum status status = store_referred(store_delete(
+        txn, keys_runs_table(table), store_text_value((struct text){block.key, block.key_size})));
+    struct text rest = {block.bytes, block.size};
+    while (status == STATUS_OK && keys_entry(&rest, &entry)) {
+        if (rest.size > 0 || !MUTANT("drain-drops-a-key")) {
+            status = store_put(txn, keys_old_table(table), store_text_value(entry.key), entry.value,
+                               MDB_NOOVERWRITE);
+        }
+        runs->keys--;
+        keys_index(txn, table)->drain_credit--;
+    }
+    return status == STATUS_OK ? runs_write(txn, table, runs) : status;
+}
+
+/* The oldest runs give their first blocks in turn, so the old tree is written in about key order.
+ */
+static enum status runs_drain(struct store_txn *txn, enum table table, struct runs *runs)
+{
+    struct key_index *index = keys_index(txn, table);
+    const uint64_t end = (runs->first / store_sizes.drain_runs + 1) * store_sizes.drain_runs;
+    if (runs->next < end) {
+        return STATUS_OK;
+    }
+    enum status status = STATUS_OK;
+    index->drain_credit += KEY_DRAIN_PACE;
+    while (status == STATUS_OK && index->drain_credit > 0 && runs->first < end) {
+        const bool in_turn = index->drain_run >= runs->first && index->drain_run < end;
+        const uint64_t run = in_turn ? index->drain_run : runs->first;
+        struct store_row block;
+        index->drain_run = run + 1;
+        status = keys_block(txn, keys_runs_table(table), run, TEXT(""), false, &block);
+        if (status == STATUS_OK) {
+            status = block_drain(txn, table, runs, &block);
+        } else if (status == STATUS_NOT_FOUND && run == runs->first) {
+            runs->first++;
+            status = runs_write(txn, table, runs);
+        } else if (status == STATUS_NOT_FOUND) {
+            status = STATUS_OK;
+        }
+    }
+    return status;
+}
+
+enum status keys_settle(struct store_txn *txn, enum table table, struct runs *runs)
+{
+    uint64_t count = 0;
+    enum status status = store_count_plain(txn, table, &count);
+    if (status == STATUS_OK && count >= store_sizes.small_run_keys) {
+        status = small_run_make(txn, table, runs, count);
+    }
+    if (status == STATUS_OK && runs->small_keys >= store_sizes.run_keys) {
+        status = large_run_make(txn, table, runs);
+    }
+    return status == STATUS_OK ? runs_drain(txn, table, runs) : status;
+}
