@@ -295,7 +295,7 @@ static enum status large_run_make(struct store_txn *txn, enum table table, struc
                              ? keys_small_merged(txn, table, &entries)
                              : STATUS_NO_MEMORY;
     if (status == STATUS_OK) {
-        struct store_row entry = {0};
+        struct store_row entry = {.key = TEXT("")};
         for (struct text rest = entries_text(&entries); keys_entry(&rest, &entry);) {
             key_filter_add(&index->filter, entry.key);
         }
