@@ -52,7 +52,7 @@ static void test_the_same_number_born_at_another_time_is_another_inode(void **st
 static void test_other_file_systems_say_nothing(void **state)
 {
     (void)state;
-    const int fd = open("/proc/self/stat", O_RDONLY | O_CLOEXEC);
+    const int fd = open("/proc/version", O_RDONLY | O_CLOEXEC);
     assert_true(fd >= 0);
     const struct inode inode = inode_of(fd);
     assert_false(inode_is_known(&inode));
