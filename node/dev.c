@@ -141,7 +141,7 @@ static void next_steps_print(const char *address)
                   "    payledger account open bank EUR --normal debit\n"
                   "    payledger account open shop EUR\n"
                   "    payledger pay bank shop \"19.99 EUR\"\n\n"
-                  "The status page is at http://%s/\n"
+                  "The console is at http://%s/\n"
                   "Press Ctrl-C to stop the node and delete its ledger.\n",
                   address, address);
 }

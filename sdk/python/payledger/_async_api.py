@@ -180,7 +180,7 @@ class AccountMethods:
         metadata: Mapping[str, Any] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.AccountUpdateResult]:
-        """Changes an account's state or overdraft limit; safe to retry.
+        """Changes an account's state, overdraft or metadata; safe to retry.
 
         Args:
             id: id of the account
@@ -956,7 +956,7 @@ class UserMethods:
         rate: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserUpdateResult]:
-        """Changes a user's permissions, or freezes the user; safe to retry.
+        """Changes a user's permissions or frozen state; safe to retry.
 
         Args:
             id: id of the user

@@ -69,7 +69,7 @@ export abstract class Api {
     sum: (params: t.AccountSumParams, options?: CallOptions):
     Promise<t.AccountSumResult> =>
       this.finish('account.sum', params, options) as Promise<t.AccountSumResult>,
-    /** Changes an account's state or overdraft limit; safe to retry. */
+    /** Changes an account's state, overdraft or metadata; safe to retry. */
     update: (params: t.AccountUpdateParams, options?: CallOptions):
     Promise<t.AccountUpdateResult> =>
       this.call('account.update', params, options) as Promise<t.AccountUpdateResult>,
@@ -224,7 +224,7 @@ export abstract class Api {
     list: (params?: t.UserListParams, options?: CallOptions):
     Listing<t.User, t.UserListResult> =>
       this.list('user.list', 'users', params, options),
-    /** Changes a user's permissions, or freezes the user; safe to retry. */
+    /** Changes a user's permissions or frozen state; safe to retry. */
     update: (params: t.UserUpdateParams, options?: CallOptions):
     Promise<t.UserUpdateResult> =>
       this.call('user.update', params, options) as Promise<t.UserUpdateResult>,
