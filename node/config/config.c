@@ -174,7 +174,7 @@ struct listener {
 static enum status nodes_check_distinct(struct judge *judge)
 {
     const struct config *config = judge->config;
-    struct listener listeners[2 * NODES_MAX];
+    struct listener listeners[2 * NODES_MAX] = {0};
     uint32_t count = 0;
     for (uint32_t i = 0; i < config->nodes_count; i++) {
         const struct config_node *node = &config->nodes[i];
