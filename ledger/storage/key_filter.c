@@ -97,6 +97,13 @@ void key_filter_add(struct key_filter *filter, struct text key)
     }
 }
 
+/* Only one thread writes, so this need not be one atomic step. */
+static void word_change(_Atomic uint64_t *word, uint64_t keep, uint64_t set)
+{
+    const uint64_t old = atomic_load_explicit(word, memory_order_relaxed);
+    atomic_store_explicit(word, (old & keep) | set, memory_order_release);
+}
+
 void key_filter_end(struct key_filter *filter, uint64_t run)
 {
     if (run > atomic_load(&filter->next)) {
@@ -105,15 +112,19 @@ void key_filter_end(struct key_filter *filter, uint64_t run)
                !MUTANT("replaced-filter-trusted")) {
         atomic_store(&filter->first, run + 1 - KEY_FILTER_RUNS);
     }
-    _Atomic uint64_t *words =
-        atomic_load(&filter->groups[run / KEY_GROUP_RUNS % KEY_FILTER_GROUPS]);
+    const uint64_t slot = run / KEY_GROUP_RUNS % KEY_FILTER_GROUPS;
     const uint64_t own = (uint64_t)1 << run % KEY_GROUP_RUNS;
-    const size_t count = bits_count(filter) / 64;
-    for (size_t i = 0; i < count; i++) {
-        uint64_t bits = filter->building[i];
-        for (int k = 0; k < 64; k++, words++, bits >>= 1) {
-            const uint64_t others = atomic_load_explicit(words, memory_order_relaxed) & ~own;
-            atomic_store_explicit(words, others | (own & -(bits & 1)), memory_order_release);
+    _Atomic uint64_t *words = atomic_load(&filter->groups[slot]);
+    const size_t count = bits_count(filter);
+    if ((filter->used[slot] & own) != 0) {
+        for (size_t i = 0; i < count; i++) {
+            word_change(&words[i], ~own, 0);
+        }
+    }
+    filter->used[slot] |= own;
+    for (size_t i = 0; i < count / 64; i++) {
+        for (uint64_t bits = filter->building[i]; bits != 0; bits &= bits - 1) {
+            word_change(&words[64 * i + (size_t)__builtin_ctzll(bits)], UINT64_MAX, own);
         }
     }
     atomic_store(&filter->next, run + 1);

@@ -21,7 +21,8 @@ struct key_filter {
     uint32_t sections;            /* of each filter; all bits of a key are in one section */
     _Atomic uint64_t first, next; /* the runs from `first` to before `next` have a filter */
     _Atomic uint64_t *_Atomic groups[KEY_FILTER_GROUPS];
-    uint64_t *building; /* the bits of the run that is being added */
+    uint64_t used[KEY_FILTER_GROUPS]; /* the bits of each group that a run has had */
+    uint64_t *building;               /* the bits of the run that is being added */
 };
 
 /* Takes no memory before the first run. */

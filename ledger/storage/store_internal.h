@@ -126,6 +126,9 @@ void store_cursors_end(struct store_txn *txn, bool closed_by_lmdb);
 enum status MUST_CHECK store_count_plain(struct store_txn *txn, enum table table, uint64_t *count);
 enum status MUST_CHECK store_seek(struct store_txn *txn, enum table table, struct text key,
                                   bool after, struct store_row *row);
+/* Replaces the row that store_seek or store_step gave last with the next one. Nothing else may have
+ * used the table since. */
+enum status MUST_CHECK store_step(struct store_txn *txn, enum table table, struct store_row *row);
 /* STATUS_NOT_FOUND if the table is empty. */
 enum status MUST_CHECK store_last(struct store_txn *txn, enum table table, struct store_row *row);
 

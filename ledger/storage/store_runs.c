@@ -156,53 +156,62 @@ enum status keys_block_replace(struct store_txn *txn, enum table blocks,
 
 /* ---- the start ----------------------------------------------------------------------------- */
 
-static enum status run_load(struct store_txn *txn, enum table table, uint64_t run, uint64_t *keys,
-                            uint64_t *blocks)
+/* Moves on from the row that the table's cursor is at. STATUS_NOT_FOUND. */
+static enum status block_next(struct store_txn *txn, enum table blocks, struct store_row *block)
 {
-    struct key_filter *filter = &keys_index(txn, table)->filter;
-    if (!key_filter_begin(filter, run)) {
-        return STATUS_NO_MEMORY;
-    }
-    struct store_row block;
-    struct store_row entry = {0};
-    enum status status = STATUS_OK;
-    while ((status = keys_block(txn, keys_runs_table(table), run, entry.key, true, &block)) ==
-           STATUS_OK) {
-        for (; keys_entry(&block.value, &entry); ++*keys) {
-            if (block.value.size > 0 || !MUTANT("filter-misses-a-key")) {
-                key_filter_add(filter, entry.key);
-            }
+    const enum status status = store_step(txn, blocks, block);
+    return status == STATUS_OK && !block_valid(block)
+               ? store_found_damage(txn, blocks, block->key, "invalid block")
+               : status;
+}
+
+static uint64_t block_load(struct key_filter *filter, struct text block)
+{
+    uint64_t keys = 0;
+    for (struct store_row entry; keys_entry(&block, &entry); keys++) {
+        if (block.size > 0 || !MUTANT("filter-misses-a-key")) {
+            key_filter_add(filter, entry.key);
         }
-        ++*blocks;
     }
-    if (status != STATUS_NOT_FOUND) {
-        return status;
-    }
-    key_filter_end(filter, run);
-    return STATUS_OK;
+    return keys;
 }
 
 enum status keys_load(struct store_txn *txn, enum table table)
 {
+    struct key_filter *filter = &keys_index(txn, table)->filter;
+    const enum table blocks = keys_runs_table(table);
     struct runs *runs = NULL;
     uint64_t keys = 0;
-    uint64_t blocks = 0;
-    uint64_t rows = 0;
+    uint64_t rows_left = 0;
     enum status status = keys_runs(txn, table, &runs);
     if (status != STATUS_OK || runs->next == 0) {
         return status;
     }
-    for (uint64_t run = runs->first; run < runs->next && status == STATUS_OK; run++) {
-        status = run_load(txn, table, run, &keys, &blocks);
+    struct store_row block = {0};
+    status = store_count_plain(txn, blocks, &rows_left);
+    if (status == STATUS_OK) {
+        status = store_seek(txn, blocks, runs_key, false, &block);
     }
     if (status == STATUS_OK) {
-        status = store_count_plain(txn, keys_runs_table(table), &rows);
+        status = block_next(txn, blocks, &block);
+    }
+    for (uint64_t run = runs->first; run < runs->next; run++) {
+        if (!key_filter_begin(filter, run)) {
+            return STATUS_NO_MEMORY;
+        }
+        for (; status == STATUS_OK && key_prefix(block.key) == run; rows_left--) {
+            keys += block_load(filter, block.value);
+            status = block_next(txn, blocks, &block);
+        }
+        key_filter_end(filter, run);
+    }
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
     }
     /* A damaged page can hide blocks, and their keys would then be taken for new ones. */
-    if (status == STATUS_OK && (keys != runs->keys || blocks + 1 != rows)) {
-        return store_found_damage(txn, keys_runs_table(table), TEXT(""), "blocks are missing");
-    }
-    return status;
+    return status == STATUS_OK || keys != runs->keys || rows_left != 1
+               ? store_found_damage(txn, blocks, TEXT(""), "blocks are missing")
+               : STATUS_OK;
 }
 
 /* ---- making runs ----------------------------------------------------------------------------- */

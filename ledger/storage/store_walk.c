@@ -189,6 +189,15 @@ enum status store_seek(struct store_txn *txn, enum table table, struct text key,
                                  : store_failed(store, table, NULL, result);
 }
 
+enum status store_step(struct store_txn *txn, enum table table, struct store_row *row)
+{
+    MDB_val key;
+    MDB_val value;
+    const int result = mdb_cursor_get(txn->cursors[table], &key, &value, MDB_NEXT);
+    return result == MDB_SUCCESS ? row_take(txn, table, row->key, key, value, row)
+                                 : store_failed(txn->store, table, NULL, result);
+}
+
 enum status store_next(struct store_txn *txn, enum table table, struct text key,
                        struct store_row *row)
 {
