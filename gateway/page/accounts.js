@@ -4,12 +4,13 @@ import { chart } from './chart.js'
 import { statementCsv } from './csv.js'
 import { badge, facts, failure, heading, link, make, metadata, paged, part, update } from './dom.js'
 import { decimal, grouped, moment, money } from './format.js'
-import { holds, paymentName, pending, refusals } from './payments.js'
+import { holds, onlyExtends, paymentName, pending, refusals, statusOf } from './payments.js'
 /** @import { Account, Payment, Route } from './types.js' */
 /** @typedef {{ id: string, from?: string, to?: string }} Period */
 
 const BALANCE_SAMPLES = 40 // fewer than the burst of the lowest rate limit
 const TYPING_MS = 200
+const DATES = { min: '1970-01-01', max: '2260-12-31' }
 export const ACCOUNT_PREFIX = /^[\w:.-]{0,64}$/
 
 const available = (/** @type {Account} */ one) =>
@@ -96,18 +97,18 @@ async function statement(account, period, signal, name) {
       money(line.posted, account), moment(line.time)]) })]
 }
 
-/** A row for each leg that touches the account. @param {Account} account @param {Payment} one */
+/** A row for each leg that concerns the account. @param {Account} account @param {Payment} one */
 function activityRows(account, one) {
   const reserves = one.kind === 'hold' || one.kind === 'raise' || one.status === 'pending'
   const frees = one.kind === 'release' || one.status === 'refused'
   return one.legs.toReversed().filter((leg) => [leg.debit, leg.credit].includes(account.id))
-    .map((leg) => {
+    .filter((leg) => leg.amount !== '0' || onlyExtends(one)).map((leg) => {
       const [side, other] = leg.debit === account.id ? /** @type {const} */ (['debit', leg.credit])
         : /** @type {const} */ (['credit', leg.debit])
       const [sign, look] = reserves ? ['held ', 'soft'] : frees ? ['freed ', 'soft']
         : side === account.normal ? ['+', 'good'] : ['\u2212', '']
-      return [paymentName(one), badge(one.status), link('account', other),
-        make('span', look, sign + money(leg.amount, account)),
+      return [paymentName(one), statusOf(one), link('account', other),
+        !onlyExtends(one) && make('span', look, sign + money(leg.amount, account)),
         money(leg[`${side}_balance`], account), moment(one.time)]
     })
 }
@@ -116,6 +117,7 @@ function activityRows(account, one) {
 function midnight(date, days = 0) {
   const time = new Date(`${date}T00:00:00Z`)
   if (time.toJSON()?.slice(0, 10) !== date) throw new Error('A date must look like 2026-12-31.')
+  if (date < DATES.min || date > DATES.max) throw new Error(`The date ${date} is out of range.`)
   return new Date(+time + days * 864e5).toISOString()
 }
 
@@ -127,8 +129,7 @@ function periodForm(from, to, address) {
     new Date(Date.UTC(year, month - 1 + months, date)).toISOString().slice(0, 10)
   const presets = [['All time', '', ''], ['Today', day(0, today), day(0, today)],
     ['This month', day(0, 1), day(1, 0)], ['Last month', day(-1, 1), day(0, 0)]]
-  const [first, last] = [from, to].map((value) =>
-    make('input', { type: 'date', value, min: '1970-01-01', max: '2260-12-31' }))
+  const [first, last] = [from, to].map((value) => make('input', { type: 'date', value, ...DATES }))
   return make('form', { className: 'bar', onsubmit: (event) => {
     event.preventDefault()
     location.hash = address({ from: first.value, to: last.value })

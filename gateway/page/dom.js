@@ -4,7 +4,8 @@ import { codeOf, scan } from './api.js'
 
 const PAGE_ROWS = 50
 /** Characters that could reorder or hide the text around them. They are shown as escapes. */
-const CONTROLS = /(?!\n)[\p{Cc}\p{Bidi_Control}]/gu
+const CONTROLS = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
+const VISIBLE = /[^\s\p{Default_Ignorable_Code_Point}]/u
 
 export const byId = (/** @type {string} */ id) =>
   /** @type {HTMLInputElement} */ (document.getElementById(id))
@@ -32,9 +33,11 @@ export function update(target, ...children) {
   }
 }
 
-/** @param {'account' | 'payment'} kind @param {string} id */
-export const link = (kind, id, text = kind === 'payment' ? id.replace(/-.*-/, '\u2026') : id) =>
-  make('a', { href: `#${kind}/${id}`, className: 'name', title: id }, make('bdi', '', text))
+/** Shows the id unless the text has a visible character.
+ * @param {'account' | 'payment'} kind @param {string} id */
+export const link = (kind, id, text = '') =>
+  make('a', { href: `#${kind}/${id}`, className: 'name', title: id }, make('bdi', '',
+    VISIBLE.test(text) ? text : kind === 'payment' ? id.replace(/-.*-/, '\u2026') : id))
 export const note = (/** @type {Child[]} */ ...text) => make('p', 'note', ...text)
 export const badge = (/** @type {string} */ text, look = text) =>
   make('span', `badge ${look}`, text)
@@ -48,8 +51,8 @@ export const heading = (title, ...children) =>
  * @param {string} look @param {Record<string, Child>} entries */
 export const facts = (look, entries) => make('dl', look, ...Object.entries(entries)
   .map(([name, value]) => value && make('div', '', make('dt', '', name), make('dd', '', value))))
-export const metadata = (/** @type {object | undefined} */ value) =>
-  value && make('pre', '', JSON.stringify(value, null, 2))
+export const metadata = (/** @type {object | undefined} */ value) => value && make('pre', '',
+  ...JSON.stringify(value, null, 2).split('\n').map((line) => make('p', '', line)))
 
 /** @param {string} heads such as 'Name|>Number|=Amount'. Both marks align right, and a phone shows
  * the `=` column beside the first. @param {Child[][]} rows */

@@ -19,9 +19,9 @@ export async function learnScales(payments) {
   }
 }
 
-/** Separates thousands with thin spaces. @param {string | number} number */
+/** Separates thousands with narrow no-break spaces. @param {string | number} number */
 export const grouped = (number) => String(number)
-  .replace(/\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, '\u2009'))
+  .replace(/\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, '\u202f'))
 
 /** `decimal('-1999', 2)` is `'-19.99'`. @param {string | bigint} amount @param {number} scale */
 export const decimal = (amount, scale) => String(amount).replace(/\d+/, (digits) => scale === 0

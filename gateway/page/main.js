@@ -11,6 +11,7 @@ import { PAYMENT_HEADS, holds, paymentRows, paymentView, pending, refusals } fro
 const SILENCE_MS_MAX = 3000 // then the page no longer vouches for what it shows
 const POLL_MS = 1000
 const POLL_RESTRICTED_MS = 5000 // such a user may have only one request per second
+const ADDRESS_LENGTH_MAX = 4096 // more than the search field can fill
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i
 
 /** @param {Route} route */
@@ -68,13 +69,16 @@ async function route(navigation) {
   }
   main.style.minHeight = same ? `${main.offsetHeight}px` : '' // keeps the scroll position
   if (!same) update(main, make('p', 'note loading', 'Loading\u2026'))
-  const children = await (async () => Object.hasOwn(views, view)
+  const known = Object.hasOwn(views, view) && location.hash.length <= ADDRESS_LENGTH_MAX
+  const children = await (async () => known
     ? views[view]({ id: decodeURIComponent(id), query: new URLSearchParams(query), signal })
     : [heading('Not found'), note('The console has no such page.')])().catch((error) =>
     codeOf(error) === 'not_found' ? [heading('Not found'), note(`There is no such ${view}`
       + (session.full ? '.' : ', or your API key may not see it.'))]
-      : [heading(capital(view)), failure(error),
-        make('button', { onclick: route }, 'Try again')])
+      : codeOf(error) === 'id_invalid' || error instanceof URIError
+        ? [heading('Not found'), note('The id in this address is invalid. Is the link complete?')]
+        : [heading(capital(view)), failure(error),
+          make('button', { onclick: route }, 'Try again')])
   if (signal.aborted) return
   main.replaceChildren(...make('div', '', ...children).childNodes)
   showTitle()
@@ -171,7 +175,7 @@ async function start(key, prompt) {
 }
 
 session.addEventListener('rejected', () => byId('login').hidden && start('', session.key
-  ? 'This API key is unknown, revoked or expired. Log in with another.'
+  ? 'This API key is unknown, revoked or expired, or its user is frozen. Log in with another.'
   : 'Log in with your API key to see this ledger.'))
 byId('logout').onclick = () => start('', 'You have logged out.')
 byId('login').onsubmit = (event) => {

@@ -36,7 +36,8 @@ function totals(signal) {
 async function nameOrder(event) {
   if (!session.full || !event.original || 'original_reference' in event) return
   const payment = await read('payment.get', { id: event.id }).catch(() => null)
-  event.original_reference = payment?.original_reference
+  event.original_reference = event.id === event.original // an expiry has the id of its hold
+    ? payment?.reference : payment?.original_reference
 }
 
 /** The list stands still while someone points at it or uses it. @param {AbortSignal} signal */

@@ -7,9 +7,17 @@ import { capital, learnScales, moment, money, reason } from './format.js'
 const CAPTURES_MAX = 8 // of a hold, whose refunds are listed with it
 export const PAYMENT_HEADS = 'Payment|Status|From|To|=Amount|>Time (UTC)'
 
+/** Whether it is a raise that added no money. @param {Partial<Payment>} payment */
+export const onlyExtends = ({ status, legs = [] }) =>
+  status === 'raised' && legs.every((leg) => leg.amount === '0')
+const kindOf = (/** @type {Partial<Payment>} */ one) => onlyExtends(one) ? 'extension' : one.kind
+export const statusOf = (/** @type {Payment} */ one) =>
+  badge(onlyExtends(one) ? 'extended' : one.status, one.status)
+
 /** Names a payment by its reference, and a capture or refund also by its order.
- * @param {Pick<Payment, 'id' | 'kind' | 'reference' | 'original' | 'original_reference'>} one */
-export function paymentName({ id, kind, reference, original, original_reference: order }) {
+ * @param {Partial<Payment> & { id: string }} one */
+export function paymentName(one) {
+  const [{ id, reference, original, original_reference: order }, kind] = [one, kindOf(one)]
   if (!original || !kind) return link('payment', id, reference)
   const origin = [' of ', link('payment', original, order)]
   return make('span', '', link('payment', id, reference ?? capital(kind)),
@@ -23,6 +31,9 @@ function total(legs, amountOf = (/** @type {Payment['legs'][0]} */ leg) => BigIn
   { currency })).join(' + ')
 }
 
+const stillHeld = (/** @type {Payment} */ { legs }) =>
+  total(legs, (leg) => BigInt(leg.amount) + BigInt(leg.raised ?? 0) - BigInt(leg.captured ?? 0))
+
 /** The first payer and payee, or those of the leg that was refused. @param {Payment} payment */
 function parties({ legs, error }) {
   const leg = legs[Number(/^(?:legs|amounts)\[(\d+)/.exec(error?.data.param ?? '')?.[1] ?? 0)]
@@ -33,8 +44,8 @@ function parties({ legs, error }) {
   })
 }
 
-export const paymentRow = (/** @type {Payment} */ one) =>
-  [paymentName(one), badge(one.status), ...parties(one), total(one.legs), moment(one.time)]
+export const paymentRow = (/** @type {Payment} */ one) => [paymentName(one), statusOf(one),
+  ...parties(one), !onlyExtends(one) && total(one.legs), moment(one.time)]
 
 /** @param {Payment[]} payments @param {(payment: Payment) => Child[]} row */
 export async function paymentRows(payments, row = paymentRow) {
@@ -50,8 +61,7 @@ const approvalsOf = (/** @type {Payment} */ { approvals = [] }) => approvals.map
 export const holds = (signal, party) => paged('payment.list', { status: 'held', party }, signal, {
   heads: 'Hold|From|To|=Still held|>Created (UTC)|>Expires (UTC)', empty: 'No holds are open.',
   rows: (page) => paymentRows(page.payments, (one) => [paymentName(one), ...parties(one),
-    total(one.legs, (leg) => BigInt(leg.amount) + BigInt(leg.raised ?? 0)
-      - BigInt(leg.captured ?? 0)), moment(one.time), moment(one.ends_at)]) })
+    stillHeld(one), moment(one.time), moment(one.ends_at)]) })
 
 /** @param {AbortSignal} signal @param {string} [party] */
 export const pending = (signal, party) => paged('payment.list', { status: 'pending', party },
@@ -77,9 +87,10 @@ function outcome(payment) {
   switch (payment.status) {
     case 'pending': return `Not paid yet. It is refused unless it is approved by ${end}.`
     case 'refused': return `Refused at ${at}: ${reason(payment)}.`
-    case 'held': return `Held at ${at}. It expires at ${end}.`
+    case 'held': return `Held at ${at}. ${stillHeld(payment)} is still held, and expires at ${end}.`
     case 'posted': return `Posted at ${at}.`
-    case 'raised': return `Raised the hold at ${at}.`
+    case 'raised': return `${onlyExtends(payment) ? 'Extended' : 'Raised'} the hold at ${at}. `
+      + `It was then due to expire at ${end}.`
     default: return payment.kind === 'release' ? `Released the hold at ${at}.`
       : `Held at ${at}, then ${payment.status}.`
   }
@@ -105,8 +116,9 @@ export async function paymentView({ id, signal }) {
     .filter((name) => legs.some((leg) => leg[name]))
   const balance = (/** @type {string | undefined} */ amount, /** @type {object} */ leg) =>
     money(amount, leg) || (!payment.error && make('span', 'soft', 'not visible'))
-  return [make('p', 'kind', capital(payment.kind ?? 'payment')),
-    heading(total(legs) || 'No amount', badge(payment.status)), make('p', '', outcome(payment)),
+  return [make('p', 'kind', capital(kindOf(payment) ?? 'payment')),
+    heading((!onlyExtends(payment) && total(legs)) || 'No amount', statusOf(payment)),
+    make('p', '', outcome(payment)),
     legs.length > 0 && section('Legs', table(['From|To|=Amount', ...extras.map(capital),
       'Payer\u2019s balance after', 'Payee\u2019s balance after'].join('|>'),
     legs.map((leg) => [link('account', leg.debit), link('account', leg.credit),

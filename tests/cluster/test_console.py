@@ -11,7 +11,8 @@ from test_page import page
 from test_sight import key_of, town, uid, user_params
 
 ROWS = "document.querySelectorAll('tbody tr').length"
-AWKWARD = ["=1+1", " \"@x", "a;-2,\"b\"", "\t=1\u0085\u2028", "<b>bold</b>", "pay\u202egpj.exe"]
+AWKWARD = ["=1+1", " \"@x", "a;-2,\"b\"", "\t=1\u0085\u2028", "<b>bold</b>", "pay\u202egpj.exe",
+           "two\nlines", "\u200b "]
 
 
 async def pay_many(client, debit, credit, count):
@@ -51,17 +52,19 @@ async def a_statement_equals_that_of_the_command_line(run):
     expected = pay_tool(cluster, "statement", "shop", "--csv").stdout
     async with page(cluster, address="#account/shop?tab=statement") as show:
         await show.sees("Capture of order 7", "Refund of order 7", "<b>bold</b>",
-                        "pay\\u202egpj.exe", "\u2009703\u2009205.377 ", "sampled at 40 times")
+                        "pay\\u202egpj.exe", "two\\u000alines", "\u202f703\u202f205.377 ",
+                        "sampled at 40 times")
+        assert "\u200b" not in await show.sees(), "a link that nobody can see"
         saved = await download(cluster, show, "statement_shop.csv")
         assert saved == expected, sorted(set(saved.split("\n")) ^ set(expected.split("\n")))[:6]
-        assert "'=1+1" in expected and expected.count("\n") == 1112
+        assert "'=1+1" in expected and expected.count("\n") == 1114
         await show("document.querySelectorAll('[type=date]')[1].value = '2001-01-01';"
                    "document.getElementById('apply').click()")
         await show.sees("No money moved")
         empty = await download(cluster, show, "statement_shop_2001-01-01.csv")
         assert empty == pay_tool(cluster, "statement", "shop", "--csv", "--to=2001-01-02").stdout
-        await show.go(f"#account/-shop?tab=statement&to={day}", "Closing balance\n\u22127\u2009605",
-                      "<b>bold</b>")
+        await show.go(f"#account/-shop?tab=statement&to={day}",
+                      "Closing balance\n\u221210\u202f141", "<b>bold</b>")
         await show("history.back()")
         await show.sees("No money moved")
         await show.enter("wanted", "exact")

@@ -123,7 +123,7 @@ async def it_finds_by_keyboard_alone(run):
         await show.until(f"{TEXT.format('view')}.includes('Posted at')")
         found = await show(TEXT.format("view"))
         assert name in found and await show("document.querySelector('img')") is None, found
-        assert "123\u2009456\u2009789\u2009012\u2009345\u2009678\u2009901.23" in found, found
+        assert "123\u202f456\u202f789\u202f012\u202f345\u202f678\u202f901.23" in found, found
         assert await show("location.hash") == "#payment/" + posted["id"]
         assert await show("document.activeElement.tagName") == "H1"
         await show.go("#refused", bob, "insufficient funds: 50.00")
@@ -138,9 +138,13 @@ async def it_finds_by_keyboard_alone(run):
         assert await show("document.activeElement.closest('tr').sectionRowIndex") == 50
         await show.go(f"#payment/{refused['id']}", "Refused at", "insufficient funds")
         await show.go(f"#payment/{new_id()}", "There is no such payment.")
-        await show.go("#constructor", "no such page")
-        for address in ("#payment/nothing", "#account/%", f"#account/{bob}?from=2026-02-30"):
-            await show.go(address, "Try again")
+        for address in ("#constructor", "#search?q=" + "a" * 5000):
+            await show.go(address, "no such page")
+        for address, text in (("#payment/0198d2c4-a0", "Is the link complete?"),
+                              (f"#account/{bob}?from=2026-02-30", "A date must look like"),
+                              ("#account/%", "Is the link complete?"),
+                              (f"#account/{bob}?to=9999-12-31", "is out of range")):
+            await show.go(address, text)
         assert await show("try { document.body.innerHTML = '' } catch (error) { error.name }") \
             == "TypeError", "no text becomes markup"
         await refusals_are_found_and_stay(client, show, book, alice)
@@ -170,12 +174,17 @@ async def refusals_are_found_and_stay(client, show, book, shop):
     assert await show("document.activeElement.text") == shop
     await show("document.activeElement.blur()")
     await show.sees("order 11")
+    await client.call("payment.create",
+                      payment(book.bank, shop, 1, hold_seconds=1, reference="order 12"))
+    await show.sees("Release of order 12")
 
 
 async def what_became_of_a_hold(client, show, book, shop):
-    hold, capture = payment(book.bank, shop, 9000, hold_seconds=600), new_id()
+    hold = legs_payment(leg(book.bank, shop, 9000), leg(book.bank, shop, 5), hold_seconds=600)
+    capture = new_id()
     await client.call("payment.create", hold)
-    await client.call("payment.create", {"id": capture, "capture": hold["id"], "amount": "4420"})
+    await client.call("payment.create",
+                      {"id": capture, "capture": hold["id"], "amounts": ["4420", "0"]})
     await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": "1234"})
     await client.call("payment.list", {"original": capture})  # the file has it from now on
     found = await show.go(f"#payment/{hold['id']}", "then captured", "12.34 ")
@@ -192,12 +201,17 @@ async def a_hold_is_raised_and_captured_in_parts(client, show, book, shop):
         await client.call("payment.create",
                           {"id": capture, "capture": hold["id"], "amount": "2000", "keep": True})
         await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": refund})
-    await client.call("payment.list", {"original": capture})  # the file has it from now on
-    await show.go(f"#account/{shop}", "held 7.77 ")
+    longer = new_id()
+    await client.call("payment.create", {"id": longer, "raise": hold["id"], "hold_seconds": 900})
+    await client.call("payment.list", {"original": hold["id"]})  # the file has it from now on
+    found = await show.go(f"#account/{shop}", "held 7.77 ", "Extension of", "extended")
+    assert "held 0.00" not in found and "+0.00" not in found, found
+    await show.go(f"#payment/{longer}", "Extended the hold at")
     await show.go(f"#payment/{more}", "Original", "Raised the hold at", "<b>tip</b>")
     await show.go("#holds", "57.77 ")
     found = await show.go(f"#payment/{hold['id']}", "Linked payments", "1.11 ", "2.22 ")
-    assert found.count("7.77 ") == 2, "the raise is listed, and shown beside the hold's leg"
+    assert f"57.77 {book.currency} is still held" in found, found
+    assert found.count("7.77 ") == 3, "the raise is listed, and shown beside the hold's leg"
 
 
 @case(120)
