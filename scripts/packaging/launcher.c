@@ -173,7 +173,7 @@ static long *auxiliary_value(long *vector, long type)
 long launch(long *old);
 long launch(long *old)
 {
-    static struct path launcher, loader_path, libraries, program, zones;
+    static struct path launcher, loader_path, program, zones;
     static struct loader loader;
     long *environment_end = old + 1 + old[0] + 1;
     while (*environment_end != 0) {
@@ -192,7 +192,7 @@ long launch(long *old)
     *to++ = old[0] + 5;
     *to++ = name;
     *to++ = (long)"--library-path";
-    *to++ = path_beside(&launcher, "../lib", &libraries);
+    *to++ = (long)"$ORIGIN/../lib"; /* the loader would split the real path at a colon */
     *to++ = (long)"--argv0";
     *to++ = old[1];
     *to++ = path_beside(&launcher, "../libexec/" PROGRAM, &program);

@@ -72,10 +72,10 @@ def unpacked(run, folder):
     name = f"payledger-{version}-linux-x86_64"
     output(os.path.join(TREE, "scripts", "package"), "--build", run.build, "--to", folder)
     root = Path(folder, "root")
-    for directory in ("bin", "data", "dev", "etc", "opt/a b", "proc"):
+    for directory in ("bin", "data", "dev", "etc", "opt/a b:c", "proc"):
         (root / directory).mkdir(parents=True)
-    output("tar", "-xf", f"{folder}/{name}.tar.gz", "-C", root / "opt/a b")
-    (root / "opt/current").symlink_to(f"a b/{name}")
+    output("tar", "-xf", f"{folder}/{name}.tar.gz", "-C", root / "opt/a b:c")
+    (root / "opt/current").symlink_to(f"a b:c/{name}")
     (root / "bin/payledger").symlink_to("../opt/current/bin/payledger")
     (root / "bin/payledgerd").symlink_to("/opt/current/bin/payledgerd")
     (root / "dev/null").touch()
@@ -83,7 +83,7 @@ def unpacked(run, folder):
     (root / "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
     (root / "data/cluster.conf").write_text(CONFIG)
     os.chown(root / "data", USER, USER)
-    return root, root / "opt/a b" / name
+    return root, root / "opt/a b:c" / name
 
 
 async def pays_and_repairs_itself(root):
