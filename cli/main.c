@@ -8,12 +8,23 @@
 #include <signal.h>
 #include <string.h>
 
+/* A command that could not write its output has not succeeded. */
+static enum client_exit output_end(const struct verb *verb, enum client_exit end)
+{
+    const bool written = fflush(stdout) == 0 && ferror(stdout) == 0;
+    if (!written && end == CLIENT_DONE && !console_reader_gone(stdout)) {
+        return console_fail(&(struct console){.errors = stderr, .verb = verb},
+                            "cannot write the output");
+    }
+    return end;
+}
+
 /* `payledger help`, `payledger help account open`, `payledger --help` */
 static enum client_exit help(int count, char *const *words)
 {
     if (count == 1 && strcmp(words[0], "--man") == 0) {
         verbs_man(stdout);
-        return CLIENT_DONE;
+        return output_end(NULL, CLIENT_DONE);
     }
     char topic[128] = "";
     for (int i = 0; i < count; i++) {
@@ -21,7 +32,7 @@ static enum client_exit help(int count, char *const *words)
         (void)snprintf(topic + used, sizeof(topic) - used, "%s%s", i > 0 ? " " : "", words[i]);
     }
     if (verb_help(stdout, count > 0 ? topic : NULL)) {
-        return CLIENT_DONE;
+        return output_end(NULL, CLIENT_DONE);
     }
     verb_unknown(stderr, words[0], count > 1 ? words[1] : NULL);
     return CLIENT_USAGE;
@@ -77,11 +88,7 @@ static enum client_exit run(const struct verb *verb, int count, char *const *arg
         end = verb->run(&console);
     }
     console_close(&console);
-    const bool written = fflush(stdout) == 0 && ferror(stdout) == 0;
-    if (!written && end == CLIENT_DONE && !console_reader_gone(stdout)) {
-        return console_fail(&console, "cannot write the output");
-    }
-    return end;
+    return output_end(verb, end);
 }
 
 /* There are only options: what is wrong with them, else that a command is missing. */
@@ -92,8 +99,7 @@ static enum client_exit command_missing(int argc, char *const *argv)
     char error[ARGS_ERROR_BYTES] = "a command is missing";
     enum status status = args_parse(&args, argc - 1, argv + 1, tables, ARRAY_COUNT(tables), error);
     (void)status; /* `error` says it either way */
-    (void)fprintf(stderr, "payledger: %s; see payledger help\n", error);
-    return CLIENT_USAGE;
+    return console_fail(&(struct console){.errors = stderr}, "%s; see payledger help", error);
 }
 
 int main(int argc, char **argv)

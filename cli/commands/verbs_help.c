@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/text/nearest.h"
+#include "cli/console/escape.h"
 
 #include <string.h>
 
@@ -69,7 +70,9 @@ void verb_unknown(FILE *out, const char *first, const char *second)
         nearest.given = text_of(strchr(verb->name, ' ') != NULL ? both : first);
         nearest_offer(&nearest, verb->name);
     }
-    (void)fprintf(out, "payledger: unknown command '%s'%s\n", both, nearest.hint);
+    (void)fputs("payledger: unknown command '", out);
+    escape_message(out, text_of(both));
+    (void)fprintf(out, "'%s\n", nearest.hint);
     if (!summaries_print(out, first)) {
         (void)fputs("payledger help lists all commands\n", out);
     }

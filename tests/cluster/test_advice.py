@@ -1,5 +1,6 @@
 """A newcomer's typical mistakes are answered with advice."""
 import json
+import subprocess
 
 from client import new_id, payment
 from harness import case
@@ -46,6 +47,12 @@ async def mistyped_commands_and_options(run):
         assert f"did you mean '{meant}'?" in usage_error(cluster, *words)
     assert "payledger account open" in usage_error(cluster, "account", "create")
     assert "did you mean" not in usage_error(cluster, "frobnicate")
+    for words in (("completion", "\x1b[2J"), ("help", "\x1b[2J"), ("--\x1b[2J",)):
+        assert "?[2J" in usage_error(cluster, *words)
+    with open("/dev/full", "wb") as full:
+        done = subprocess.run([run.binary("payledger"), "help", "--man"], stdout=full,
+                              stderr=subprocess.PIPE, check=False)
+    assert done.returncode == 2 and b"cannot write" in done.stderr, done
     for words, meant in ((("strat",), "start"), (("backup", "--confg", "x"), "--config")):
         done = cluster.daemon(*words)
         assert done.returncode == DAEMON_USAGE and f"did you mean '{meant}'?" in done.stderr, done
