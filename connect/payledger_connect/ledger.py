@@ -54,8 +54,8 @@ def seq_at(client: Client, point: str, option: str) -> int:
     except ValueError:
         raise Failure(f"{option} {quoted(point)}: give a seq, a date like 2026-12-31, or a time "
                       "with its zone like 2026-12-31T23:00:00Z") from None
-    page = next(client.event.list(to=moment, order="newest", limit=1).pages())
-    return page["events"][0]["seq"] if page["events"] else 0
+    # The page can be empty for a restricted key, but its seq is always that of the point.
+    return next(client.event.list(to=moment, order="newest", limit=1).pages())["seq"]
 
 
 def require_full_visibility(client: Client) -> None:

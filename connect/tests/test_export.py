@@ -13,7 +13,7 @@ from xml.etree import ElementTree
 
 from cluster import free_ports
 from payledger import __version__, new_id, parse_amount
-from support import PROGRAM, TOP, Case, add_history, pay
+from support import PROGRAM, TOP, Case, add_history, add_user, open_books, pay
 
 SCHEMA = Path(os.environ.get("PAYLEDGER_CAMT_SCHEMA")
               or TOP.parent / "shared/data/camt.053.001.08.xsd")
@@ -68,6 +68,19 @@ class Quick(ExportCase):
         self.assertEqual({row["payment"] for row in own},
                          {line["payment"] for line in self.client.account.statement(id="ann")})
         self.rejected("sees all accounts", "export", "hledger", status=1, key=self.restricted)
+
+    def test_a_date_does_not_depend_on_how_many_events_the_key_cannot_see(self):
+        self.new_ledger()
+        open_books(self.client)
+        key, own = add_user(self.client, "viewer", "read", ["ann"]), pay(self.client)["id"]
+        self.client.call("payment.batch", {"mode": "atomic", "results": "refused", "items": [
+            {"id": new_id(), "legs": [{"debit": "bank", "credit": "shop", "amount": 1}] * 8}
+            for _ in range(600)]})
+        self.client.cluster.clock(advance_to="2100-01-01T00:00:00Z")
+        later = pay(self.client)["id"]
+        for options, payment in ((("--to", "2099-12-31"), own), (("--from", "2100-01-01"), later)):
+            rows = self.connect("export", "csv", *options, key=key).rows()
+            self.assertEqual([row["payment"] for row in rows], [payment])
 
     def test_an_unreachable_ledger_and_a_full_disk_are_reported(self):
         self.rejected("unreachable", "export", "csv", "--node", f"127.0.0.1:{free_ports(1)[0]}",
