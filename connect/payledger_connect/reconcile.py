@@ -29,10 +29,14 @@ CREATE VIEW open_book AS SELECT * FROM book WHERE n NOT IN (SELECT book FROM pai
 PAIR = """
 WITH ranked AS (
     SELECT *, row_number() OVER (PARTITION BY {0}, side ORDER BY day, n) AS rank FROM (
-        SELECT 0 AS side, n, day, {0} FROM open_bank WHERE key != '' UNION ALL
-        SELECT 1, n, day, {0} FROM open_book WHERE key != ''))
+        SELECT 0 AS side, n, day - :lag AS day, key, amount FROM open_bank WHERE {2} UNION ALL
+        SELECT 1, n, day, key, amount FROM open_book WHERE {2}))
 INSERT INTO pairs SELECT max(n * (1 - side)), max(n * side), '{1}' FROM ranked
 GROUP BY {0}, rank HAVING count(*) = 2
+"""
+# The captures and refunds of one payment share its reference.
+SHARED = """
+CREATE TABLE shared AS SELECT key FROM book WHERE key != '' GROUP BY key HAVING count(*) > 1
 """
 # Pairs open lines that are each other's only candidate by amount and day.
 POSSIBLE = """
@@ -98,6 +102,17 @@ def read_bank(spill: sqlite3.Connection, options: Namespace, currency: str, scal
     return min(period), max(period)
 
 
+def pair(spill: sqlite3.Connection, days: int) -> None:
+    spill.execute(SHARED)
+    if spill.execute("SELECT 1 FROM shared").fetchone():
+        # The nearest day first, or a line of the previous statement would be matched again.
+        for lag in sorted(range(days, -days - 1, -1), key=abs):
+            spill.execute(PAIR.format("key, amount, day", "matched", "key IN shared"), {"lag": lag})
+    for columns, verdict in (("key, amount", "matched"), ("key", "amount_differs")):
+        spill.execute(PAIR.format(columns, verdict, "key != ''"), {"lag": 0})
+    spill.executescript(POSSIBLE.format(days))
+
+
 def run(client: Client, options: Namespace) -> int:
     if not 0 <= options.days <= DAYS_MAX:
         raise Failure(f"--days must be from 0 to {DAYS_MAX}")
@@ -120,9 +135,7 @@ def run(client: Client, options: Namespace) -> int:
         store(spill, "book", line["payment"], date.fromisoformat(line["time"][:10]),
               line["debits"] - line["credits"],
               line.get("reference", line.get("original_reference", "")))
-    spill.execute(PAIR.format("key, amount", "matched"))
-    spill.execute(PAIR.format("key", "amount_differs"))
-    spill.executescript(POSSIBLE.format(options.days))
+    pair(spill, options.days)
 
     def cells(source: object, day: int, amount: str, reference: str) -> tuple[object, ...]:
         return ("",) * 4 if source is None else (

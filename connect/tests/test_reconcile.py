@@ -88,6 +88,24 @@ class Quick(Case):
                          ["bank_only"] * 3)
         self.rejected("credit-normal", "reconcile", "ann", "-")
 
+    def test_equal_captures_of_one_hold_are_matched_by_the_nearest_day(self):
+        self.new_ledger()
+        open_books(self.client)
+        self.client.cluster.clock(advance_to="2100-01-01T00:00:00Z")
+        hold, captures = new_id(), {}
+        self.client.payment.create(id=hold, debit="bank", credit="ann", amount=100,
+                                   hold_seconds=9999999, reference="order 9")
+        for day in (11, 14, 19):
+            self.client.cluster.clock(advance_to=f"2100-01-{day}T10:00:00Z")
+            captures[day] = self.client.payment.create(id=new_id(), capture=hold, amount=10,
+                                                       keep=True)["id"]
+        # The first capture was on the previous statement. The second reaches the bank a day late.
+        content = HEAD + "2100-01-13,0.00,EUR,\n2100-01-15,0.10,EUR,order 9\n"
+        self.assertEqual([row["payment"] for row in self.connect(*self.command(content)).rows()],
+                         [captures[14]])
+        self.assertEqual([row[0] for row in self.verdicts(content + "2100-01-19,0.00,EUR,\n")],
+                         ["matched", "ledger_only"])
+
     def test_csv_is_read_in_the_forms_that_people_save(self):
         for content in (
                 PLAIN, PLAIN.encode("utf-8-sig"), PLAIN.encode("utf-16"), PLAIN.encode("utf-16-be"),
