@@ -9,11 +9,12 @@
 
 #include <stdlib.h>
 
-/* `items` are JSON objects with commas between them. */
+/* `items` are JSON objects with commas between them. With `too_large`, that rejection is left to
+ * the caller. */
 static enum client_exit simulate(struct console *console, bool atomic, const struct buffer *items,
-                                 struct reply *reply)
+                                 struct reply *reply, bool *too_large)
 {
-    const enum client_exit end = console_currencies(console); /* a later call would drop `reply` */
+    enum client_exit end = console_currencies(console); /* a later call would drop `reply` */
     struct json_writer writer = console_params(console);
     json_field_string(&writer, "mode", atomic ? "atomic" : "independent");
     json_key(&writer, "items");
@@ -21,7 +22,14 @@ static enum client_exit simulate(struct console *console, bool atomic, const str
     json_raw(&writer, (struct text){(const char *)items->data, items->size});
     json_array_close(&writer);
     json_object_close(&writer);
-    return end == CLIENT_DONE ? console_call(console, "payment.simulate", reply) : end;
+    enum call_end sent = CALL_REFUSED;
+    end = end == CLIENT_DONE ? console_send(console, "payment.simulate", &sent, reply) : end;
+    if (end == CLIENT_DONE && too_large != NULL && sent == CALL_REFUSED &&
+        text_equal(reply->code, TEXT("batch_too_large"))) {
+        *too_large = true;
+        return CLIENT_REFUSED;
+    }
+    return end == CLIENT_DONE ? console_end(console, sent, reply) : end;
 }
 
 static enum client_exit end_of(const struct value *result)
@@ -77,7 +85,7 @@ enum client_exit dry_run_payment(struct console *console)
     struct reply reply;
     buffer_init(&item, MESSAGE_BYTES_MAX);
     write_bytes(&item, console->params.data, console->params.size);
-    const enum client_exit end = simulate(console, false, &item, &reply);
+    const enum client_exit end = simulate(console, false, &item, &reply, NULL);
     buffer_deinit(&item);
     if (end != CLIENT_DONE) {
         return end;
@@ -108,6 +116,7 @@ struct dry_batch {
     struct buffer overall; /* the same for refusals that only the whole file shows */
     uint8_t *fates;        /* enum line_fate of each line */
     struct dry_parts parts;
+    bool too_large; /* the last part had too many legs */
 };
 
 /* From a line's first id to the one that the real command would use: its newest attempt, with
@@ -191,9 +200,11 @@ static void line_refuse(void *data, uint32_t index, const char *code, const char
 }
 
 /* Without `finds` every line has its first id, which saves a request for each. */
-static enum client_exit part_ask(const struct batch_run *run, uint32_t first, uint32_t end_index,
+static enum client_exit part_ask(struct dry_batch *dry, uint32_t first, uint32_t end_index,
                                  bool finds, const struct value **results)
 {
+    const struct batch_run *run = dry->run;
+    bool *too_large = end_index - first > 1 ? &dry->too_large : NULL;
     struct buffer items;
     struct reply reply;
     enum client_exit end = CLIENT_DONE;
@@ -205,7 +216,7 @@ static enum client_exit part_ask(const struct batch_run *run, uint32_t first, ui
         write_bytes(&items, ",", i > first ? 1 : 0);
         batch_item_write(run->file, &item, try, &items);
     }
-    end = end == CLIENT_DONE ? simulate(run->console, run->atomic, &items, &reply) : end;
+    end = end == CLIENT_DONE ? simulate(run->console, run->atomic, &items, &reply, too_large) : end;
     buffer_deinit(&items);
     *results = end == CLIENT_DONE ? value_first(member(reply.result, "results")) : NULL;
     return end;
@@ -214,12 +225,12 @@ static enum client_exit part_ask(const struct batch_run *run, uint32_t first, ui
 static enum client_exit part_simulate(struct dry_batch *dry, uint32_t first, uint32_t end_index)
 {
     const struct value *result = NULL;
-    enum client_exit end = part_ask(dry->run, first, end_index, false, &result);
+    enum client_exit end = part_ask(dry, first, end_index, false, &result);
     const struct value *refused = result;
     while (refused != NULL && end_of(refused) != CLIENT_REFUSED) {
         refused = value_next(refused);
     }
-    end = refused != NULL ? part_ask(dry->run, first, end_index, true, &result) : end;
+    end = refused != NULL ? part_ask(dry, first, end_index, true, &result) : end;
     for (uint32_t i = first; i < end_index && result != NULL; i++, result = value_next(result)) {
         line_add(dry, i, result);
         dry_parts_add(&dry->parts, i, result);
@@ -232,13 +243,22 @@ static enum client_exit lines_simulate(struct dry_batch *dry)
     const uint32_t count = dry->run->file->items_count;
     struct progress progress = progress_begin("checking", count, "lines");
     enum client_exit end = CLIENT_DONE;
-    for (uint32_t first = 0; first < count && end == CLIENT_DONE; first += SIMULATE_ITEMS_MAX) {
-        const uint32_t next = first + SIMULATE_ITEMS_MAX;
+    uint32_t lines = SIMULATE_ITEMS_MAX;
+    for (uint32_t first = 0; first < count && end == CLIENT_DONE;) {
+        lines = lines < count - first ? lines : count - first;
         progress_show(&progress, first);
-        end = part_simulate(dry, first, next < count ? next : count);
+        end = part_simulate(dry, first, first + lines);
+        if (dry->too_large) { /* only the node knows the legs of a refund or a capture */
+            dry->too_large = false;
+            end = CLIENT_DONE;
+            lines /= 2;
+        } else {
+            first += lines;
+            dry->parts.count++;
+        }
     }
     progress_clear(&progress);
-    return end == CLIENT_DONE && count > SIMULATE_ITEMS_MAX ? dry_parts_check(&dry->parts) : end;
+    return end == CLIENT_DONE && dry->parts.count > 1 ? dry_parts_check(&dry->parts) : end;
 }
 
 static enum client_exit verdict_print(struct dry_batch *dry)
@@ -259,7 +279,7 @@ static enum client_exit verdict_print(struct dry_batch *dry)
                       "{\"results\":[%.*s\n],\"in_parts\":%s,\"refused_overall\":[%.*s],"
                       "\"certain\":%s}\n",
                       (int)dry->json.size, (const char *)dry->json.data,
-                      count > SIMULATE_ITEMS_MAX ? "true" : "false", (int)dry->overall.size,
+                      dry->parts.count > 1 ? "true" : "false", (int)dry->overall.size,
                       (const char *)dry->overall.data, certain ? "true" : "false");
     } else {
         if (counts[LINE_REFUSED] + counts[LINE_PENDING] > 0) {
@@ -272,10 +292,9 @@ static enum client_exit verdict_print(struct dry_batch *dry)
     }
     if (!certain) {
         (void)fflush(console->out);
-        (void)console_fail(console,
-                           "warning: the real run can differ: the file was checked in parts of %d "
-                           "lines, and %s",
-                           SIMULATE_ITEMS_MAX, dry->parts.doubt);
+        (void)console_fail(
+            console, "warning: the real run can differ: the file was checked in parts, and %s",
+            dry->parts.doubt);
     }
     return counts[LINE_REFUSED] > 0 && !dry->parts.doubts_refusals ? CLIENT_REFUSED
            : !certain                                              ? CLIENT_UNKNOWN
@@ -296,10 +315,13 @@ enum client_exit dry_run_batch(const struct batch_run *run)
     table_init(&dry.table, ">line|would be|code|message");
     buffer_init(&dry.json, CLIENT_FILE_BYTES_MAX);
     buffer_init(&dry.overall, CLIENT_FILE_BYTES_MAX);
-    enum client_exit end = dry_parts_open(&dry.parts) && dry.fates != NULL
-                               ? lines_simulate(&dry)
-                               : console_fail(run->console, "out of memory");
-    end = end == CLIENT_DONE ? verdict_print(&dry) : end;
+    enum client_exit end = CLIENT_DONE;
+    if (dry_parts_open(&dry.parts) && dry.fates != NULL) {
+        end = lines_simulate(&dry);
+        end = end == CLIENT_DONE ? verdict_print(&dry) : end;
+    } else {
+        end = console_fail(run->console, "out of memory");
+    }
     dry_parts_close(&dry.parts);
     table_deinit(&dry.table);
     buffer_deinit(&dry.json);

@@ -1,4 +1,4 @@
-/* Sorts what the lines use by account or reference, and walks each one's lines in file order. */
+/* Groups what the lines use by account or reference, then walks the lines in file order. */
 #include "cli/commands/dry_run_parts.h"
 
 #include "base/check.h"
@@ -11,13 +11,27 @@
 
 enum use_kind { USE_DEBIT, USE_CREDIT, USE_REFUSED, USE_REFERENCE };
 
-/* One side of a leg, a refusal for lack of funds, or a reference. */
+/* One side of a leg, a reference, or a refusal because of funds or a reference. */
 struct use {
     char key[ACCOUNT_ID_BYTES_MAX + 1]; /* an account, or a space and a reference's digest */
     uint8_t kind;
     bool posts; /* else the money is only held, and the payee cannot spend it */
     uint32_t index;
-    i128 amount; /* of a refusal: what was needed */
+    uint32_t part;
+    uint32_t subject; /* the number of its key */
+    i128 amount;      /* of a refusal: what was needed */
+};
+
+/* An account or a reference, as the earlier lines have left it. */
+struct subject {
+    i128 available;
+    i128 needed;  /* by the current line */
+    bool limited; /* `available` is known, and binds */
+    bool debit_normal;
+    bool taken; /* a reference, by an accepted line */
+    bool freed; /* a reference, by a line that only its own part accepted */
+    uint8_t scale;
+    char currency[CURRENCY_CODE_BYTES_MAX + 1];
 };
 
 static_assert(DIGEST_HEX_BYTES <= ACCOUNT_ID_BYTES_MAX + 1, "a digest is a key");
@@ -25,12 +39,14 @@ static_assert(DIGEST_HEX_BYTES <= ACCOUNT_ID_BYTES_MAX + 1, "a digest is a key")
 bool dry_parts_open(struct dry_parts *parts)
 {
     buffer_init(&parts->uses, 2 * (size_t)CLIENT_FILE_BYTES_MAX);
+    buffer_init(&parts->subjects, 2 * (size_t)CLIENT_FILE_BYTES_MAX);
     return message_reader_open(&parts->reader, MESSAGE_BYTES_MAX) == STATUS_OK;
 }
 
 void dry_parts_close(struct dry_parts *parts)
 {
     buffer_deinit(&parts->uses);
+    buffer_deinit(&parts->subjects);
     message_reader_close(parts->reader);
 }
 
@@ -75,7 +91,7 @@ void dry_parts_add(struct dry_parts *parts, uint32_t index, const struct value *
                        "line %llu depends on other payments, or on a balance",
                        (unsigned long long)item.line);
     }
-    struct use use = {.kind = USE_REFUSED, .index = index};
+    struct use use = {.kind = USE_REFUSED, .index = index, .part = parts->count};
     const struct value *data = member(member(result, "error"), "data");
     const struct value *legs = member(result, "legs");
     if (text_equal(member_text(data, "code"), TEXT("insufficient_funds"))) {
@@ -91,19 +107,20 @@ void dry_parts_add(struct dry_parts *parts, uint32_t index, const struct value *
         use.kind = USE_CREDIT;
         use_add(parts, use, member_text(leg, "credit"), member_text(leg, "amount"));
     }
-    if (legs != NULL && member_text(line, "reference").size > 0) {
+    const bool conflicts = text_equal(member_text(data, "code"), TEXT("reference_conflict"));
+    if ((legs != NULL || conflicts) && member_text(line, "reference").size > 0) {
         char room[REFERENCE_BYTES_MAX];
         char key[DIGEST_HEX_BYTES];
         const struct text reference = reference_key(member_text(line, "reference"), room);
         const struct digest digest = digest_of(reference.data, reference.size);
         digest_format(&digest, key);
         key[0] = ' ';
-        use.kind = USE_REFERENCE;
+        use.kind = conflicts ? USE_REFUSED : USE_REFERENCE;
         use_add(parts, use, text_of(key), TEXT("0"));
     }
 }
 
-static int use_compare(const void *a, const void *b)
+static int by_key(const void *a, const void *b)
 {
     const struct use *one = a;
     const struct use *other = b;
@@ -111,64 +128,126 @@ static int use_compare(const void *a, const void *b)
     return order != 0 ? order : (one->index > other->index) - (one->index < other->index);
 }
 
-static void funds_refuse(struct dry_parts *parts, const struct value *account, uint32_t index,
-                         i128 available, i128 needed)
+/* A line's reference comes before its accounts, as in the ledger's checks. */
+static int by_line(const void *a, const void *b)
 {
-    char amounts[2][AMOUNT_TEXT_BYTES];
-    char text[REFUSAL_TEXT_BYTES];
-    const struct text id = member_text(account, "id");
-    const struct text code = member_text(account, "currency");
-    amount_format(available, (uint8_t)member_integer(account, "scale"), amounts[0]);
-    amount_format(needed, (uint8_t)member_integer(account, "scale"), amounts[1]);
-    (void)snprintf(text, sizeof(text),
-                   "%.*s has %s %.*s available after the earlier lines, %s %.*s needed",
-                   (int)id.size, id.data, amounts[0], (int)code.size, code.data, amounts[1],
-                   (int)code.size, code.data);
-    parts->refuse(parts->data, index, "insufficient_funds", text);
+    const struct use *one = a;
+    const struct use *other = b;
+    const int order = (one->index > other->index) - (one->index < other->index);
+    return order != 0 ? order : strcmp(one->key, other->key);
 }
 
 /* An account that the user cannot read is not lowered: the simulation would have refused that. */
-static enum client_exit funds_follow(struct dry_parts *parts, const struct use *use,
-                                     const struct use *last)
+static enum client_exit account_read(struct console *console, const char *id,
+                                     struct subject *subject)
 {
-    struct console *console = parts->run->console;
     struct reply reply;
     enum call_end sent = CALL_REFUSED;
-    i128 available = 0;
-    console_param(console, "id", text_of(use->key));
+    console_param(console, "id", text_of(id));
     enum client_exit end = console_send(console, "account.get", &sent, &reply);
     if (end != CLIENT_DONE || (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_found")))) {
         return end;
     }
     end = console_end(console, sent, &reply);
-    if (end != CLIENT_DONE || !i128_parse(member_text(reply.result, "available"), &available)) {
-        return end; /* its overdraft is unlimited */
+    if (end == CLIENT_DONE) {
+        const struct text code = member_text(reply.result, "currency");
+        subject->limited = i128_parse(member_text(reply.result, "available"), &subject->available);
+        subject->debit_normal = text_equal(member_text(reply.result, "normal"), TEXT("debit"));
+        subject->scale = (uint8_t)member_integer(reply.result, "scale");
+        (void)snprintf(subject->currency, sizeof(subject->currency), "%.*s", (int)code.size,
+                       code.data);
     }
-    const bool debit_normal = text_equal(member_text(reply.result, "normal"), TEXT("debit"));
-    bool refused = false; /* a line before this one, for certain */
-    for (i128 needed = 0; use <= last; use++) {
-        if (use->kind == USE_REFUSED && use->amount <= available) {
-            parts->doubts_refusals = parts->doubts_refusals || !refused;
-            (void)snprintf(parts->doubt, sizeof(parts->doubt),
-                           "%s might afford a line that is listed as refused", use->key);
-        } else if (use->kind == USE_REFUSED) {
-            refused = true;
-        } else {
-            const bool lowers = (use->kind == USE_CREDIT) == debit_normal;
-            needed += lowers ? use->amount : use->posts ? -use->amount : 0;
+    return end;
+}
+
+static enum client_exit subjects_make(struct dry_parts *parts, struct use *uses, size_t count)
+{
+    enum client_exit end = CLIENT_DONE;
+    qsort(uses, count, sizeof(*uses), by_key);
+    for (size_t first = 0, i = 0; i < count && end == CLIENT_DONE; i++) {
+        uses[i].subject = (uint32_t)(parts->subjects.size / sizeof(struct subject));
+        if (i + 1 < count && strcmp(uses[i + 1].key, uses[i].key) == 0) {
+            continue;
         }
-        if (use < last && use[1].index == use->index) {
-            continue; /* a payment is judged by all its legs together */
+        /* Even within one part, a line can need the money of one that is refused only here. But the
+         * part knows better what a line that depends on others does. */
+        const bool shared = parts->doubts_refusals ? uses[first].part != uses[i].part
+                                                   : uses[first].index != uses[i].index;
+        struct subject subject = {0};
+        if (shared && uses[i].key[0] != ' ') {
+            end = account_read(parts->run->console, uses[i].key, &subject);
         }
-        if (needed > 0 && needed > available) {
-            funds_refuse(parts, reply.result, use->index, available, needed);
-            refused = true;
-        } else {
-            available -= needed;
-        }
-        needed = 0;
+        write_bytes(&parts->subjects, &subject, sizeof(subject));
+        first = i + 1;
     }
-    return CLIENT_DONE;
+    return end;
+}
+
+/* Reports the line if the earlier lines have taken what this use needs. */
+static bool use_refuses(struct dry_parts *parts, const struct use *use,
+                        const struct subject *subject)
+{
+    if (use->kind == USE_REFERENCE && subject->taken) {
+        parts->refuse(parts->data, use->index, "reference_conflict",
+                      "an earlier line has this reference");
+        return true;
+    }
+    if (!subject->limited || subject->needed <= 0 || subject->needed <= subject->available) {
+        return false;
+    }
+    char amounts[2][AMOUNT_TEXT_BYTES];
+    char text[REFUSAL_TEXT_BYTES];
+    amount_format(subject->available, subject->scale, amounts[0]);
+    amount_format(subject->needed, subject->scale, amounts[1]);
+    (void)snprintf(text, sizeof(text),
+                   "%s has %s %s available after the earlier lines, %s %s needed", use->key,
+                   amounts[0], subject->currency, amounts[1], subject->currency);
+    parts->refuse(parts->data, use->index, "insufficient_funds", text);
+    return true;
+}
+
+/* The line's own part has refused it. The earlier lines may remove the cause. */
+static void refusal_follow(struct dry_parts *parts, const struct use *use,
+                           const struct subject *subject)
+{
+    if (subject->limited && use->amount <= subject->available) {
+        parts->doubts_refusals = parts->doubts_refusals || !parts->refused;
+        (void)snprintf(parts->doubt, sizeof(parts->doubt),
+                       "%s might afford a line that is listed as refused", use->key);
+    } else if (subject->freed && !subject->taken) {
+        (void)snprintf(parts->doubt, sizeof(parts->doubt),
+                       "a refused line might leave its reference to a later one");
+    } else {
+        parts->refused = true;
+    }
+}
+
+/* A payment is judged by all its legs together, and changes nothing if it is refused. */
+static void line_follow(struct dry_parts *parts, const struct use *first, const struct use *end)
+{
+    struct subject *subjects = (struct subject *)(void *)parts->subjects.data;
+    for (const struct use *use = first; use < end; use++) {
+        struct subject *subject = &subjects[use->subject];
+        if (use->kind == USE_REFUSED) {
+            refusal_follow(parts, use, subject);
+        } else if (subject->limited) {
+            const bool lowers = (use->kind == USE_CREDIT) == subject->debit_normal;
+            subject->needed += lowers ? use->amount : use->posts ? -use->amount : 0;
+        }
+    }
+    bool refused = false;
+    for (const struct use *use = first; use < end && !refused; use++) {
+        refused = use_refuses(parts, use, &subjects[use->subject]);
+    }
+    for (const struct use *use = first; use < end; use++) {
+        struct subject *subject = &subjects[use->subject];
+        if (use->kind == USE_REFERENCE) {
+            *(refused ? &subject->freed : &subject->taken) = true;
+        }
+        subject->available -= refused ? 0 : subject->needed;
+        subject->needed = 0;
+    }
+    parts->refused = parts->refused || refused;
 }
 
 /* A limit per day, month or in total counts all parts together. What is left of it is unknown. */
@@ -185,7 +264,7 @@ static enum client_exit limits_find(struct dry_parts *parts, const char *method,
         const bool counts = per.size > 0 && !text_equal(per, TEXT("payment"));
         for (size_t i = 0;
              counts && parts->doubt[0] == '\0' && i < parts->uses.size / sizeof(*uses); i++) {
-            if (uses[i].kind == USE_DEBIT && uses[i].index >= SIMULATE_ITEMS_MAX &&
+            if (uses[i].kind == USE_DEBIT && uses[i].part > 0 &&
                 pattern_takes(debit, text_of(uses[i].key))) {
                 (void)snprintf(parts->doubt, sizeof(parts->doubt),
                                "the limit %.*s on %s counts all of them together", (int)id.size,
@@ -221,25 +300,19 @@ enum client_exit dry_parts_check(struct dry_parts *parts)
 {
     struct use *uses = (struct use *)(void *)parts->uses.data;
     const size_t count = parts->uses.size / sizeof(*uses);
-    enum client_exit end = CLIENT_DONE;
-    if (parts->uses.failed || count == 0) {
-        return parts->uses.failed ? console_fail(parts->run->console, "out of memory") : end;
+    const enum client_exit end = count > 0 ? subjects_make(parts, uses, count) : CLIENT_DONE;
+    if (parts->uses.failed || parts->subjects.failed) {
+        return console_fail(parts->run->console, "out of memory");
     }
-    qsort(uses, count, sizeof(*uses), use_compare);
-    for (size_t first = 0, i = 0; i < count && end == CLIENT_DONE; i++) {
-        if (i > first && uses[i].kind == USE_REFERENCE) {
-            parts->refuse(parts->data, uses[i].index, "reference_conflict",
-                          "an earlier line has this reference");
-        }
-        if (i + 1 < count && strcmp(uses[i + 1].key, uses[i].key) == 0) {
-            continue;
-        }
-        /* An account that only one part uses was judged there. */
-        if (uses[i].kind != USE_REFERENCE &&
-            uses[first].index / SIMULATE_ITEMS_MAX != uses[i].index / SIMULATE_ITEMS_MAX) {
-            end = funds_follow(parts, &uses[first], &uses[i]);
-        }
-        first = i + 1;
+    if (end != CLIENT_DONE || count == 0) {
+        return end;
     }
-    return end == CLIENT_DONE ? limits_check(parts) : end;
+    qsort(uses, count, sizeof(*uses), by_line);
+    for (size_t first = 0, i = 1; i <= count; i++) {
+        if (i == count || uses[i].index != uses[first].index) {
+            line_follow(parts, &uses[first], &uses[i]);
+            first = i;
+        }
+    }
+    return limits_check(parts);
 }

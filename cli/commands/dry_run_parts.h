@@ -1,6 +1,7 @@
 /*
- * One simulation takes SIMULATE_ITEMS_MAX lines, so a longer file is simulated in parts that do not
- * see each other. This follows funds and references through all parts, and names what it cannot.
+ * One simulation takes SIMULATE_ITEMS_MAX lines and SIMULATE_LEGS_MAX legs, so a larger file is
+ * simulated in parts that do not see each other. This follows funds and references through all
+ * parts, and names what it cannot.
  */
 #ifndef CLIENT_DRY_RUN_PARTS_H
 #define CLIENT_DRY_RUN_PARTS_H
@@ -12,11 +13,14 @@ struct dry_parts {
     /* A line that its own part accepts would be refused after the earlier lines. */
     void (*refuse)(void *data, uint32_t index, const char *code, const char *message);
     void *data;
+    uint32_t count; /* the caller raises it after each part */
     /* Set by dry_parts_check. */
     char doubt[REFUSAL_TEXT_BYTES]; /* why the real run can differ; empty: it cannot */
     bool doubts_refusals;           /* a refused line might be accepted */
     /* Private. */
+    bool refused; /* an earlier line, for certain */
     struct buffer uses;
+    struct buffer subjects;
     struct message_reader *reader;
 };
 

@@ -186,6 +186,16 @@ async def a_long_file_is_followed_through_its_parts(run):
     funded = payouts(64, 1, "bank") + payouts(1, 64, "shop", "carol")
     assert "shop might afford" in batch(UNKNOWN, funded, "--dry-run", user="ann")
 
+    sales = [legs_payment(*[leg("carol", "shop", 4)] * 5) for _ in range(60)]  # 300 legs
+    assert "50 would be accepted, 0 accepted before, 0 pending, 10" in batch(
+        REFUSED, sales, "--dry-run")
+    # Lines 65 and 66 are refused, so they take neither money nor a reference from later lines.
+    chain = payouts(64, 15) + payouts(1, 41) + payouts(1, 1) + payouts(1, 40)
+    chain += payouts(62, 1, "bank")
+    chain[65]["reference"], chain[128]["reference"] = chain[0]["reference"], chain[64]["reference"]
+    would = json.loads(batch(REFUSED, chain, "--dry-run", "--json", user="ann"))
+    assert would["certain"] and [one["line"] for one in would["refused_overall"]] == [65, 66]
+
     lines = payouts(70, 14) + payouts(1, 21) + payouts(1, 20) + payouts(1, 1)
     assert "71 refused insufficient_funds carol has 0.20 EUR available after the earlier lines, " \
            "0.21 EUR needed" in batch(REFUSED, lines, "--dry-run")
