@@ -123,7 +123,8 @@ static void segment_map(const Elf64_Phdr *segment, long base, long fd, const str
     const long begin = base + (long)segment->p_vaddr - skew;
     const long stored = skew + (long)segment->p_filesz;
     const long size = skew + (long)segment->p_memsz;
-    require(call(SYS_mprotect, begin, size, access, 0, 0, 0) == 0, path);
+    /* The systemd unit's MemoryDenyWriteExecute allows PROT_EXEC in mmap, but not in mprotect. */
+    require(call(SYS_mprotect, begin, size, access & ~PROT_EXEC, 0, 0, 0) == 0, path);
     require(call(SYS_mmap, begin, stored, access, MAP_PRIVATE | MAP_FIXED, fd,
                  (long)segment->p_offset - skew) == begin,
             path);

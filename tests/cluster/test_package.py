@@ -154,9 +154,16 @@ async def it_is_installed_updated_and_removed_without_loss(run):
             await pay(machine, 4)
             await machine.until("journalctl -u payledger | grep fetch:")
 
+            # Nor anything that the launcher of the archive needs.
+            machine.sh("""tar -xf /mnt/payledger-*.tar.gz -C /opt
+                ln -sf /opt/payledger-*/bin/* /usr/bin
+                systemctl restart payledger""")
+            assert machine.sh(f"readlink /proc/{machine.unit('MainPID')}/exe").startswith("/opt/")
+            await pay(machine, 5)
+
             machine.sh("dpkg --purge payledger; ! curl http://127.0.0.1:2347/livez")
             machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")
-            assert "5 payments" in machine.sh(f"{AS_USER} payledgerd check {NODE} 2")
+            assert "6 payments" in machine.sh(f"{AS_USER} payledgerd check {NODE} 2")
 
             # A node that waits for its peers can be reloaded and stopped.
             machine.sh(f"""systemctl stop 'run-*.service'
