@@ -21,8 +21,14 @@ macro(install_files directory)
          PATTERN __pycache__ EXCLUDE)
 endmacro()
 
-install_files(doc/payledger
-    ${top}/README.md ${top}/CHANGELOG.md ${top}/LICENSE ${top}/docs ${top}/examples)
+install_files(doc/payledger ${top}/README.md ${top}/CHANGELOG.md ${top}/LICENSE ${top}/docs)
+install_files(doc/payledger ${top}/examples USE_SOURCE_PERMISSIONS)
+# The manual links to these by their paths in the source tree.
+foreach(path cluster.conf monitoring/alerts.yml monitoring/grafana.json sdk/python/README.md
+        sdk/typescript/README.md)
+    get_filename_component(directory doc/payledger/${path} DIRECTORY)
+    install_files(${directory} ${top}/${path})
+endforeach()
 install_files(man/man8 ${top}/scripts/packaging/payledgerd.8)
 install_files(payledger ${top}/monitoring/alerts.yml ${top}/scripts/packaging/payledger.service)
 install_files(payledger ${top}/monitoring/grafana.json)

@@ -65,6 +65,18 @@ async def both_shells_complete_commands_options_and_files(run):
 
 
 @case()
+async def the_installed_manual_has_its_links_and_examples(run):
+    with tempfile.TemporaryDirectory() as folder:
+        manual = installed(run, folder) / "doc/payledger"
+        assert os.access(manual / "examples/pay.py", os.X_OK)
+        *findings, summary = subprocess.run([Path(TREE, "tests/tidy/links"), manual], text=True,
+                                            capture_output=True, check=False).stdout.splitlines()
+        for_contributors = re.compile(r"/(jepsen/README.md|sdk/README.md|base/limits.h): ")
+        assert int(summary.split()[0]) > 100, summary
+        assert not [line for line in findings if not for_contributors.search(line)], findings
+
+
+@case()
 async def the_man_pages_are_valid_and_complete(run):
     with tempfile.TemporaryDirectory() as folder:
         share = installed(run, folder)
