@@ -5,6 +5,7 @@ import argparse
 import importlib
 import io
 import os
+import re
 import signal
 import sqlite3
 import sys
@@ -16,9 +17,12 @@ from payledger import Client, LedgerError, Unavailable, __version__
 from .text import FAILED, INVALID, UNREACHABLE, Failure, log
 
 NODES_DEFAULT = "127.0.0.1:2346,127.0.0.1:2347,127.0.0.1:2348"
-TIMEOUT_MS_DEFAULT = 15000
+TIMEOUT_MS_DEFAULT, TIMEOUT_MS_MAX = 15000, 3600000
 FOLLOWERS = ("webhook", "postgres")  # they run until they are stopped
 INTERRUPTED = 128 + signal.SIGINT
+ADVICE = {"login_required": ". Put the key of a read user in PAYLEDGER_KEY",
+          "cursor_foreign": '. The ledger was restored, or is another one: see "Resume after a '
+                            'restore" in docs/guides/events.md'}
 
 
 class Parser(argparse.ArgumentParser):
@@ -88,9 +92,11 @@ def parser() -> Parser:
 def connect(given: dict[str, Any]) -> Client:
     nodes = ",".join(given.get("node", [])) or os.environ.get("PAYLEDGER_NODES") or NODES_DEFAULT
     ca = given.get("ca", os.environ.get("PAYLEDGER_CA"))
+    if not 1 <= (timeout := given.get("timeout", TIMEOUT_MS_DEFAULT)) <= TIMEOUT_MS_MAX:
+        raise Failure(f"--timeout must be from 1 to {TIMEOUT_MS_MAX}")
     try:
         return Client(nodes, ca=Path(ca).read_text("ascii", "ignore") if ca else None,
-                      timeout=given.get("timeout", TIMEOUT_MS_DEFAULT) / 1000)
+                      timeout=timeout / 1000)
     except OSError as error:
         raise Failure(f"{ca}: {error.strerror}") from None
     except ValueError as error:
@@ -118,9 +124,9 @@ def main() -> int:
         log(str(error))
         return error.status
     except LedgerError as error:
-        advice = ". The ledger was restored, or is another one: see \"Resume after a restore\" " \
-            "in docs/guides/events.md" if error.code == "cursor_foreign" else ""
-        log(f"{error} ({error.code}){advice}")
+        text = "an API key is required" if error.code == "login_required" else \
+            re.sub("If the nodes use TLS.*", "if the nodes use TLS, pass --ca", str(error))
+        log(f"{text} ({error.code}){ADVICE.get(error.code, '')}")
         return UNREACHABLE if isinstance(error, Unavailable) else \
             INVALID if error.code.endswith("_invalid") else FAILED
     except ImportError as error:

@@ -14,6 +14,7 @@ _CONTROL = re.compile("[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-
 # A spreadsheet that splits at semicolons does not see the quotes around a cell.
 _FORMULA = re.compile(r'(^|;)(?=[ "]*[-=+@])')
 _NEEDS_QUOTES = re.compile('[,;"]')
+_KEY = re.compile(r"plk1_[\w-]+")
 _NOT_TEXT = {
     b"PK\3\4": "a workbook (.xlsx, .ods) or a ZIP archive",
     b"\xd0\xcf\x11\xe0": "a workbook (.xls) or another Office document",
@@ -40,7 +41,9 @@ def quoted(text: str) -> str:
 
 
 def log(message: str) -> None:
-    print(f"payledger-connect: {masked(message)}", file=sys.stderr, flush=True)
+    """Writes one line. The client library lists the nodes that failed on indented lines."""
+    line = masked(_KEY.sub("[key]", message).replace("\n  ", "; "))
+    print(f"payledger-connect: {line}", file=sys.stderr, flush=True)
 
 
 def text_cell(text: str) -> str:

@@ -108,7 +108,7 @@ class State:
                 raise ValueError
         except FileNotFoundError:
             return
-        except (ValueError, LookupError, TypeError, AttributeError):
+        except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
             raise Failure(f"{path} is not a state file of payledger-connect. Restore it, or "
                           "start again with a new file and --from") from None
         if not same:

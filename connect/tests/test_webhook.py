@@ -155,8 +155,9 @@ class Quick(WebhookCase):
         self.rejected("was made for the filter", *self.command())
         self.new_ledger()
         self.rejected("cursor_foreign", *self.command(*filters), status=1)
-        self.state.write_text("")
-        self.rejected("not a state file", *self.command("--from", "now"))
+        for content in ("", "[" * 9000):
+            self.state.write_text(content)
+            self.rejected("not a state file", *self.command("--from", "now"))
 
     def test_secrets_rotate_without_a_restart(self):
         open_books(self.client)
@@ -171,6 +172,8 @@ class Quick(WebhookCase):
         self.assertIn("signing with the previous secrets", sender.log())
 
     def test_bad_input_names_its_cause(self):
+        self.rejected("--key [key];", *self.command("--key", "plk1_" + "A" * 43))
+        self.rejected("--timeout must be", *self.command("--timeout", "9" * 400))
         for content in (f"\ufeff# old\r\n\r\n {OLD} \r\n".encode(), OLD.encode("utf-16")):
             self.assertEqual(Secrets.parse(content), [b"\1" * 32])
         for content, cause in (("", "no secret"), (f"{OLD}\n{NEW[:20]}", "line 2 is not whsec_")):
@@ -255,6 +258,8 @@ class Full(WebhookCase):
     def test_tls_is_verified_on_both_sides(self):
         cluster = self.new_cluster(nodes=1, tls=True)
         open_books(self.client)
+        self.assertNotIn("?", self.rejected("pass --ca", *self.command("--from", "0"),
+                                            "--timeout", "300", status=4))
         context, ca = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), f"{cluster.pki}/ca.pem"
         context.load_cert_chain(f"{cluster.pki}/node1.pem", f"{cluster.pki}/node1.key")
         accept = self.server.socket.accept
