@@ -8,6 +8,7 @@
 #include "cli/commands/dry_run.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
+#include "cli/console/escape.h"
 #include "cli/console/table.h"
 #include "gateway/json/plain_text.h"
 
@@ -352,7 +353,8 @@ static void batch_print_json(const struct batch_run *run, const struct counts *c
             json_raw(&writer, error);
         }
         json_object_close(&writer);
-        (void)fprintf(out, "%s\n%.*s", i > 0 ? "," : "", (int)row.size, (const char *)row.data);
+        (void)fputs(i > 0 ? ",\n" : "\n", out);
+        escape_json(out, (struct text){(const char *)row.data, row.size});
     }
     buffer_clear(&row);
     struct json_writer writer = json_writer_of(&row);

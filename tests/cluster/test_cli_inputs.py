@@ -75,13 +75,17 @@ async def a_bad_file_is_rejected_with_its_cause(run):
 
 @case()
 async def a_payers_text_does_not_act(run):
-    cli = Cli(await run.common()).setup()
+    cli = Batch(await run.common()).setup()
     note = "a\x9b31m\u202e"
     cli.run("pay", cli.bank, cli.alice, f"1 {cli.currency}", "--reference",
             fresh("x") + ';=1+1; "@a', "--metadata", json.dumps({"note": note}))
     for words in (("events", "--account", cli.alice), ("history", cli.alice, "--json")):
         out = cli.run(*words).stdout
         assert out.isascii() and json.dumps(note) in out, out
+    cli.write(*(cli.row("1.00", tail=f",{cli.name}\u202e\x9bx{end}") for end in ("", "\u200b")),
+              head=f"{HEAD},reference")
+    out = cli.run("batch", cli.path, "--name", cli.name, "--json", status=REFUSED).stdout
+    assert "\\u202e\\u009b" in out, out
     lines = cli.run("statement", cli.alice, "--csv").stdout.splitlines()
     for separator in ",;":
         cells = [cell for row in csv.reader(lines, delimiter=separator) for cell in row]
