@@ -5,6 +5,7 @@
 #include "cli/commands/dry_run_parts.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
+#include "cli/console/escape.h"
 #include "cli/console/table.h"
 
 #include <stdlib.h>
@@ -116,7 +117,8 @@ struct dry_batch {
     struct buffer overall; /* the same for refusals that only the whole file shows */
     uint8_t *fates;        /* enum line_fate of each line */
     struct dry_parts parts;
-    bool too_large; /* the last part had too many legs */
+    bool too_large;     /* the last part had too many legs */
+    uint64_t forbidden; /* the first line that the user may not simulate, but might pay; or 0 */
 };
 
 /* From a line's first id to the one that the real command would use: its newest attempt, with
@@ -178,6 +180,9 @@ static void line_add(struct dry_batch *dry, uint32_t index, const struct value *
         write_bytes(&dry->json, source.data + 1, source.size - 1);
     }
     const struct text code = member_text(member(member(result, "error"), "data"), "code");
+    if (dry->forbidden == 0 && !before && text_equal(code, TEXT("not_allowed"))) {
+        dry->forbidden = batch_file_item(dry->run->file, index).line;
+    }
     if (end != CLIENT_DONE && !text_equal(code, TEXT("batch_aborted"))) {
         char text[REFUSAL_TEXT_BYTES];
         row_add(dry, index,
@@ -265,7 +270,9 @@ static enum client_exit verdict_print(struct dry_batch *dry)
 {
     struct console *console = dry->run->console;
     const uint32_t count = dry->run->file->items_count;
-    const bool certain = dry->parts.doubt[0] == '\0';
+    const bool in_parts = dry->parts.count > 1;
+    const bool certain = dry->forbidden == 0 && (!in_parts || dry->parts.doubt[0] == '\0');
+    const bool doubts_refusals = dry->forbidden > 0 || (in_parts && dry->parts.doubts_refusals);
     uint32_t counts[LINE_FATES] = {0};
     for (uint32_t i = 0; i < count; i++) {
         counts[dry->fates[i]]++;
@@ -275,11 +282,11 @@ static enum client_exit verdict_print(struct dry_batch *dry)
         counts[LINE_ACCEPTED] = 0;
     }
     if (console->json) {
+        (void)fputs("{\"results\":[", console->out);
+        escape_json(console->out, (struct text){(const char *)dry->json.data, dry->json.size});
         (void)fprintf(console->out,
-                      "{\"results\":[%.*s\n],\"in_parts\":%s,\"refused_overall\":[%.*s],"
-                      "\"certain\":%s}\n",
-                      (int)dry->json.size, (const char *)dry->json.data,
-                      dry->parts.count > 1 ? "true" : "false", (int)dry->overall.size,
+                      "\n],\"in_parts\":%s,\"refused_overall\":[%.*s],\"certain\":%s}\n",
+                      in_parts ? "true" : "false", (int)dry->overall.size,
                       (const char *)dry->overall.data, certain ? "true" : "false");
     } else {
         if (counts[LINE_REFUSED] + counts[LINE_PENDING] > 0) {
@@ -290,16 +297,21 @@ static enum client_exit verdict_print(struct dry_batch *dry)
                       counts[LINE_ACCEPTED], counts[LINE_ACCEPTED_BEFORE], counts[LINE_PENDING],
                       counts[LINE_REFUSED]);
     }
-    if (!certain) {
-        (void)fflush(console->out);
+    (void)fflush(console->out);
+    if (dry->forbidden > 0) {
+        (void)console_fail(console,
+                           "warning: the real run can differ: this key cannot simulate line %llu, "
+                           "but might be allowed to pay it",
+                           (unsigned long long)dry->forbidden);
+    } else if (!certain) {
         (void)console_fail(
             console, "warning: the real run can differ: the file was checked in parts, and %s",
             dry->parts.doubt);
     }
-    return counts[LINE_REFUSED] > 0 && !dry->parts.doubts_refusals ? CLIENT_REFUSED
-           : !certain                                              ? CLIENT_UNKNOWN
-           : counts[LINE_PENDING] > 0                              ? CLIENT_PENDING
-                                                                   : CLIENT_DONE;
+    return counts[LINE_REFUSED] > 0 && !doubts_refusals ? CLIENT_REFUSED
+           : !certain                                   ? CLIENT_UNKNOWN
+           : counts[LINE_PENDING] > 0                   ? CLIENT_PENDING
+                                                        : CLIENT_DONE;
 }
 
 enum client_exit dry_run_batch(const struct batch_run *run)

@@ -183,6 +183,7 @@ async def a_long_file_is_followed_through_its_parts(run):
     assert "130 refused reference_conflict" in batch(REFUSED, twice, "--dry-run")
     sweep = payouts(64, 1) + [payment("carol", "shop", 5000, up_to=True)]
     assert "line 65 depends" in batch(UNKNOWN, sweep, "--dry-run")
+    assert "2 would be accepted" in batch(DONE, sweep[-2:], "--dry-run")  # one part is exact
     funded = payouts(64, 1, "bank") + payouts(1, 64, "shop", "carol")
     assert "shop might afford" in batch(UNKNOWN, funded, "--dry-run", user="ann")
 
@@ -206,6 +207,12 @@ async def a_long_file_is_followed_through_its_parts(run):
         one["line"] for one in real if one["status"] == "refused"] == [71, 73]
 
     await ann.call("payment.create", payment("bank", "carol", 100))
+    await ann.call("mandate.create", {"id": "till", "holder": "carol", "debit": "bank"})
+    hidden = [payment("bank", "shop", 1, reference="a\u202eb")]
+    assert "cannot simulate line 1" in batch(UNKNOWN, hidden, "--dry-run")
+    batch(DONE, hidden)
+    again = batch(REFUSED, [{**hidden[0], "id": uid(77)}], "--dry-run", "--json", user="ann")
+    assert "a\\u202eb" in again.lower()
     limit = {"debit": "carol", "currency": "EUR", "max": "69", "per": "day"}
     await ann.call("mandate.create", {"id": "lent", "holder": "carol", **limit})
     assert "the limit lent on carol" in batch(UNKNOWN, payouts(70, 1), "--dry-run")
