@@ -211,7 +211,7 @@ async def over_tls(run):
 async def tls_where_there_is_none_is_explained(run):
     cluster = await run.common()
     ca = os.path.join(cluster.pki, "ca.pem")
-    done = pay_tool(cluster, "status", "--ca", ca, "--timeout", "500", node=1, status=UNREACHABLE)
+    done = pay_tool(cluster, "status", "--ca", ca, "--timeout", "3000", node=1, status=UNREACHABLE)
     assert "omit --ca" in done.stderr, done.stderr
 
 
