@@ -25,7 +25,7 @@ struct ledger_options {
     bool abort_on_difference; /* test builds: an unexpected outcome is an assertion */
     bool read_only;           /* only scans, scrubs and copies may follow */
     bool records_only;        /* with read_only: of any store format, for archives and replays */
-    bool forgets_digests;     /* keeps only the newest: for a ledger that no node will open */
+    bool temporary;           /* no node will open it: it keeps one digest, and is not durable */
     void (*on_replay)(void *data, uint64_t seq); /* after each record of a rebuild; may be NULL */
     void *data;
 };
@@ -175,6 +175,20 @@ void ledger_advance_index(struct ledger *ledger, uint64_t index);
 enum status MUST_CHECK ledger_commit(struct ledger *ledger);
 /* Commit, and flush what NOMETASYNC leaves to the next commit. */
 enum status MUST_CHECK ledger_flush(struct ledger *ledger);
+
+/* ---- without a log ------------------------------------------------------------------------ */
+
+/*
+ * Executes one command that has no sender as the next entry of the last term, and answers it in
+ * `request`. The result is that of submit, verify and apply. Requires no epoch, a record of
+ * LEVEL_NEWEST, a mode that is not atomic, and a time after the position's at which no hold is due.
+ */
+enum status MUST_CHECK ledger_execute_alone(struct ledger *ledger, int64_t time_ns,
+                                            enum request_mode mode, struct text bytes,
+                                            struct ledger_request *request);
+
+/* Prefetches for the next commands. Returns after how many to call it again, at least 1. */
+uint32_t ledger_prefetch(struct ledger *ledger, struct reader commands);
 
 /* ---- queries ------------------------------------------------------------------------------ */
 

@@ -94,7 +94,7 @@ enum status records_end(struct ledger *ledger)
     position->digest = hasher_end(ledger->hasher);
     position->accounts_count = state_accounts(view);
     position->currencies_count = state_currencies(view);
-    if (!ledger->forgets_digests) {
+    if (!ledger->temporary) {
         state_digest_put(view, position->seq, &position->digest);
     }
     accounts_tell(ledger, accounts_before);

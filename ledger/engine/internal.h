@@ -62,7 +62,7 @@ struct ledger {
     struct tail *tail; /* for readers on other threads */
     struct metrics *metrics;
     bool abort_on_difference;
-    bool forgets_digests;
+    bool temporary;
     void (*on_replay)(void *data, uint64_t seq);
     void *data;
 

@@ -19,7 +19,7 @@ void ledger_init(struct ledger *ledger, const struct ledger_options *options)
     ledger->metrics = options->metrics;
     ledger->shown = &ledger->store_view.view;
     ledger->abort_on_difference = options->abort_on_difference;
-    ledger->forgets_digests = options->forgets_digests;
+    ledger->temporary = options->temporary;
     ledger->on_replay = options->on_replay;
     ledger->data = options->data;
     buffer_init(&ledger->scratch, SCRATCH_BYTES_MAX);
@@ -62,7 +62,8 @@ enum status ledger_open(struct ledger **ledger, const struct ledger_options *opt
     const struct store_options store_options = {.path = options->path,
                                                 .map_bytes = options->map_bytes,
                                                 .read_only = options->read_only,
-                                                .records_only = options->records_only};
+                                                .records_only = options->records_only,
+                                                .unsynced = options->temporary};
     enum status status = store_open(&opened->store, &store_options, error, error_size);
     if (status == STATUS_OK) {
         status = hasher_open(&opened->hasher);

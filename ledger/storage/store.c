@@ -194,7 +194,8 @@ static int environment_open(struct store *store, const struct store_options *opt
         return result;
     }
     const unsigned flags = MDB_NOMETASYNC | MDB_NOTLS | (options->read_only ? MDB_RDONLY : 0) |
-                           (options->unlocked ? MDB_NOLOCK : 0);
+                           (options->unlocked ? MDB_NOLOCK : 0) |
+                           (options->unsynced ? MDB_NOSYNC : 0);
     result = mdb_env_open(store->env, options->path, flags, STORE_FILE_MODE);
     if (result != MDB_SUCCESS) {
         return result;

@@ -33,6 +33,7 @@ struct store_options {
     bool read_only;     /* no write transaction (checks of a copy) */
     bool records_only;  /* with read_only: position and records, which all formats have alike */
     bool unlocked;      /* with read_only: leaves lock.mdb alone; the caller keeps writers out */
+    bool unsynced;      /* commits are not flushed: a power cut may corrupt the file */
 };
 
 /* STATUS_IO, STATUS_CORRUPT (damaged, or not ours at all), STATUS_FOREIGN (an older format),

@@ -1,17 +1,16 @@
 /*
- * Each line takes the leader's path: parse, validate into a log entry, apply. The ledger and the
- * backup grow in a directory beside the target, which gets its name only when all is durable.
+ * Each line is one log entry of the real ledger. The ledger and the backup grow in a directory
+ * beside the target, which gets its name only when all is durable.
  */
 #include "node/tools/import.h"
 
 #include "base/check.h"
 #include "base/system/clock.h"
-#include "gateway/methods/method_table.h"
 #include "ledger/archive/replay.h"
 #include "ledger/model/level.h"
 #include "node/datadir/directory.h"
 #include "node/tools/backup_files.h"
-#include "node/tools/import_input.h"
+#include "node/tools/import_parse.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,23 +25,21 @@ enum { MAP_TIMES = 4, MAP_BASE_GIB = 64, REFUSAL_BYTES = 512, IMPORT_TERM = 1 };
 
 struct import {
     struct input history, balances;
+    struct input executed; /* the line of the history that the ledger has reached; not open */
     char to[PATH_BYTES_MAX + 1];
     char work[PATH_BYTES_MAX + 16];    /* becomes `to` */
     char scratch[PATH_BYTES_MAX + 32]; /* the ledger, in `work` */
     int lock_fd;
     struct ledger *ledger;
-    struct message_reader *reader;
-    struct call call;
+    uint64_t epoch;
     struct buffer form;
-    int64_t now_ns;
-    int64_t line_ns;   /* time of the previous line */
     int64_t expiry_ns; /* of the next hold; INT64_MAX: there is none */
     enum exit_status status;
 };
 
 static bool fail(struct import *import, enum exit_status status, const char *path, const char *what)
 {
-    progress_clear(&import->history.progress);
+    progress_clear(&import->executed.progress);
     (void)fprintf(stderr, "payledgerd: %s%s%s\n", path, path[0] != '\0' ? ": " : "", what);
     import->status = status;
     return false;
@@ -56,31 +53,58 @@ static bool ledger_fine(struct import *import, enum status status)
 
 /* ---- executing ------------------------------------------------------------------------------ */
 
-/* Executes import->form. Afterwards the write transaction is open; deinit request->outcomes. */
-static bool execute(struct import *import, int64_t time_ns, struct ledger_request *request)
+static bool commit_if_due(struct import *import)
 {
     struct ledger *ledger = import->ledger;
-    const bool commits = ledger_uncommitted_pages(ledger) >= COMMIT_PAGES_MAX ||
-                         ledger_uncommitted_bytes(ledger) >= COMMIT_ENTRY_BYTES_MAX;
-    enum status status = commits ? ledger_commit(ledger) : STATUS_OK;
+    const bool due = ledger_uncommitted_pages(ledger) >= COMMIT_PAGES_MAX ||
+                     ledger_uncommitted_bytes(ledger) >= COMMIT_ENTRY_BYTES_MAX;
+    return !due || ledger_fine(import, ledger_commit(ledger));
+}
+
+/* Takes the leader's path, in an epoch of its own. */
+static enum status execute_as_leader(struct import *import, const struct parsed_line *line,
+                                     struct text commands, struct ledger_request *request)
+{
+    struct ledger *ledger = import->ledger;
+    buffer_clear(&import->form);
+    request_write_head(&import->form, line->mode, line->count);
+    write_bytes(&import->form, commands.data, commands.size);
+    if (import->form.failed) {
+        return STATUS_NO_MEMORY;
+    }
     struct list answered;
     list_init(&answered);
     *request = (struct ledger_request){
         .bytes = {(const char *)import->form.data, import->form.size}, .first_level = LEVEL_NEWEST};
+    ledger_epoch_begin(ledger, ++import->epoch, IMPORT_TERM);
     ledger_submit(ledger, request, &answered);
+    enum status status = STATUS_OK;
     while (status == STATUS_OK && list_empty(&answered)) {
         struct ledger_entry *entry = NULL;
         struct applied applied;
-        status = ledger_verify(ledger, time_ns, &entry, &answered);
+        status = ledger_verify(ledger, line->time_ns, &entry, &answered);
         if (status == STATUS_OK && entry != NULL) {
             entry->proposed = true;
             status = ledger_apply(ledger, ledger_position(ledger).index + 1, entry->bytes.data,
                                   entry->bytes.size, &applied, &answered);
         }
     }
-    if (status != STATUS_OK) {
-        ledger_epoch_end(ledger, &answered);
-    }
+    ledger_epoch_end(ledger, &answered);
+    return status;
+}
+
+/* Afterwards the write transaction is open; deinit request->outcomes. */
+static bool execute(struct import *import, const struct parsed_line *line, struct text commands,
+                    struct ledger_request *request)
+{
+    struct ledger *ledger = import->ledger;
+    const struct position last = ledger_position(ledger);
+    const int64_t time_ns = line->time_ns > last.time_ns ? line->time_ns : last.time_ns + 1;
+    /* Only a leader sets the first level, executes atomic batches and releases expired holds. */
+    const bool alone = last.seq > 0 && !mode_is_atomic(line->mode) && time_ns < import->expiry_ns;
+    const enum status status =
+        alone ? ledger_execute_alone(ledger, time_ns, line->mode, commands, request)
+              : execute_as_leader(import, line, commands, request);
     if (status != STATUS_OK || request->code != CODE_OK) {
         return ledger_fine(import, status);
     }
@@ -98,32 +122,31 @@ static bool holds_expire(struct import *import, int64_t until_ns)
 {
     bool fine = true;
     while (fine && import->expiry_ns <= until_ns) {
-        struct ledger_request request;
-        buffer_clear(&import->form);
-        request_write_head(&import->form, REQUEST_BARRIER, 0);
-        fine = execute(import, import->expiry_ns, &request);
+        const struct parsed_line barrier = {.time_ns = import->expiry_ns, .mode = REQUEST_BARRIER};
+        struct ledger_request request = {0};
+        fine = commit_if_due(import) && execute(import, &barrier, TEXT(""), &request);
         buffer_deinit(&request.outcomes);
     }
     return fine;
 }
 
-static bool refusal_fail(struct input *history, const struct outcome *outcome, const char *item)
+static bool refusal_fail(struct input *at, const struct outcome *outcome, const char *item)
 {
     struct buffer text;
     buffer_init(&text, REFUSAL_BYTES);
     outcome_message(outcome, &text);
-    (void)input_fail(history, "%s%s: %.*s", item, code_info(outcome->code)->name, (int)text.size,
+    (void)input_fail(at, "%s%s: %.*s", item, code_info(outcome->code)->name, (int)text.size,
                      text.size > 0 ? (const char *)text.data : "");
     buffer_deinit(&text);
     return false;
 }
 
 /* A brief response lists only refusals, each after its index, and then the number of replays. */
-static bool outcomes_judge(struct input *history, const struct ledger_request *request)
+static bool outcomes_judge(struct input *at, const struct ledger_request *request)
 {
     if (request->code != CODE_OK) {
         const struct code_info *info = code_info(request->code);
-        return input_fail(history, "%s: %s", info->name, info->text);
+        return input_fail(at, "%s: %s", info->name, info->text);
     }
     const bool brief = mode_is_brief(request->mode);
     struct reader reader = reader_of(request->outcomes.data, request->outcomes.size);
@@ -138,126 +161,77 @@ static bool outcomes_judge(struct input *history, const struct ledger_request *r
             (void)snprintf(item, sizeof(item), "items[%u]: ", index);
         }
         if (outcome.code != CODE_OK && outcome.code != CODE_BATCH_ABORTED) {
-            return refusal_fail(history, &outcome, item);
+            return refusal_fail(at, &outcome, item);
         }
         replayed = replayed || outcome.replayed;
     }
     return !replayed ||
-           input_fail(history, brief ? "it repeats an earlier payment. Remove the duplicate"
-                                     : "it repeats an earlier line, or changes nothing. Remove it");
+           input_fail(at, brief ? "it repeats an earlier payment. Remove the duplicate"
+                                : "it repeats an earlier line, or changes nothing. Remove it");
 }
 
-/* ---- one line ------------------------------------------------------------------------------- */
-
-static bool failure_fail(struct input *history, const char *prefix, const struct failure *failure)
+static bool line_import(struct import *import, const struct parsed_line *line, struct text commands)
 {
-    const bool has_param = failure->param[0] != '\0';
-    return input_fail(
-        history, "%s%s%s%s", has_param ? prefix : "", failure->param, has_param ? ": " : "",
-        failure->message[0] != '\0' ? failure->message : code_info(failure->code)->text);
-}
-
-static bool method_take(struct text name, enum method_kind *kind)
-{
-    static const uint32_t kinds[] = {COMMAND_PAYMENT, METHOD_PAYMENT_BATCH, COMMAND_ACCOUNT_OPEN,
-                                     COMMAND_ACCOUNT_UPDATE, COMMAND_CURRENCY_CREATE};
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
-        *kind = (enum method_kind)kinds[i];
-        if (text_equal(name, text_of(method_name(*kind)))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Leaves the line's request in import->call. */
-static bool line_parse(struct import *import, struct text line, int64_t *time_ns)
-{
-    enum { LINE_TIME, LINE_METHOD, LINE_PARAMS };
-    static const struct field_spec specs[] = {{"time", TYPE_TIME, true, ""},
-                                              {"method", TYPE_STRING, true, ""},
-                                              {"params", TYPE_OBJECT, true, ""}};
-    struct input *history = &import->history;
-    struct call *call = &import->call;
-    const struct value *root = NULL;
-    struct failure failure;
-    if (line.data[0] != '{') {
-        return input_fail(history, "each line must be a JSON object with time, method and params");
-    }
-    if (message_parse(import->reader, line, &root, &failure) != CODE_OK) {
-        return failure_fail(history, "", &failure);
-    }
-    struct fields fields = fields_read(root, specs, ARRAY_COUNT(specs), PARENT_NONE, &failure);
-    fields_time(&fields, LINE_TIME, time_ns);
-    if (fields.code != CODE_OK) {
-        return failure_fail(history, "", &failure);
-    }
-    if (!method_take(value_text(fields.values[LINE_METHOD]), &call->rpc.method)) {
-        return input_fail(history, "method: must be currency.create, account.open, account.update, "
-                                   "payment.create or payment.batch");
-    }
-    const struct value *params = fields.values[LINE_PARAMS];
-    if (value_kind(params) != VALUE_OBJECT) {
-        return input_fail(history, "params: must be an object");
-    }
-    const struct value *mode =
-        call->rpc.method == METHOD_PAYMENT_BATCH ? value_member(params, "mode") : NULL;
-    if (mode != NULL && !text_equal(value_text(mode), TEXT("atomic"))) {
-        return input_fail(history, "params.mode: must be \"atomic\". Give independent payments a "
-                                   "line each");
-    }
-    bool immediate = false;
-    buffer_clear(&call->request);
-    return method_row(call->rpc.method).parse(params, call, &immediate, &failure) == CODE_OK ||
-           failure_fail(history, "params.", &failure);
-}
-
-/* Copies the parsed request to import->form. Payments ask for the brief response. */
-static bool form_take(struct import *import)
-{
-    const struct call *call = &import->call;
-    struct reader reader = reader_of(call->request.data, call->request.size);
-    enum request_mode mode = REQUEST_SINGLE;
-    uint32_t count = 0;
-    const bool whole =
-        !call->request.failed && request_read_head(&reader, &mode, &count) == STATUS_OK;
-    const bool pays = mode_is_atomic(mode) || (int)call->rpc.method == COMMAND_PAYMENT;
-    buffer_clear(&import->form);
-    if (whole) {
-        request_write_head(&import->form, pays ? batch_mode(mode_is_atomic(mode), true) : mode,
-                           count);
-        write_bytes(&import->form, reader.at, reader_left(&reader));
-    }
-    return ledger_fine(import, whole && !import->form.failed ? STATUS_OK : STATUS_NO_MEMORY);
-}
-
-static bool line_import(struct import *import, struct text line)
-{
-    struct input *history = &import->history;
-    int64_t time_ns = 0;
-    if (!line_parse(import, line, &time_ns)) {
+    if (!holds_expire(import, line->time_ns)) {
         return false;
     }
-    if (time_ns > import->now_ns) {
-        return input_fail(history, "time: lies in the future. Check its time zone");
-    }
-    if (time_ns < import->line_ns) {
-        char before[TIME_TEXT_BYTES];
-        time_format(import->line_ns, before);
-        return input_fail(history, "time: is before the previous line's %s. Sort the lines by time",
-                          before);
-    }
-    import->line_ns = time_ns;
-    if (!holds_expire(import, time_ns) || !form_take(import)) {
-        return false;
-    }
-    struct ledger_request request;
-    const bool fine = execute(import, time_ns, &request) && outcomes_judge(history, &request);
+    struct ledger_request request = {0};
+    import->executed.line = line->number;
+    const bool fine =
+        execute(import, line, commands, &request) && outcomes_judge(&import->executed, &request);
     buffer_deinit(&request.outcomes);
     return fine;
 }
 
+static bool block_import(struct import *import, const struct parsed *block)
+{
+    const struct parsed_line *lines = (const void *)block->lines.data;
+    struct reader commands = reader_of(block->commands.data, block->commands.size);
+    uint32_t prefetched = 0;
+    for (size_t i = 0; i < block->lines.size / sizeof(*lines); i++) {
+        const struct parsed_line *line = &lines[i];
+        if (prefetched < line->count) {
+            /* The test for a commit is too dear to make for every payment. */
+            if (!commit_if_due(import)) {
+                return false;
+            }
+            prefetched = ledger_prefetch(import->ledger, commands);
+        }
+        prefetched -= line->count < prefetched ? line->count : prefetched;
+        const struct text bytes = {(const char *)commands.at, line->size};
+        commands.at += line->size;
+        if (!line_import(import, line, bytes)) {
+            return false;
+        }
+        progress_show(&import->executed.progress,
+                      import->history.size > 0 ? block->offset : line->number);
+    }
+    return true;
+}
+
 /* ---- the whole file ------------------------------------------------------------------------- */
+
+static bool lines_import(struct import *import)
+{
+    struct input *history = &import->history;
+    struct parser *parser = NULL;
+    import->executed = (struct input){
+        .path = history->path, .progress = progress_begin("importing", history->size, "lines")};
+    if (!ledger_fine(import, parser_open(&parser, history))) {
+        return false;
+    }
+    const struct parsed *block = parser_next(parser);
+    while (block != NULL && block_import(import, block)) {
+        block = parser_next(parser);
+    }
+    const enum status status = parser_close(parser);
+    progress_clear(&import->executed.progress);
+    if (block != NULL) { /* a bad line that the parser found further on is not reported */
+        history->status = import->executed.status;
+        return false;
+    }
+    return ledger_fine(import, status) && (history->status == EXIT_DONE || input_report(history));
+}
 
 static bool history_import(struct import *import)
 {
@@ -268,27 +242,19 @@ static bool history_import(struct import *import)
         .path = import->scratch,
         .map_bytes = ((MAP_TIMES * history->size >> 30) + MAP_BASE_GIB) << 30,
         .metrics = &metrics,
-        .forgets_digests = true};
+        .temporary = true};
     if (ledger_open(&import->ledger, &options, error, sizeof(error)) != STATUS_OK) {
         return fail(import, EXIT_DISK, "", error);
     }
-    ledger_epoch_begin(import->ledger, 1, IMPORT_TERM);
-    history->progress = progress_begin("importing", history->size, "lines");
-    bool fine = ledger_fine(import, message_reader_open(&import->reader, MESSAGE_BYTES_MAX));
-    struct text line;
-    while (fine && input_next(history, &line)) {
-        fine = line_import(import, line);
-        progress_show(&history->progress, history->size > 0 ? history->offset : history->line);
-    }
-    progress_clear(&history->progress);
-    if (!fine || history->status != EXIT_DONE) {
+    if (!lines_import(import)) {
         return false;
     }
     if (ledger_position(import->ledger).seq == 0) {
         return fail(import, EXIT_DATA, history->path, "the history is empty");
     }
     struct view *view = ledger_replay_view(import->ledger);
-    fine = import->balances.path == NULL || input_balances_match(&import->balances, view);
+    const bool fine =
+        import->balances.path == NULL || input_balances_match(&import->balances, view);
     return ledger_fine(import, view->error) && fine &&
            ledger_fine(import, ledger_commit(import->ledger));
 }
@@ -304,7 +270,7 @@ static bool backup_write(struct import *import, const struct position *end)
 {
     struct backup_files files;
     struct archive_piece piece = {.cluster_id = end->digest};
-    struct progress *progress = &import->history.progress;
+    struct progress *progress = &import->executed.progress;
     struct buffer bytes;
     buffer_init(&bytes, BACKUP_PIECE_BYTES_MAX);
     *progress = progress_begin("writing the backup", end->seq, "records");
@@ -422,9 +388,7 @@ enum exit_status import_run(int argc, char **argv)
         (void)fprintf(stderr, "usage: payledgerd import --from FILE --to DIR [--expect FILE]\n");
         return EXIT_USAGE;
     }
-    struct import import = {
-        .lock_fd = -1, .now_ns = clock_wall_ns(clock_system()), .expiry_ns = INT64_MAX};
-    call_init(&import.call);
+    struct import import = {.lock_fd = -1, .expiry_ns = INT64_MAX};
     buffer_init(&import.form, REQUEST_BYTES_MAX);
     bool fine =
         input_open(&import.history, values[OPTION_FROM]) &&
@@ -440,8 +404,6 @@ enum exit_status import_run(int argc, char **argv)
         }
         (void)close(import.lock_fd);
     }
-    message_reader_close(import.reader);
-    call_deinit(&import.call);
     buffer_deinit(&import.form);
     input_close(&import.history);
     input_close(&import.balances);

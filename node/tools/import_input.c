@@ -13,17 +13,27 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FAULT_BYTES = 1024, FAULTS_MAX = 20, QUOTED_BYTES_MAX = 80, TITLE_LINES_MAX = 20 };
+enum { FAULTS_MAX = 20, QUOTED_BYTES_MAX = 80, TITLE_LINES_MAX = 20 };
 
 /* ---- lines ---------------------------------------------------------------------------------- */
 
+bool input_report(struct input *input)
+{
+    progress_clear(&input->progress);
+    if (input->status == EXIT_DISK) {
+        (void)fprintf(stderr, "payledgerd: cannot read %s: %s\n", input->path, input->fault);
+    } else {
+        (void)fprintf(stderr, "payledgerd: %s: line %llu: %s\n", input->path,
+                      (unsigned long long)input->line, input->fault);
+    }
+    return false;
+}
+
 static bool read_fail(struct input *input)
 {
-    const char *reason = strerror(errno);
-    progress_clear(&input->progress);
-    (void)fprintf(stderr, "payledgerd: cannot read %s: %s\n", input->path, reason);
+    (void)snprintf(input->fault, sizeof(input->fault), "%s", strerror(errno));
     input->status = EXIT_DISK;
-    return false;
+    return input->wait == NULL && input_report(input);
 }
 
 bool input_open(struct input *input, const char *path)
@@ -50,19 +60,16 @@ void input_close(struct input *input)
 
 bool input_fail(struct input *input, const char *format, ...)
 {
-    char text[FAULT_BYTES];
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments);
+    (void)vsnprintf(input->fault, sizeof(input->fault), format, arguments);
     va_end(arguments);
-    for (char *at = text; *at != '\0'; at++) { /* the file's text must not steer the terminal */
+    /* The file's text must not steer the terminal. */
+    for (char *at = input->fault; *at != '\0'; at++) {
         *at = (char)(*at >= ' ' && *at <= '~' ? *at : '?');
     }
-    progress_clear(&input->progress);
-    (void)fprintf(stderr, "payledgerd: %s: line %llu: %s\n", input->path,
-                  (unsigned long long)input->line, text);
     input->status = EXIT_DATA;
-    return false;
+    return input->wait == NULL && input_report(input);
 }
 
 static bool read_more(struct input *input)
@@ -77,6 +84,9 @@ static bool read_more(struct input *input)
         input->line++;
         return input_fail(input, "longer than %d bytes. Write one record a line",
                           MESSAGE_BYTES_MAX);
+    }
+    if (input->wait != NULL && !input->wait(input->wait_data)) {
+        return false;
     }
     const ssize_t count = read(input->fd, bytes->data + bytes->size, STREAM_READ_BYTES);
     bytes->size += count > 0 ? (size_t)count : 0;

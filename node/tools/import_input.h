@@ -6,6 +6,8 @@
 #include "base/system/progress.h"
 #include "ledger/model/view.h"
 
+enum { INPUT_FAULT_BYTES = 1024 };
+
 struct input {
     const char *path; /* NULL: it is not open */
     int fd;
@@ -16,7 +18,12 @@ struct input {
     size_t at;
     bool at_end;
     enum exit_status status; /* of the first failure */
+    char fault[INPUT_FAULT_BYTES];
     struct progress progress;
+    /* Set by a thread that reads ahead. It is called before each read, and false ends the input.
+     * Failures are then not printed until input_report. */
+    bool (*wait)(void *data);
+    void *wait_data;
 };
 
 /* "-" is standard input. False after a message. Close it in either case. */
@@ -28,6 +35,9 @@ bool input_next(struct input *input, struct text *line);
 
 /* Reports what is wrong with the current line, and sets EXIT_DATA. Always false. */
 bool input_fail(struct input *input, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Prints the last failure. Always false. */
+bool input_report(struct input *input);
 
 /* Whether the file lists every account once, with its posted balance. False after messages. */
 bool input_balances_match(struct input *input, struct view *view);

@@ -145,6 +145,30 @@ async def a_bad_file_is_named_with_its_line_and_leaves_nothing(run):
     assert where(Backup(cluster).check().stdout)[0] == 5 and not killed.exists()
 
 
+@case(60)
+async def the_first_bad_line_ends_an_import_that_reads_ahead(run):
+    cluster = prepared(run, nodes=1)
+    many = [pay("2024-02-01", 10 + number, "bank", "ann", 1) for number in range(5000)]
+    overdrawn = pay("2024-02-01", 2, "shop", "ann", 1)
+    for rest in (["{"], [*many[2500:], "{"]):
+        done = imported(cluster, [*START, *many[:2500], overdrawn, *rest])
+        assert done.stderr.count("\n") == 1 and "line 2506: insufficient_funds" in done.stderr, done
+    command = [os.path.join(cluster.build, "payledgerd"), "import", "--from", "-", "--to", "b"]
+    with subprocess.Popen(command, cwd=cluster.dir, stdin=subprocess.PIPE, bufsize=0,
+                          stderr=subprocess.DEVNULL) as process:
+        process.stdin.write("\n".join([*START, overdrawn, "", "{"]).encode())
+        assert process.wait(slow(20)) == DATA_STATUS, "it must not wait for the end of the pipe"
+
+
+@case(60)
+async def a_hold_expires_in_the_entry_of_a_line_that_was_moved_to_its_end(run):
+    cluster = prepared(run, nodes=1)
+    almost = "2024-02-01T00:00:00.999999999Z"
+    done = imported(cluster, [*START, pay("2024-02-01", 2, "ann", "shop", 10000, hold_seconds=1),
+                              pay(almost, 3, "bank", "shop", 1), pay(almost, 4, "ann", "shop", 1)])
+    assert "seq 9, time 2024-02-01T00:00:01.000000000Z" in done.stdout, done
+
+
 def on_terminal(cluster, *arguments):
     """What the command draws on a terminal as its standard error."""
     ours, theirs = pty.openpty()

@@ -66,6 +66,8 @@ WITHOUT_TEST = {
     "node/datadir/file_system.c": "tests/cluster/test_file_systems.py",
     "base/system/progress.c": "tests/cluster/test_import.py",
     "node/tools/import_input.c": "tests/cluster/test_import.py",
+    "node/tools/import_parse.c": "tests/cluster/test_import.py",
+    "ledger/engine/alone.c": "tests/unit/node/test_import.c",
     "ledger/api/sum.c": "tests/cluster/test_sums.py",
     "cli/commands/dry_run.c": "tests/cluster/test_simulate.py",
     "cli/commands/dry_run_parts.c": "tests/cluster/test_simulate.py",
