@@ -61,6 +61,11 @@ bool consensus_link_up(const struct consensus *consensus, uint32_t peer)
     return !consensus->closing && links_up(&consensus->links, peer);
 }
 
+static void consensus_on_raft_message(struct endpoint *endpoint, struct raft_message *message)
+{
+    guard_recv(&CONTAINER_OF(endpoint, struct consensus, endpoint)->io, message);
+}
+
 static void consensus_on_link(void *data, uint32_t peer, struct stream *stream)
 {
     struct consensus *consensus = data;
@@ -208,6 +213,7 @@ static void consensus_init(struct consensus *consensus, const struct consensus_o
     consensus->loop = options->loop;
     consensus_init_core(consensus, options);
     transport_init(&consensus->transport, &consensus->endpoint);
+    consensus->endpoint.deliver = consensus_on_raft_message;
     consensus->transport.on_link = consensus_on_link;
     consensus->transport.on_copy = consensus_on_copy;
     consensus->transport.data = consensus;

@@ -318,7 +318,7 @@ static bool guard_refuses(struct guard *guard, const struct raft_message *messag
  * a follower that byte is the second of a pointer: where it is zero, the refusal of a pre-vote that
  * comes late moves the follower to the next term, and its leader goes. Such votes are dropped.
  */
-static void guard_recv(struct raft_io *io, struct raft_message *message)
+void guard_recv(struct raft_io *io, struct raft_message *message)
 {
     struct guard *guard = guard_of(io);
     const struct raft *raft = guard->raft;

@@ -74,6 +74,9 @@ void guard_watch(struct guard *guard, struct endpoint *endpoint);
 /* One look of the watchdog, each GUARD_PERIOD_MS. */
 void guard_look(struct guard *guard);
 
+/* Gives raft a message of a peer, or drops it. Only between raft_start and raft_close. */
+void guard_recv(struct raft_io *io, struct raft_message *message);
+
 /* Before raft_close. */
 void guard_close(struct guard *guard);
 

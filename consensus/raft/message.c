@@ -1,6 +1,5 @@
 /*
- * Decides which messages raft must not see, reads the term of any of them, and frees what one holds
- * that is not delivered.
+ * Decides which messages raft must not see, and reads the term of any of them.
  */
 #include "consensus/raft/message.h"
 
@@ -75,16 +74,5 @@ void message_check_handed(struct raft_message *message, const struct raft *raft,
         message->request_vote.disrupt_leader = false;
     } else {
         *handed_ms = RAFT_HANDED_MS;
-    }
-}
-
-void message_drop(struct raft_message *message)
-{
-    if (message->type == RAFT_INSTALL_SNAPSHOT) {
-        raft_configuration_close(&message->install_snapshot.conf);
-        raft_free(message->install_snapshot.data.base);
-    } else if (message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries > 0) {
-        raft_free(message->append_entries.entries[0].batch); /* one piece for all of them */
-        raft_free(message->append_entries.entries);
     }
 }

@@ -4,6 +4,8 @@
 #ifndef CONSENSUS_MESSAGE_H
 #define CONSENSUS_MESSAGE_H
 
+#include "consensus/transport/decode.h"
+
 #include <raft.h>
 
 /* The sender's term, as the message has it. */
@@ -26,8 +28,5 @@ const char *message_objection(const struct raft_message *message, const struct r
  */
 void message_check_handed(struct raft_message *message, const struct raft *raft,
                           uint32_t *handed_ms);
-
-/* Frees what a received message owns: for those that raft never gets. */
-void message_drop(struct raft_message *message);
 
 #endif

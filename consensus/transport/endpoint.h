@@ -9,6 +9,8 @@
 #include "consensus/transport/handshake.h"
 #include "consensus/transport/names.h"
 
+struct raft_message;
+
 struct endpoint {
     uv_loop_t *loop;
     struct tls_context *client_tls;
@@ -22,6 +24,8 @@ struct endpoint {
     uint32_t peers_count;
     struct metrics *metrics; /* may be NULL */
     uint32_t references;     /* streams, timers and dials that still point here */
+    /* Takes a message of a peer, and what the message owns. */
+    void (*deliver)(struct endpoint *endpoint, struct raft_message *message);
     void (*on_idle)(void *data);
     void *idle_data;
     uint64_t refusal_logged_ms;

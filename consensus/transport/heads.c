@@ -17,8 +17,7 @@ enum {
     VOTE_BYTES = 40,
     VOTE_RESULT_BYTES = 24,
     INSTALL_BYTES = 56, /* and the configuration */
-    TIMEOUT_NOW_BYTES = 24,
-    CONFIGURATION_FORMAT = 1
+    TIMEOUT_NOW_BYTES = 24
 };
 
 static_assert(APPEND_BYTES + APPEND_ITEM_BYTES * RAFT_INFLIGHT_ENTRIES_MAX <=
@@ -71,36 +70,11 @@ static const char *append_check(struct heads *heads, const uint8_t *head, size_t
     return NULL;
 }
 
-/* u8 format, u64 count, then for each server u64 id, its address with a terminator, u8 role. */
-static bool configuration_valid(const uint8_t *bytes, size_t size)
-{
-    struct reader reader = reader_of(bytes, size);
-    const uint8_t format = read_u8(&reader);
-    const uint64_t count = read_u64(&reader);
-    if (reader.failed || format != CONFIGURATION_FORMAT || count == 0 || count > NODES_MAX) {
-        return false;
-    }
-    for (uint64_t i = 0; i < count; i++) {
-        (void)read_u64(&reader);
-        const uint8_t *end =
-            reader_left(&reader) > 0 ? memchr(reader.at, '\0', reader_left(&reader)) : NULL;
-        if (end == NULL) {
-            return false;
-        }
-        (void)read_bytes(&reader, (size_t)(end - reader.at) + 1);
-        (void)read_u8(&reader);
-    }
-    return !reader.failed;
-}
-
 static const char *install_check(struct heads *heads, const uint8_t *head, size_t size)
 {
     const size_t configuration_size = size - INSTALL_BYTES;
     if (get_u64(head + 32) != configuration_size) {
         return wrong_length;
-    }
-    if (!configuration_valid(head + 40, configuration_size)) {
-        return "a Raft snapshot has a corrupt member list";
     }
     heads->payload_left = get_u64(head + 40 + configuration_size);
     const bool fits =
@@ -129,9 +103,12 @@ static const char *part_check(struct heads *heads)
 {
     if (heads->wanted > 0) {
         const char *reason = head_check(heads);
-        heads->size = 0;
-        heads->wanted = 0;
-        return reason;
+        if (reason != NULL || heads->payload_left == 0) {
+            return reason;
+        }
+        heads->payload_size = heads->payload_left;
+        heads->payload = raft_malloc(heads->payload_size);
+        return heads->payload == NULL ? "out of memory" : NULL;
     }
     const uint64_t size = get_u64(heads->bytes + 8);
     if (!size_fits(heads->bytes[0], size)) {
@@ -142,27 +119,53 @@ static const char *part_check(struct heads *heads)
     return NULL;
 }
 
-const char *heads_take(struct heads *heads, const uint8_t *bytes, size_t size)
+static size_t copy_up_to(struct reader *input, uint8_t *to, size_t size_max)
+{
+    const size_t size = reader_left(input) < size_max ? reader_left(input) : size_max;
+    memcpy(to, read_bytes(input, size), size);
+    return size;
+}
+
+static const char *message_finish(struct heads *heads, struct raft_message *message)
+{
+    const char *reason = decode_message(heads->bytes, heads->payload, message);
+    if (reason != NULL) {
+        message->type = 0;
+        return reason;
+    }
+    message->server_id = heads->peer;
+    heads->payload = NULL;
+    heads->size = 0;
+    heads->wanted = 0;
+    return NULL;
+}
+
+const char *heads_take(struct heads *heads, struct reader *input, struct raft_message *message)
 {
     assert(heads->peer != 0);
-    while (size > 0) {
-        size_t taken = size;
-        if (heads->payload_left > 0) {
-            taken = taken < heads->payload_left ? taken : (size_t)heads->payload_left;
-            heads->payload_left -= taken;
+    message->type = 0;
+    while (reader_left(input) > 0) {
+        if (heads->payload != NULL) {
+            uint8_t *to = heads->payload + (heads->payload_size - heads->payload_left);
+            heads->payload_left -= copy_up_to(input, to, heads->payload_left);
         } else {
             const size_t wanted = heads->wanted > 0 ? heads->wanted : HEAD_PREAMBLE_BYTES;
             assert(heads->size < wanted);
-            taken = taken < wanted - heads->size ? taken : wanted - heads->size;
-            memcpy(heads->bytes + heads->size, bytes, taken);
-            heads->size += taken;
+            heads->size += copy_up_to(input, heads->bytes + heads->size, wanted - heads->size);
             const char *reason = heads->size == wanted ? part_check(heads) : NULL;
             if (reason != NULL) {
                 return reason;
             }
         }
-        bytes += taken;
-        size -= taken;
+        if (heads->size == heads->wanted && heads->payload_left == 0) {
+            return message_finish(heads, message);
+        }
     }
     return NULL;
+}
+
+void heads_close(struct heads *heads)
+{
+    raft_free(heads->payload);
+    heads->payload = NULL;
 }

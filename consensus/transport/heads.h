@@ -1,7 +1,6 @@
 /*
- * Looks at the heads of raft's messages as they come from a peer, before raft's decoder does: that
- * one takes the lengths in them for granted, reads past the end of short heads and asks for as much
- * memory as they say.
+ * Splits a peer's stream into Raft messages, and checks the lengths in each head before anything
+ * is allocated or decoded.
  *
  *     u8 type | u8 zero | u8 version | u8 zero | u32 zero | u64 size of the head | head | payload
  */
@@ -9,9 +8,7 @@
 #define CONSENSUS_HEADS_H
 
 #include "base/limits.h"
-
-#include <stddef.h>
-#include <stdint.h>
+#include "consensus/transport/decode.h"
 
 enum {
     HEAD_PREAMBLE_BYTES = 16,
@@ -20,18 +17,21 @@ enum {
 
 /* Where a stream of messages is. A zeroed one with its peer is at the beginning. */
 struct heads {
-    uint64_t peer; /* raft id of the sender, whose certificate names the node */
-    size_t size;   /* bytes of the head that have come */
-    size_t wanted; /* bytes of the whole head; 0: its preamble is not complete */
-    uint64_t payload_left;
+    uint64_t peer;    /* raft id of the sender, whose certificate names the node */
+    size_t size;      /* bytes of the head that have come */
+    size_t wanted;    /* bytes of the whole head; 0: its preamble is not complete */
+    uint8_t *payload; /* from raft_malloc, while it arrives */
+    size_t payload_size, payload_left;
     uint8_t bytes[HEAD_BYTES_MAX];
 };
 
 /*
- * Takes the next bytes of the stream. NULL: raft may have them. Else why they must never reach it;
- * the stream is of no use then. raft decodes a head only when its last byte has come, so that it
- * may have the bytes of a piece as soon as the whole piece was taken here.
+ * Takes bytes from `input` until it is empty or a message is complete. The caller then owns
+ * `message`, whose type is otherwise 0. Returns NULL, or why the stream must be closed.
  */
-const char *heads_take(struct heads *heads, const uint8_t *bytes, size_t size);
+const char *heads_take(struct heads *heads, struct reader *input, struct raft_message *message);
+
+/* Frees a message that has arrived in part. */
+void heads_close(struct heads *heads);
 
 #endif

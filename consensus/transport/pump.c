@@ -19,26 +19,18 @@ struct pump {
     struct stream *stream; /* NULL once it is gone */
     enum pump_direction direction;
     uint64_t peer;    /* raft id */
-    uv_pipe_t inner;  /* our end of the socket pair */
+    uv_pipe_t inner;  /* outgoing: our end of the socket pair */
     uv_timer_t watch; /* for receipts */
     uint32_t handles; /* of these two, still open */
     bool closing;
     bool paused;            /* by the owner */
-    bool stream_paused;     /* what the stream was told last */
     bool inner_reading;     /* what the inner end was told last */
     bool wrote;             /* raft did, since the last pump_pull */
-    size_t inner_queued;    /* bytes for raft that the socket pair has not taken */
     struct receipt receipt; /* outgoing: does it arrive? */
     bool came;              /* incoming: something, since the last receipt */
     struct heads heads;     /* of what comes in */
+    char address[RAFT_ADDRESS_BYTES];
     char bytes[STREAM_READ_BYTES];
-};
-
-struct pump_write {
-    uv_write_t request;
-    struct pump *pump;
-    size_t size;
-    uint8_t bytes[];
 };
 
 /* The stream is full while another read might not fit behind what waits. */
@@ -54,6 +46,7 @@ static void pump_free_when_closed(struct pump *pump)
     }
     struct endpoint *endpoint = pump->endpoint;
     list_remove(&pump->node);
+    heads_close(&pump->heads);
     free(pump);
     endpoint_release(endpoint);
 }
@@ -94,8 +87,8 @@ static void pump_inner_read(uv_stream_t *inner, ssize_t size, const uv_buf_t *bu
     if (size == 0 || pump->closing) {
         return;
     }
-    if (size < 0 || pump->direction == PUMP_INCOMING) {
-        pump_close(pump, STATUS_CLOSED); /* raft closed its end (or writes what it never should) */
+    if (size < 0) {
+        pump_close(pump, STATUS_CLOSED); /* raft closed its end */
         return;
     }
     enum status status = stream_write(pump->stream, buffer->base, (size_t)size);
@@ -138,59 +131,22 @@ static bool pump_start_reading(struct pump *pump)
     return error == 0;
 }
 
-/* Reads from the wire only while raft takes what it gets, and the owner wants it. */
-static void pump_update_flow(struct pump *pump)
+/* A delivery may close the pump, whose memory stays until a later turn of the loop. */
+static void pump_deliver(struct pump *pump, struct reader input)
 {
-    bool pause = pump->paused || pump->inner_queued > 0;
-    if (pump->closing || pause == pump->stream_paused) {
-        return;
+    struct endpoint *endpoint = pump->endpoint;
+    while (reader_left(&input) > 0 && !pump->closing) {
+        struct raft_message message;
+        const char *reason = heads_take(&pump->heads, &input, &message);
+        if (reason != NULL) {
+            endpoint_refused(endpoint, "incoming", stream_peer_address(pump->stream),
+                             consensus_number(pump->peer), reason);
+            pump_close(pump, STATUS_PROTOCOL);
+        } else if (message.type != 0) {
+            message.server_address = pump->address;
+            endpoint->deliver(endpoint, &message);
+        }
     }
-    pump->stream_paused = pause;
-    if (pause) {
-        stream_pause(pump->stream);
-    } else {
-        stream_resume(pump->stream);
-    }
-}
-
-static void pump_inner_written(uv_write_t *request, int error)
-{
-    struct pump_write *write = CONTAINER_OF(request, struct pump_write, request);
-    struct pump *pump = write->pump;
-    assert(pump->inner_queued >= write->size);
-    pump->inner_queued -= write->size;
-    free(write);
-    if (pump->closing) {
-        return;
-    }
-    if (error != 0) {
-        pump_close(pump, STATUS_CLOSED);
-        return;
-    }
-    pump_update_flow(pump);
-}
-
-static enum status pump_inner_queue(struct pump *pump, const uint8_t *bytes, size_t size)
-{
-    if (pump->inner_queued + size > PEER_PUMP_BYTES_MAX) {
-        return STATUS_FULL;
-    }
-    struct pump_write *write = malloc(sizeof *write + size);
-    if (write == NULL) {
-        return STATUS_NO_MEMORY;
-    }
-    write->pump = pump;
-    write->size = size;
-    memcpy(write->bytes, bytes, size);
-    uv_buf_t buffer = uv_buf_init((char *)write->bytes, (unsigned)size);
-    int error =
-        uv_write(&write->request, (uv_stream_t *)&pump->inner, &buffer, 1, pump_inner_written);
-    if (error != 0) {
-        free(write);
-        return STATUS_CLOSED;
-    }
-    pump->inner_queued += size;
-    return STATUS_OK;
 }
 
 static void pump_stream_data(struct stream *stream, void *data, const uint8_t *bytes, size_t size)
@@ -209,38 +165,13 @@ static void pump_stream_data(struct stream *stream, void *data, const uint8_t *b
         return;
     }
     pump->came = true;
-    const char *reason = heads_take(&pump->heads, bytes, size);
-    if (reason != NULL) {
-        endpoint_refused(pump->endpoint, "incoming", stream_peer_address(stream),
-                         consensus_number(pump->peer), reason);
-        pump_close(pump, STATUS_PROTOCOL);
-        return;
-    }
-    size_t done = 0;
-    if (pump->inner_queued == 0) {
-        /* uv_buf_t has no const; libuv only reads from it. */
-        uv_buf_t buffer = {.base = (char *)(uintptr_t)bytes, .len = size};
-        int written = uv_try_write((uv_stream_t *)&pump->inner, &buffer, 1);
-        if (written < 0 && written != UV_EAGAIN) {
-            pump_close(pump, STATUS_CLOSED);
-            return;
-        }
-        done = written > 0 ? (size_t)written : 0;
-    }
-    if (done < size) {
-        enum status status = pump_inner_queue(pump, bytes + done, size - done);
-        if (status != STATUS_OK) {
-            pump_close(pump, status);
-            return;
-        }
-    }
-    pump_update_flow(pump);
+    pump_deliver(pump, reader_of(bytes, size));
 }
 
 static void pump_resume_inner(struct pump *pump)
 {
-    if (!pump->closing && !pump->inner_reading && !pump_stream_full(pump) &&
-        !pump_start_reading(pump)) {
+    if (pump->direction == PUMP_OUTGOING && !pump->closing && !pump->inner_reading &&
+        !pump_stream_full(pump) && !pump_start_reading(pump)) {
         pump_close(pump, STATUS_CLOSED);
     }
 }
@@ -321,6 +252,7 @@ static void pump_init(struct pump *pump, struct list *pumps, struct endpoint *en
     pump->direction = direction;
     pump->peer = peer;
     pump->heads.peer = peer;
+    consensus_address(peer, pump->address);
     list_push(pumps, &pump->node);
     int error = uv_pipe_init(endpoint->loop, &pump->inner, 0);
     assert(error == 0);
@@ -328,6 +260,8 @@ static void pump_init(struct pump *pump, struct list *pumps, struct endpoint *en
     error = uv_timer_init(endpoint->loop, &pump->watch);
     assert(error == 0);
     pump->watch.data = pump;
+    error = uv_timer_start(&pump->watch, pump_on_watch, PEER_WATCH_MS, PEER_WATCH_MS);
+    assert(error == 0);
     pump->handles = 2;
     endpoint_hold(endpoint);
     const struct stream_callbacks callbacks = {
@@ -345,14 +279,19 @@ enum status pump_open(struct list *pumps, struct endpoint *endpoint, struct stre
     assert(stream != NULL);
     assert(consensus_number(peer) != 0);
     struct pump *pump = calloc(1, sizeof *pump);
-    uv_pipe_t *pipe = raft_malloc(sizeof *pipe);
-    if (pump == NULL || pipe == NULL) {
-        free(pump);
-        raft_free(pipe);
+    if (pump == NULL) {
         endpoint_abandon(endpoint, stream);
         return STATUS_NO_MEMORY;
     }
     pump_init(pump, pumps, endpoint, stream, direction, peer);
+    if (direction == PUMP_INCOMING) {
+        return STATUS_OK;
+    }
+    uv_pipe_t *pipe = raft_malloc(sizeof *pipe);
+    if (pipe == NULL) {
+        pump_close(pump, STATUS_NO_MEMORY);
+        return STATUS_NO_MEMORY;
+    }
     int error = uv_pipe_init(endpoint->loop, pipe, 0);
     assert(error == 0);
     enum status status = pump_pair(pump, pipe);
@@ -364,8 +303,6 @@ enum status pump_open(struct list *pumps, struct endpoint *endpoint, struct stre
         pump_close(pump, status);
         return status;
     }
-    error = uv_timer_start(&pump->watch, pump_on_watch, PEER_WATCH_MS, PEER_WATCH_MS);
-    assert(error == 0);
     *raft_end = (uv_stream_t *)pipe;
     return STATUS_OK;
 }
@@ -373,9 +310,14 @@ enum status pump_open(struct list *pumps, struct endpoint *endpoint, struct stre
 void pump_pause(struct pump *pump, bool pause)
 {
     assert(pump != NULL);
-    if (pump->direction == PUMP_INCOMING) {
-        pump->paused = pause;
-        pump_update_flow(pump);
+    if (pump->direction != PUMP_INCOMING || pump->closing || pause == pump->paused) {
+        return;
+    }
+    pump->paused = pause;
+    if (pause) {
+        stream_pause(pump->stream);
+    } else {
+        stream_resume(pump->stream);
     }
 }
 

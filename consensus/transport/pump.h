@@ -1,14 +1,13 @@
 /*
- * Moves bytes between a TLS stream and one end of a socket pair, since raft reads and writes the
- * uv_stream_t it is given by itself. Bounded both ways: while one side does not take bytes the
- * other one is not read, and an outgoing one whose bytes do not arrive for PEER_STALL_MS is cut.
+ * One direction of Raft's traffic with one peer.
  *
- * What comes in is checked on the way (consensus/transport/heads.h): a message that raft's decoder
- * would stumble over cuts the stream and counts as a refused connection.
+ * libraft writes to the uv_stream_t that it is given, so an outgoing pump moves the bytes from a
+ * socket pair to the TLS stream. It does not read the pair while the stream is full, and closes a
+ * stream whose bytes do not arrive for PEER_STALL_MS. When either side ends, the other is closed at
+ * once: libraft notices a dead stream only by a failed write.
  *
- * raft's streams have one direction: outgoing ones are only written by raft, accepted ones are only
- * read. When either side ends, the other one is closed at once: raft notices a dead outgoing stream
- * only by a failing write.
+ * An incoming pump decodes the messages and gives them to endpoint.deliver. An invalid message
+ * closes the stream and counts as a refused connection.
  */
 #ifndef CONSENSUS_PUMP_H
 #define CONSENSUS_PUMP_H
@@ -21,9 +20,9 @@ enum pump_direction { PUMP_OUTGOING, PUMP_INCOMING };
 struct pump;
 
 /*
- * Takes the opened stream over (also on failure, which closes it). *raft_end: a uv_pipe_t from
- * raft_malloc, to be uv_close()d and raft_free()d by raft. The pump enters the list `pumps` and
- * leaves it when it is gone. STATUS_NO_MEMORY, STATUS_LIMIT (no descriptors).
+ * Takes the opened stream over (also on failure, which closes it). *raft_end, of an outgoing pump:
+ * a uv_pipe_t from raft_malloc, to be uv_close()d and raft_free()d by raft. The pump enters the
+ * list `pumps` and leaves it when it is gone. STATUS_NO_MEMORY, STATUS_LIMIT (no descriptors).
  */
 enum status MUST_CHECK pump_open(struct list *pumps, struct endpoint *endpoint,
                                  struct stream *stream, enum pump_direction direction,

@@ -95,9 +95,8 @@ static void incoming_accept_raft(struct transport *transport, uint64_t raft_id,
             pump_close(old, STATUS_CLOSED);
         }
     }
-    uv_stream_t *raft_end = NULL;
-    enum status status = pump_open(&transport->pumps, transport->endpoint, stream, PUMP_INCOMING,
-                                   raft_id, &raft_end);
+    enum status status =
+        pump_open(&transport->pumps, transport->endpoint, stream, PUMP_INCOMING, raft_id, NULL);
     if (status != STATUS_OK) {
         log_warn("peer", "cannot set up the Raft connection with node %u: %s",
                  consensus_number(raft_id), status_text(status));
@@ -105,9 +104,6 @@ static void incoming_accept_raft(struct transport *transport, uint64_t raft_id,
     }
     struct pump *pump = pump_of(transport->pumps.previous);
     pump_pause(pump, transport->paused);
-    char address[RAFT_ADDRESS_BYTES];
-    consensus_address(raft_id, address);
-    transport->accept(&transport->raft, raft_id, address, raft_end);
 }
 
 /* raft's own connections to a peer that can be reached again. */
@@ -162,7 +158,7 @@ static void incoming_judge(struct incoming *incoming)
     if (refusal == REFUSAL_NONE) {
         refusal = endpoint_check(transport->endpoint, &hello, stream_peer_node(incoming->stream));
     }
-    if (refusal == REFUSAL_NONE && hello.kind == CONNECTION_RAFT && transport->accept == NULL) {
+    if (refusal == REFUSAL_NONE && hello.kind == CONNECTION_RAFT && !transport->raft_listens) {
         refusal = REFUSAL_BUSY;
     }
     enum status status = incoming_answer(incoming, &hello, refusal);
@@ -407,7 +403,8 @@ static int transport_raft_listen(struct raft_uv_transport *raft, raft_uv_accept_
 {
     struct transport *transport = raft->impl;
     assert(transport->listening);
-    transport->accept = accept;
+    (void)accept; /* raft gets messages, not streams */
+    transport->raft_listens = true;
     return 0;
 }
 
@@ -510,7 +507,7 @@ void transport_close(struct transport *transport)
 {
     assert(!transport->closing);
     transport->closing = true;
-    transport->accept = NULL;
+    transport->raft_listens = false;
     acceptor_close(&transport->acceptor);
     LIST_FOREACH(node, &transport->handshakes)
     {

@@ -19,7 +19,7 @@ struct transport {
     bool listening;
     bool closing;
     bool paused;
-    raft_uv_accept_cb accept; /* raft's, once it listens */
+    bool raft_listens;
     raft_uv_transport_close_cb close_done;
     struct list handshakes; /* incoming connections that have not said who they are */
     uint32_t handshakes_count;

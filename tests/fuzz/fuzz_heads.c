@@ -12,6 +12,19 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static bool take(struct heads *heads, const uint8_t *bytes, size_t size)
+{
+    struct reader input = reader_of(bytes, size);
+    while (reader_left(&input) > 0) {
+        struct raft_message message;
+        if (heads_take(heads, &input, &message) != NULL) {
+            return false;
+        }
+        message_drop(&message);
+    }
+    return true;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size < 2) {
@@ -22,12 +35,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memset(&whole, 0, sizeof whole);
     memset(&pieces, 0, sizeof pieces);
     whole.peer = pieces.peer = 2;
-    const bool taken = heads_take(&whole, data + 1, size - 1) == NULL;
+    const bool taken = take(&whole, data + 1, size - 1);
     const size_t piece = 1 + (size_t)data[0];
     bool taken_too = true;
     for (size_t at = 1; at < size && taken_too; at += piece) {
         const size_t left = size - at;
-        taken_too = heads_take(&pieces, data + at, left < piece ? left : piece) == NULL;
+        taken_too = take(&pieces, data + at, left < piece ? left : piece);
     }
     assert(taken == taken_too);
     if (taken) {
@@ -36,5 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         assert(whole.payload_left <= (uint64_t)RAFT_INFLIGHT_ENTRIES_MAX * ENTRY_BYTES_MAX);
         assert(whole.wanted <= HEAD_BYTES_MAX);
     }
+    heads_close(&whole);
+    heads_close(&pieces);
     return 0;
 }

@@ -79,10 +79,15 @@ static const char *take(struct heads *heads, const struct message *message, size
 {
     for (size_t at = 0; at < message->size; at += piece) {
         const size_t left = message->size - at;
-        const char *reason = heads_take(heads, message->bytes + at, left < piece ? left : piece);
+        struct reader input = reader_of(message->bytes + at, left < piece ? left : piece);
+        struct raft_message taken;
+        const char *reason = heads_take(heads, &input, &taken);
         if (reason != NULL) {
+            heads_close(heads);
             return reason;
         }
+        assert_int_equal(taken.type, left <= piece ? message->bytes[0] : 0);
+        message_drop(&taken);
     }
     return NULL;
 }
@@ -200,6 +205,11 @@ static void snapshots_that_do_not_add_up_are_refused(void **state)
     message = install(96);
     memset(configuration + 9, 'x', 39); /* an address without an end */
     refused(&message);
+    for (uint64_t id = 0; id <= 2; id += 2) { /* none, and that of the second member */
+        message = install(96);
+        put_u64(configuration + 9, id);
+        refused(&message);
+    }
 }
 
 int main(void)

@@ -1,5 +1,6 @@
 #include "base/net/acceptor.h"
 #include "base/system/clock.h"
+#include "consensus/transport/decode.h"
 #include "consensus/transport/pump.h"
 #include "tests/support/check.h"
 
@@ -22,9 +23,9 @@ struct bench {
     uint64_t far_received;
     uint8_t far_last;
     uv_stream_t *raft_end;
-    bool raft_ended;
+    bool delivery_closes;
     bool raft_write_failed;
-    uint64_t raft_received;
+    uint64_t raft_received; /* messages */
     uint64_t raft_written;
     bool idle;
 };
@@ -32,7 +33,6 @@ struct bench {
 enum { BENCH_TIMEOUT_MS = 15000, WRITE_BYTES = 64 * 1024, MESSAGE_HEAD_BYTES = 16 + 48 + 16 };
 
 static uint8_t pattern[WRITE_BYTES];
-static char raft_buffer[WRITE_BYTES];
 
 static void ignore_open(struct stream *stream, void *data)
 {
@@ -119,6 +119,22 @@ static void bench_run(struct bench *bench, const bool *flag, const uint64_t *cou
     (void)uv_run(&bench->loop, UV_RUN_NOWAIT);
 }
 
+static void deliver(struct endpoint *endpoint, struct raft_message *message)
+{
+    struct bench *bench = CONTAINER_OF(endpoint, struct bench, endpoint);
+    assert_int_equal(message->server_id, 2);
+    assert_string_equal(message->server_address, "2");
+    if (message->type == RAFT_APPEND_ENTRIES) {
+        assert_memory_equal(message->append_entries.entries[0].buf.base,
+                            pattern + MESSAGE_HEAD_BYTES, WRITE_BYTES - MESSAGE_HEAD_BYTES);
+    }
+    bench->raft_received++;
+    message_drop(message);
+    if (bench->delivery_closes) {
+        pump_close(pump_of(bench->pumps.next), STATUS_CLOSED);
+    }
+}
+
 static void bench_open(struct bench *bench, enum pump_direction direction)
 {
     *bench = (struct bench){.idle = false};
@@ -134,6 +150,7 @@ static void bench_open(struct bench *bench, enum pump_direction direction)
     put_u32(pattern + 68, WRITE_BYTES - MESSAGE_HEAD_BYTES);
     assert_int_equal(uv_loop_init(&bench->loop), 0);
     bench->endpoint.loop = &bench->loop;
+    bench->endpoint.deliver = deliver;
     list_init(&bench->pumps);
     struct sockaddr_in address;
     socklen_t size = sizeof address;
@@ -157,7 +174,6 @@ static void bench_open(struct bench *bench, enum pump_direction direction)
     }
     check_ok(
         pump_open(&bench->pumps, &bench->endpoint, bench->near, direction, 2, &bench->raft_end));
-    bench->raft_end->data = bench;
 }
 
 static void raft_end_closed(uv_handle_t *handle)
@@ -223,25 +239,6 @@ static void raft_write(struct bench *bench)
     assert_int_equal(uv_write(request, bench->raft_end, &buffer, 1, raft_written), 0);
 }
 
-static void raft_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
-{
-    (void)handle;
-    (void)suggested;
-    *buffer = uv_buf_init(raft_buffer, sizeof raft_buffer);
-}
-
-static void raft_read(uv_stream_t *raft_end, ssize_t size, const uv_buf_t *buffer)
-{
-    struct bench *bench = raft_end->data;
-    (void)buffer;
-    if (size < 0) {
-        bench->raft_ended = true;
-        uv_read_stop(raft_end);
-    } else {
-        bench->raft_received += (uint64_t)size;
-    }
-}
-
 /* --- tests
  * ------------------------------------------------------------------------------------------ */
 
@@ -292,12 +289,11 @@ static void what_the_peer_writes_reaches_raft(void **state)
     (void)state;
     struct bench bench;
     bench_open(&bench, PUMP_INCOMING);
-    uv_read_start(bench.raft_end, raft_alloc, raft_read);
     for (int i = 0; i < 256; i++) {
         check_ok(stream_write(bench.far, pattern, sizeof pattern));
     }
-    bench_run(&bench, NULL, &bench.raft_received, 256ULL * WRITE_BYTES, BENCH_TIMEOUT_MS);
-    assert_int_equal(bench.raft_received, 256ULL * WRITE_BYTES);
+    bench_run(&bench, NULL, &bench.raft_received, 256, BENCH_TIMEOUT_MS);
+    assert_int_equal(bench.raft_received, 256);
     bench_close(&bench);
 }
 
@@ -346,7 +342,6 @@ static void who_receives_gives_receipts(void **state)
     (void)state;
     struct bench bench;
     bench_open(&bench, PUMP_INCOMING);
-    uv_read_start(bench.raft_end, raft_alloc, raft_read);
     bench_run(&bench, NULL, NULL, 0, 3 * PEER_WATCH_MS);
     assert_int_equal(bench.far_received, 0);
     check_ok(stream_write(bench.far, pattern, sizeof pattern));
@@ -357,18 +352,17 @@ static void who_receives_gives_receipts(void **state)
     bench_close(&bench);
 }
 
-static void raft_that_reads_nothing_stops_the_wire(void **state)
+static void nothing_is_delivered_after_a_delivery_closed_the_pump(void **state)
 {
     (void)state;
     struct bench bench;
     bench_open(&bench, PUMP_INCOMING);
-    for (int i = 0; i < 400; i++) {
-        check_ok(stream_write(bench.far, pattern, sizeof pattern));
-    }
-    bench_run(&bench, NULL, NULL, 0, 500);
-    assert_true(stream_write_bytes(bench.far) > 0); /* it waits at the sender, not here */
-    uv_read_start(bench.raft_end, raft_alloc, raft_read);
-    bench_run(&bench, NULL, &bench.raft_received, 400ULL * WRITE_BYTES, BENCH_TIMEOUT_MS);
+    bench.delivery_closes = true;
+    const uint8_t two[2][40] = {{[0] = RAFT_TIMEOUT_NOW, [8] = 24},
+                                {[0] = RAFT_TIMEOUT_NOW, [8] = 24}};
+    check_ok(stream_write(bench.far, two, sizeof two));
+    bench_run(&bench, &bench.far_closed, NULL, 0, BENCH_TIMEOUT_MS);
+    assert_int_equal(bench.raft_received, 1);
     bench_close(&bench);
 }
 
@@ -377,13 +371,12 @@ static void paused_pump_reads_nothing_until_resumed(void **state)
     (void)state;
     struct bench bench;
     bench_open(&bench, PUMP_INCOMING);
-    uv_read_start(bench.raft_end, raft_alloc, raft_read);
     pump_pause(bench_pump(&bench), true);
     check_ok(stream_write(bench.far, pattern, sizeof pattern));
     bench_run(&bench, NULL, NULL, 0, 100);
     assert_int_equal(bench.raft_received, 0);
     pump_pause(bench_pump(&bench), false);
-    bench_run(&bench, NULL, &bench.raft_received, WRITE_BYTES, BENCH_TIMEOUT_MS);
+    bench_run(&bench, NULL, &bench.raft_received, 1, BENCH_TIMEOUT_MS);
     bench_close(&bench);
 }
 
@@ -401,28 +394,26 @@ static void dead_wire_makes_rafts_next_write_fail(void **state)
     bench_close(&bench);
 }
 
-static void dead_wire_ends_what_raft_reads(void **state)
+static void half_a_message_is_not_delivered(void **state)
 {
     (void)state;
     struct bench bench;
     bench_open(&bench, PUMP_INCOMING);
-    uv_read_start(bench.raft_end, raft_alloc, raft_read);
-    stream_close(bench.far, STATUS_CLOSED, 0);
-    bench_run(&bench, &bench.raft_ended, NULL, 0, BENCH_TIMEOUT_MS);
+    check_ok(stream_write(bench.far, pattern, sizeof pattern - 1));
+    stream_close(bench.far, STATUS_CLOSED, BENCH_TIMEOUT_MS);
+    bench_run(&bench, &bench.far_closed, NULL, 0, BENCH_TIMEOUT_MS);
+    assert_int_equal(bench.raft_received, 0);
     bench_close(&bench);
 }
 
 static void raft_closing_its_end_closes_the_wire(void **state)
 {
     (void)state;
-    static const enum pump_direction directions[] = {PUMP_OUTGOING, PUMP_INCOMING};
-    for (size_t i = 0; i < 2; i++) {
-        struct bench bench;
-        bench_open(&bench, directions[i]);
-        raft_close_end(&bench);
-        bench_run(&bench, &bench.far_closed, NULL, 0, BENCH_TIMEOUT_MS);
-        bench_close(&bench);
-    }
+    struct bench bench;
+    bench_open(&bench, PUMP_OUTGOING);
+    raft_close_end(&bench);
+    bench_run(&bench, &bench.far_closed, NULL, 0, BENCH_TIMEOUT_MS);
+    bench_close(&bench);
 }
 
 static void bytes_on_an_outgoing_stream_end_it(void **state)
@@ -435,7 +426,7 @@ static void bytes_on_an_outgoing_stream_end_it(void **state)
     bench_close(&bench);
 }
 
-/* raft's decoder would read on behind the one byte of its head. */
+/* Its head has one byte. */
 static void a_message_that_raft_would_stumble_over_ends_the_wire(void **state)
 {
     (void)state;
@@ -443,7 +434,6 @@ static void a_message_that_raft_would_stumble_over_ends_the_wire(void **state)
     struct bench bench;
     bench_open(&bench, PUMP_INCOMING);
     bench.endpoint.metrics = &metrics;
-    uv_read_start(bench.raft_end, raft_alloc, raft_read);
     uint8_t message[17] = {[0] = RAFT_REQUEST_VOTE, [8] = 1};
     check_ok(stream_write(bench.far, message, sizeof message));
     bench_run(&bench, &bench.far_closed, NULL, 0, BENCH_TIMEOUT_MS);
@@ -461,10 +451,10 @@ int main(void)
         cmocka_unit_test(wire_that_takes_nothing_bounds_memory_and_is_cut),
         cmocka_unit_test(what_does_not_reach_the_peer_ends_the_wire),
         cmocka_unit_test(who_receives_gives_receipts),
-        cmocka_unit_test(raft_that_reads_nothing_stops_the_wire),
+        cmocka_unit_test(nothing_is_delivered_after_a_delivery_closed_the_pump),
         cmocka_unit_test(paused_pump_reads_nothing_until_resumed),
         cmocka_unit_test(dead_wire_makes_rafts_next_write_fail),
-        cmocka_unit_test(dead_wire_ends_what_raft_reads),
+        cmocka_unit_test(half_a_message_is_not_delivered),
         cmocka_unit_test(raft_closing_its_end_closes_the_wire),
         cmocka_unit_test(bytes_on_an_outgoing_stream_end_it),
         cmocka_unit_test(a_message_that_raft_would_stumble_over_ends_the_wire),
