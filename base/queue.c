@@ -174,6 +174,9 @@ static uint32_t queue_wait_for(struct queue *queue, struct list *to, int64_t tim
                                uint64_t bytes)
 {
     assert(to != NULL);
+    if (timeout_ns == 0) { /* the kernel would sleep for the thread's timer slack, 50 us */
+        return queue_pop_all(queue, to);
+    }
     struct timespec deadline = deadline_after_ns(timeout_ns < 0 ? 0 : timeout_ns);
     queue_lock(queue);
     queue->wait_loud = loud;

@@ -186,6 +186,26 @@ void ledger_backlog_publish(struct ledger_thread *thread)
     }
 }
 
+struct position ledger_thread_position(struct ledger_thread *thread)
+{
+    pthread_mutex_lock(&thread->lock);
+    struct position position = thread->published;
+    pthread_mutex_unlock(&thread->lock);
+    return position;
+}
+
+uint64_t ledger_thread_logged(struct ledger_thread *thread)
+{
+    const uint64_t applied = ledger_thread_position(thread).index;
+    const uint64_t stored = atomic_load(&thread->stored);
+    return applied < stored ? applied : stored;
+}
+
+uint64_t ledger_thread_apply_bytes(const struct ledger_thread *thread)
+{
+    return atomic_load(&thread->apply_bytes);
+}
+
 uint64_t ledger_thread_moved_ns(const struct ledger_thread *thread)
 {
     return atomic_load(&thread->moved_ns);

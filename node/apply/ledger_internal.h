@@ -45,7 +45,8 @@ struct ledger_thread {
     bool in_epoch;
     uint32_t in_flight; /* entries given to the core and neither applied nor dropped */
     struct gather gather;
-    bool gathering; /* requests wait for company */
+    bool gathering;   /* requests wait for company */
+    bool has_applied; /* an entry, since the thread last waited */
     struct commit_pace pace;
     bool commit_delayed_work;  /* work was waiting when it ended, and is not looked at yet */
     struct list events;        /* for the core, handed over together */

@@ -108,6 +108,7 @@ static void work_apply(struct ledger_thread *thread, const struct work *work, st
         ledger_entry_fail(thread, status, work->index, entry_level(work->bytes, work->size));
     }
     atomic_fetch_sub(&thread->apply_bytes, work->size);
+    thread->has_applied = true;
     if (applied.own) {
         assert(thread->in_flight > 0);
         thread->in_flight--;
@@ -392,14 +393,22 @@ static int64_t wait_ms(const struct ledger_thread *thread, enum ledger_step step
     return rest_ms < WAIT_MS_MAX ? (int64_t)rest_ms : WAIT_MS_MAX;
 }
 
-/* While the window is full, requests gather for the next entry: each would wake this thread for
- * nothing. */
+/*
+ * While the window is full, requests gather for the next entry: each would wake this thread for
+ * nothing. A busy follower lets entries gather too, unless a read waits for one. A new read wakes
+ * the thread and comes after those entries, so it sees them all.
+ */
 static void ledger_thread_wait(struct ledger_thread *thread, int64_t timeout_ms)
 {
+    const bool naps = thread->has_applied && !thread->in_epoch && list_empty(&thread->deadlines);
+    thread->has_applied = false;
     if (thread->gathering) {
         thread->gathering = false;
         (void)queue_wait_bytes(&thread->queue, &thread->todo, thread->gather.missing,
                                timeout_ms == 0 ? 0 : (int64_t)thread->gather.left_ns);
+    } else if (naps && timeout_ms > 0) {
+        (void)queue_wait_bytes(&thread->queue, &thread->todo, APPLY_NAP_BYTES,
+                               APPLY_NAP_MS * INT64_C(1000000));
     } else if (window_has_room(thread)) {
         (void)queue_wait(&thread->queue, &thread->todo, timeout_ms);
     } else {
@@ -521,7 +530,11 @@ void ledger_thread_apply(struct ledger_thread *thread, uint64_t index, const uin
     work->index = index;
     memcpy(work->bytes, bytes, size);
     atomic_fetch_add(&thread->apply_bytes, size);
-    work_send(thread, work);
+    if (ledger_thread_leading(thread)) {
+        work_send(thread, work);
+    } else {
+        queue_push_quietly(&thread->queue, &work->queued.node, size);
+    }
 }
 
 void ledger_thread_epoch_begin(struct ledger_thread *thread, uint64_t epoch, uint64_t term)
@@ -568,24 +581,4 @@ bool ledger_thread_leading(const struct ledger_thread *thread)
 void ledger_thread_set_clock(struct ledger_thread *thread, int64_t offset_ns)
 {
     atomic_store(&thread->clock_offset_ns, offset_ns);
-}
-
-struct position ledger_thread_position(struct ledger_thread *thread)
-{
-    pthread_mutex_lock(&thread->lock);
-    struct position position = thread->published;
-    pthread_mutex_unlock(&thread->lock);
-    return position;
-}
-
-uint64_t ledger_thread_logged(struct ledger_thread *thread)
-{
-    const uint64_t applied = ledger_thread_position(thread).index;
-    const uint64_t stored = atomic_load(&thread->stored);
-    return applied < stored ? applied : stored;
-}
-
-uint64_t ledger_thread_apply_bytes(const struct ledger_thread *thread)
-{
-    return atomic_load(&thread->apply_bytes);
 }

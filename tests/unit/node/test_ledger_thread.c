@@ -270,6 +270,25 @@ static void test_a_digest_is_told(void **state)
     free(event);
 }
 
+/* Each entry after the first arrives while the thread naps, and nothing else wakes it. */
+static void test_a_follower_applies_entries_that_nobody_waits_for(void **state)
+{
+    struct fixture *fixture = *state;
+    const uint64_t end_ms = clock_monotonic_ms(clock_system()) + WAIT_MS;
+    for (uint8_t index = 1; index <= 4; index++) {
+        struct buffer entry;
+        buffer_init(&entry, ENTRY_BYTES_MAX);
+        entry_write_barrier(&entry, 1, &(struct uuid){{index}});
+        ledger_thread_stored(fixture->thread, index);
+        ledger_thread_apply(fixture->thread, index, entry.data, entry.size);
+        buffer_deinit(&entry);
+        while (ledger_thread_position(fixture->thread).index < index) {
+            assert_true(clock_monotonic_ms(clock_system()) < end_ms);
+            (void)queue_wait(&fixture->events, &fixture->pending, 1);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -286,6 +305,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_what_is_durable_already_does_not_wait_for_the_log,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_digest_is_told, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_follower_applies_entries_that_nobody_waits_for,
+                                        setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
