@@ -54,8 +54,14 @@ static bool is_formula(const struct table *table, struct text cell, size_t at)
     while (at < cell.size && (cell.data[at] == ' ' || cell.data[at] == '"')) {
         at += 1;
     }
-    return !table->right[table->cells_count % table->columns] && at < cell.size &&
-           strchr("=+-@", cell.data[at]) != NULL;
+    /* Some spreadsheets also take the full-width forms. */
+    static const char *const signs[] = {"=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20"};
+    bool found = false;
+    for (size_t i = 0; i < ARRAY_COUNT(signs) && !found; i++) {
+        const size_t size = strlen(signs[i]);
+        found = cell.size - at >= size && memcmp(cell.data + at, signs[i], size) == 0;
+    }
+    return found && !table->right[table->cells_count % table->columns];
 }
 
 /* Cells with a quote, or with what some spreadsheet parts cells by, stand in quotes. */

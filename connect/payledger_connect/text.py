@@ -12,7 +12,7 @@ QUOTED_LENGTH_MAX = 40
 _CONTROL = re.compile("[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069"
                       "\ud800-\udfff\ufffe\uffff]")
 # A spreadsheet that splits at semicolons does not see the quotes around a cell.
-_FORMULA = re.compile(r'(^|;)(?=[ "]*[-=+@])')
+_FORMULA = re.compile(r'(^|;)(?=[ "]*[-=+@\uff1d\uff0b\uff0d\uff20])')
 _NEEDS_QUOTES = re.compile('[,;"]')
 _KEY = re.compile(r"plk1_[\w-]+")
 _NOT_TEXT = {

@@ -25,6 +25,7 @@ PROGRAM = TOP / "connect/payledger-connect"
 BUILD = os.path.dirname(os.environ["PAYLEDGERD"])
 AMOUNT_MAX = 2 ** 112 - 1
 ODD_TEXTS = ["=1+1", 'a;=2;"@3', "x\n2100-01-01 forged\n    shop  1 EUR", "a | b ; tag:c",
+             "＝1;＋2;－3;＠4",
              "\x1b[2J\u009b\u202e", "</Ustrd>&amp;]]>\uffff", "* (é😀\\N\t'); DROP TABLE events"]
 ODD_ACCOUNTS = ["-1", "a::b:", ":", "shop:sub"]
 METADATA = {"amount": 5, "big": Decimal("1e999999"), "text": "\\u0000 \\ud800 😀\n\t",

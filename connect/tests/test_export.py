@@ -46,7 +46,7 @@ class Quick(ExportCase):
         self.assertIsNone(re.search("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]", text))
         for separator in ",;":
             for row in csv.reader(io.StringIO(text), delimiter=separator):
-                self.assertEqual([cell for cell in row if re.match('[ "]*[-=+@]', cell)], [])
+                self.assertEqual([one for one in row if re.match('[ "]*[-=+@＝＋－＠]', one)], [])
 
     def test_periods_meet_without_overlap(self):
         def rows(*options):

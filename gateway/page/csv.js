@@ -10,7 +10,7 @@ const CSV_HEAD = 'kind,time (UTC),debits,credits,balance,currency,with,seq,payme
 function cell(text = '') {
   const safe = text
     .replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, (one) => '?'.repeat(new Blob([one]).size))
-    .replace(/(^|;)(?=[ "]*[=+\-@])/g, '$1\'')
+    .replace(/(^|;)(?=[ "]*[=+\-@\uff1d\uff0b\uff0d\uff20])/g, '$1\'')
   return /[,;"]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
 }
 

@@ -11,8 +11,8 @@ from test_page import page
 from test_sight import key_of, town, uid, user_params
 
 ROWS = "document.querySelectorAll('tbody tr').length"
-AWKWARD = ["=1+1", " \"@x", "a;-2,\"b\"", "\t=1\u0085\u2028", "<b>bold</b>", "pay\u202egpj.exe",
-           "two\nlines", "\u200b "]
+AWKWARD = ["=1+1", " \"@x;＝;＋;－;＠", "a;-2,\"b\"", "\t=1\u0085\u2028", "<b>bold</b>",
+           "pay\u202egpj.exe", "two\nlines", "\u200b "]
 
 
 async def pay_many(client, debit, credit, count):
