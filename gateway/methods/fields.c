@@ -113,8 +113,12 @@ void fields_uuid(struct fields *fields, uint32_t index, struct uuid *uuid)
     if (value != NULL && !uuid_parse(value_text(value), uuid)) {
         fields_fail(
             fields, index, CODE_ID_INVALID,
-            "must be a UUID, such as 0198d2c4-a0f0-7c3e-9b1f-5a1122334455. Generate one for each "
-            "payment and reuse it for retries; your own order number goes in `reference`");
+            fields->specs[index].number == FIELD_ID
+                ? "must be a UUID, such as 0198d2c4-a0f0-7c3e-9b1f-5a1122334455. Generate one for "
+                  "each "
+                  "payment and reuse it for retries; your own order number goes in `reference`"
+                : "must be a UUID: the id of an existing payment. If you have only a reference, "
+                  "payment.get finds it by `reference`");
     }
 }
 

@@ -171,7 +171,9 @@ async def a_reference_is_no_formula(run):
     town(cluster)
     pay_tool(cluster, "account", "open", "debtor", "EUR", "--overdraft", "unlimited")
     pay_tool(cluster, "pay", "debtor", "carol", "1 EUR", "--reference", "=1+1")
+    pay_tool(cluster, "pay", "debtor", "carol", "1 EUR", "--reference", "＝1;＋2;－3;＠4;Ａ")
     lines = pay_tool(cluster, "statement", "debtor", "--csv").stdout
+    assert "'＝1;'＋2;'－3;'＠4;Ａ" in lines, lines
     assert ",'=1+1," in lines and ",-1.00," in lines, lines
 
 
@@ -188,6 +190,9 @@ async def a_refusal_says_what_to_mend(run):
         return cluster.post(1, "payment.create", params)["error"]["message"]
     assert "from 1 to 34560000" in sent(hold_seconds="60")
     assert "to create a hold, use hold_seconds" in sent(capture=False)
+    refund = cluster.post(1, "payment.create", {"id": new_id(), "refund": "order 1"})
+    assert "payment.get finds it" in refund["error"]["message"], refund
+    assert "Generate one" in sent(id="order 1")
     assert "at that point" in said("account", "get", cli.alice, "--at", "2020-01-01")
     assert "without *" in said("account", "list", "--prefix", "shop:*")
     assert "payment.posted" in said("events", "--type", "paid")
