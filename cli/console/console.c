@@ -545,16 +545,17 @@ static enum client_exit nodes_read(struct console *console)
     return CLIENT_DONE;
 }
 
-/* To some commands a node is a number, and none is asked. */
-static bool asks_no_node(const struct args *args)
+/* To some commands a node is a number, and none is asked. Completion runs when a shell starts. */
+static bool asks_no_node(const struct console *console)
 {
+    const struct args *args = &console->args;
     for (uint32_t i = 0; i < args->options_count; i++) {
         const struct option *option = args->options[i].option;
         if (strcmp(option->name, "--node") == 0) {
             return strcmp(option->value, "N") == 0;
         }
     }
-    return false;
+    return strncmp(console->verb->name, "completion ", strlen("completion ")) == 0;
 }
 
 enum client_exit console_open(struct console *console, const struct verb *verb)
@@ -583,7 +584,7 @@ enum client_exit console_open(struct console *console, const struct verb *verb)
     console->options.refused_ms =
         args_has(&console->args, "--timeout") ? (uint32_t)timeout_ms : (uint32_t)CLIENT_REFUSED_MS;
     console->options.notices = console->errors;
-    return asks_no_node(&console->args) ? CLIENT_DONE : nodes_read(console);
+    return asks_no_node(console) ? CLIENT_DONE : nodes_read(console);
 }
 
 void console_close(struct console *console)

@@ -49,6 +49,8 @@ async def mistyped_commands_and_options(run):
     assert "did you mean" not in usage_error(cluster, "frobnicate")
     for words in (("completion", "\x1b[2J"), ("help", "\x1b[2J"), ("--\x1b[2J",)):
         assert "?[2J" in usage_error(cluster, *words)
+    done = cluster.tool("completion", "bash", env={"PAYLEDGER_NODES": "http://"})
+    assert "_payledger_table" in done.stdout, done
     with open("/dev/full", "wb") as full:
         done = subprocess.run([run.binary("payledger"), "help", "--man"], stdout=full,
                               stderr=subprocess.PIPE, check=False)
