@@ -232,6 +232,32 @@ async def private_ledger(t):
     return ledger
 
 
+async def ca_comes_from_the_environment(t, private):
+    if t.target.name not in ("node-http", "python-sync"):
+        return
+    program = """
+import os
+from payledger import Client
+Client().call("ledger.info")
+Client(os.environ["PLAIN"], key="").call("ledger.info")
+os.environ["PAYLEDGER_CA"] = "none.pem"
+try:
+    Client()
+except ValueError as error:
+    print(error)
+""" if t.target.python else """
+import { Client } from 'payledger'
+await new Client().call('ledger.info')
+await new Client({ nodes: process.env.PLAIN, key: '' }).call('ledger.info')
+process.env.PAYLEDGER_CA = 'none.pem'
+try { new Client() } catch (error) { console.log(error.message) }
+"""
+    assert "PAYLEDGER_CA: cannot read none.pem" in await t.script(
+        program, PAYLEDGER_NODES=private.urls("http")[0].split("/")[2],
+        PAYLEDGER_CA=str(Path(private.cluster.pki, "ca.pem")), PAYLEDGER_KEY=private.cluster.key,
+        PLAIN=t.ledger.urls("http")[0])
+
+
 @case()
 async def tls_keys_and_hosts_fail_with_a_reason(t):
     private = await t.world.once("private", lambda: private_ledger(t))
@@ -252,6 +278,7 @@ async def tls_keys_and_hosts_fail_with_a_reason(t):
         failed(await client.iterate(call("follow", {"cursor": f"1-{cursor}"})), "Refused",
                "cursor_foreign")
         value(await (await t.client(url.split("/")[2], ca=own, key=key)).one(t.pay()))
+        await ca_comes_from_the_environment(t, private)
         await fails("Refused", "key is unknown", url, ca=own, key=new_key())
         await fails("Refused", "key", url, ca=own, calls=1 if t.target.sync else 60)
     if t.target.sees_connects:

@@ -27,6 +27,7 @@ class AsyncClient(Api):
         nodes: http, https, ws or wss URLs, or HOST:PORT. Default: PAYLEDGER_NODES.
         key: the API key. Default: PAYLEDGER_KEY. An empty string sends no key.
         ca: PEM text of the CA that signed the nodes' certificates. With it, HOST:PORT means HTTPS.
+            Default: the file in PAYLEDGER_CA, unless a node is an http or ws URL.
         timeout: the deadline of each call in seconds, including all retries.
         coalesce: whether concurrent payments travel in one request.
     """

@@ -4,6 +4,7 @@ from __future__ import annotations
 import os
 import re
 import ssl
+from pathlib import Path
 from typing import Sequence
 from urllib.parse import urlsplit
 
@@ -39,6 +40,19 @@ def _node_url(node: str, tls: bool) -> str:
     return f"{url.scheme}://{url.netloc}{url.path.rstrip('/').removesuffix('/v1')}/v1"
 
 
+def _environment_ca() -> str | None:
+    path = os.environ.get("PAYLEDGER_CA")
+    if not path:
+        return None
+    try:
+        text = Path(path).read_text("ascii", "ignore")
+    except OSError as error:
+        raise ValueError(f"PAYLEDGER_CA: cannot read {path}: {error.strerror}") from None
+    if "-----BEGIN CERTIFICATE-----" not in text:
+        raise ValueError(f"PAYLEDGER_CA: {path} is not a PEM certificate")
+    return text
+
+
 class Settings:
     def __init__(self, nodes: str | Sequence[str] | None, key: str | None, ca: str | None,
                  timeout: float) -> None:
@@ -48,7 +62,9 @@ class Settings:
         if ca is not None and "-----BEGIN CERTIFICATE-----" not in ca:
             raise ValueError("ca must be the PEM text of a certificate, not a file name")
         nodes = os.environ.get("PAYLEDGER_NODES", "") if nodes is None else nodes
-        nodes = nodes.replace(",", " ").split() if isinstance(nodes, str) else nodes
+        nodes = nodes.replace(",", " ").split() if isinstance(nodes, str) else list(nodes)
+        if ca is None and not any(re.match("(?i)(http|ws)://", str(node)) for node in nodes):
+            ca = _environment_ca()
         self.nodes = list(dict.fromkeys(_node_url(node, ca is not None) for node in nodes))
         if not self.nodes:
             raise ValueError("no nodes: pass nodes or set PAYLEDGER_NODES")

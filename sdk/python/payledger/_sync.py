@@ -42,6 +42,7 @@ class Client(Api):
         nodes: http or https URLs, or HOST:PORT. Default: PAYLEDGER_NODES.
         key: the API key. Default: PAYLEDGER_KEY. An empty string sends no key.
         ca: PEM text of the CA that signed the nodes' certificates. With it, HOST:PORT means HTTPS.
+            Default: the file in PAYLEDGER_CA, unless a node is an http or ws URL.
         timeout: the deadline of each call in seconds, including all retries.
     """
 

@@ -47,7 +47,7 @@ export class BaseClient extends Api {
 
   protected constructor(options: ClientOptions, platform: Platform) {
     super()
-    const settings = readSettings(options)
+    const settings = readSettings(options, platform.readFile)
     const isSocket = (url: string): boolean => url.startsWith('ws')
     const http = settings.nodes.every(isSocket) ? undefined : platform.http(settings)
     const socket = settings.nodes.some(isSocket) ? platform.socket(settings) : undefined

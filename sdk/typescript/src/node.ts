@@ -1,5 +1,6 @@
 // The entry point for Node.js, Deno and Bun.
 import { X509Certificate, randomUUID, webcrypto } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { BaseClient } from './client.js'
 import { httpTransport } from './http.js'
 import { timeOrdered } from './ids.js'
@@ -34,7 +35,7 @@ function socket({ key, ca }: Settings): Transport {
 /** A client of one cluster. It connects on first use. Create one and share it. */
 export class Client extends BaseClient {
   constructor(options: ClientOptions = {}) {
-    super(options, { http, socket })
+    super(options, { http, socket, readFile: (path) => readFileSync(path, 'utf8') })
     try {
       if (options.ca !== undefined) new X509Certificate(options.ca)
     } catch (cause) {

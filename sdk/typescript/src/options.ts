@@ -6,7 +6,8 @@ export interface ClientOptions {
   nodes?: string | readonly string[] | undefined
   /** The API key. Default: `PAYLEDGER_KEY`. An empty string sends no key. */
   key?: string | undefined
-  /** PEM text of the CA that signed the nodes' certificates. With it, `HOST:PORT` means HTTPS. */
+  /** PEM text of the CA that signed the nodes' certificates. With it, `HOST:PORT` means HTTPS.
+   * Default: the file in `PAYLEDGER_CA`, unless a node is an `http` or `ws` URL. */
   ca?: string | undefined
   /** The deadline of each call, including all retries. Default: 15,000. */
   timeoutMs?: number | undefined
@@ -98,9 +99,28 @@ function nodeUrl(node: unknown, tls: boolean): string {
   return `${url.protocol}//${url.host}${url.pathname.replace(/(\/v1)?\/?$/, '')}/v1`
 }
 
-export function readSettings(options: ClientOptions): Settings {
+export type ReadFile = (path: string) => string
+
+function environmentCa(nodes: unknown[], readFile: ReadFile | undefined): string | undefined {
+  const path = environment('PAYLEDGER_CA')
+  if (!path || !readFile || nodes.some((node) => /^(http|ws):\/\//i.test(String(node)))) {
+    return undefined
+  }
+  let text: string
+  try {
+    text = readFile(path)
+  } catch (cause) {
+    throw new RangeError(`PAYLEDGER_CA: cannot read ${path}`, { cause })
+  }
+  if (!text.includes('-----BEGIN CERTIFICATE-----')) {
+    throw new RangeError(`PAYLEDGER_CA: ${path} is not a PEM certificate`)
+  }
+  return text
+}
+
+export function readSettings(options: ClientOptions, readFile?: ReadFile): Settings {
   check(options, CLIENT_OPTIONS)
-  const { ca, nodes = environment('PAYLEDGER_NODES'), timeoutMs = TIMEOUT_MS_DEFAULT } = options
+  const { nodes = environment('PAYLEDGER_NODES'), timeoutMs = TIMEOUT_MS_DEFAULT } = options
   const list: unknown = typeof nodes === 'string' ? nodes.split(/[\s,]+/).filter(Boolean) : nodes
   if (!Array.isArray(list)) throw new TypeError('nodes must be a string or an array of strings')
   if (list.length === 0) throw new RangeError('no nodes: pass nodes or set PAYLEDGER_NODES')
@@ -108,9 +128,10 @@ export function readSettings(options: ClientOptions): Settings {
   if (key !== '' && !/^plk1_[\w-]{43}$/.test(key)) {
     throw new RangeError('the key is malformed: an API key is plk1_ followed by 43 characters')
   }
+  const ca = options.ca ?? environmentCa(list, readFile)
   if (ca !== undefined && !ca.includes('-----BEGIN CERTIFICATE-----')) {
     throw new RangeError('ca must be the PEM text of a certificate, not a file name')
   }
   const urls = new Set(list.map((node) => nodeUrl(node, ca !== undefined)))
-  return { ...options, nodes: [...urls], key, timeoutMs }
+  return { ...options, nodes: [...urls], key, ca, timeoutMs }
 }

@@ -1,7 +1,7 @@
 // What all transports share. A transport sends one request and returns one reply; it never retries.
 import type { ErrorData } from './generated/types.js'
 import { isObject } from './json.js'
-import type { Settings } from './options.js'
+import type { ReadFile, Settings } from './options.js'
 
 export const ACCESS_CLASS = -32013 // the JSON-RPC code of errors about keys and permissions
 export const IDLE_MS = 30_000
@@ -29,6 +29,7 @@ export interface Transport {
 
 /** The transports of a JavaScript runtime. */
 export interface Platform {
+  readFile?: ReadFile
   http(settings: Settings): Transport
   socket(settings: Settings): Transport
 }
