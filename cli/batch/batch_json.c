@@ -9,6 +9,7 @@
 #include "base/system/clock.h"
 #include "base/text/nearest.h"
 #include "cli/console/amount.h"
+#include "cli/console/console.h"
 #include "gateway/methods/method.h"
 #include "ledger/model/commands.h"
 
@@ -21,12 +22,6 @@ static const struct value *given(const struct value *object, const char *name)
 {
     const struct value *value = value_member(object, name);
     return value == NULL || value_kind(value) == VALUE_NULL ? NULL : value;
-}
-
-static struct text given_text(const struct value *object, const char *name)
-{
-    const struct value *value = given(object, name);
-    return value_text(value);
 }
 
 /* The amount is no string of minor units. Says what it would be as one, where that is clear. */
@@ -66,9 +61,9 @@ static void example_keep(struct batch_parser *parser, const struct batch_example
 static enum status leg_currency(struct batch_parser *parser, const struct value *leg,
                                 const char *path, char code[CURRENCY_CODE_BYTES_MAX + 1])
 {
-    const struct text debit = given_text(leg, "debit");
-    const struct text credit = given_text(leg, "credit");
-    const struct text currency = given_text(leg, "currency");
+    const struct text debit = member_text(leg, "debit");
+    const struct text credit = member_text(leg, "credit");
+    const struct text currency = member_text(leg, "currency");
     if (given(leg, "currency") == NULL) {
         enum status status = parser->options->currency(parser->options->data, debit, credit, code);
         if (status == STATUS_NOT_FOUND) {
@@ -91,7 +86,7 @@ static enum status leg_read(struct batch_parser *parser, const struct value *leg
 {
     static const char *const sides[] = {"debit", "credit"};
     for (size_t i = 0; i < ARRAY_COUNT(sides); i++) {
-        const struct text id = given_text(leg, sides[i]);
+        const struct text id = member_text(leg, sides[i]);
         if (!account_id_valid(id)) {
             return batch_fail(parser, "%s%s '%.*s': " ACCOUNT_ID_FORM, path, sides[i],
                               batch_shown(id), id.data);
@@ -118,7 +113,7 @@ static enum status leg_read(struct batch_parser *parser, const struct value *leg
         example.minor >= AMOUNT_LIMIT) {
         return amount_fail(parser, path, amount, currency);
     }
-    batch_content_leg(parser, given_text(leg, "debit"), given_text(leg, "credit"), currency,
+    batch_content_leg(parser, member_text(leg, "debit"), member_text(leg, "credit"), currency,
                       example.minor);
     example_keep(parser, &example);
     return STATUS_OK;
@@ -128,8 +123,8 @@ static enum status leg_read(struct batch_parser *parser, const struct value *leg
 static void own_example(struct batch_parser *parser, const struct value *root)
 {
     struct batch_example example = {.line = parser->line};
-    const struct text digits = given_text(root, "amount");
-    const struct text currency = given_text(root, "currency");
+    const struct text digits = member_text(root, "amount");
+    const struct text currency = member_text(root, "currency");
     if (currency_code_valid(currency) && u128_parse(digits.data, digits.size, &example.minor) &&
         example.minor < AMOUNT_LIMIT) {
         memcpy(example.currency, currency.data, currency.size);
@@ -206,7 +201,7 @@ static enum status content_read(struct batch_parser *parser, const struct value 
     if (status != STATUS_OK) {
         return status;
     }
-    return batch_content_end(parser, given_text(root, "reference"), item);
+    return batch_content_end(parser, member_text(root, "reference"), item);
 }
 
 /* How it is paid: what the ledger compares with an earlier payment, beside what is paid. */
@@ -218,7 +213,7 @@ static void notes_read(const struct value *root, struct batch_item *item)
         item->metadata = item->offset + (size_t)(source.data - value_source(root).data);
         item->metadata_size = source.size;
     }
-    (void)time_parse(given_text(root, "effective_at"), &item->effective_at_ns);
+    (void)time_parse(member_text(root, "effective_at"), &item->effective_at_ns);
 }
 
 static enum status line_parse(struct batch_parser *parser, struct text text,

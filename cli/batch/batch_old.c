@@ -64,10 +64,7 @@ static void lines_look_up(struct batch_old *old)
 {
     struct console *console = old->console;
     struct reply reply;
-    struct json_writer writer = console_params(console);
-    json_field_unsigned(&writer, "limit", 1);
-    json_object_close(&writer);
-    old->end = console_call(console, "currency.list", &reply);
+    old->end = console_position(console, &reply);
     if (old->end != CLIENT_DONE) {
         return;
     }

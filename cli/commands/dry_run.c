@@ -6,7 +6,7 @@
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
 #include "cli/console/escape.h"
-#include "cli/console/table.h"
+#include "cli/console/list.h"
 
 #include <stdlib.h>
 
@@ -61,13 +61,8 @@ static void legs_print(struct console *console, const struct value *result)
     for (const struct value *leg = value_first(member(result, "legs")); leg != NULL;
          leg = value_next(leg)) {
         char text[AMOUNT_TEXT_BYTES];
-        uint8_t scale = 0;
-        (void)console_scale(console, member_text(leg, "currency"), &scale);
+        const uint8_t scale = list_leg_cells(console, &table, leg, 0);
         const struct text accounts[] = {member_text(leg, "debit"), member_text(leg, "credit")};
-        table_cell(&table, accounts[0]);
-        table_cell(&table, accounts[1]);
-        table_string(&table, member_amount(leg, "amount", scale, text));
-        table_cell(&table, member_text(leg, "currency"));
         for (size_t i = 0; i < 2; i++) {
             const struct value *row = value_first(member(result, "balances"));
             while (row != NULL && !text_equal(member_text(row, "account"), accounts[i])) {
@@ -130,20 +125,16 @@ static enum client_exit try_find(const struct batch_run *run, const struct batch
     for (uint32_t i = 0; item->derived && i < CLIENT_ATTEMPTS_MAX; i++, next.attempt++) {
         const struct uuid uuid = batch_item_id(item, next);
         struct reply reply;
-        enum call_end sent = CALL_REFUSED;
         struct json_writer writer = console_params(run->console);
         json_field_uuid(&writer, "id", &uuid);
         json_object_close(&writer);
-        const enum client_exit end = console_send(run->console, "payment.get", &sent, &reply);
+        const enum client_exit end = console_find(run->console, "payment.get", &reply);
         if (end != CLIENT_DONE) {
             return end;
         }
-        if (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_found"))) {
+        if (reply.result == NULL) {
             *try = run->again ? next : *try;
             break;
-        }
-        if (sent != CALL_DONE) {
-            return console_end(run->console, sent, &reply);
         }
         *try = next;
         const struct value *data = member(member(reply.result, "error"), "data");

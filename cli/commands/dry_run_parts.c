@@ -142,14 +142,9 @@ static enum client_exit account_read(struct console *console, const char *id,
                                      struct subject *subject)
 {
     struct reply reply;
-    enum call_end sent = CALL_REFUSED;
     console_param(console, "id", text_of(id));
-    enum client_exit end = console_send(console, "account.get", &sent, &reply);
-    if (end != CLIENT_DONE || (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_found")))) {
-        return end;
-    }
-    end = console_end(console, sent, &reply);
-    if (end == CLIENT_DONE) {
+    const enum client_exit end = console_find(console, "account.get", &reply);
+    if (end == CLIENT_DONE && reply.result != NULL) {
         const struct text code = member_text(reply.result, "currency");
         subject->limited = i128_parse(member_text(reply.result, "available"), &subject->available);
         subject->debit_normal = text_equal(member_text(reply.result, "normal"), TEXT("debit"));

@@ -127,17 +127,12 @@ static enum status account_ask(struct asker *asker, struct text id,
     struct console *console = asker->console;
     console_param(console, "id", id);
     struct reply reply;
-    enum call_end sent = CALL_REFUSED;
-    asker->end = console_send(console, "account.get", &sent, &reply);
+    asker->end = console_find(console, "account.get", &reply);
     if (asker->end != CLIENT_DONE) {
         return STATUS_AGAIN;
     }
-    if (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_found"))) {
+    if (reply.result == NULL) {
         return STATUS_NOT_FOUND;
-    }
-    if (sent != CALL_DONE) {
-        asker->end = console_end(console, sent, &reply);
-        return STATUS_AGAIN;
     }
     const struct text currency = member_text(reply.result, "currency");
     (void)snprintf(account->id, sizeof(account->id), "%.*s", (int)id.size, id.data);

@@ -8,8 +8,8 @@
 #include "cli/commands/dry_run.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/amount.h"
+#include "cli/console/list.h"
 #include "cli/console/point.h"
-#include "cli/console/table.h"
 #include "cli/rpc/identifier.h"
 
 #include <string.h>
@@ -102,12 +102,11 @@ static enum client_exit follow_read(struct console *console, struct follow *foll
         return console_usage(console, "--id %.80s: must be a UUID. Omit --id to generate one", id);
     }
     follow->has_money = args->words_count > 1;
-    const char *span = args_value(args, "--for", 0);
-    if (span != NULL && !span_parse(span, &follow->hold_seconds)) {
-        return console_usage(console, "--for %.80s: must be like 7d, 36h, 90m or 30s, at most 400d",
-                             span);
+    if (span_option(console, &follow->hold_seconds) != CLIENT_DONE) {
+        return CLIENT_USAGE;
     }
-    if (strcmp(console->verb->name, "raise") == 0 && span == NULL && !follow->has_money) {
+    if (strcmp(console->verb->name, "raise") == 0 && follow->hold_seconds == 0 &&
+        !follow->has_money) {
         return console_usage(console, "give an AMOUNT to add, --for to extend the hold, or both");
     }
     if (args_has(args, "--keep") && !follow->has_money) {
@@ -146,13 +145,7 @@ static void legs_print(struct console *console, const struct value *legs)
     struct table table;
     table_init(&table, "from|to|>amount|currency");
     for (const struct value *leg = value_first(legs); leg != NULL; leg = value_next(leg)) {
-        char amount[AMOUNT_TEXT_BYTES];
-        uint8_t scale = 0;
-        (void)console_scale(console, member_text(leg, "currency"), &scale);
-        table_cell(&table, member_text(leg, "debit"));
-        table_cell(&table, member_text(leg, "credit"));
-        table_string(&table, member_amount(leg, "amount", scale, amount));
-        table_cell(&table, member_text(leg, "currency"));
+        (void)list_leg_cells(console, &table, leg, 0);
     }
     table_print(&table, console->out);
     table_deinit(&table);

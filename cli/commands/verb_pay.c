@@ -12,6 +12,8 @@
 
 #include <string.h>
 
+enum { HOLD_SECONDS_DEFAULT = 7 * 86400 };
+
 struct pay {
     struct uuid id;
     const char *from;
@@ -29,11 +31,9 @@ static const struct {
 static enum client_exit pay_read(struct console *console, struct pay *pay)
 {
     const struct args *args = &console->args;
-    const bool holds = strcmp(console->verb->name, "hold") == 0;
-    const char *span = holds ? args_value(args, "--for", 0) : NULL;
-    if (holds && !span_parse(span == NULL ? "7d" : span, &pay->hold_seconds)) {
-        return console_usage(console, "--for %.80s: must be like 7d, 36h, 90m or 30s, at most 400d",
-                             span);
+    pay->hold_seconds = strcmp(console->verb->name, "hold") == 0 ? HOLD_SECONDS_DEFAULT : 0;
+    if (span_option(console, &pay->hold_seconds) != CLIENT_DONE) {
+        return CLIENT_USAGE;
     }
     const char *id = args_value(args, "--id", 0);
     pay->from = args->words[0];

@@ -17,19 +17,10 @@ static i128 minor_of(const struct value *leg, const char *name)
     return i128_parse(member_text(leg, name), &minor) ? minor : 0;
 }
 
-/* from|to|>amount|currency; the currencies are known already. The amount of a hold includes its
- * raises. Returns the scale. */
+/* The amount of a hold includes its raises. */
 static uint8_t leg_cells(struct shown *shown, const struct value *leg, i128 less)
 {
-    char amount[AMOUNT_TEXT_BYTES];
-    uint8_t scale = 0;
-    (void)console_scale(shown->console, member_text(leg, "currency"), &scale);
-    table_cell(&shown->table, member_text(leg, "debit"));
-    table_cell(&shown->table, member_text(leg, "credit"));
-    amount_format(minor_of(leg, "amount") + minor_of(leg, "raised") - less, scale, amount);
-    table_string(&shown->table, amount);
-    table_cell(&shown->table, member_text(leg, "currency"));
-    return scale;
+    return list_leg_cells(shown->console, &shown->table, leg, minor_of(leg, "raised") - less);
 }
 
 static enum client_exit look(struct console *console, const char *field, struct text value,

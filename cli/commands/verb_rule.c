@@ -398,20 +398,15 @@ static enum client_exit twin_refuse(struct console *console, const struct giving
     struct text cursor = TEXT("");
     do {
         struct reply reply;
-        enum call_end sent = CALL_REFUSED;
         struct json_writer writer = console_params(console);
         json_field_string(&writer, "holder", giving->holder);
         if (cursor.size > 0) {
             json_field_text(&writer, "cursor", cursor);
         }
         json_object_close(&writer);
-        const enum client_exit end = console_send(console, "mandate.list", &sent, &reply);
-        if (end != CLIENT_DONE ||
-            (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_found")))) {
+        const enum client_exit end = console_find(console, "mandate.list", &reply);
+        if (end != CLIENT_DONE || reply.result == NULL) {
             return end;
-        }
-        if (sent != CALL_DONE) {
-            return console_end(console, sent, &reply);
         }
         for (const struct value *one = value_first(member(reply.result, "mandates")); one != NULL;
              one = value_next(one)) {

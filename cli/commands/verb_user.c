@@ -19,13 +19,11 @@
 enum client_exit new_key_make(struct console *console, struct new_key *key)
 {
     const char *given = args_value(&console->args, "--fingerprint", 0);
-    const char *span = args_value(&console->args, "--for", 0);
     struct digest fingerprint;
     uint64_t seconds = 0;
     *key = (struct new_key){.text = ""};
-    if (span != NULL && !span_parse(span, &seconds)) {
-        return console_usage(console, "--for %.80s: must be like 7d, 36h, 90m or 30s, at most 400d",
-                             span);
+    if (span_option(console, &seconds) != CLIENT_DONE) {
+        return CLIENT_USAGE;
     }
     if (seconds > 0) {
         key->until_ns = clock_wall_ns(clock_system()) + (int64_t)seconds * INT64_C(1000000000);

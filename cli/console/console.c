@@ -328,6 +328,27 @@ enum client_exit console_call(struct console *console, const char *method, struc
     return end == CLIENT_DONE ? console_end(console, sent, reply) : end;
 }
 
+enum client_exit console_find(struct console *console, const char *method, struct reply *reply)
+{
+    enum call_end sent = CALL_REFUSED;
+    const enum client_exit end = console_send(console, method, &sent, reply);
+    if (end != CLIENT_DONE ||
+        (sent == CALL_REFUSED && text_equal(reply->code, TEXT("not_found")))) {
+        reply->result = NULL;
+        return end;
+    }
+    return console_end(console, sent, reply);
+}
+
+enum client_exit console_position(struct console *console, struct reply *reply)
+{
+    struct json_writer writer = console_params(console);
+    json_field_unsigned(&writer, "limit", 1);
+    const enum client_exit end = console_read_mode(console, &writer);
+    json_object_close(&writer);
+    return end == CLIENT_DONE ? console_call(console, "currency.list", reply) : end;
+}
+
 enum client_exit console_read_mode(struct console *console, struct json_writer *writer)
 {
     char error[ARGS_ERROR_BYTES];
@@ -446,47 +467,6 @@ enum client_exit console_money(struct console *console, uint32_t word, struct mo
         return console_usage(console, "AMOUNT '%.80s': must be greater than zero", money->text);
     }
     return CLIENT_DONE;
-}
-
-/* ---- values ------------------------------------------------------------------------------- */
-
-const struct value *member(const struct value *object, const char *name)
-{
-    return value_member(object, name);
-}
-
-struct text member_text(const struct value *object, const char *name)
-{
-    const struct value *value = member(object, name);
-    return value_text(value);
-}
-
-struct text member_time(const struct value *object, const char *name)
-{
-    struct text time = member_text(object, name);
-    time.size = time.size < 19 ? time.size : 19;
-    return time;
-}
-
-int64_t member_integer(const struct value *object, const char *name)
-{
-    const struct value *value = member(object, name);
-    int64_t integer = 0;
-    return value != NULL && value_integer(value, &integer) ? integer : 0;
-}
-
-bool member_boolean(const struct value *object, const char *name)
-{
-    const struct value *value = member(object, name);
-    bool boolean = false;
-    return value != NULL && value_boolean(value, &boolean) && boolean;
-}
-
-const char *member_amount(const struct value *object, const char *name, uint8_t scale, char *text)
-{
-    return scale <= CURRENCY_SCALE_MAX && amount_point(member_text(object, name), scale, text)
-               ? text
-               : "";
 }
 
 /* ---- options ------------------------------------------------------------------------------ */

@@ -90,8 +90,14 @@ struct caller *console_caller(struct console *console);
  */
 enum client_exit console_call(struct console *console, const char *method, struct reply *reply);
 
-/* The same for who judges himself what the call came to: *sent says it, and nothing is printed of
- * it. Else than CLIENT_DONE nothing was sent, and why is told. */
+/* As console_call, but not_found is no failure: it gives CLIENT_DONE and a result of NULL. */
+enum client_exit console_find(struct console *console, const char *method, struct reply *reply);
+
+/* Makes a cheap read, whose result has the ledger's seq and time. */
+enum client_exit console_position(struct console *console, struct reply *reply);
+
+/* As console_call, for who judges himself what the call came to: *sent says it, and nothing is
+ * printed of it. Else than CLIENT_DONE nothing was sent, and why is told. */
 enum client_exit console_send(struct console *console, const char *method, enum call_end *sent,
                               struct reply *reply);
 

@@ -2,6 +2,7 @@
 #include "cli/console/list.h"
 
 #include "base/check.h"
+#include "cli/console/amount.h"
 #include "cli/console/escape.h"
 
 #include <string.h>
@@ -172,4 +173,20 @@ enum client_exit list_print(struct console *console, const struct list *list, st
     }
     table_deinit(table);
     return end;
+}
+
+uint8_t list_leg_cells(struct console *console, struct table *table, const struct value *leg,
+                       i128 added)
+{
+    char amount[AMOUNT_TEXT_BYTES];
+    uint8_t scale = 0;
+    i128 minor = 0;
+    (void)i128_parse(member_text(leg, "amount"), &minor);
+    (void)console_scale(console, member_text(leg, "currency"), &scale);
+    table_cell(table, member_text(leg, "debit"));
+    table_cell(table, member_text(leg, "credit"));
+    amount_format(minor + added, scale, amount);
+    table_string(table, amount);
+    table_cell(table, member_text(leg, "currency"));
+    return scale;
 }

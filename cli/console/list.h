@@ -30,4 +30,8 @@ enum client_exit list_run(struct console *console, const struct list *list);
 /* The same for rows that go into `table`: prints it unless --json is given, and frees it. */
 enum client_exit list_print(struct console *console, const struct list *list, struct table *table);
 
+/* Adds the cells from|to|>amount|currency; the currencies are known already. Returns the scale. */
+uint8_t list_leg_cells(struct console *console, struct table *table, const struct value *leg,
+                       i128 added);
+
 #endif

@@ -102,6 +102,15 @@ bool span_parse(const char *text, uint64_t *seconds)
     return false;
 }
 
+enum client_exit span_option(struct console *console, uint64_t *seconds)
+{
+    const char *span = args_value(&console->args, "--for", 0);
+    return span == NULL || span_parse(span, seconds)
+               ? CLIENT_DONE
+               : console_usage(console,
+                               "--for %.80s: must be like 7d, 36h, 90m or 30s, at most 400d", span);
+}
+
 static bool month_read(const struct zone *zone, const char *month, int64_t *from_ns, int64_t *to_ns)
 {
     int64_t first_ns = 0;
@@ -126,16 +135,6 @@ bool month_write(struct json_writer *writer, const struct zone *zone, const char
 }
 
 /* ---- points that are valid, and probably not what was meant --------------------------------- */
-
-/* The result has the ledger's seq and time. */
-static enum client_exit position_ask(struct console *console, struct reply *reply)
-{
-    struct json_writer writer = console_params(console);
-    json_field_unsigned(&writer, "limit", 1);
-    const enum client_exit end = console_read_mode(console, &writer);
-    json_object_close(&writer);
-    return end == CLIENT_DONE ? console_call(console, "currency.list", reply) : end;
-}
 
 static bool is_date(const char *year, const char *month, const char *day)
 {
@@ -167,7 +166,7 @@ static enum client_exit seq_check(struct console *console, const struct args_opt
     if (strlen(given->value) < YEAR_DIGITS) {
         return CLIENT_DONE;
     }
-    const enum client_exit end = position_ask(console, &reply);
+    const enum client_exit end = console_position(console, &reply);
     const int64_t last = end == CLIENT_DONE ? member_integer(reply.result, "seq") : 0;
     const bool exists = (int64_t)seq <= last;
     const bool date = resembles_date(given->value);
@@ -189,7 +188,7 @@ static enum client_exit ending_check(struct console *console, int64_t end_ns)
     if (end_ns <= clock_wall_ns(clock_system())) {
         return CLIENT_DONE;
     }
-    const enum client_exit end = position_ask(console, &reply);
+    const enum client_exit end = console_position(console, &reply);
     if (end == CLIENT_DONE &&
         !(time_parse(member_text(reply.result, "time"), &ledger_ns) && end_ns <= ledger_ns)) {
         (void)fprintf(console->errors, "warning: the period has not ended: these are the balances "

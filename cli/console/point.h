@@ -36,5 +36,7 @@ enum client_exit points_check(struct console *console,
 
 /* "7d", "36h", "90m", "30s"; at most 400 days. */
 bool span_parse(const char *text, uint64_t *seconds);
+/* Reads --for, if it is given. Prints what is wrong. */
+enum client_exit span_option(struct console *console, uint64_t *seconds);
 
 #endif

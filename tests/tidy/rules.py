@@ -95,6 +95,7 @@ WITHOUT_TEST = {
     "cli/batch/batch_csv.c": "tests/unit/cli/test_batch_file.c",
     "cli/batch/batch_json.c": "tests/unit/cli/test_batch_file.c",
     "cli/commands/rule_check.c": "tests/cluster/test_mandates.py",
+    "cli/console/member.c": "tests/cluster/test_cli.py",
     "cli/main.c": "tests/cluster/test_cli.py",
     "gateway/http/http_ask.c": "tests/unit/cli/test_scrape.c",
     "node/tools/backup.c": "tests/cluster/test_backup.py",
