@@ -69,6 +69,7 @@ struct consensus {
     struct heed heed;
     struct contradicted contradicted;
 
+    uint64_t proposed_ms; /* when the last entry was proposed */
     struct list proposals_free;
     struct proposal proposals[RAFT_PROPOSALS_MAX];
 

@@ -222,6 +222,25 @@ static void consensus_proposed(struct raft_apply *request, int error, void *resu
     list_push(&consensus->proposals_free, &proposal->node);
 }
 
+/*
+ * libraft takes a follower that had nothing to say for one heartbeat as unreachable, and sends it
+ * new entries only with the next heartbeat. So the first proposal after a pause makes one due.
+ */
+static int consensus_submit(struct consensus *consensus, struct proposal *proposal,
+                            const struct raft_buffer *buffer)
+{
+    struct raft *raft = consensus->raft;
+    const unsigned heartbeat_ms = raft->heartbeat_timeout;
+    const raft_time now_ms = consensus->io.time(&consensus->io);
+    if (now_ms - consensus->proposed_ms >= heartbeat_ms) {
+        raft_set_heartbeat_timeout(raft, 0);
+    }
+    consensus->proposed_ms = now_ms;
+    const int error = raft_apply(raft, &proposal->request, buffer, 1, consensus_proposed);
+    raft_set_heartbeat_timeout(raft, heartbeat_ms);
+    return error;
+}
+
 enum status consensus_propose(struct consensus *consensus, const void *bytes, size_t size)
 {
     assert(bytes != NULL && size >= 1 && size <= ENTRY_BYTES_MAX);
@@ -241,7 +260,7 @@ enum status consensus_propose(struct consensus *consensus, const void *bytes, si
     memcpy(buffer.base, bytes, size);
     struct proposal *proposal = CONTAINER_OF(node, struct proposal, node);
     proposal->request = (struct raft_apply){.data = consensus};
-    int error = raft_apply(consensus->raft, &proposal->request, &buffer, 1, consensus_proposed);
+    int error = consensus_submit(consensus, proposal, &buffer);
     if (error == 0) {
         return STATUS_OK;
     }

@@ -137,12 +137,31 @@ static void short_timeouts_are_kept_alive(void **state)
     assert_int_equal(flow.resend_ms, PEER_RESEND_MS);
 }
 
+static void the_first_entry_after_a_pause_is_sent_at_once(void **state)
+{
+    (void)state;
+    struct trio *trio = trio_open(3);
+    trio_start_all(trio);
+    trio_pay(trio, 1, 1, 64);
+    const uint32_t heartbeat_ms = trio_options(trio, 1).heartbeat_ms;
+    for (uint64_t number = 2; number <= 4; number++) {
+        trio_run_for(trio, 3 * heartbeat_ms + heartbeat_ms / 3);
+        struct consensus *leader = trio_elect(trio)->consensus;
+        check_ok(consensus_propose(leader, &number, sizeof number));
+        assert_int_equal(leader->flow.peers[0].to, consensus_last_index(leader));
+        assert_int_equal(leader->flow.peers[1].to, consensus_last_index(leader));
+        assert_int_equal(leader->raft->heartbeat_timeout, heartbeat_ms);
+    }
+    trio_close(trio);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_on_their_way_are_repetitions),
         cmocka_unit_test(news_are_never_held_back),
         cmocka_unit_test(short_timeouts_are_kept_alive),
+        cmocka_unit_test(the_first_entry_after_a_pause_is_sent_at_once),
         cmocka_unit_test(repetition_is_dropped_and_answered_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
