@@ -205,18 +205,7 @@ void buffer_varint_long(struct buffer *buffer, u128 value)
     uint8_t aside[VARINT128_BYTES_MAX];
     const bool in_place = !buffer->failed && buffer->capacity - buffer->size >= sizeof aside;
     uint8_t *bytes = in_place ? buffer->data + buffer->size : aside;
-    size_t size = 0;
-    /* Most numbers have 64 bits: shifting 128 costs twice as much. */
-    while (value > UINT64_MAX) {
-        bytes[size++] = (uint8_t)((uint8_t)value | 0x80);
-        value >>= 7;
-    }
-    uint64_t rest = (uint64_t)value;
-    while (rest >= 0x80) {
-        bytes[size++] = (uint8_t)((uint8_t)rest | 0x80);
-        rest >>= 7;
-    }
-    bytes[size++] = (uint8_t)rest;
+    const size_t size = (size_t)(put_varint(bytes, value) - bytes);
     assert(size <= sizeof aside);
     if (in_place) {
         buffer->size += size;

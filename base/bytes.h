@@ -67,6 +67,8 @@ void buffer_truncate(struct buffer *buffer, size_t size);
 void buffer_consume(struct buffer *buffer, size_t size);
 /* Room for size more bytes at data + size; false on failure. The caller then adds to ->size. */
 static inline bool buffer_reserve(struct buffer *buffer, size_t size);
+/* The contents, borrowed until the buffer changes. */
+static inline struct text text_in(const struct buffer *buffer);
 /* Exchanges two buffers, their bounds included. */
 void buffer_swap(struct buffer *a, struct buffer *b);
 
@@ -87,6 +89,9 @@ void write_format(struct buffer *buffer, const char *format, ...)
 static inline void put_u16(uint8_t *at, uint16_t value);
 static inline void put_u32(uint8_t *at, uint32_t value);
 static inline void put_u64(uint8_t *at, uint64_t value);
+/* Returns the end of the number. May write up to 7 bytes after it, but at most 19 in all, or 10 for
+ * 64 bits. */
+static inline uint8_t *put_varint(uint8_t *at, u128 value);
 static inline uint16_t get_u16(const uint8_t *at);
 static inline uint32_t get_u32(const uint8_t *at);
 static inline uint64_t get_u64(const uint8_t *at);
@@ -115,6 +120,22 @@ static inline void put_u32(uint8_t *at, uint32_t value)
 static inline void put_u64(uint8_t *at, uint64_t value)
 {
     memcpy(at, &value, sizeof(value));
+}
+
+static inline uint8_t *put_varint(uint8_t *at, u128 value)
+{
+    while (value >> 56 != 0) {
+        *at++ = (uint8_t)((uint8_t)value | 0x80);
+        value >>= 7;
+    }
+    /* Spreads eight groups of 7 bits over 8 bytes: the length of a loop would be mispredicted. */
+    uint64_t word = (uint64_t)value;
+    word = (word & 0x000000000fffffff) | (word & 0x00fffffff0000000) << 4;
+    word = (word & 0x00003fff00003fff) | (word & 0x0fffc0000fffc000) << 2;
+    word = (word & 0x007f007f007f007f) | (word & 0x3f803f803f803f80) << 1;
+    const unsigned last = (63 - (unsigned)__builtin_clzll(word | 1)) / 8;
+    put_u64(at, word | (0x8080808080808080 & ((UINT64_C(1) << 8 * last) - 1)));
+    return at + last + 1;
 }
 
 static inline uint16_t get_u16(const uint8_t *at)
@@ -182,6 +203,11 @@ static inline uint64_t read_varint(struct reader *reader)
         return *reader->at++;
     }
     return (uint64_t)reader_varint_long(reader, 64);
+}
+
+static inline struct text text_in(const struct buffer *buffer)
+{
+    return (struct text){.data = (const char *)buffer->data, .size = buffer->size};
 }
 
 static inline bool buffer_reserve(struct buffer *buffer, size_t size)

@@ -15,8 +15,13 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
+enum { HASHER_STAGED_BYTES = 2048 };
+
 struct hasher {
     EVP_MD_CTX *context;
+    /* Short pieces are joined here: OpenSSL is much faster on whole blocks. */
+    size_t staged_size;
+    uint8_t staged[HASHER_STAGED_BYTES];
 };
 
 /* Fetched once: a look-up in OpenSSL's providers costs more than hashing a small entry. */
@@ -69,14 +74,29 @@ void hasher_begin(struct hasher *hasher)
     assert(hasher != NULL);
     int result = EVP_DigestInit_ex(hasher->context, sha256_get(), NULL);
     assert(result == 1);
+    hasher->staged_size = 0;
+}
+
+static void hasher_update(struct hasher *hasher, const void *data, size_t size)
+{
+    int result = EVP_DigestUpdate(hasher->context, data, size);
+    assert(result == 1);
 }
 
 void hasher_add(struct hasher *hasher, const void *data, size_t size)
 {
     assert(hasher != NULL);
     assert(data != NULL || size == 0);
-    int result = EVP_DigestUpdate(hasher->context, data, size);
-    assert(result == 1);
+    if (size > HASHER_STAGED_BYTES - hasher->staged_size) {
+        hasher_update(hasher, hasher->staged, hasher->staged_size);
+        hasher->staged_size = 0;
+    }
+    if (size > HASHER_STAGED_BYTES) {
+        hasher_update(hasher, data, size);
+    } else if (size > 0) {
+        memcpy(hasher->staged + hasher->staged_size, data, size);
+        hasher->staged_size += size;
+    }
 }
 
 struct digest hasher_end(struct hasher *hasher)
@@ -84,6 +104,7 @@ struct digest hasher_end(struct hasher *hasher)
     assert(hasher != NULL);
     struct digest digest;
     unsigned size = 0;
+    hasher_update(hasher, hasher->staged, hasher->staged_size);
     int result = EVP_DigestFinal_ex(hasher->context, digest.bytes, &size);
     assert(result == 1);
     assert(size == DIGEST_BYTES);

@@ -11,11 +11,6 @@ static void buffer_text(struct buffer *out, struct text text)
     write_bytes(out, text.data, text.size);
 }
 
-static struct text text_in(const struct buffer *buffer)
-{
-    return (struct text){.data = (const char *)buffer->data, .size = buffer->size};
-}
-
 struct text feed_event_render(struct gateway_worker *worker, const struct event_shown *event)
 {
     buffer_clear(&worker->reply);

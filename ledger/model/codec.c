@@ -8,11 +8,16 @@
 
 #include <string.h>
 
-void write_zigzag128(struct buffer *out, i128 value)
+u128 zigzag128(i128 value)
 {
     /* Doubling is done unsigned, where it wraps by definition. */
     const u128 doubled = (u128)value << 1;
-    write_varint128(out, value < 0 ? ~doubled : doubled);
+    return value < 0 ? ~doubled : doubled;
+}
+
+void write_zigzag128(struct buffer *out, i128 value)
+{
+    write_varint128(out, zigzag128(value));
 }
 
 i128 read_zigzag128(struct reader *reader)

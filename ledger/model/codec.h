@@ -8,6 +8,7 @@
 #include "ledger/model/types.h"
 
 /* Signed 128 bits as a zigzag varint: 0, -1, 1, -2 ... become 0, 1, 2, 3 ... */
+u128 zigzag128(i128 value);
 void write_zigzag128(struct buffer *out, i128 value);
 i128 read_zigzag128(struct reader *reader);
 

@@ -45,10 +45,10 @@ static_assert(FORM_BYTES_MAX + 2 * LEGS_MAX * SIDE_BYTES_MAX + WAIT_BYTES_MAX + 
               "every record fits its buffer");
 
 /* A seq as its distance from the record's own: 0 for none, else 1 + distance. */
-static void distance_write(struct buffer *out, uint64_t seq, uint64_t earlier_seq)
+static uint64_t distance_of(uint64_t seq, uint64_t earlier_seq)
 {
     assert(earlier_seq <= seq);
-    write_varint(out, earlier_seq == 0 ? 0 : seq - earlier_seq + 1);
+    return earlier_seq == 0 ? 0 : seq - earlier_seq + 1;
 }
 
 static bool distance_read(struct reader *reader, uint64_t seq, uint64_t *earlier_seq)
@@ -127,6 +127,20 @@ static uint8_t flags_of(const struct decision *decision)
                      (uuid_valid(&decision->payment) ? RECORD_HAS_PAYMENT : 0));
 }
 
+static void side_write(struct buffer *out, uint64_t seq, const struct entry_side *side, bool held)
+{
+    assert(side->account > 0 && side->number > 0);
+    if (!buffer_reserve(out, SIDE_BYTES_MAX)) {
+        return;
+    }
+    uint8_t *at = put_varint(out->data + out->size, zigzag128(side->balance_after));
+    at = put_varint(at, side->number);
+    at = put_varint(at, distance_of(seq, side->previous_seq));
+    at = put_varint(at, distance_of(seq, side->jump_seq));
+    at = held ? put_varint(at, side->held_after) : at;
+    out->size = (size_t)(at - out->data);
+}
+
 void record_write(struct buffer *out, struct text form, const struct decision *decision)
 {
     assert(out != NULL && decision != NULL);
@@ -160,22 +174,14 @@ void record_write(struct buffer *out, struct text form, const struct decision *d
         counted_write(out, &decision->counted);
     }
     if ((flags & RECORD_HAS_FOLLOWER) != 0) {
-        distance_write(out, decision->seq, decision->follower_before);
+        write_varint(out, distance_of(decision->seq, decision->follower_before));
     }
     if (payment_waited(decision->wait.status)) {
         wait_part_write(out, &decision->wait);
     }
     write_text(out, form);
     for (uint32_t i = 0; i < decision->sides_count; i++) {
-        const struct entry_side *side = &decision->sides[i];
-        assert(side->account > 0 && side->number > 0);
-        write_zigzag128(out, side->balance_after);
-        write_varint(out, side->number);
-        distance_write(out, decision->seq, side->previous_seq);
-        distance_write(out, decision->seq, side->jump_seq);
-        if ((flags & RECORD_HAS_HELD) != 0) {
-            write_varint128(out, side->held_after);
-        }
+        side_write(out, decision->seq, &decision->sides[i], (flags & RECORD_HAS_HELD) != 0);
     }
     if (decision->ends_ns != 0) {
         write_time(out, decision->ends_ns);
