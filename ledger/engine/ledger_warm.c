@@ -7,8 +7,17 @@
 
 struct upcoming {
     struct ref accounts[WARM_ACCOUNTS];
-    uint32_t count; /* always even */
+    uint32_t count;        /* always even */
+    const struct map *ids; /* the overlay's, if the payments will be validated */
 };
+
+static void id_warm(struct store_txn *txn, const struct upcoming *upcoming, const uint8_t *id)
+{
+    store_warm_key(txn, TABLE_PAYMENT_IDS, (struct text){(const char *)id, sizeof(struct uuid)});
+    if (upcoming->ids != NULL) {
+        map_warm_slot(upcoming->ids, id, sizeof(struct uuid));
+    }
+}
 
 /* Adds the accounts of the next command. False: it is not a payment that names its accounts. */
 static bool upcoming_add(struct store_txn *txn, struct upcoming *upcoming, struct reader *ahead)
@@ -16,8 +25,7 @@ static bool upcoming_add(struct store_txn *txn, struct upcoming *upcoming, struc
     struct reader plain = *ahead;
     const uint8_t *id = payment_accounts_peek(&plain, &upcoming->accounts[upcoming->count]);
     if (id != NULL) {
-        store_warm_key(txn, TABLE_PAYMENT_IDS,
-                       (struct text){(const char *)id, sizeof(struct uuid)});
+        id_warm(txn, upcoming, id);
         *ahead = plain;
         upcoming->count += 2;
         return true;
@@ -27,8 +35,7 @@ static bool upcoming_add(struct store_txn *txn, struct upcoming *upcoming, struc
         payment_follows(&command.payment)) {
         return false;
     }
-    store_warm_key(txn, TABLE_PAYMENT_IDS,
-                   (struct text){(const char *)command.payment.id.bytes, sizeof(struct uuid)});
+    id_warm(txn, upcoming, command.payment.id.bytes);
     if (command.payment.has_reference) {
         store_warm_key(txn, TABLE_REFERENCES, command.payment.reference);
     }
@@ -51,7 +58,6 @@ static void warm_by_name(struct ledger *ledger, const struct upcoming *upcoming)
         map_warm_slot(overlay, &numbers[i], sizeof(numbers[i]));
     }
     for (uint32_t i = 0; i < upcoming->count; i++) {
-        store_warm_row(ledger->txn, numbers[i]);
         map_warm_node(overlay, &numbers[i], sizeof(numbers[i]));
     }
 }
@@ -60,6 +66,7 @@ uint32_t warm_commands(struct ledger *ledger, struct reader ahead)
 {
     struct upcoming upcoming;
     upcoming.count = 0;
+    upcoming.ids = &ledger->overlay.maps[TABLE_PAYMENT_IDS];
     uint32_t commands = 0;
     while (upcoming.count < WARM_ACCOUNTS && upcoming_add(ledger->txn, &upcoming, &ahead)) {
         commands++;
@@ -75,6 +82,7 @@ uint32_t warm_requests(struct ledger *ledger)
     }
     struct upcoming upcoming;
     upcoming.count = 0;
+    upcoming.ids = &ledger->overlay.maps[TABLE_PAYMENT_IDS];
     uint32_t requests = 0;
     for (struct list *node = ledger->waiting.next;
          node != &ledger->waiting && upcoming.count < WARM_ACCOUNTS && requests < WARM_ACCOUNTS;
@@ -93,6 +101,7 @@ uint32_t warm_items(const struct ledger *ledger, struct reader ahead)
 {
     struct upcoming upcoming;
     upcoming.count = 0;
+    upcoming.ids = NULL;
     uint32_t commands = 0;
     struct entry_item item;
     while (upcoming.count < WARM_ACCOUNTS && entry_item_read(&ahead, &item) == STATUS_OK &&
@@ -100,10 +109,7 @@ uint32_t warm_items(const struct ledger *ledger, struct reader ahead)
         commands++;
     }
     for (uint32_t i = 0; i < upcoming.count; i++) {
-        store_warm_place(ledger->txn, upcoming.accounts[i].number);
-    }
-    for (uint32_t i = 0; i < upcoming.count; i++) {
-        store_warm_row(ledger->txn, upcoming.accounts[i].number);
+        store_warm_account(ledger->txn, upcoming.accounts[i].number);
     }
     return commands > 0 ? commands : WARM_ACCOUNTS;
 }

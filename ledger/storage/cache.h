@@ -3,25 +3,25 @@
  * dense. A row that changed stays here as dirty until it is written, before another one takes its
  * place or at the commit. Beside it, a hint from names to numbers.
  *
- * It knows no table: who uses it loads and writes the rows. Memory comes in chunks as rows come,
- * and is bounded by the number of slots.
+ * It knows no table: who uses it loads and writes the rows. Memory is taken as rows come, and is
+ * bounded by the number of slots.
  */
 #ifndef LEDGER_CACHE_H
 #define LEDGER_CACHE_H
 
 #include "base/bytes.h"
 
-struct cache_chunk;
+enum { CACHE_NUMBER_BYTES = 8 }; /* of a slot, before its value */
 
 struct cache {
     uint32_t slots_count; /* power of two */
-    uint32_t value_bytes;
-    struct cache_chunk **chunks;
-    uint64_t *dirty;        /* one bit for each slot */
-    uint64_t *named_number; /* by the hash of the name; 0: none */
-    uint32_t names_count; /* its places: few as long as there are few rows, so that it stays in the
-                             processor's caches */
+    uint32_t slot_bytes;
+    uint32_t slots_used; /* no slot after these has had a row */
     uint32_t dirty_count;
+    unsigned char *slots; /* each is a number (0: empty), then a value */
+    uint64_t *dirty;      /* one bit for each slot */
+    uint64_t *names;      /* hints by the hash of the name; 0: none */
+    uint32_t names_count; /* grows with the rows, so that few rows need few cache lines */
 };
 
 /* Takes no memory before the first row. A zeroed cache may be deinited. */
@@ -47,7 +47,7 @@ void cache_set_dirty(struct cache *cache, uint64_t number, bool dirty);
  */
 uint64_t cache_next_dirty(const struct cache *cache, uint32_t *at, void **value);
 
-/* The value of the next slot that has memory, also one without a row (zeroed then), and moves *at
+/* The value of the next slot in use, also one without a row (zeroed then), and moves *at
  * behind it; NULL at the end. For values that own something. */
 void *cache_next(const struct cache *cache, uint32_t *at);
 
@@ -55,8 +55,7 @@ void *cache_next(const struct cache *cache, uint32_t *at);
 uint64_t cache_named(const struct cache *cache, struct text name);
 void cache_note_name(struct cache *cache, struct text name, uint64_t number);
 
-/* Bring what a look-up will touch into the processor's caches; each step rests on the one before.
- */
+/* Prefetch what a look-up will touch. */
 void cache_warm_name(const struct cache *cache, struct text name);
 void cache_warm_row(const struct cache *cache, uint64_t number);
 

@@ -8,13 +8,11 @@
 #include "base/check.h"
 #include "base/crypto/crypto.h"
 #include "base/mutant.h"
+#include "base/system/memory.h"
 
 #include <stdlib.h>
-#include <string.h>
-#include <sys/mman.h>
 
 enum { SECTION_SHIFT = 9, SECTION_BITS = 1 << SECTION_SHIFT, PROBES = 6 };
-enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
 
 static_assert(KEY_FILTER_RUNS % KEY_GROUP_RUNS == 0, "the filters fill whole groups");
 
@@ -24,17 +22,18 @@ void key_filter_init(struct key_filter *filter, uint32_t run_keys)
     random_bytes(&filter->seed, sizeof(filter->seed)); /* clients choose the keys */
 }
 
-void key_filter_deinit(struct key_filter *filter)
-{
-    for (int i = 0; i < KEY_FILTER_GROUPS; i++) {
-        free((void *)(uintptr_t)atomic_load(&filter->groups[i]));
-    }
-    free(filter->building);
-}
-
 static size_t bits_count(const struct key_filter *filter)
 {
     return (size_t)filter->sections * SECTION_BITS;
+}
+
+void key_filter_deinit(struct key_filter *filter)
+{
+    for (int i = 0; i < KEY_FILTER_GROUPS; i++) {
+        memory_unmap((void *)(uintptr_t)atomic_load(&filter->groups[i]),
+                     bits_count(filter) * sizeof(uint64_t));
+    }
+    free(filter->building);
 }
 
 static uint64_t mix(uint64_t value)
@@ -63,25 +62,11 @@ static size_t bit_of(const struct key_filter *filter, uint64_t hash, int probe)
     return section * SECTION_BITS + (mix(hash) >> (SECTION_SHIFT * probe)) % SECTION_BITS;
 }
 
-/* Look-ups go to random addresses, which huge pages make cheaper. */
-static void *group_make(size_t size)
-{
-    void *words = NULL;
-    if (posix_memalign(&words, size < HUGE_PAGE_BYTES ? sizeof(void *) : HUGE_PAGE_BYTES, size) !=
-        0) {
-        return NULL;
-    }
-    if (size >= HUGE_PAGE_BYTES) {
-        (void)madvise(words, size, MADV_HUGEPAGE); /* only a hint */
-    }
-    return memset(words, 0, size);
-}
-
 bool key_filter_begin(struct key_filter *filter, uint64_t run)
 {
     const uint64_t slot = run / KEY_GROUP_RUNS % KEY_FILTER_GROUPS;
     if (atomic_load(&filter->groups[slot]) == NULL) {
-        atomic_store(&filter->groups[slot], group_make(bits_count(filter) * sizeof(uint64_t)));
+        atomic_store(&filter->groups[slot], memory_map(bits_count(filter) * sizeof(uint64_t)));
     }
     free(filter->building);
     filter->building = calloc(bits_count(filter) / 64, sizeof(uint64_t));
@@ -135,7 +120,7 @@ void key_filter_warm(const struct key_filter *filter, uint64_t hash)
     for (int group = 0; group < KEY_FILTER_GROUPS; group++) {
         const _Atomic uint64_t *words = atomic_load(&filter->groups[group]);
         for (int probe = 0; words != NULL && probe < PROBES; probe++) {
-            __builtin_prefetch(&words[bit_of(filter, hash, probe)]);
+            memory_warm((const void *)(uintptr_t)&words[bit_of(filter, hash, probe)], 1);
         }
     }
 }

@@ -3,13 +3,15 @@
 
 #include "base/check.h"
 #include "base/crypto/crypto.h"
+#include "base/system/memory.h"
 #include "base/u128.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-    MAP_ALIGN = 16,        /* of values: they hold 128-bit numbers */
+    MAP_ALIGN = 16, /* of values: they hold 128-bit numbers */
+    MAP_WARM_WRITES = 8,
     MAP_NODES_MIN = 64,    /* first allocation */
     MAP_SLOTS_PER_NODE = 2 /* at most half of the slots are taken: probes stay short */
 };
@@ -57,8 +59,9 @@ static uint32_t hash_of(const struct map *map, const unsigned char *key, size_t 
         memcpy(&word, key, sizeof(word));
         state = mix(state ^ word, 0x9e3779b97f4a7c15U);
     }
-    word = 0;
-    memcpy(&word, key, size);
+    for (word = 0; size > 0; size--) {
+        word = word << 8 | key[size - 1];
+    }
     return (uint32_t)mix(state ^ word, map->seed | 1);
 }
 
@@ -156,6 +159,7 @@ static bool nodes_grow(struct map *map)
         return false;
     }
     map->nodes = nodes;
+    memory_prefer_huge(nodes, (size_t)capacity * map->node_bytes);
     if (map->order.kept && !map_order_grow(&map->order, capacity)) {
         return false;
     }
@@ -169,6 +173,7 @@ static uint32_t node_take(struct map *map)
     if (map->free != 0) {
         const uint32_t index = map->free;
         map->free = node_at(map, index)->newer;
+        memory_warm(map->nodes + (size_t)map->free * map->node_bytes, map->node_bytes);
         return index;
     }
     if (map->nodes_used >= map->nodes_capacity && !nodes_grow(map)) {
@@ -282,6 +287,18 @@ static void slot_clear(struct map *map, uint32_t at)
     map->slots[hole] = (struct map_slot){0};
 }
 
+/* Prefetches the node of a later write, and the slot of a nearer one whose node has arrived. */
+static void release_warm(const struct map *map)
+{
+    if (map->writes_end - map->writes_begin > 2 * MAP_WARM_WRITES) {
+        const uint32_t mask = map->writes_capacity - 1;
+        const uint32_t near = map->writes[(map->writes_begin + MAP_WARM_WRITES) & mask].index;
+        const uint32_t far = map->writes[(map->writes_begin + 2 * MAP_WARM_WRITES) & mask].index;
+        memory_warm(node_at(map, far), 1);
+        memory_warm(&map->slots[node_at(map, near)->hash & (map->slots_count - 1)], 1);
+    }
+}
+
 void map_release(struct map *map, uint64_t tag)
 {
     while (map->writes_begin != map->writes_end) {
@@ -290,6 +307,7 @@ void map_release(struct map *map, uint64_t tag)
             return;
         }
         map->writes_begin++;
+        release_warm(map);
         struct map_node *node = node_at(map, write.index);
         if (node->tag != write.tag) {
             continue; /* written again later, or gone and used anew */
@@ -313,17 +331,18 @@ void map_release(struct map *map, uint64_t tag)
 void map_warm_slot(const struct map *map, const void *key, size_t key_size)
 {
     if (map->count > 0) {
-        __builtin_prefetch(&map->slots[hash_of(map, key, key_size) & (map->slots_count - 1)]);
+        memory_warm(&map->slots[hash_of(map, key, key_size) & (map->slots_count - 1)], 1);
     }
 }
 
 void map_warm_node(const struct map *map, const void *key, size_t key_size)
 {
     if (map->count > 0) {
-        const uint32_t at = hash_of(map, key, key_size) & (map->slots_count - 1);
-        const char *node = (const char *)map->nodes + (size_t)map->slots[at].node * map->node_bytes;
-        for (uint32_t i = 0; i < map->node_bytes; i += 64) {
-            __builtin_prefetch(node + i, 1);
+        const uint32_t hash = hash_of(map, key, key_size);
+        const uint32_t at = hash & (map->slots_count - 1);
+        if (map->slots[at].hash == hash) {
+            memory_warm(map->nodes + (size_t)map->slots[at].node * map->node_bytes,
+                        map->node_bytes);
         }
     }
 }

@@ -123,13 +123,12 @@ enum status MUST_CHECK store_payment_seq(struct store_txn *txn, const struct uui
                                          uint64_t *seq);
 enum status MUST_CHECK store_account_number(struct store_txn *txn, struct text id,
                                             uint64_t *number);
-/* Three steps, each for many accounts before the next: hint, row's place, row. The last two give
- * the number that the account probably has; 0: not known. */
+/* Prefetch accounts in two steps, each for many accounts before the next: the name's hint, then the
+ * row. The second returns the account's probable number, or 0. */
 void store_warm_name(struct store_txn *txn, struct text id);
 uint64_t store_warm_number(struct store_txn *txn, struct text id);
-void store_warm_row(struct store_txn *txn, uint64_t number);
-/* The second step where the number is known. */
-void store_warm_place(struct store_txn *txn, uint64_t number);
+/* The second step if the number is known. */
+void store_warm_account(struct store_txn *txn, uint64_t number);
 /* Prefetches what the writer's look-up of an id or a reference will read from the filters. */
 void store_warm_key(struct store_txn *txn, enum table table, struct text key);
 enum status MUST_CHECK store_currency_number(struct store_txn *txn, struct text code,

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "base/system/memory.h"
 #include "ledger/model/row.h"
 
 #include <stdlib.h>
@@ -24,11 +25,14 @@
  * An account as its row: a quarter of the decoded account's size, and what the commit writes. Rows
  * here were checked when they were read, or written here.
  */
+enum { HELD_SLOT_BYTES = 128, HELD_INLINE_BYTES = 107 };
+
 struct held_account {
-    uint8_t *bytes; /* own memory; NULL: never used */
-    uint32_t size;
-    uint16_t capacity;
-    bool logged; /* the change log has a row of it */
+    uint8_t *longer; /* own memory for a row that is longer than `bytes`; NULL: none yet */
+    uint16_t size;
+    uint16_t capacity; /* of `longer` */
+    bool logged;       /* the change log has a row of it */
+    uint8_t bytes[HELD_INLINE_BYTES];
 };
 
 /* One for each number that there may be; a power of two. */
@@ -36,14 +40,11 @@ enum { CURRENCY_SLOTS = CURRENCIES_MAX + 1 };
 
 enum { WARM_ROWS = 32 }; /* prefetched at once by a commit */
 
-enum { HELD_STEP_BYTES = 8, HELD_OVERHEAD_BYTES = 8 + sizeof(struct held_account) + 8 + 16 };
+enum { HELD_STEP_BYTES = 8 };
 
-static_assert(sizeof(struct held_account) % 8 == 0 && sizeof(struct currency) % 8 == 0,
-              "values of the cache are aligned");
-static_assert((long long)ACCOUNTS_CACHED_MAX *
-                      (long long)(ACCOUNT_ROW_BYTES_MAX + HELD_STEP_BYTES + HELD_OVERHEAD_BYTES) <=
-                  320 * 1024 * 1024,
-              "even with the longest rows the cache stays below the memory of a node");
+static_assert(CACHE_NUMBER_BYTES + sizeof(struct held_account) == HELD_SLOT_BYTES,
+              "an account takes two cache lines");
+static_assert(sizeof(struct currency) % 8 == 0, "values of the cache are aligned");
 
 static_assert(SLICE_ACCOUNTS * CHANGES_SLICES == ACCOUNTS_CACHED_MAX,
               "the change log covers the accounts that never share a slot");
@@ -59,7 +60,7 @@ void store_cache_clear(struct store *store)
     uint32_t at = 0;
     for (struct held_account *held = cache_next(&store->accounts, &at); held != NULL;
          held = cache_next(&store->accounts, &at)) {
-        free(held->bytes);
+        free(held->longer);
     }
     cache_clear(&store->accounts);
     cache_clear(&store->currencies);
@@ -69,16 +70,9 @@ void store_cache_clear(struct store *store)
 
 static struct text row_of(const struct held_account *held)
 {
-    assert(held->bytes != NULL && held->size > 0);
-    return (struct text){.data = (const char *)held->bytes, .size = held->size};
-}
-
-static void held_warm(const struct held_account *held)
-{
-    if (held != NULL) {
-        __builtin_prefetch(held->bytes);
-        __builtin_prefetch(held->bytes + 64);
-    }
+    assert(held->size > 0);
+    const uint8_t *bytes = held->size > HELD_INLINE_BYTES ? held->longer : held->bytes;
+    return (struct text){.data = (const char *)bytes, .size = held->size};
 }
 
 static enum status account_write(struct store_txn *txn, uint64_t number, struct text row,
@@ -99,19 +93,20 @@ static enum status currency_write(struct store_txn *txn, const struct currency *
 
 static enum status account_hold(struct held_account *held, struct text row)
 {
-    if (held->capacity < row.size) {
+    const bool is_long = row.size > HELD_INLINE_BYTES;
+    if (is_long && held->capacity < row.size) {
         const size_t capacity =
             (row.size + HELD_STEP_BYTES - 1) / HELD_STEP_BYTES * HELD_STEP_BYTES;
-        uint8_t *bytes = realloc(held->bytes, capacity);
+        uint8_t *bytes = realloc(held->longer, capacity);
         if (bytes == NULL) {
             held->size = 0; /* no row rather than another account's */
             return STATUS_NO_MEMORY;
         }
-        held->bytes = bytes;
+        held->longer = bytes;
         held->capacity = (uint16_t)capacity;
     }
-    memcpy(held->bytes, row.data, row.size);
-    held->size = (uint32_t)row.size;
+    memcpy(is_long ? held->longer : held->bytes, row.data, row.size);
+    held->size = (uint16_t)row.size;
     return STATUS_OK;
 }
 
@@ -127,6 +122,9 @@ static enum status change_cache(struct store_txn *txn, uint64_t number, struct t
     struct held_account *held = cache_place(&txn->store->accounts, number);
     if (held == NULL) {
         return STATUS_NO_MEMORY;
+    }
+    if (held->size == 0) {
+        cache_note_name(&txn->store->accounts, account_row_id(row), number);
     }
     held->logged = !MUTANT("fold-forgets-restart");
     return account_hold(held, row);
@@ -150,7 +148,7 @@ static enum status slice_fold(struct store_txn *txn, uint32_t slice)
     for (uint32_t i = 1; i <= SLICE_ACCOUNTS && status == STATUS_OK; i++) {
         const uint64_t number = (uint64_t)slice * SLICE_ACCOUNTS + i;
         struct held_account *held = cache_find(cache, number);
-        store_warm_row(txn, number + WARM_ROWS);
+        cache_warm_row(cache, number + WARM_ROWS);
         if (held != NULL && held->logged) {
             status = account_write(txn, number, row_of(held), 0);
             held->logged = false;
@@ -187,7 +185,7 @@ static uint32_t dirty_warm(struct store_txn *txn, uint32_t at)
     void *value = NULL;
     for (int i = 0; i < WARM_ROWS && cache_next_dirty(&txn->store->accounts, &at, &value) != 0;
          i++) {
-        held_warm(value);
+        memory_warm(value, sizeof(struct held_account));
     }
     return at;
 }
@@ -242,6 +240,7 @@ static enum status account_place(struct store_txn *txn, uint64_t number, struct 
         cache_set_dirty(cache, other_number, false);
     }
     struct held_account *held = cache_place(cache, number);
+    cache_note_name(cache, account_row_id(row), number);
     return held != NULL ? account_hold(held, row) : STATUS_NO_MEMORY;
 }
 
@@ -436,12 +435,7 @@ uint64_t store_warm_number(struct store_txn *txn, struct text id)
     return number;
 }
 
-void store_warm_place(struct store_txn *txn, uint64_t number)
+void store_warm_account(struct store_txn *txn, uint64_t number)
 {
     cache_warm_row(&txn->store->accounts, number);
-}
-
-void store_warm_row(struct store_txn *txn, uint64_t number)
-{
-    held_warm(cache_find(&txn->store->accounts, number));
 }

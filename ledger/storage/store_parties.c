@@ -39,25 +39,18 @@ uint64_t key_seq(struct text key)
     return key.size > 8 ? be64toh(get_u64((const uint8_t *)key.data + key.size - 8)) : 0;
 }
 
-static bool has_entry(const struct decision *decision, uint64_t account, uint32_t likely_side)
-{
-    bool found =
-        likely_side < decision->sides_count && decision->sides[likely_side].account == account;
-    for (uint32_t i = 0; i < decision->sides_count && !found; i++) {
-        found = decision->sides[i].account == account;
-    }
-    return found;
-}
-
 uint32_t account_event_parties(const struct command *command, const struct decision *decision,
                                struct party parties[PARTIES_MAX])
 {
+    if (decision->sides_count > 0) {
+        return 0; /* every account of the payment has an entry */
+    }
     const uint32_t count = command_parties(command, parties);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct party party = parties[i];
         /* An account's row has the seq of its opening. */
-        bool known = party.ref == NULL || has_entry(decision, party.number, i);
+        bool known = party.ref == NULL;
         for (uint32_t k = 0; k < kept && !known; k++) {
             known = parties[k].number == party.number &&
                     (party.number != 0 || text_equal(parties[k].id, party.id));

@@ -162,6 +162,25 @@ static void test_a_half_full_table_keeps_nearly_all_names(void **state)
     assert_in_range(kept, count * 97 / 100, count); /* one slot per name would keep 79 % */
 }
 
+static void test_names_survive_the_growth_of_their_table(void **state)
+{
+    (void)state;
+    enum { COUNT = 128 * 1024 };
+    char name[32];
+    cache_init(&cache, COUNT, VALUE_BYTES);
+    uint32_t kept = 0;
+    for (uint32_t number = 1; number <= COUNT; number++) {
+        (void)snprintf(name, sizeof(name), "customer:%u:wallet", number);
+        put(number, false);
+        cache_note_name(&cache, text_of(name), number);
+    }
+    for (uint32_t number = 1; number <= COUNT; number++) {
+        (void)snprintf(name, sizeof(name), "customer:%u:wallet", number);
+        kept += cache_named(&cache, text_of(name)) == number;
+    }
+    assert_in_range(kept, COUNT * 97 / 100, COUNT);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -174,6 +193,7 @@ int main(void)
         TEST(test_every_place_with_memory_is_walked_through),
         TEST(test_clear_forgets_dirty_rows_and_names),
         TEST(test_a_half_full_table_keeps_nearly_all_names),
+        TEST(test_names_survive_the_growth_of_their_table),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,35 @@
+/* Anonymous mappings and transparent huge pages. */
+#include "base/system/memory.h"
+
+#include <stdint.h>
+#include <sys/mman.h>
+
+enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
+
+void memory_prefer_huge(void *memory, size_t size)
+{
+    /* A table of which only the start is used keeps small pages. */
+    const size_t small = HUGE_PAGE_BYTES / 2;
+    const size_t skip = small + (0 - ((uintptr_t)memory + small)) % HUGE_PAGE_BYTES;
+    if (size >= skip + HUGE_PAGE_BYTES) {
+        (void)madvise((char *)memory + skip, (size - skip) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES,
+                      MADV_HUGEPAGE);
+    }
+}
+
+void *memory_map(size_t size)
+{
+    void *memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (memory == MAP_FAILED) {
+        return NULL;
+    }
+    memory_prefer_huge(memory, size);
+    return memory;
+}
+
+void memory_unmap(void *memory, size_t size)
+{
+    if (memory != NULL) {
+        (void)munmap(memory, size);
+    }
+}

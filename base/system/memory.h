@@ -1,0 +1,28 @@
+/* Memory for large tables that are read at random addresses. */
+#ifndef BASE_MEMORY_H
+#define BASE_MEMORY_H
+
+#include <stddef.h>
+
+enum { MEMORY_LINE_BYTES = 64 }; /* of the processor's caches */
+
+/* Asks for huge pages, which save most TLB misses, from the second MiB on. The kernel may refuse.
+ */
+void memory_prefer_huge(void *memory, size_t size);
+
+/* Zeroed and aligned memory, of which only the written pages count; NULL: none. Prefers huge pages.
+ */
+void *memory_map(size_t size);
+/* NULL is allowed. */
+void memory_unmap(void *memory, size_t size);
+
+/* Starts to load these bytes into the processor's caches. */
+static inline void memory_warm(const void *memory, size_t size)
+{
+    for (size_t at = 0; at < size; at += MEMORY_LINE_BYTES) {
+        __builtin_prefetch((const char *)memory + at);
+    }
+    __asm__ volatile(""); /* else gcc removes the calls of functions that only prefetch */
+}
+
+#endif
