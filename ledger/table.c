@@ -251,6 +251,7 @@ const struct table_kind table_kinds[] = {
     [TABLE_REFERENCE_RUNS] = {.name = "reference_runs", .key = KEY_BYTES},
     [TABLE_OLD_REFERENCES] = {.name = "old_references", .key = KEY_BYTES},
     [TABLE_ACCOUNT_CHANGES] = {.name = "account_changes", .key = KEY_NUMBER},
+    [TABLE_ORDERED_IDS] = {.name = "ordered_ids", .key = KEY_BYTES},
     [TABLE_ID_SMALL_RUNS] = {.name = "id_small_runs", .key = KEY_BYTES},
     [TABLE_REFERENCE_SMALL_RUNS] = {.name = "reference_small_runs", .key = KEY_BYTES},
 };

@@ -18,10 +18,10 @@
 static_assert(sizeof(size_t) == 8, "numbers are MDB_INTEGERKEY keys of 8 bytes");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "keys are little-endian on disk");
 
-/* Format 10 has 28 tables. Each further one makes a new format by itself: else an older file, which
+/* Format 11 has 29 tables. Each further one makes a new format by itself: else an older file, which
  * lacks it, would be taken for damaged. */
-enum { STORE_FORMAT_VERSION = 10 + (STORE_TABLE_COUNT - 28) + NEXT_FORMATS };
-enum { STORE_FILE_MODE = 0600, NEEDS_BYTES = 80 };
+enum { STORE_FORMAT_VERSION = 11 + (STORE_TABLE_COUNT - 29) + NEXT_FORMATS };
+enum { STORE_FILE_MODE = 0600, NEEDS_BYTES = 80, PAGE_BYTES = 4096 };
 
 struct store_sizes store_sizes = {.small_run_keys = KEY_SMALL_RUN_KEYS,
                                   .run_keys = KEY_RUN_KEYS,
@@ -236,6 +236,7 @@ enum status store_open(struct store **store, const struct store_options *options
     store_news_init(opened);
     for (int i = 0; i < KEY_INDEXES; i++) {
         key_filter_init(&opened->keys[i].filter, store_sizes.run_keys);
+        key_batch_init(&opened->keys[i].batch);
     }
     int result = environment_open(opened, options);
     if (result == MDB_SUCCESS && store_readers_inherited(opened)) {
@@ -297,6 +298,7 @@ void store_close(struct store *store)
     store_news_deinit(store);
     for (int i = 0; i < KEY_INDEXES; i++) {
         key_filter_deinit(&store->keys[i].filter);
+        key_batch_deinit(&store->keys[i].batch);
     }
     free(store);
 }
@@ -333,6 +335,9 @@ enum status store_write_commit(struct store *store, const struct position *posit
     position_row_write(row, position);
     const struct text value = {.data = (const char *)row, .size = sizeof(row)};
     status = store_cache_write(txn);
+    if (status == STATUS_OK) {
+        status = keys_finish(txn);
+    }
     if (status == STATUS_OK) {
         status = store_put(txn, TABLE_META, name_key(store_position_key), value, 0);
     }
@@ -376,8 +381,9 @@ uint64_t store_write_pages(struct store *store)
         return 0;
     }
     static const enum table scattered[] = {
-        TABLE_ACCOUNTS, TABLE_ACCOUNT_IDS,    TABLE_PAYMENT_IDS,    TABLE_REFERENCES,
-        TABLE_OLD_IDS,  TABLE_OLD_REFERENCES, TABLE_ACCOUNT_EVENTS, TABLE_ACCOUNT_DUE};
+        TABLE_ACCOUNTS,    TABLE_ACCOUNT_IDS,    TABLE_PAYMENT_IDS,
+        TABLE_REFERENCES,  TABLE_OLD_IDS,        TABLE_OLD_REFERENCES,
+        TABLE_ORDERED_IDS, TABLE_ACCOUNT_EVENTS, TABLE_ACCOUNT_DUE};
     uint64_t pages = 0;
     for (size_t i = 0; i < ARRAY_COUNT(scattered); i++) {
         const enum table table = scattered[i];
@@ -387,6 +393,9 @@ uint64_t store_write_pages(struct store *store)
         const int result = mdb_stat(store->write.txn, store->tables[table], &stat);
         assert(result == MDB_SUCCESS); /* of an open transaction and table */
         pages += rows < stat.ms_leaf_pages ? rows : stat.ms_leaf_pages;
+    }
+    for (int i = 0; i < KEY_INDEXES; i++) { /* a batch fills whole pages */
+        pages += (store->keys[i].batch.bytes.size + PAGE_BYTES - 1) / PAGE_BYTES;
     }
     return pages;
 }

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "base/system/memory.h"
 
 #include <string.h>
 
@@ -30,15 +31,13 @@ static uint64_t young_bits(uint64_t hash)
     return bits;
 }
 
-static void young_add(struct key_index *index, struct text key)
+static void young_add(struct key_index *index, uint64_t hash)
 {
-    const uint64_t hash = key_filter_hash(&index->filter, key);
     *young_word(index, hash) |= young_bits(hash);
 }
 
-static bool young_may_have(struct key_index *index, struct text key)
+static bool young_may_have(struct key_index *index, uint64_t hash)
 {
-    const uint64_t hash = key_filter_hash(&index->filter, key);
     return (*young_word(index, hash) & young_bits(hash)) == young_bits(hash);
 }
 
@@ -46,7 +45,7 @@ void store_warm_key(struct store_txn *txn, enum table table, struct text key)
 {
     struct key_index *index = keys_index(txn, table);
     const uint64_t hash = key_filter_hash(&index->filter, key);
-    __builtin_prefetch(young_word(index, hash));
+    memory_warm(young_word(index, hash), 1);
     if (key_prefix(key) <= index->settled_highest) {
         key_filter_warm(&index->filter, hash);
     }
@@ -57,11 +56,16 @@ static enum status young_build(struct store_txn *txn, enum table table, const st
     struct key_index *index = keys_index(txn, table);
     struct buffer entries;
     struct store_row row = {0};
+    assert(index->batch.count == 0);
     buffer_init(&entries, YOUNG_BYTES_MAX);
     enum status status = store_last(txn, keys_old_table(table), &row);
-    const uint64_t old =
-        status == STATUS_OK && !MUTANT("young-skips-old") ? key_prefix(row.key) : 0;
+    const uint64_t old = status == STATUS_OK ? key_prefix(row.key) : 0;
+    const uint64_t ordered = MUTANT("young-skips-ordered")
+                                 ? 0
+                                 : key_prefix((struct text){(const char *)runs->ordered_last.bytes,
+                                                            sizeof(struct uuid)});
     index->settled_highest = old > runs->highest ? old : runs->highest;
+    index->settled_highest = ordered > index->settled_highest ? ordered : index->settled_highest;
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
         status = keys_recent(txn, table, &entries);
     }
@@ -70,19 +74,27 @@ static enum status young_build(struct store_txn *txn, enum table table, const st
     }
     if (status == STATUS_OK) {
         memset(index->young, 0, sizeof(index->young));
-        for (struct text rest = entries_text(&entries); keys_entry(&rest, &row);) {
-            young_add(index, row.key);
+        for (struct text rest = text_in(&entries); keys_entry(&rest, &row);) {
+            young_add(index, key_filter_hash(&index->filter, row.key));
         }
-        index->young_room = store_sizes.run_keys;
+        index->young_valid = true;
+        index->young_added = 0;
     }
     buffer_deinit(&entries);
     return status;
 }
 
+/* The batch must be empty. */
+static void young_expire(struct key_index *index, uint32_t added_max)
+{
+    index->young_valid = index->young_valid && index->young_added <= added_max;
+}
+
 void keys_forget(struct store *store)
 {
     for (int i = 0; i < KEY_INDEXES; i++) {
-        store->keys[i].young_room = 0;
+        store->keys[i].young_valid = false;
+        key_batch_clear(&store->keys[i].batch);
     }
 }
 
@@ -90,6 +102,8 @@ void keys_forget(struct store *store)
 
 /* Where a key is. `block` is set only in a table of runs. */
 struct place {
+    uint64_t hash;
+    char *in_batch; /* the value, if the key is in the batch; there is no table then */
     enum table table;
     struct store_row block;
     struct text value;
@@ -102,11 +116,11 @@ static enum status tree_find(struct store_txn *txn, enum table tree, struct text
     return store_get_plain(txn, tree, store_text_value(key), &place->value);
 }
 
-static enum status run_find(struct store_txn *txn, enum table blocks, uint64_t run, struct text key,
-                            struct place *place)
+/* Searches place->block, which a look-up with this status gave. */
+static enum status block_find(enum table blocks, enum status status, struct text key,
+                              struct place *place)
 {
     place->table = blocks;
-    const enum status status = keys_block(txn, blocks, run, key, false, &place->block);
     if (status != STATUS_OK) {
         return status;
     }
@@ -120,6 +134,12 @@ static enum status run_find(struct store_txn *txn, enum table blocks, uint64_t r
     return STATUS_NOT_FOUND;
 }
 
+static enum status run_find(struct store_txn *txn, enum table blocks, uint64_t run, struct text key,
+                            struct place *place)
+{
+    return block_find(blocks, keys_block(txn, blocks, run, key, false, &place->block), key, place);
+}
+
 static enum status runs_find(struct store_txn *txn, enum table table, const struct runs *runs,
                              struct text key, struct place *place)
 {
@@ -127,11 +147,10 @@ static enum status runs_find(struct store_txn *txn, enum table table, const stru
         return STATUS_NOT_FOUND;
     }
     const struct key_filter *filter = &keys_index(txn, table)->filter;
-    const uint64_t hash = key_filter_hash(filter, key);
     enum status status = STATUS_NOT_FOUND;
     for (uint64_t group = runs->first / KEY_GROUP_RUNS;
          group * KEY_GROUP_RUNS < runs->next && status == STATUS_NOT_FOUND; group++) {
-        uint64_t hits = key_filter_runs(filter, hash, group, runs->first, runs->next);
+        uint64_t hits = key_filter_runs(filter, place->hash, group, runs->first, runs->next);
         for (; hits != 0 && status == STATUS_NOT_FOUND; hits &= hits - 1) {
             const uint64_t run = group * KEY_GROUP_RUNS + (uint64_t)__builtin_ctzll(hits);
             status = run_find(txn, keys_runs_table(table), run, key, place);
@@ -143,20 +162,30 @@ static enum status runs_find(struct store_txn *txn, enum table table, const stru
 static enum status key_find(struct store_txn *txn, enum table table, const struct runs *runs,
                             struct text key, struct place *place)
 {
+    struct key_index *index = keys_index(txn, table);
     bool young = true;
+    place->hash = key_filter_hash(&index->filter, key);
+    place->in_batch = NULL;
     if (txn == &txn->store->write) {
-        struct key_index *index = keys_index(txn, table);
-        const enum status built =
-            index->young_room == 0 ? young_build(txn, table, runs) : STATUS_OK;
+        const enum status built = index->young_valid ? STATUS_OK : young_build(txn, table, runs);
         if (built != STATUS_OK) {
             return built;
         }
-        young = young_may_have(index, key);
+        young = young_may_have(index, place->hash);
         if (!young && key_prefix(key) > index->settled_highest) {
             return STATUS_NOT_FOUND;
         }
+        place->in_batch = young ? key_batch_find(&index->batch, place->hash, key) : NULL;
+        if (place->in_batch != NULL) {
+            place->value = (struct text){place->in_batch, RUN_VALUE_BYTES};
+            return STATUS_OK;
+        }
     }
     enum status status = young ? tree_find(txn, table, key, place) : STATUS_NOT_FOUND;
+    if (status == STATUS_NOT_FOUND) {
+        status = keys_ordered_block(txn, runs, key, &place->block);
+        status = block_find(TABLE_ORDERED_IDS, status, key, place);
+    }
     if (status == STATUS_NOT_FOUND && runs->next > 0) {
         status = runs_find(txn, table, runs, key, place);
     }
@@ -197,7 +226,8 @@ enum status keys_count(struct store_txn *txn, enum table table, uint64_t *count)
     if (status == STATUS_OK) {
         status = store_count_plain(txn, keys_old_table(table), &old);
     }
-    *count = recent + runs->small_keys + runs->keys + old;
+    *count = recent + runs->small_keys + runs->keys + old + runs->ordered_keys;
+    *count += txn == &txn->store->write ? keys_index(txn, table)->batch.count : 0;
     return status;
 }
 
@@ -206,6 +236,10 @@ enum status keys_count(struct store_txn *txn, enum table table, uint64_t *count)
 static enum status key_replace(struct store_txn *txn, enum table table, const struct place *place,
                                struct text key, struct text value)
 {
+    if (place->in_batch != NULL) {
+        memcpy(place->in_batch, value.data, RUN_VALUE_BYTES);
+        return STATUS_OK;
+    }
     if (place->table == table || place->table == keys_old_table(table)) {
         return store_put_plain(txn, place->table, store_text_value(key), value, 0);
     }
@@ -214,29 +248,112 @@ static enum status key_replace(struct store_txn *txn, enum table table, const st
                : keys_block_replace(txn, place->table, &place->block, place->value, value);
 }
 
-/* Ids that are ordered by time touch only the end of the old tree, so they need no runs. */
-static bool bypasses_runs(struct key_index *index, enum table table, struct text key)
+/*
+ * The UUIDv7 of about one minute share their first four bytes, which random ids almost never do. A
+ * wrong guess costs only speed.
+ */
+static bool is_by_time(struct key_index *index, struct text id)
 {
-    const uint64_t lead = key_prefix(key) >> 32;
-    if (table != TABLE_PAYMENT_IDS || lead < index->frontier || store_sizes.all_ids_in_runs) {
-        return false;
+    const uint32_t lead = (uint32_t)(key_prefix(id) >> 32);
+    const bool by_time = lead == index->last_lead || lead == index->time_lead;
+    index->last_lead = lead;
+    index->time_lead = by_time ? lead : index->time_lead;
+    return by_time;
+}
+
+/* The keys that the recent tree would have with those of the batch. */
+static enum status recent_count(struct store_txn *txn, enum table table, uint64_t *count)
+{
+    const struct key_batch *batch = &keys_index(txn, table)->batch;
+    const enum status status = store_count_plain(txn, table, count);
+    *count += batch->count - batch->by_time_count;
+    return status;
+}
+
+static enum status recent_add(struct store_txn *txn, enum table table, struct text entries)
+{
+    enum status status = STATUS_OK;
+    for (struct store_row row; status == STATUS_OK && keys_entry(&entries, &row);) {
+        status = store_put_plain(txn, table, store_text_value(row.key), row.value, MDB_NOOVERWRITE);
     }
-    index->frontier = lead;
-    return true;
+    return status;
+}
+
+/* Empties the batch into sorted entries: [1] has the ids that are ordered by time, [0] the others.
+ */
+static enum status batch_take(struct key_batch *batch, struct buffer entries[2])
+{
+    const struct batch_key *sorted = key_batch_sort(batch);
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct text key = key_batch_key(batch, &sorted[i]);
+        keys_entry_write(&entries[sorted[i].by_time],
+                         &(struct store_row){key, {key.data + key.size, RUN_VALUE_BYTES}});
+    }
+    key_batch_clear(batch);
+    return entries[0].failed || entries[1].failed ? STATUS_NO_MEMORY : STATUS_OK;
+}
+
+enum status keys_flush(struct store_txn *txn, enum table table)
+{
+    assert(txn == &txn->store->write);
+    struct key_batch *batch = &keys_index(txn, table)->batch;
+    if (batch->count == 0) {
+        return STATUS_OK;
+    }
+    struct runs *runs = NULL;
+    uint64_t count = 0;
+    struct buffer entries[2];
+    buffer_init(&entries[0], YOUNG_BYTES_MAX);
+    buffer_init(&entries[1], YOUNG_BYTES_MAX);
+    enum status status = keys_runs(txn, table, &runs);
+    status = status == STATUS_OK ? recent_count(txn, table, &count) : status;
+    status = status == STATUS_OK ? batch_take(batch, entries) : status;
+    if (status == STATUS_OK && entries[1].size > 0) {
+        status = keys_ordered_add(txn, runs, text_in(&entries[1]));
+        status = status == STATUS_OK ? keys_runs_write(txn, table, runs) : status;
+    }
+    if (status == STATUS_OK) {
+        status = count >= store_sizes.small_run_keys
+                     ? keys_run_make(txn, table, runs, text_in(&entries[0]), count)
+                     : recent_add(txn, table, text_in(&entries[0]));
+    }
+    buffer_deinit(&entries[0]);
+    buffer_deinit(&entries[1]);
+    young_expire(keys_index(txn, table), 2 * store_sizes.run_keys);
+    return status;
+}
+
+/*
+ * Ordered ids usually leave the young filter here, between requests. A request's ids may all have
+ * the same time, and each one after a rebuild would need a look-up in the ordered run.
+ */
+enum status keys_finish(struct store_txn *txn)
+{
+    const enum status status = keys_flush(txn, TABLE_PAYMENT_IDS);
+    young_expire(keys_index(txn, TABLE_PAYMENT_IDS), store_sizes.run_keys / 2);
+    return status == STATUS_OK && !MUTANT("commit-drops-batch") ? keys_flush(txn, TABLE_REFERENCES)
+                                                                : status;
 }
 
 static enum status key_add(struct store_txn *txn, enum table table, struct runs *runs,
                            struct text key, struct text value)
 {
     struct key_index *index = keys_index(txn, table);
-    young_add(index, key);
-    index->young_room -= index->young_room > 0 ? 1 : 0;
-    if (runs->next > 0 && bypasses_runs(index, table, key)) {
-        return store_put(txn, keys_old_table(table), store_text_value(key), value, MDB_NOOVERWRITE);
+    const uint64_t hash = key_filter_hash(&index->filter, key);
+    const bool by_time = table == TABLE_PAYMENT_IDS && runs->next > 0 &&
+                         !store_sizes.all_ids_in_runs && is_by_time(index, key);
+    young_add(index, hash);
+    index->young_added += by_time ? 1 : 0;
+    if (!key_batch_add(&index->batch, hash, key, value, by_time)) {
+        return STATUS_NO_MEMORY;
     }
-    const enum status status =
-        store_put_plain(txn, table, store_text_value(key), value, MDB_NOOVERWRITE);
-    return status == STATUS_OK ? keys_settle(txn, table, runs) : status;
+    uint64_t count = 0;
+    enum status status = by_time ? STATUS_OK : recent_count(txn, table, &count);
+    if (status == STATUS_OK &&
+        (count >= store_sizes.small_run_keys || index->batch.count >= store_sizes.small_run_keys)) {
+        status = keys_flush(txn, table);
+    }
+    return status == STATUS_OK && !by_time ? keys_drain(txn, table, runs) : status;
 }
 
 enum status keys_put(struct store_txn *txn, enum table table, struct text key, struct text value,
@@ -244,7 +361,7 @@ enum status keys_put(struct store_txn *txn, enum table table, struct text key, s
 {
     assert(value.size == RUN_VALUE_BYTES);
     struct key_index *index = keys_index(txn, table);
-    const bool absent = text_equal(key, row_key_text(&index->absent));
+    const bool absent = index->young_valid && text_equal(key, row_key_text(&index->absent));
     index->absent.size = 0;
     struct runs *runs = NULL;
     struct place place;

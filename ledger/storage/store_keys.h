@@ -1,27 +1,30 @@
 /*
  * The indexes of payment ids and of references. In one B-tree, each random key would rewrite a
- * page. So an index has four parts, and each key is in exactly one of them:
+ * page. So an index has several parts, and each key is in exactly one of them:
  *
- * - recent: a small B-tree, the table itself, which takes the new keys;
+ * - the batch: the newest keys, in the writer's memory until its commit at the latest;
+ * - recent: a small B-tree, the table itself, which takes the batch;
  * - small runs: each holds the keys of one full recent tree, sorted, in appended blocks;
  * - large runs: each is a merge of all small runs, and has a filter;
- * - old: a large B-tree, into which the oldest large runs are drained together, in key order.
+ * - old: a large B-tree, into which the oldest large runs are drained together, in key order;
+ * - ordered: one run for the ids that are ordered by time, which go there from the batch.
  *
- * All four are in LMDB and change in the write transaction, so every transaction and every copy
+ * All but the batch are in LMDB and change in the write transaction, so every reader and every copy
  * sees a whole index. store_get, store_put, store_count, store_next and the walks call this module,
  * so their callers see one table.
  */
 #ifndef LEDGER_STORE_KEYS_H
 #define LEDGER_STORE_KEYS_H
 
+#include "ledger/storage/key_batch.h"
 #include "ledger/storage/key_filter.h"
 #include "ledger/storage/store.h"
 
 enum {
     KEY_INDEXES = 2,
     RUN_NUMBER_BYTES = 8,
-    RUN_VALUE_BYTES = 8,
     RUN_ENTRY_BYTES_MAX = 1 + KEY_BYTES_MAX + RUN_VALUE_BYTES,
+    ID_ENTRY_BYTES = 1 + sizeof(struct uuid) + RUN_VALUE_BYTES,
     /* The entries of the recent tree and the small runs together. */
     YOUNG_BYTES_MAX = (KEY_RUN_KEYS + 2 * KEY_SMALL_RUN_KEYS) * RUN_ENTRY_BYTES_MAX,
     YOUNG_WORDS = KEY_RUN_KEYS / 2
@@ -47,11 +50,6 @@ static inline enum table keys_old_table(enum table table)
     return table == TABLE_PAYMENT_IDS ? TABLE_OLD_IDS : TABLE_OLD_REFERENCES;
 }
 
-static inline struct text entries_text(const struct buffer *entries)
-{
-    return (struct text){(const char *)entries->data, entries->size};
-}
-
 /* The runs of an index, as one transaction sees them. */
 struct runs {
     bool loaded;
@@ -60,20 +58,26 @@ struct runs {
     uint64_t highest;     /* no key in them has a higher key_prefix */
     uint64_t small;       /* the small ones are numbered from 0 to before this */
     uint64_t small_keys;
+    uint64_t ordered_keys; /* only of ids */
+    struct uuid ordered_first, ordered_last;
 };
 
 /* The memory of an index. Only the filter is shared; the rest belongs to the writer. */
 struct key_index {
     struct key_filter filter;
     struct row_key absent; /* the last key that was not found, until the next put */
-    uint64_t frontier;     /* the highest leading four bytes of an id that bypassed the runs */
+    uint32_t last_lead;    /* the leading four bytes of the last id */
+    uint32_t time_lead;    /* and of the last one that was ordered by time */
     uint64_t drain_run;    /* gives the next block */
     int64_t drain_credit;  /* keys that are due to be drained */
-    /* `young` is a Bloom filter of the recent tree and the small runs as they were when it was
-     * built, and of every key added since. No other key has a key_prefix above settled_highest. */
+    /* `young` is a Bloom filter of the recent tree and the small runs as they were when
+     * it was built, and of every key added since. No other key has a key_prefix above
+     * settled_highest. */
     uint64_t settled_highest;
-    uint32_t young_room; /* keys until it is built again; 0: it is not valid */
+    bool young_valid;
+    uint32_t young_added; /* ids that are ordered by time, since it was built */
     uint64_t young[YOUNG_WORDS];
+    struct key_batch batch;
 };
 
 /* ---- store_keys.c -------------------------------------------------------------------------- */
@@ -87,15 +91,21 @@ enum status MUST_CHECK keys_get(struct store_txn *txn, enum table table, struct 
 enum status MUST_CHECK keys_put(struct store_txn *txn, enum table table, struct text key,
                                 struct text value, unsigned flags);
 enum status MUST_CHECK keys_count(struct store_txn *txn, enum table table, uint64_t *count);
+/* Writes the batch to LMDB. */
+enum status MUST_CHECK keys_flush(struct store_txn *txn, enum table table);
+/* Must precede a commit. */
+enum status MUST_CHECK keys_finish(struct store_txn *txn);
 
 /* ---- store_runs.c ---------------------------------------------------------------------------- */
 
-/* The first eight bytes as a number, in the order of the keys. */
-uint64_t key_prefix(struct text key);
 /* Builds the filters, which reads and checks every large run. */
 enum status MUST_CHECK keys_load(struct store_txn *txn, enum table table);
-/* Makes and drains the runs that are due, after a key was added to the recent tree. */
-enum status MUST_CHECK keys_settle(struct store_txn *txn, enum table table, struct runs *runs);
+/* Makes a small run of the recent tree and these sorted entries, `count` keys together, and a large
+ * run if one is due. */
+enum status MUST_CHECK keys_run_make(struct store_txn *txn, enum table table, struct runs *runs,
+                                     struct text entries, uint64_t count);
+/* Drains the keys that are due for one new key. */
+enum status MUST_CHECK keys_drain(struct store_txn *txn, enum table table, struct runs *runs);
 /* Appends the rows of the recent tree, in order, as the entries of a block. */
 enum status MUST_CHECK keys_recent(struct store_txn *txn, enum table table, struct buffer *entries);
 /* *runs belongs to the transaction. */
@@ -104,13 +114,35 @@ enum status MUST_CHECK keys_runs(struct store_txn *txn, enum table table, struct
  * strictly after it. STATUS_NOT_FOUND. */
 enum status MUST_CHECK keys_block(struct store_txn *txn, enum table blocks, uint64_t run,
                                   struct text key, bool after, struct store_row *block);
+/* STATUS_NOT_FOUND if the table is empty. */
+enum status MUST_CHECK keys_block_last(struct store_txn *txn, enum table blocks,
+                                       struct store_row *block);
+enum status MUST_CHECK keys_runs_write(struct store_txn *txn, enum table table,
+                                       const struct runs *runs);
 /* Takes the first entry off a block that keys_block gave. False at its end. */
 bool keys_entry(struct text *block, struct store_row *entry);
 void keys_entry_write(struct buffer *entries, const struct store_row *entry);
+/* Appends `all` to `merged`, in order with those entries of `some` that sort before its last. */
+enum status MUST_CHECK keys_merge(struct store_txn *txn, enum table table, struct text *some,
+                                  struct text all, struct buffer *merged);
+/* `last` is the key of the block's last entry. `flags` as for store_put. */
+enum status MUST_CHECK keys_block_put(struct store_txn *txn, enum table blocks, uint64_t run,
+                                      struct text last, struct text block, unsigned flags);
+enum status MUST_CHECK keys_block_delete(struct store_txn *txn, enum table blocks, uint64_t run,
+                                         struct text last);
 /* Rewrites a block that keys_block gave, with `value` in place of `old`, which points into it. */
 enum status MUST_CHECK keys_block_replace(struct store_txn *txn, enum table blocks,
                                           const struct store_row *stored, struct text old,
                                           struct text value);
+
+/* ---- store_ordered.c ----------------------------------------------------------------------- */
+
+/* The block that has the id, if the ordered run has it. STATUS_NOT_FOUND. */
+enum status MUST_CHECK keys_ordered_block(struct store_txn *txn, const struct runs *runs,
+                                          struct text id, struct store_row *block);
+/* Adds sorted entries of new ids to the ordered run. The caller writes `runs`. */
+enum status MUST_CHECK keys_ordered_add(struct store_txn *txn, struct runs *runs,
+                                        struct text entries);
 
 /* ---- store_merge.c ------------------------------------------------------------------------- */
 

@@ -70,7 +70,8 @@ static enum status merge_begin(struct store_txn *txn, enum table table, struct t
         return status;
     }
     const size_t large = runs->next - runs->first;
-    const size_t count = runs->small + (whole ? large + 2 : 0);
+    const size_t count = runs->small + (whole ? large + (runs->ordered_keys > 0 ? 3 : 2) : 0);
+    const enum table singles[] = {keys_old_table(table), table, TABLE_ORDERED_IDS};
     struct key_merge *merge = malloc(sizeof(*merge) + count * sizeof(struct source));
     if (merge == NULL) {
         return STATUS_NO_MEMORY;
@@ -83,7 +84,7 @@ static enum status merge_begin(struct store_txn *txn, enum table table, struct t
         *source = i < runs->small ? (struct source){.table = keys_small_table(table), .run = i}
                   : other < large
                       ? (struct source){.table = keys_runs_table(table), .run = runs->first + other}
-                      : (struct source){.table = other == large ? keys_old_table(table) : table};
+                      : (struct source){.table = singles[other - large]};
         status = source_next(txn, table, source, key);
         merge->count += status == STATUS_OK ? 1 : 0;
         status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
@@ -137,8 +138,10 @@ enum status keys_next(struct store_txn *txn, enum table table, struct text key,
     struct key_merge *merge = txn->merge;
     const bool continues = txn != &txn->store->write && merge != NULL && merge->table == table &&
                            merge->count > 0 && text_equal(key, merge->heap[0].row.key);
-    const enum status status =
-        continues ? merge_advance(txn, merge, key) : merge_begin(txn, table, key, true);
+    enum status status = txn == &txn->store->write ? keys_flush(txn, table) : STATUS_OK;
+    if (status == STATUS_OK) {
+        status = continues ? merge_advance(txn, merge, key) : merge_begin(txn, table, key, true);
+    }
     if (status != STATUS_OK) {
         free(txn->merge);
         txn->merge = NULL;

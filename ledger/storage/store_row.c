@@ -28,7 +28,7 @@ enum { DAMAGE_NONE, DAMAGE_BEING_WRITTEN, DAMAGE_TOLD };
 static const bool insert_tables[STORE_TABLE_COUNT] = {
     [TABLE_PAYMENTS] = true, [TABLE_PAYMENT_IDS] = true,    [TABLE_REFERENCES] = true,
     [TABLE_DIGESTS] = true,  [TABLE_FOLLOWED] = true,       [TABLE_DUE] = true,
-    [TABLE_OLD_IDS] = true,  [TABLE_OLD_REFERENCES] = true,
+    [TABLE_OLD_IDS] = true,  [TABLE_OLD_REFERENCES] = true, [TABLE_ORDERED_IDS] = true,
 };
 
 MDB_val store_number_key(const uint64_t *number)
@@ -289,7 +289,7 @@ enum status store_get_head(struct store_txn *txn, enum table table, struct text 
 static int put_place(struct store_txn *txn, enum table table, MDB_val *key, MDB_val *place,
                      unsigned flags)
 {
-    if (!insert_tables[table]) {
+    if (!insert_tables[table] && table != TABLE_ACCOUNTS) { /* a commit writes those in order */
         return mdb_put(txn->txn, txn->store->tables[table], key, place, flags);
     }
     MDB_cursor *cursor = NULL;

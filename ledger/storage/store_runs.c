@@ -10,7 +10,7 @@
 #include <endian.h>
 #include <string.h>
 
-enum { RUNS_ROW_BYTES = 48 };
+enum { RUNS_ROW_BYTES = 88 };
 
 static_assert((int)RUN_ENTRY_BYTES_MAX <= (int)KEY_BLOCK_BYTES, "a block has room for any key");
 static_assert(KEY_DRAIN_RUNS + KEY_DRAIN_RUNS / KEY_DRAIN_PACE + 2 <= KEY_FILTER_RUNS,
@@ -26,16 +26,6 @@ struct block {
     char key[STORE_KEY_BYTES_MAX];
     char bytes[KEY_BLOCK_BYTES];
 };
-
-uint64_t key_prefix(struct text key)
-{
-    uint8_t bytes[8] = {0};
-    if (key.size >= sizeof(bytes)) {
-        return be64toh(get_u64((const uint8_t *)key.data));
-    }
-    memcpy(bytes, key.data, key.size);
-    return be64toh(get_u64(bytes));
-}
 
 /* ---- the list of runs ---------------------------------------------------------------------- */
 
@@ -61,11 +51,14 @@ enum status keys_runs(struct store_txn *txn, enum table table, struct runs **run
                            .keys = get_u64(bytes + 16),
                            .highest = get_u64(bytes + 24),
                            .small = get_u64(bytes + 32),
-                           .small_keys = get_u64(bytes + 40)};
+                           .small_keys = get_u64(bytes + 40),
+                           .ordered_keys = get_u64(bytes + 48)};
+    memcpy(&(*runs)->ordered_first, bytes + 56, sizeof(struct uuid));
+    memcpy(&(*runs)->ordered_last, bytes + 72, sizeof(struct uuid));
     return STATUS_OK;
 }
 
-static enum status runs_write(struct store_txn *txn, enum table table, const struct runs *runs)
+enum status keys_runs_write(struct store_txn *txn, enum table table, const struct runs *runs)
 {
     uint8_t bytes[RUNS_ROW_BYTES];
     put_u64(bytes, runs->first);
@@ -74,6 +67,9 @@ static enum status runs_write(struct store_txn *txn, enum table table, const str
     put_u64(bytes + 24, runs->highest);
     put_u64(bytes + 32, runs->small);
     put_u64(bytes + 40, runs->small_keys);
+    put_u64(bytes + 48, runs->ordered_keys);
+    memcpy(bytes + 56, &runs->ordered_first, sizeof(struct uuid));
+    memcpy(bytes + 72, &runs->ordered_last, sizeof(struct uuid));
     return store_put(txn, keys_runs_table(table), store_text_value(runs_key),
                      (struct text){(const char *)bytes, sizeof(bytes)}, 0);
 }
@@ -105,9 +101,35 @@ bool keys_entry(struct text *block, struct store_row *entry)
 void keys_entry_write(struct buffer *entries, const struct store_row *entry)
 {
     assert(entry->key.size <= KEY_BYTES_MAX && entry->value.size == RUN_VALUE_BYTES);
-    write_u8(entries, (uint8_t)entry->key.size);
-    write_bytes(entries, entry->key.data, entry->key.size);
-    write_bytes(entries, entry->value.data, RUN_VALUE_BYTES);
+    if (buffer_reserve(entries, 1 + entry->key.size + RUN_VALUE_BYTES)) {
+        uint8_t *at = entries->data + entries->size;
+        at[0] = (uint8_t)entry->key.size;
+        memcpy(at + 1, entry->key.data, entry->key.size);
+        memcpy(at + 1 + entry->key.size, entry->value.data, RUN_VALUE_BYTES);
+        entries->size += 1 + entry->key.size + RUN_VALUE_BYTES;
+    }
+}
+
+enum status keys_merge(struct store_txn *txn, enum table table, struct text *some, struct text all,
+                       struct buffer *merged)
+{
+    struct store_row entry;
+    struct store_row other;
+    while (some->size > 0 && keys_entry(&all, &entry)) {
+        for (struct text ahead = *some; keys_entry(&ahead, &other); *some = ahead) {
+            const int order = key_compare(table, other.key, entry.key);
+            if (order == 0) {
+                return store_found_damage(txn, table, entry.key, "the key is in the index twice");
+            }
+            if (order > 0) {
+                break;
+            }
+            keys_entry_write(merged, &other);
+        }
+        keys_entry_write(merged, &entry);
+    }
+    write_bytes(merged, all.data, all.size);
+    return STATUS_OK;
 }
 
 /* Whole entries, the last of which has the block's key. */
@@ -122,18 +144,43 @@ static bool block_valid(const struct store_row *block)
            memcmp(block->key.data + RUN_NUMBER_BYTES, entry.key.data, entry.key.size) == 0;
 }
 
+/* Checks the block that a look-up with this status gave. */
+static enum status block_checked(struct store_txn *txn, enum table blocks, enum status status,
+                                 const struct store_row *block)
+{
+    return status == STATUS_OK && (!block_valid(block) || (blocks == TABLE_ORDERED_IDS &&
+                                                           block->value.size % ID_ENTRY_BYTES != 0))
+               ? store_found_damage(txn, blocks, block->key, "invalid block")
+               : status;
+}
+
+enum status keys_block_last(struct store_txn *txn, enum table blocks, struct store_row *block)
+{
+    return block_checked(txn, blocks, store_last(txn, blocks, block), block);
+}
+
 enum status keys_block(struct store_txn *txn, enum table blocks, uint64_t run, struct text key,
                        bool after, struct store_row *block)
 {
     char room[STORE_KEY_BYTES_MAX];
-    const enum status status = store_seek(txn, blocks, block_key(room, run, key), after, block);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    if (!block_valid(block)) {
-        return store_found_damage(txn, blocks, block->key, "invalid block");
-    }
-    return key_prefix(block->key) == run ? STATUS_OK : STATUS_NOT_FOUND;
+    enum status status = store_seek(txn, blocks, block_key(room, run, key), after, block);
+    status = block_checked(txn, blocks, status, block);
+    return status == STATUS_OK && key_prefix(block->key) != run ? STATUS_NOT_FOUND : status;
+}
+
+enum status keys_block_put(struct store_txn *txn, enum table blocks, uint64_t run, struct text last,
+                           struct text block, unsigned flags)
+{
+    char room[STORE_KEY_BYTES_MAX];
+    assert(block.size > 0);
+    return store_put(txn, blocks, store_text_value(block_key(room, run, last)), block, flags);
+}
+
+enum status keys_block_delete(struct store_txn *txn, enum table blocks, uint64_t run,
+                              struct text last)
+{
+    char room[STORE_KEY_BYTES_MAX];
+    return store_referred(store_delete(txn, blocks, store_text_value(block_key(room, run, last))));
 }
 
 static void block_copy(struct block *copy, const struct store_row *block)
@@ -159,10 +206,7 @@ enum status keys_block_replace(struct store_txn *txn, enum table blocks,
 /* Moves on from the row that the table's cursor is at. STATUS_NOT_FOUND. */
 static enum status block_next(struct store_txn *txn, enum table blocks, struct store_row *block)
 {
-    const enum status status = store_step(txn, blocks, block);
-    return status == STATUS_OK && !block_valid(block)
-               ? store_found_damage(txn, blocks, block->key, "invalid block")
-               : status;
+    return block_checked(txn, blocks, store_step(txn, blocks, block), block);
 }
 
 static uint64_t block_load(struct key_filter *filter, struct text block)
@@ -250,9 +294,10 @@ enum status keys_recent(struct store_txn *txn, enum table table, struct buffer *
 
 /* Appends sorted entries to a table of runs, and empties the table that they came from. */
 static enum status run_write(struct store_txn *txn, enum table blocks, uint64_t run,
-                             struct text entries, enum table from)
+                             const struct buffer *all, enum table from)
 {
-    enum status status = STATUS_OK;
+    struct text entries = text_in(all);
+    enum status status = all->failed ? STATUS_NO_MEMORY : STATUS_OK;
     while (status == STATUS_OK && entries.size > 0) {
         struct text block = {entries.data, 0};
         struct store_row last = {0};
@@ -265,10 +310,7 @@ static enum status run_write(struct store_txn *txn, enum table blocks, uint64_t 
             block.size = size;
             last = entry;
         }
-        char room[STORE_KEY_BYTES_MAX];
-        assert(block.size > 0);
-        status = store_put(txn, blocks, store_text_value(block_key(room, run, last.key)), block,
-                           MDB_APPEND);
+        status = keys_block_put(txn, blocks, run, last.key, block, MDB_APPEND);
     }
     if (status != STATUS_OK) {
         return status;
@@ -277,22 +319,6 @@ static enum status run_write(struct store_txn *txn, enum table blocks, uint64_t 
     mdb_cursor_close(txn->cursors[from]);
     txn->cursors[from] = NULL;
     return store_failed(txn->store, from, NULL, mdb_drop(txn->txn, txn->store->tables[from], 0));
-}
-
-static enum status small_run_make(struct store_txn *txn, enum table table, struct runs *runs,
-                                  uint64_t count)
-{
-    struct buffer entries;
-    buffer_init(&entries, YOUNG_BYTES_MAX);
-    enum status status = keys_recent(txn, table, &entries);
-    if (status == STATUS_OK) {
-        status =
-            run_write(txn, keys_small_table(table), runs->small, entries_text(&entries), table);
-    }
-    buffer_deinit(&entries);
-    runs->small++;
-    runs->small_keys += count;
-    return status == STATUS_OK ? runs_write(txn, table, runs) : status;
 }
 
 static enum status large_run_make(struct store_txn *txn, enum table table, struct runs *runs)
@@ -305,21 +331,48 @@ static enum status large_run_make(struct store_txn *txn, enum table table, struc
                              : STATUS_NO_MEMORY;
     if (status == STATUS_OK) {
         struct store_row entry = {.key = TEXT("")};
-        for (struct text rest = entries_text(&entries); keys_entry(&rest, &entry);) {
+        for (struct text rest = text_in(&entries); keys_entry(&rest, &entry);) {
             key_filter_add(&index->filter, entry.key);
         }
         key_filter_end(&index->filter, runs->next);
         runs->highest =
             key_prefix(entry.key) > runs->highest ? key_prefix(entry.key) : runs->highest;
-        status = run_write(txn, keys_runs_table(table), runs->next, entries_text(&entries),
-                           keys_small_table(table));
+        status =
+            run_write(txn, keys_runs_table(table), runs->next, &entries, keys_small_table(table));
     }
     buffer_deinit(&entries);
     runs->next++;
     runs->keys += runs->small_keys;
     runs->small = runs->small_keys = 0;
-    index->young_room = 0;
-    return status == STATUS_OK ? runs_write(txn, table, runs) : status;
+    index->young_valid = false;
+    return status == STATUS_OK ? keys_runs_write(txn, table, runs) : status;
+}
+
+enum status keys_run_make(struct store_txn *txn, enum table table, struct runs *runs,
+                          struct text entries, uint64_t count)
+{
+    struct buffer recent;
+    struct buffer run;
+    buffer_init(&recent, YOUNG_BYTES_MAX);
+    buffer_init(&run, YOUNG_BYTES_MAX);
+    enum status status = keys_recent(txn, table, &recent);
+    struct text rest = text_in(&recent);
+    if (status == STATUS_OK) {
+        status = keys_merge(txn, table, &rest, entries, &run);
+    }
+    if (status == STATUS_OK) {
+        write_bytes(&run, rest.data, rest.size);
+        status = run_write(txn, keys_small_table(table), runs->small, &run, table);
+    }
+    buffer_deinit(&recent);
+    buffer_deinit(&run);
+    runs->small++;
+    runs->small_keys += count;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return runs->small_keys >= store_sizes.run_keys ? large_run_make(txn, table, runs)
+                                                    : keys_runs_write(txn, table, runs);
 }
 
 /* ---- from large runs to the old tree ------------------------------------------------------- */
@@ -341,12 +394,12 @@ static enum status block_drain(struct store_txn *txn, enum table table, struct r
         runs->keys--;
         keys_index(txn, table)->drain_credit--;
     }
-    return status == STATUS_OK ? runs_write(txn, table, runs) : status;
+    return status == STATUS_OK ? keys_runs_write(txn, table, runs) : status;
 }
 
 /* The oldest runs give their first blocks in turn, so the old tree is written in about key order.
  */
-static enum status runs_drain(struct store_txn *txn, enum table table, struct runs *runs)
+enum status keys_drain(struct store_txn *txn, enum table table, struct runs *runs)
 {
     struct key_index *index = keys_index(txn, table);
     const uint64_t end = (runs->first / store_sizes.drain_runs + 1) * store_sizes.drain_runs;
@@ -365,23 +418,10 @@ static enum status runs_drain(struct store_txn *txn, enum table table, struct ru
             status = block_drain(txn, table, runs, &block);
         } else if (status == STATUS_NOT_FOUND && run == runs->first) {
             runs->first++;
-            status = runs_write(txn, table, runs);
+            status = keys_runs_write(txn, table, runs);
         } else if (status == STATUS_NOT_FOUND) {
             status = STATUS_OK;
         }
     }
     return status;
-}
-
-enum status keys_settle(struct store_txn *txn, enum table table, struct runs *runs)
-{
-    uint64_t count = 0;
-    enum status status = store_count_plain(txn, table, &count);
-    if (status == STATUS_OK && count >= store_sizes.small_run_keys) {
-        status = small_run_make(txn, table, runs, count);
-    }
-    if (status == STATUS_OK && runs->small_keys >= store_sizes.run_keys) {
-        status = large_run_make(txn, table, runs);
-    }
-    return status == STATUS_OK ? runs_drain(txn, table, runs) : status;
 }

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 enum {
+    RUN_VALUE_BYTES = 8,
     KEY_SMALL_RUN_KEYS = 4096,
     KEY_RUN_KEYS = 64 * 1024,
     KEY_DRAIN_RUNS = 256,
@@ -33,7 +34,7 @@ struct store_sizes {
     uint32_t change_block_bytes; /* at most CHANGES_BLOCK_BYTES; a block has at least one row */
     uint32_t accounts_per_block; /* the change log may have one block for so many accounts */
     uint32_t slice_blocks;       /* a slice with more blocks is folded */
-    bool all_ids_in_runs;        /* also those that are ordered by time */
+    bool all_ids_in_runs;        /* no id goes to the ordered run */
 };
 
 /* The constants above. Only tests change them, and only while no store is open. */

@@ -47,7 +47,7 @@ static void tune_store(uint64_t seed)
                                  .change_block_bytes = (uint32_t)dice_between(&dice, 1, 400),
                                  .accounts_per_block = 1,
                                  .slice_blocks = (uint32_t)dice_between(&dice, 1, 12),
-                                 .all_ids_in_runs = dice_chance(&dice, 80)};
+                                 .all_ids_in_runs = dice_chance(&dice, 60)};
     }
 }
 

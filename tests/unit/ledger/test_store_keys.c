@@ -3,6 +3,7 @@
 #include "ledger/storage/store_internal.h"
 #include "tests/support/store_rig.h"
 
+#include <endian.h>
 #include <string.h>
 
 enum { KEYS = 3000, READERS = 3 };
@@ -31,6 +32,9 @@ static void keys_make(enum table of)
         const size_t size = id ? 16 : 2 + below(below(8) == 0 ? KEY_BYTES_MAX - 1 : 12);
         for (size_t k = 0; k < size; k++) {
             keys[i].bytes[k] = (uint8_t)(id ? below(256) : 255 * (below(10) == 0 ? 1U : 0U));
+        }
+        if (id && below(3) == 0) { /* they pass for ordered by time, but come in any order */
+            put_u32(keys[i].bytes, (uint32_t)(0x70 + below(20) / 19));
         }
         put_u16(keys[i].bytes + size - 2, (uint16_t)i);
         keys[i].size = (uint8_t)size;
@@ -187,6 +191,7 @@ static void run_model(struct store_rig *rig, enum table of, uint32_t run_keys, u
     check_all(txn, model);
     check_ok(keys_runs(txn, table, &runs));
     assert_true(runs->first > 0); /* some were drained */
+    assert_true(table == TABLE_PAYMENT_IDS ? runs->ordered_keys > 100 : runs->ordered_keys == 0);
     assert_true(runs->next - runs->first <= drain_runs + drain_runs / KEY_DRAIN_PACE + 2);
     store_read_end(txn);
 }
@@ -231,16 +236,37 @@ static void ids_in_time_order_make_only_one_run(void **state)
     struct store_rig *rig = *state;
     struct runs *runs = NULL;
     keys_make(TABLE_PAYMENT_IDS);
-    sizes_set(rig, 10, 16);
+    sizes_set(rig, 11, 16);
+    for (uint64_t at = 0; at < KEYS; at++) { /* each five in reverse order */
+        put_u64(keys[at].bytes, htobe64((at / 1000) << 32 | (at / 5 * 5 + 4 - at % 5)));
+    }
     for (uint64_t at = 0; at < KEYS; at++) {
         assert_int_equal(get(writer(rig), at), 0);
         check_ok(put(writer(rig), at, at + 1, MDB_NOOVERWRITE));
         const uint64_t earlier = at - below(at < 30 ? at + 1 : 30);
         assert_int_equal(get(writer(rig), earlier), earlier + 1);
     }
+    commit(rig);
     check_ok(keys_runs(writer(rig), table, &runs));
     assert_int_equal(runs->next, 1);
+    uint64_t blocks = 0;
+    check_ok(store_count_plain(writer(rig), TABLE_ORDERED_IDS, &blocks));
+    assert_in_range(blocks, KEYS / 4, KEYS * 2 / 5); /* a full block has a link and three ids */
     for (uint64_t at = 0; at < KEYS; at++) {
+        assert_int_equal(get(writer(rig), at), at + 1);
+    }
+}
+
+static void a_commit_may_come_between_a_look_up_and_its_put(void **state)
+{
+    struct store_rig *rig = *state;
+    keys_make(TABLE_PAYMENT_IDS);
+    sizes_set(rig, 8, 16);
+    for (uint64_t at = 0; at < 100; at++) {
+        put_u32(keys[at].bytes, 0x70);
+        assert_int_equal(get(writer(rig), at), 0);
+        commit(rig);
+        check_ok(put(writer(rig), at, at + 1, MDB_NOOVERWRITE));
         assert_int_equal(get(writer(rig), at), at + 1);
     }
 }
@@ -294,6 +320,34 @@ static void a_flipped_bit_never_hides_a_key_of_a_run(void **state)
     assert_true(store_rig_flip_bits(*state, 300, keys_read_right) > 20);
 }
 
+static void a_missing_block_of_ordered_ids_is_noticed(void **state)
+{
+    struct store_rig *rig = *state;
+    static uint64_t model[KEYS];
+    struct store_row block;
+    keys_make(TABLE_PAYMENT_IDS);
+    for (uint64_t at = 0; at < KEYS; at++) {
+        put_u64(keys[at].bytes, htobe64(at));
+    }
+    sizes_set(rig, 10, 16);
+    fill(rig, model, 0, 200);
+    const uint64_t hidden[] = {11 * 7, 100 * 7, 199 * 7}; /* from the first block to the last */
+    for (size_t i = 0; i < ARRAY_COUNT(hidden); i++) {
+        const struct text id = row_key_text(&keys[hidden[i]]);
+        check_ok(keys_block(writer(rig), TABLE_ORDERED_IDS, 0, id, false, &block));
+        check_ok(keys_block_delete(writer(rig), TABLE_ORDERED_IDS, 0,
+                                   (struct text){block.key.data + RUN_NUMBER_BYTES, id.size}));
+        uint64_t errors = 0;
+        for (uint64_t at = 0; at < KEYS; at++) {
+            const uint64_t value = get(writer(rig), at);
+            assert_true(value == model[at] || value == UINT64_MAX);
+            errors += value == UINT64_MAX ? 1 : 0;
+        }
+        assert_in_range(errors, 1, 4 * 7);
+        store_write_abort(rig->store);
+    }
+}
+
 #define STORE_TEST(test)                                                                           \
     cmocka_unit_test_setup_teardown(test, store_rig_set_up, store_rig_tear_down)
 
@@ -304,8 +358,10 @@ int main(void)
         STORE_TEST(the_most_runs_agree_with_the_model),
         STORE_TEST(an_old_reader_outlives_the_filters_of_its_runs),
         STORE_TEST(ids_in_time_order_make_only_one_run),
+        STORE_TEST(a_commit_may_come_between_a_look_up_and_its_put),
         cmocka_unit_test(a_filter_has_few_false_positives),
         STORE_TEST(a_flipped_bit_never_hides_a_key_of_a_run),
+        STORE_TEST(a_missing_block_of_ordered_ids_is_noticed),
     };
     dice = test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
