@@ -135,9 +135,10 @@ def paired(options, command):
 
 def scaled(options, command):
     with contextlib.closing(workspace.Workspace(options.dir)) as space, \
-            contextlib.closing(payledger.Payledger(space, options.build)) as system:
+            contextlib.closing(payledger.Payledger(space, options.build, label="small")) as small, \
+            contextlib.closing(payledger.Payledger(space, options.build)) as large:
         done = rounds.new_report("scale", space, options.build, command)
-        done.update(scale.run(system, options.payments or SCALE_ORDERS,
+        done.update(scale.run(small, large, options.payments or SCALE_ORDERS,
                               options.seconds or SCALE_SECONDS, options.rounds or PAIRS))
     save(options, done)
     print(scale.text(done))

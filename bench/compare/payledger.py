@@ -66,11 +66,11 @@ class Payledger:
     def roots(self) -> list[int]:
         return [node.process.pid for node in self.cluster.nodes.values() if node.alive()]
 
-    def pause(self):
+    def pause(self) -> None:
         self.paused = True
         workspace.pause(self.roots())
 
-    def resume(self):
+    def resume(self) -> None:
         if self.paused:
             workspace.resume(self.roots())
             self.paused = False

@@ -1,4 +1,4 @@
-"""`bench/run scale`: one cluster at a tenth of a number of orders, and at the whole number."""
+"""`bench/run scale`: a cluster with a number of orders, beside one with a tenth of them."""
 
 import asyncio
 import dataclasses
@@ -49,40 +49,50 @@ def _read_ms(system: Payledger, node: int, name: str) -> float:
     return (time.monotonic() - begin) * 1000
 
 
-def _fill(system: Payledger, orders: int, seconds: int, holds: int) -> list[float]:
-    """Stores orders up to this number, and more holds. Returns the rate of each round."""
-    rates: list[float] = []
-    while not rates or system.stored() < orders:
-        done = system.run(dataclasses.replace(ORDERS, seconds=seconds, warmup=0))
-        rates.append(done["payments_per_s"])
-        rounds.say(f"{system.stored():,} stored, {rates[-1]:,.0f}/s")
-    for _ in range(0, holds, HOLDS_PER_BATCH):
-        _batch(system, [{**payment("bench-0000003", "bench-0000004"), "hold_seconds": HOLD_S}
-                        for _ in range(HOLDS_PER_BATCH)])
-    return rates
+def _rate(system: Payledger, seconds: int, warmup: int) -> float:
+    done = system.run(dataclasses.replace(ORDERS, seconds=seconds, warmup=warmup))
+    rounds.say(f"{system.stored():,} stored, {done['payments_per_s']:,.0f}/s")
+    return float(done["payments_per_s"])
 
 
-def _stage(system: Payledger, orders: int, seconds: int, holds: int, count: int) -> Result:
-    rates = _fill(system, orders, seconds, holds)
-    leader = system.ready()
-    return {"stored": system.stored(), "rate": figures.median(rates[-count:]),
-            "memory": max(workspace.memory_bytes([pid]) for pid in system.roots()) / 2**20,
-            "disk": system.disk_bytes(leader) / 1e6,
-            **{name: figures.median([_read_ms(system, leader, name) for _ in range(5)])
-               for name in READS}}
-
-
-def run(system: Payledger, orders: int, seconds: int, count: int) -> Result:
-    """A stage's rate is the median of its last `count` rounds."""
+def _fill(system: Payledger, orders: int, seconds: int) -> Result:
+    """Starts the cluster, stores orders and holds, measures all but its rate, and pauses it."""
     system.start()
     system.open(ORDERS.accounts)
     _open_quiet(system)
-    tenth = orders // 10
-    stages = [_stage(system, tenth, seconds, tenth // ORDERS_PER_HOLD, count),
-              _stage(system, orders, seconds, (orders - tenth) // ORDERS_PER_HOLD, count)]
-    follower = asyncio.run(system.cluster.follower())
-    system.cluster.kill(follower)
-    return {"stages": stages, "ready_s": state.time_to_ready(system, follower)}
+    while system.stored() < orders:
+        _rate(system, seconds, 0)
+    for _ in range(0, orders // ORDERS_PER_HOLD, HOLDS_PER_BATCH):
+        _batch(system, [{**payment("bench-0000003", "bench-0000004"), "hold_seconds": HOLD_S}
+                        for _ in range(HOLDS_PER_BATCH)])
+    leader = system.ready()
+    stage: Result = {
+        "stored": system.stored(),
+        "memory": max(workspace.memory_bytes([pid]) for pid in system.roots()) / 2**20,
+        "disk": system.disk_bytes(leader) / 1e6,
+        **{name: figures.median([_read_ms(system, leader, name) for _ in range(5)])
+           for name in READS}}
+    system.pause()
+    return stage
+
+
+def run(small: Payledger, large: Payledger, orders: int, seconds: int, count: int) -> Result:
+    """The rates are measured in `count` alternating pairs, since the machine's speed may drift."""
+    systems = (small, large)
+    stages = [_fill(small, orders // 10, seconds), _fill(large, orders, seconds)]
+    rates: tuple[list[float], list[float]] = ([], [])
+    for number in range(count):
+        for side in (number % 2, 1 - number % 2):
+            systems[side].resume()
+            rates[side].append(_rate(systems[side], seconds, 1))
+            systems[side].pause()
+    for stage, each in zip(stages, rates, strict=True):
+        stage["rate"] = figures.median(each)
+    large.resume()
+    follower = asyncio.run(large.cluster.follower())
+    large.cluster.kill(follower)
+    return {"stages": stages, "ready_s": state.time_to_ready(large, follower),
+            "rate_kept": figures.median([late / early for early, late in zip(*rates, strict=True)])}
 
 
 def text(content: Result) -> str:
@@ -93,8 +103,10 @@ def text(content: Result) -> str:
                 "" if reached is None else "yes" if reached else "no"]
 
     rows = [
-        row("orders per second", "rate", f"{RATE_KEPT_MIN * 100:.0f} % of the first rate",
-            large["rate"] >= RATE_KEPT_MIN * small["rate"]),
+        row("orders per second", "rate"),
+        ["rate kept, median of the pairs, %", "", f"{content['rate_kept'] * 100:.0f}",
+         f"at least {RATE_KEPT_MIN * 100:.0f}",
+         "yes" if content["rate_kept"] >= RATE_KEPT_MIN else "no"],
         row("a node's memory without mapped files, MiB", "memory", f"at most {MEMORY_MIB_MAX}",
             large["memory"] <= MEMORY_MIB_MAX),
         row("a node's ledger file, MB", "disk"),
