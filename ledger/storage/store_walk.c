@@ -163,8 +163,8 @@ enum status store_seek(struct store_txn *txn, enum table table, struct text key,
     MDB_cursor *cursor = NULL;
     MDB_val found = store_text_value(key);
     MDB_val value;
-    /* The row before the place, or that it is the first: the look-up has checked it. */
-    if (key.size > 0) {
+    /* The look-up checks the row before the place. Blocks of ordered ids have links instead. */
+    if (key.size > 0 && table != TABLE_ORDERED_IDS) {
         struct text ignored;
         const enum status looked = store_get_plain(txn, table, found, &ignored);
         if (looked != STATUS_OK && looked != STATUS_NOT_FOUND) {
