@@ -7,6 +7,7 @@
 #include "ledger/archive/replay.h"
 #include "ledger/scrub/scrub.h"
 #include "node/datadir/audit.h"
+#include "node/datadir/convert.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
 #include "node/tools/survivor.h"
@@ -69,16 +70,37 @@ static enum exit_status rebuild(const struct config *config, struct ledger *ledg
                                         error, error_size);
 }
 
-static enum exit_status rebuild_beside(const struct config *config, struct ledger *ledger,
-                                       const char *data, char *error, size_t error_size)
+/* Of a ledger in an earlier store format, a start or a restore uses only the journal. */
+static enum exit_status journal_check(const struct config *config, const char *from,
+                                      const char *path, struct position *position, char *error,
+                                      size_t error_size)
+{
+    struct remade remade;
+    const enum status status =
+        convert_remake(from, path, config->map_bytes, &remade, error, error_size);
+    if (status != STATUS_OK) {
+        return exit_of(status);
+    }
+    *position = remade.source;
+    ledger_close(remade.ledger);
+    return EXIT_DONE;
+}
+
+/* `ledger` is NULL if it has an earlier store format. Only then is *position set. */
+static enum exit_status rebuild_beside(const struct config *config, const struct datadir *dir,
+                                       struct ledger *ledger, struct position *position,
+                                       char *error, size_t error_size)
 {
     char path[PATH_BYTES_MAX + sizeof("/ledger.check")];
-    (void)snprintf(path, sizeof(path), "%s/ledger.check", data);
+    (void)snprintf(path, sizeof(path), "%s/ledger.check", datadir_path(dir));
     directory_remove_ledger(path); /* of a check that was killed */
     if (!directory_make(path)) {
         return failed(STATUS_IO, path, strerror(errno), error, error_size);
     }
-    const enum exit_status result = rebuild(config, ledger, path, error, error_size);
+    const enum exit_status result =
+        ledger != NULL
+            ? rebuild(config, ledger, path, error, error_size)
+            : journal_check(config, datadir_ledger_path(dir), path, position, error, error_size);
     directory_remove_ledger(path);
     return result;
 }
@@ -113,19 +135,21 @@ static enum exit_status ledger_check(const struct config *config, const struct d
     char what[512];
     struct ledger *ledger = NULL;
     enum status status = ledger_open(&ledger, &options, what, sizeof(what));
-    if (status != STATUS_OK) {
+    if (status != STATUS_OK && status != STATUS_FOREIGN) {
         (void)snprintf(error, error_size, "%s", what);
         return exit_of(status);
     }
     enum exit_status result = EXIT_DONE;
-    *position = ledger_written(ledger);
-    status = rows_check(ledger);
+    if (ledger != NULL) {
+        *position = ledger_written(ledger);
+    }
+    status = ledger != NULL ? rows_check(ledger) : STATUS_OK;
     if (status == STATUS_CORRUPT) {
         result = failed(status, path, ledger_damage(ledger), error, error_size);
     } else if (status != STATUS_OK) {
         result = failed(status, path, status_text(status), error, error_size);
-    } else if (full) {
-        result = rebuild_beside(config, ledger, datadir_path(dir), error, error_size);
+    } else if (full || ledger == NULL) {
+        result = rebuild_beside(config, dir, ledger, position, error, error_size);
     }
     if (result == EXIT_DONE) {
         result = files_check(dir, ledger, AUDIT_REPORT, error, error_size);

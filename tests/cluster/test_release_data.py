@@ -76,6 +76,21 @@ async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
 
 
 @case(60)
+async def a_directory_of_the_second_release_is_checked_before_its_first_start(run):
+    """After a loss of quorum during an upgrade, such a survivor may have the longest log."""
+    cluster, old, _ = unpacked(run, SECOND, 3)
+    shutil.move(old / "data", cluster.dir)
+    file = pathlib.Path(cluster.data_dir(1), "ledger", "data.mdb")
+    before = file.read_bytes()
+    said = daemon(cluster, "check")
+    assert re.search(r"is whole: seq [1-9].*\nlog end: term [1-9]", said), said
+    assert daemon(cluster, "check", "--full") == said and file.read_bytes() == before
+    file.write_bytes(before.replace(b"invoice A", b"invoice a"))
+    assert "cannot rebuild the ledger" in daemon(cluster, "check", status=DATA)
+    assert "ledger.check" not in os.listdir(cluster.data_dir(1))
+
+
+@case(60)
 async def the_first_release_is_taken_over_from_ledger_and_log_alike(run):
     """Each node gets another share of the commands from the log: none, about half, and all."""
     cluster, old, answers = unpacked(run, FIRST, 3)
