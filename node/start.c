@@ -60,6 +60,7 @@ static enum exit_status ledger_start(struct node *node)
                                                    .clock = node->clock,
                                                    .events = &node->events,
                                                    .entries_window = ENTRIES_WINDOW,
+                                                   .path = datadir_ledger_path(node->dir),
                                                    .damaged = node_damaged,
                                                    .data = node};
     struct scrubber_options scrubber_options = {.ledger = node->ledger,

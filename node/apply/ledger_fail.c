@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "base/system/log.h"
 #include "ledger/model/level.h"
+#include "node/datadir/directory.h"
 
 static const char *const PART = "ledger";
 
@@ -22,7 +23,8 @@ void ledger_thread_fail(struct ledger_thread *thread, enum status status, const 
                   "node again; no data is lost",
                   doing);
     }
-    if (status == STATUS_FULL) {
+    if (status == STATUS_FULL ||
+        (options->path != NULL && directory_is_full(options->path, status))) {
         fail_stop(EXIT_DISK, PART,
                   "%s: the data directory's disk is full. Free disk space and start the node "
                   "again; no data is lost",

@@ -52,6 +52,7 @@ static inline struct job *ledger_event_job(struct list *item)
 
 struct ledger_thread_options {
     struct ledger *ledger; /* borrowed */
+    const char *path;      /* of its directory, for messages; may be NULL */
     struct metrics *metrics;
     const struct clock *clock;
     struct queue *events;    /* to the core */

@@ -25,7 +25,7 @@ static enum status open_as(struct ledger **ledger, const char *path, uint64_t ma
 }
 
 static enum status records_take(struct ledger *source, struct ledger *made, const char *from,
-                                char *error, size_t error_size)
+                                const char *to, char *error, size_t error_size)
 {
     enum status status = ledger_replay_all(source, made);
     const struct position theirs = ledger_written(source);
@@ -36,7 +36,7 @@ static enum status records_take(struct ledger *source, struct ledger *made, cons
     if (status != STATUS_OK) {
         (void)snprintf(error, error_size,
                        "%s: cannot rebuild the ledger from its journal after seq %llu: %s", from,
-                       (unsigned long long)ours.seq, status_text(status));
+                       (unsigned long long)ours.seq, directory_failure_text(to, status));
     }
     return status;
 }
@@ -51,7 +51,7 @@ enum status convert_remake(const char *from, const char *to, uint64_t map_bytes,
         status = open_as(&made, to, map_bytes, false, error, error_size);
     }
     if (status == STATUS_OK) {
-        status = records_take(source, made, from, error, error_size);
+        status = records_take(source, made, from, to, error, error_size);
     }
     if (status == STATUS_OK) {
         *remade = (struct remade){.ledger = made, .source = ledger_written(source)};
@@ -100,7 +100,7 @@ static enum status remake_beside(const char *path, const char *beside, uint64_t 
     }
     if (status != STATUS_OK) {
         (void)snprintf(error, error_size, "cannot move %s into place: %s", beside,
-                       status_text(status));
+                       directory_failure_text(beside, status));
     }
     return status;
 }

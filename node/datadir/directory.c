@@ -107,14 +107,19 @@ enum status directory_empty_but(const char *path, const char *const *names, size
     return status;
 }
 
-const char *directory_failure_text(const char *path, enum status status)
+bool directory_is_full(const char *path, enum status status)
 {
     enum { FULL_BELOW_BYTES = 1024 * 1024 };
     struct statvfs disk;
-    const bool full = (status == STATUS_IO || status == STATUS_FULL) && statvfs(path, &disk) == 0 &&
-                      (uint64_t)disk.f_bavail * disk.f_frsize < FULL_BELOW_BYTES;
-    return full ? "the disk is full. Free some space, and run the command again"
-                : status_text(status);
+    return (status == STATUS_IO || status == STATUS_FULL) && statvfs(path, &disk) == 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize < FULL_BELOW_BYTES;
+}
+
+const char *directory_failure_text(const char *path, enum status status)
+{
+    return directory_is_full(path, status)
+               ? "the disk is full. Free some space, and run the command again"
+               : status_text(status);
 }
 
 void directory_remove_ledger(const char *path)

@@ -36,6 +36,7 @@ enum status MUST_CHECK directory_empty_but(const char *path, const char *const *
  * reports a short write as an I/O error, so only the free space shows that the disk is full.
  */
 const char *directory_failure_text(const char *path, enum status status);
+bool directory_is_full(const char *path, enum status status);
 
 /* Removes a directory with LMDB's files and nothing else in it; what is not there is fine. */
 void directory_remove_ledger(const char *path);

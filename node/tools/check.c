@@ -65,9 +65,10 @@ static enum exit_status rebuild(const struct config *config, struct ledger *ledg
     const enum status status = ledger_rebuild(ledger, rebuilt, what, sizeof(what));
     progress_clear(&progress);
     ledger_close(rebuilt);
-    return status == STATUS_OK ? EXIT_DONE
-                               : failed(status, path, what[0] != '\0' ? what : status_text(status),
-                                        error, error_size);
+    return status == STATUS_OK
+               ? EXIT_DONE
+               : failed(status, path, what[0] != '\0' ? what : directory_failure_text(path, status),
+                        error, error_size);
 }
 
 /* Of a ledger in an earlier store format, a start or a restore uses only the journal. */

@@ -11,7 +11,9 @@ from client import RpcError, payment
 from cluster import slow, wait_until
 from harness import Skip, case, require_program
 from preload import preloaded
+from releases import SECOND
 from test_backup import Backup, prepared
+from test_release_data import unpacked
 
 DISK_STATUS = 74
 DISK_MIB = 420  # above the reserve of 256 MiB, below which a leader refuses payments
@@ -340,3 +342,18 @@ async def a_restore_onto_a_full_disk_names_the_cause_and_the_path(run):
                               capture_output=True, text=True, timeout=slow(30), check=False)
         assert done.returncode == DISK_STATUS, done
         assert f"{new.data_dir(1)}/ledger: cannot write the ledger: the disk is full" in done.stderr
+
+
+@case(60)
+async def a_rebuild_on_a_full_disk_names_the_cause(run):
+    cluster, old, _ = unpacked(run, SECOND, 3)
+    command = f"{cluster.build}/payledgerd %s --config {cluster.config} --node 1"
+    for verb in ("start", "check"):
+        # There is room for a new, empty ledger, and for only a part of its first commit.
+        script = (f"cd {cluster.data_dir(1)} && rm -r * && cp -r {old}/data/node1/* . && "
+                  f"{command % 'moved'} && "
+                  "fallocate -l $(($(stat -f -c '%a * %S' .) - 70000)) balloon && "
+                  f"{command % verb}")
+        done = subprocess.run([*own_disk(cluster, 1, "200m"), "sh", "-c", script],
+                              capture_output=True, text=True, timeout=slow(30), check=False)
+        assert done.returncode == DISK_STATUS and "Free some space" in done.stderr, done
