@@ -42,7 +42,7 @@ static bool is_so(const struct cluster_status *status, enum members_want want, u
 
 bool members_are_so(const struct cluster_status *status, const struct members_wish *wish)
 {
-    bool so = true;
+    bool so = wish->want == MEMBERS_LEAD || !status->members_pending;
     for (uint32_t i = 0; i < wish->count; i++) {
         so = so && is_so(status, wish->want, wish->nodes[i]);
     }

@@ -327,7 +327,10 @@ void gossip_refresh(struct node *node)
     const struct position position = ledger_thread_position(node->ledger_thread);
     metric_set(&node->metrics, METRIC_TAKES_PART, told_takes_part(node) ? 1 : 0);
     metric_set(&node->metrics, METRIC_LEDGER_TIME, (uint64_t)position.time_ns / 1000000000);
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
     struct cluster_status status = {.node = node->id,
+                                    .members_pending = !members.settled,
                                     .level = position.level,
                                     .leader = node->leader,
                                     .term = node->term,

@@ -63,6 +63,17 @@ static void what_is_so_already_is_not_asked_for(void **state)
     assert_int_equal(wished.want, MEMBERS_AS_THEY_ARE);
 }
 
+static void a_change_is_not_done_before_it_is_committed(void **state)
+{
+    (void)state;
+    cluster.members_pending = true;
+    assert_true(members_are_so(&cluster, &(struct members_wish){MEMBERS_LEAD, 1, {1}}));
+    assert_false(members_are_so(&cluster, &(struct members_wish){MEMBERS_ADD, 2, {1, 2}}));
+    assert_false(members_are_so(&cluster, &(struct members_wish){MEMBERS_REMOVE, 2, {4, 5}}));
+    assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_OK);
+    assert_int_equal(wished.want, MEMBERS_REMOVE);
+}
+
 static void who_waits_for_a_vote_is_removed_too(void **state)
 {
     (void)state;
@@ -117,6 +128,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(nodes_come_and_go_in_pairs, set_up),
         cmocka_unit_test_setup(what_is_so_already_is_not_asked_for, set_up),
+        cmocka_unit_test_setup(a_change_is_not_done_before_it_is_committed, set_up),
         cmocka_unit_test_setup(who_waits_for_a_vote_is_removed_too, set_up),
         cmocka_unit_test_setup(an_add_goes_on_while_a_new_member_copies_the_ledger, set_up),
         cmocka_unit_test_setup(who_must_be_up_first_is_named, set_up),

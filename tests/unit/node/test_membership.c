@@ -46,6 +46,17 @@ static void entries_wait_for_a_moment(void **state)
     assert_true(list_empty(&node->entries_held));
 }
 
+static void the_status_tells_of_uncommitted_members(void **state)
+{
+    struct node_rig *rig = *state;
+    rig->node.consensus->raft->configuration_uncommitted_index = 7;
+    gossip_refresh(&rig->node);
+    assert_true(rig->node.status.members_pending);
+    rig->node.consensus->raft->configuration_uncommitted_index = 0;
+    gossip_refresh(&rig->node);
+    assert_false(rig->node.status.members_pending);
+}
+
 /* As a peer says it, whose members are newer than this node's. */
 static void hear(struct node_rig *rig, uint32_t peer, bool is_member)
 {
@@ -89,6 +100,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_wish_goes_to_the_leader),
         TEST(entries_wait_for_a_moment),
+        TEST(the_status_tells_of_uncommitted_members),
         TEST(a_node_that_was_removed_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
