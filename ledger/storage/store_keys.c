@@ -340,7 +340,7 @@ static enum status key_add(struct store_txn *txn, enum table table, struct runs 
 {
     struct key_index *index = keys_index(txn, table);
     const uint64_t hash = key_filter_hash(&index->filter, key);
-    const bool by_time = table == TABLE_PAYMENT_IDS && runs->next > 0 &&
+    const bool by_time = table == TABLE_PAYMENT_IDS && runs->next + runs->small > 0 &&
                          !store_sizes.all_ids_in_runs && is_by_time(index, key);
     young_add(index, hash);
     index->young_added += by_time ? 1 : 0;

@@ -231,7 +231,7 @@ static void an_old_reader_outlives_the_filters_of_its_runs(void **state)
     readers_end();
 }
 
-static void ids_in_time_order_make_only_one_run(void **state)
+static void ids_in_time_order_make_only_one_small_run(void **state)
 {
     struct store_rig *rig = *state;
     struct runs *runs = NULL;
@@ -248,7 +248,7 @@ static void ids_in_time_order_make_only_one_run(void **state)
     }
     commit(rig);
     check_ok(keys_runs(writer(rig), table, &runs));
-    assert_int_equal(runs->next, 1);
+    assert_true(runs->small == 1 && runs->next == 0);
     uint64_t blocks = 0;
     check_ok(store_count_plain(writer(rig), TABLE_ORDERED_IDS, &blocks));
     assert_in_range(blocks, KEYS / 4, KEYS * 2 / 5); /* a full block has a link and three ids */
@@ -331,7 +331,7 @@ static void a_missing_block_of_ordered_ids_is_noticed(void **state)
     }
     sizes_set(rig, 10, 16);
     fill(rig, model, 0, 200);
-    const uint64_t hidden[] = {11 * 7, 100 * 7, 199 * 7}; /* from the first block to the last */
+    const uint64_t hidden[] = {3 * 7, 100 * 7, 199 * 7}; /* from the first block to the last */
     for (size_t i = 0; i < ARRAY_COUNT(hidden); i++) {
         const struct text id = row_key_text(&keys[hidden[i]]);
         check_ok(keys_block(writer(rig), TABLE_ORDERED_IDS, 0, id, false, &block));
@@ -357,7 +357,7 @@ int main(void)
         STORE_TEST(runs_of_some_blocks_agree_with_the_model),
         STORE_TEST(the_most_runs_agree_with_the_model),
         STORE_TEST(an_old_reader_outlives_the_filters_of_its_runs),
-        STORE_TEST(ids_in_time_order_make_only_one_run),
+        STORE_TEST(ids_in_time_order_make_only_one_small_run),
         STORE_TEST(a_commit_may_come_between_a_look_up_and_its_put),
         cmocka_unit_test(a_filter_has_few_false_positives),
         STORE_TEST(a_flipped_bit_never_hides_a_key_of_a_run),
