@@ -5,7 +5,6 @@ find_package(OpenSSL 3 REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 pkg_check_modules(CJSON REQUIRED IMPORTED_TARGET libcjson)
-pkg_check_modules(CONFUSE REQUIRED IMPORTED_TARGET libconfuse)
 pkg_check_modules(RAFT IMPORTED_TARGET raft)
 
 # raft before 0.22 counts replicas to commit entries of earlier terms (Raft paper, figure 8)

@@ -1,7 +1,5 @@
 /*
- * Reads cluster.conf in three passes: config_scan refuses what the library would swallow,
- * libconfuse turns the text into values, and the functions here judge what the values mean
- * together.
+ * Fills struct config from the values that config_scan.c parsed, and checks them together.
  */
 #include "node/config/config.h"
 
@@ -11,7 +9,6 @@
 #include "node/config/config_path.h"
 #include "node/config/config_scan.h"
 
-#include <confuse.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -49,76 +46,42 @@ static uint32_t judge_line(const struct judge *judge, enum config_section sectio
 
 /* ---- the values --------------------------------------------------------------------------- */
 
-/* What libconfuse says is kept out of standard error: the scan has said it better. */
-static void silent(cfg_t *cfg, const char *format, va_list arguments)
+static const char *value_string(const struct judge *judge, enum config_section section,
+                                const char *name)
 {
-    (void)cfg;
-    (void)format;
-    (void)arguments;
+    return config_scan_value(judge->scan, section, 0, name).string;
 }
 
-#define STRING(name, fallback)           CFG_STR(#name, fallback, CFGF_NONE),
-#define NUMBER(name, fallback, min, max) CFG_INT(#name, fallback, CFGF_NONE),
-#define SWITCH(name, fallback)           CFG_BOOL(#name, (cfg_bool_t)(fallback), CFGF_NONE),
-#define LIST(name)                       CFG_STR_LIST(#name, NULL, CFGF_NONE),
-
-static enum status values_open(cfg_t **values, const char *text)
+static uint32_t value_number(const struct judge *judge, enum config_section section,
+                             const char *name)
 {
-    cfg_opt_t node_options[] = {CONFIG_NODE_KEYS(STRING) CFG_END()};
-    cfg_opt_t tls_options[] = {CONFIG_TLS_KEYS(STRING, SWITCH) CFG_END()};
-    cfg_opt_t raft_options[] = {CONFIG_RAFT_KEYS(NUMBER) CFG_END()};
-    cfg_opt_t options[] = {CONFIG_TOP_KEYS(STRING, NUMBER, SWITCH, LIST)
-                               CFG_SEC("node", node_options, CFGF_MULTI | CFGF_TITLE),
-                           CFG_SEC("tls", tls_options, CFGF_NONE),
-                           CFG_SEC("raft", raft_options, CFGF_NONE), CFG_END()};
-    /* The library copies the tables. */
-    cfg_t *opened = cfg_init(options, CFGF_NONE);
-    if (opened == NULL) {
-        return STATUS_NO_MEMORY;
-    }
-    (void)cfg_set_error_function(opened, silent);
-    if (cfg_parse_buf(opened, text) != CFG_SUCCESS) {
-        cfg_free(opened);
-        return STATUS_INVALID;
-    }
-    *values = opened;
-    return STATUS_OK;
+    return config_scan_value(judge->scan, section, 0, name).number;
 }
 
-#undef STRING
-#undef NUMBER
-#undef SWITCH
-#undef LIST
-
-/* The scan has bounded every number already; this keeps the conversion honest. */
-static uint32_t value_number(cfg_t *section, const char *name)
+static bool value_switch(const struct judge *judge, enum config_section section, const char *name)
 {
-    long value = cfg_getint(section, name);
-    assert(value >= 0 && value <= UINT32_MAX);
-    return (uint32_t)value;
+    return value_number(judge, section, name) != 0;
 }
 
-static enum status value_string(struct judge *judge, enum config_section section, uint32_t title,
-                                cfg_t *values, const char *name, size_t size_max, char *out)
+static enum status cluster_read(struct judge *judge)
 {
-    const char *value = cfg_getstr(values, name);
-    assert(value != NULL);
-    size_t size = strlen(value);
-    if (size == 0 || size > size_max) {
-        return judge_fail(judge, judge_line(judge, section, title, name),
-                          "%s = \"%.80s\": must have 1 to %zu bytes", name, value, size_max);
+    const char *value = value_string(judge, SECTION_TOP, "cluster");
+    const size_t size = strlen(value);
+    if (size == 0 || size > CLUSTER_NAME_BYTES_MAX) {
+        return judge_fail(judge, judge_line(judge, SECTION_TOP, 0, "cluster"),
+                          "cluster = \"%.80s\": must have 1 to %d bytes", value,
+                          CLUSTER_NAME_BYTES_MAX);
     }
-    memcpy(out, value, size + 1);
+    memcpy(judge->config->cluster, value, size + 1);
     return STATUS_OK;
 }
 
 /* ---- nodes -------------------------------------------------------------------------------- */
 
-static enum status node_address(struct judge *judge, cfg_t *values, uint32_t title,
-                                const char *name, char host[HOST_BYTES_MAX + 1], uint16_t *port)
+static enum status node_address(struct judge *judge, uint32_t title, const char *name,
+                                char host[HOST_BYTES_MAX + 1], uint16_t *port)
 {
-    const char *value = cfg_getstr(values, name);
-    assert(value != NULL);
+    const char *value = config_scan_value(judge->scan, SECTION_NODE, title, name).string;
     if (!address_parse(text_of(value), host, port)) {
         return judge_fail(judge, judge_line(judge, SECTION_NODE, title, name),
                           "%s = \"%.80s\": must be \"host:port\", port 1 to 65535 without leading "
@@ -128,24 +91,22 @@ static enum status node_address(struct judge *judge, cfg_t *values, uint32_t tit
     return STATUS_OK;
 }
 
-static enum status node_read(struct judge *judge, cfg_t *values, uint32_t title, uint32_t line,
+static enum status node_read(struct judge *judge, uint32_t title, uint32_t line,
                              struct config_node *node)
 {
     *node = (struct config_node){.id = title, .line = line};
-    enum status status =
-        node_address(judge, values, title, "peer", node->peer_host, &node->peer_port);
+    enum status status = node_address(judge, title, "peer", node->peer_host, &node->peer_port);
     if (status == STATUS_OK) {
-        status =
-            node_address(judge, values, title, "client", node->client_host, &node->client_port);
+        status = node_address(judge, title, "client", node->client_host, &node->client_port);
     }
     if (status == STATUS_OK) {
         bool given = config_scan_find(judge->scan, SECTION_NODE, title, "peer_listen") != NULL;
-        status = node_address(judge, values, title, given ? "peer_listen" : "peer",
-                              node->peer_listen_host, &node->peer_listen_port);
+        status = node_address(judge, title, given ? "peer_listen" : "peer", node->peer_listen_host,
+                              &node->peer_listen_port);
     }
     if (status == STATUS_OK) {
         bool given = config_scan_find(judge->scan, SECTION_NODE, title, "client_listen") != NULL;
-        status = node_address(judge, values, title, given ? "client_listen" : "client",
+        status = node_address(judge, title, given ? "client_listen" : "client",
                               node->client_listen_host, &node->client_listen_port);
     }
     return status;
@@ -217,24 +178,21 @@ static enum status nodes_check_open(struct judge *judge)
     return STATUS_OK;
 }
 
-static enum status nodes_read(struct judge *judge, cfg_t *values, uint32_t node_id)
+static enum status nodes_read(struct judge *judge, uint32_t node_id)
 {
     struct config *config = judge->config;
     const struct config_scan *scan = judge->scan;
-    uint32_t read = 0;
     for (uint32_t i = 0; i < scan->places_count; i++) {
         const struct config_place *place = &scan->places[i];
         if (place->section != SECTION_NODE) {
             continue;
         }
-        cfg_t *section = cfg_getnsec(values, "node", read);
-        read += 1;
-        if (section == NULL || config->nodes_count == NODES_MAX) {
+        if (config->nodes_count == NODES_MAX) {
             return judge_fail(judge, place->line, "node %u: more than %d nodes", place->title,
                               NODES_MAX);
         }
         struct config_node node;
-        enum status status = node_read(judge, section, place->title, place->line, &node);
+        enum status status = node_read(judge, place->title, place->line, &node);
         if (status != STATUS_OK) {
             return status;
         }
@@ -259,12 +217,11 @@ static enum status nodes_read(struct judge *judge, cfg_t *values, uint32_t node_
 
 /* ---- paths -------------------------------------------------------------------------------- */
 
-static enum status path_read(struct judge *judge, enum config_section section, cfg_t *values,
-                             const char *name, char out[PATH_BYTES_MAX])
+static enum status path_read(struct judge *judge, enum config_section section, const char *name,
+                             char out[PATH_BYTES_MAX])
 {
-    const char *value = cfg_getstr(values, name);
+    const char *value = value_string(judge, section, name);
     const struct config *config = judge->config;
-    assert(value != NULL);
     if (value[0] == '~') {
         return judge_fail(judge, judge_line(judge, section, 0, name),
                           "%s = \"%.80s\": ~ is not expanded here: write the full path", name,
@@ -283,10 +240,10 @@ static enum status path_read(struct judge *judge, enum config_section section, c
 /* ---- sections ----------------------------------------------------------------------------- */
 
 /* The place of a value among the words that a key may have. */
-static enum status word_read(struct judge *judge, cfg_t *values, const char *name,
-                             const char *const *words, uint32_t count, uint32_t *place)
+static enum status word_read(struct judge *judge, const char *name, const char *const *words,
+                             uint32_t count, uint32_t *place)
 {
-    const char *value = cfg_getstr(values, name);
+    const char *value = value_string(judge, SECTION_TOP, name);
     char all[64] = "";
     for (uint32_t i = 0; i < count; i++) {
         if (strcmp(value, words[i]) == 0) {
@@ -304,19 +261,19 @@ static enum status word_read(struct judge *judge, cfg_t *values, const char *nam
                       name, value, all);
 }
 
-static enum status log_read(struct judge *judge, cfg_t *values)
+static enum status log_read(struct judge *judge)
 {
     static const char *const levels[] = {"debug", "info", "warn", "error"};
     static const char *const formats[] = {"text", "json"};
     uint32_t level = 0;
     uint32_t format = 0;
-    enum status status = word_read(judge, values, "log", levels, ARRAY_COUNT(levels), &level);
+    enum status status = word_read(judge, "log", levels, ARRAY_COUNT(levels), &level);
     if (status == STATUS_OK) {
-        status = word_read(judge, values, "log_format", formats, ARRAY_COUNT(formats), &format);
+        status = word_read(judge, "log_format", formats, ARRAY_COUNT(formats), &format);
     }
     judge->config->log = (enum log_level)level;
     judge->config->log_format = (enum log_format)format;
-    judge->config->log_requests = value_number(values, "log_requests");
+    judge->config->log_requests = value_number(judge, SECTION_TOP, "log_requests");
     return status;
 }
 
@@ -333,17 +290,17 @@ bool config_origin_valid(const char *origin)
            strpbrk(origin + scheme, "/?# *@,") == NULL;
 }
 
-static enum status origins_read(struct judge *judge, cfg_t *values)
+static enum status origins_read(struct judge *judge)
 {
     struct config *config = judge->config;
     const uint32_t line = judge_line(judge, SECTION_TOP, 0, "origins");
-    const uint32_t count = cfg_size(values, "origins");
+    const uint32_t count = value_number(judge, SECTION_TOP, "origins");
     if (count > ORIGINS_MAX) {
         return judge_fail(judge, line, "origins: %u entries, at most %d are allowed", count,
                           ORIGINS_MAX);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        const char *origin = cfg_getnstr(values, "origins", i);
+    const char *origin = value_string(judge, SECTION_TOP, "origins");
+    for (uint32_t i = 0; i < count; i++, origin += strlen(origin) + 1) {
         if (!config_origin_valid(origin)) {
             return judge_fail(judge, line,
                               "origins: \"%.80s\" must be like \"https://shop.example\"", origin);
@@ -355,10 +312,10 @@ static enum status origins_read(struct judge *judge, cfg_t *values)
     return STATUS_OK;
 }
 
-static enum status admin_read(struct judge *judge, cfg_t *values)
+static enum status admin_read(struct judge *judge)
 {
     struct config *config = judge->config;
-    const char *value = cfg_getstr(values, "admin");
+    const char *value = value_string(judge, SECTION_TOP, "admin");
     config->has_admin = config_scan_find(judge->scan, SECTION_TOP, 0, "admin") != NULL;
     if (config->has_admin && !digest_parse(text_of(value), &config->admin)) {
         /* What stands there may be the key itself: it must not reach the log. */
@@ -368,30 +325,30 @@ static enum status admin_read(struct judge *judge, cfg_t *values)
     return STATUS_OK;
 }
 
-static enum status top_read(struct judge *judge, cfg_t *values)
+static enum status top_read(struct judge *judge)
 {
     struct config *config = judge->config;
-    enum status status = value_string(judge, SECTION_TOP, 0, values, "cluster",
-                                      CLUSTER_NAME_BYTES_MAX, config->cluster);
+    enum status status = cluster_read(judge);
     if (status == STATUS_OK) {
-        status = log_read(judge, values);
+        status = log_read(judge);
     }
     if (status == STATUS_OK) {
-        status = origins_read(judge, values);
+        status = origins_read(judge);
     }
     if (status == STATUS_OK) {
-        status = admin_read(judge, values);
+        status = admin_read(judge);
     }
-    config->map_bytes = (uint64_t)value_number(values, "map_mb") * MEBIBYTE;
-    config->disk_reserve_bytes = (uint64_t)value_number(values, "disk_reserve_mb") * MEBIBYTE;
-    config->workers = value_number(values, "workers");
-    config->session_requests_max = value_number(values, "session_requests");
-    config->request_timeout_ms = value_number(values, "request_timeout_ms");
-    config->insecure_open = cfg_getbool(values, "insecure_open") == cfg_true;
+    config->map_bytes = (uint64_t)value_number(judge, SECTION_TOP, "map_mb") * MEBIBYTE;
+    config->disk_reserve_bytes =
+        (uint64_t)value_number(judge, SECTION_TOP, "disk_reserve_mb") * MEBIBYTE;
+    config->workers = value_number(judge, SECTION_TOP, "workers");
+    config->session_requests_max = value_number(judge, SECTION_TOP, "session_requests");
+    config->request_timeout_ms = value_number(judge, SECTION_TOP, "request_timeout_ms");
+    config->insecure_open = value_switch(judge, SECTION_TOP, "insecure_open");
     return status;
 }
 
-static enum status tls_read_paths(struct judge *judge, cfg_t *values)
+static enum status tls_read_paths(struct judge *judge)
 {
     struct config *config = judge->config;
     bool given = false;
@@ -403,29 +360,26 @@ static enum status tls_read_paths(struct judge *judge, cfg_t *values)
             judge, judge->scan->lines_count,
             "tls: the section is missing (nodes authenticate each other with certificates)");
     }
-    cfg_t *section = cfg_getsec(values, "tls");
-    assert(section != NULL);
-    enum status status = path_read(judge, SECTION_TLS, section, "ca", config->tls_ca);
+    enum status status = path_read(judge, SECTION_TLS, "ca", config->tls_ca);
     if (status == STATUS_OK) {
-        status = path_read(judge, SECTION_TLS, section, "cert", config->tls_cert);
+        status = path_read(judge, SECTION_TLS, "cert", config->tls_cert);
     }
     if (status == STATUS_OK) {
-        status = path_read(judge, SECTION_TLS, section, "key", config->tls_key);
+        status = path_read(judge, SECTION_TLS, "key", config->tls_key);
     }
-    config->tls_clients = cfg_getbool(section, "clients") == cfg_true;
+    config->tls_clients = value_switch(judge, SECTION_TLS, "clients");
     return status;
 }
 
-static enum status raft_read(struct judge *judge, cfg_t *values)
+static enum status raft_read(struct judge *judge)
 {
     struct config *config = judge->config;
-    cfg_t *section = cfg_getsec(values, "raft");
-    assert(section != NULL);
-    config->heartbeat_ms = value_number(section, "heartbeat_ms");
-    config->election_timeout_ms = value_number(section, "election_timeout_ms");
-    config->snapshot_bytes = (uint64_t)value_number(section, "snapshot_mb") * MEBIBYTE;
-    config->snapshot_trailing = value_number(section, "snapshot_trailing");
-    config->copy_hold_bytes = (uint64_t)value_number(section, "copy_hold_mb") * MEBIBYTE;
+    config->heartbeat_ms = value_number(judge, SECTION_RAFT, "heartbeat_ms");
+    config->election_timeout_ms = value_number(judge, SECTION_RAFT, "election_timeout_ms");
+    config->snapshot_bytes = (uint64_t)value_number(judge, SECTION_RAFT, "snapshot_mb") * MEBIBYTE;
+    config->snapshot_trailing = value_number(judge, SECTION_RAFT, "snapshot_trailing");
+    config->copy_hold_bytes =
+        (uint64_t)value_number(judge, SECTION_RAFT, "copy_hold_mb") * MEBIBYTE;
     if (config->election_timeout_ms < RAFT_HEARTBEATS_PER_TIMEOUT_MIN * config->heartbeat_ms) {
         return judge_fail(judge, judge_line(judge, SECTION_RAFT, 0, "election_timeout_ms"),
                           "election_timeout_ms = %u: must be at least %d times heartbeat_ms = %u",
@@ -435,23 +389,23 @@ static enum status raft_read(struct judge *judge, cfg_t *values)
     return STATUS_OK;
 }
 
-static enum status config_judge(struct judge *judge, cfg_t *values, uint32_t node_id)
+static enum status config_judge(struct judge *judge, uint32_t node_id)
 {
-    enum status status = top_read(judge, values);
+    enum status status = top_read(judge);
     if (status == STATUS_OK) {
-        status = nodes_read(judge, values, node_id);
+        status = nodes_read(judge, node_id);
     }
     if (status == STATUS_OK) {
-        status = path_read(judge, SECTION_TOP, values, "data", judge->config->data);
+        status = path_read(judge, SECTION_TOP, "data", judge->config->data);
     }
     if (status == STATUS_OK) {
-        status = tls_read_paths(judge, values);
+        status = tls_read_paths(judge);
     }
     if (status == STATUS_OK) {
         status = nodes_check_open(judge);
     }
     if (status == STATUS_OK) {
-        status = raft_read(judge, values);
+        status = raft_read(judge);
     }
     return status;
 }
@@ -466,24 +420,9 @@ enum status config_parse(struct config *config, struct text text, const char *pa
     if (status != STATUS_OK) {
         return status;
     }
-    /* The library wants a terminator. */
-    char *copy = strndup(text.data, text.size);
-    if (copy == NULL) {
-        (void)snprintf(error, error_size, "%s: out of memory", path);
-        return STATUS_NO_MEMORY;
-    }
-    cfg_t *values = NULL;
-    status = values_open(&values, copy);
-    free(copy);
-    if (status != STATUS_OK) {
-        (void)snprintf(error, error_size, "%s: libconfuse cannot parse the file", path);
-        return status;
-    }
     *config = (struct config){.path = path};
     struct judge judge = {config, &scan, path, error, error_size};
-    status = config_judge(&judge, values, node_id);
-    cfg_free(values);
-    return status;
+    return config_judge(&judge, node_id);
 }
 
 enum status config_load(struct config *config, const char *path, uint32_t node_id, char *error,

@@ -1,10 +1,10 @@
 /*
- * cluster.conf, read into one plain struct: the door to libconfuse.
+ * cluster.conf, read into one plain struct.
  *
  * The same file serves every node of the cluster; what is meant for one node (the templates with
- * "{id}") is expanded for the node that is asked for. The reader is stricter than the library:
- * repeated or unknown keys, missing ones, leading zeros, bare words and values out of bounds are
- * refused with the file, the line and the value. docs/reference/configuration.md lists the keys.
+ * "{id}") is expanded for the node that is asked for. Repeated, unknown or missing keys, leading
+ * zeros, bare words and values out of bounds are rejected with the file, the line and the value.
+ * docs/reference/configuration.md lists the keys.
  */
 #ifndef NODE_CONFIG_H
 #define NODE_CONFIG_H

@@ -1,6 +1,5 @@
 /*
- * The keys of cluster.conf, and the reader that refuses what libconfuse would take silently, with
- * the line that an operator has to mend.
+ * Parses cluster.conf, and names the line of the first error.
  */
 #include "node/config/config_scan.h"
 
@@ -12,27 +11,23 @@
 #include <stdio.h>
 #include <string.h>
 
+#define STRING(key, fallback)           {SECTION, KIND_STRING, #key, fallback, 0, 0, 0},
+#define NUMBER(key, fallback, min, max) {SECTION, KIND_NUMBER, #key, NULL, fallback, min, max},
+#define SWITCH(key, fallback)           {SECTION, KIND_SWITCH, #key, NULL, fallback, 0, 0},
+#define LIST(key)                       {SECTION, KIND_LIST, #key, NULL, 0, 0, 0},
 static const struct config_key config_keys[] = {
-#define STRING(key, fallback)           {SECTION_TOP, KIND_STRING, #key, (fallback) == NULL, 0, 0},
-#define NUMBER(key, fallback, min, max) {SECTION_TOP, KIND_NUMBER, #key, false, min, max},
-#define SWITCH(key, fallback)           {SECTION_TOP, KIND_SWITCH, #key, false, 0, 0},
-#define LIST(key)                       {SECTION_TOP, KIND_LIST, #key, false, 0, 0},
+#define SECTION SECTION_TOP
     CONFIG_TOP_KEYS(STRING, NUMBER, SWITCH, LIST)
-#undef STRING
-#undef NUMBER
-#undef SWITCH
-#undef LIST
-#define STRING(key, fallback) {SECTION_NODE, KIND_STRING, #key, (fallback) == NULL, 0, 0},
+#undef SECTION
+#define SECTION SECTION_NODE
         CONFIG_NODE_KEYS(STRING)
-#undef STRING
-#define STRING(key, fallback) {SECTION_TLS, KIND_STRING, #key, (fallback) == NULL, 0, 0},
-#define SWITCH(key, fallback) {SECTION_TLS, KIND_SWITCH, #key, false, 0, 0},
+#undef SECTION
+#define SECTION SECTION_TLS
             CONFIG_TLS_KEYS(STRING, SWITCH)
-#undef STRING
-#undef SWITCH
-#define NUMBER(key, fallback, min, max) {SECTION_RAFT, KIND_NUMBER, #key, false, min, max},
+#undef SECTION
+#define SECTION SECTION_RAFT
                 CONFIG_RAFT_KEYS(NUMBER)
-#undef NUMBER
+#undef SECTION
 };
 
 static const char *const section_names[SECTION_COUNT] = {"", "node", "tls", "raft"};
@@ -106,8 +101,8 @@ static void scanner_skip_blanks(struct scanner *scanner)
 }
 
 /*
- * A quoted string holds printable characters. Backslashes and dollars are refused: the library
- * would take them for escapes and variables of the environment.
+ * A quoted string holds printable characters. Backslashes and dollar signs are rejected, because
+ * their author probably expects an escape or an environment variable, and there are none.
  */
 static enum status scanner_string(struct scanner *scanner, struct token *token)
 {
@@ -252,20 +247,42 @@ const struct config_item *config_scan_find(const struct config_scan *scan,
     return NULL;
 }
 
-/* After "key =": { "a", "b" }; the value becomes the text from brace to brace. */
-static enum status scan_list(struct scanner *scanner, const struct config_key *key,
-                             struct token *value)
+struct config_item config_scan_value(const struct config_scan *scan, enum config_section section,
+                                     uint32_t title, const char *name)
 {
-    const char *begin = value->text.data;
+    const struct config_item *item = config_scan_find(scan, section, title, name);
+    if (item != NULL) {
+        return *item;
+    }
+    const struct config_key *key = key_find(section, text_of(name));
+    assert(key != NULL);
+    return (struct config_item){key, title, 0, key->default_string, key->default_number};
+}
+
+/* Appends a string token, without its quotes, to scan->strings. */
+static void string_store(struct config_scan *scan, struct text quoted)
+{
+    const size_t size = quoted.size - 2;
+    /* The terminator is shorter than the two quotes, so the strings of any file fit. */
+    assert(scan->strings_size + size < sizeof(scan->strings));
+    memcpy(scan->strings + scan->strings_size, quoted.data + 1, size);
+    scan->strings[scan->strings_size + size] = '\0';
+    scan->strings_size += size + 1;
+}
+
+/* Reads the rest of a list after its opening brace: "a", "b" }. */
+static enum status scan_list(struct scanner *scanner, struct config_item *item)
+{
+    const struct config_key *key = item->key;
     struct token token;
     enum status status = scanner_next(scanner, &token);
-    bool first = true;
-    while (status == STATUS_OK && !(first && token_is(&token, '}'))) {
+    while (status == STATUS_OK && !(item->number == 0 && token_is(&token, '}'))) {
         if (token.kind != TOKEN_STRING) {
             return scanner_fail(scanner, token.line, "%s: a quoted string expected, found '%.*s'",
                                 key->name, shown(token.text), token.text.data);
         }
-        first = false;
+        string_store(scanner->scan, token.text);
+        item->number += 1;
         status = scanner_next(scanner, &token);
         if (status != STATUS_OK || token_is(&token, '}')) {
             break;
@@ -276,25 +293,25 @@ static enum status scan_list(struct scanner *scanner, const struct config_key *k
         }
         status = scanner_next(scanner, &token);
     }
-    value->text.size = (size_t)(scanner->text.data + scanner->at - begin);
     return status;
 }
 
-static enum status scan_value(struct scanner *scanner, const struct config_key *key,
-                              struct token *value)
+static enum status scan_value(struct scanner *scanner, const struct token *value,
+                              struct config_item *item)
 {
+    const struct config_key *key = item->key;
     const struct text text = value->text;
-    uint32_t number = 0;
     switch (key->kind) {
     case KIND_STRING:
         if (value->kind == TOKEN_STRING) {
+            string_store(scanner->scan, text);
             return STATUS_OK;
         }
         return scanner_fail(scanner, value->line, "%s = %.*s: must be a string in double quotes",
                             key->name, shown(text), text.data);
     case KIND_NUMBER:
-        if (value->kind == TOKEN_WORD && number_parse(text, key->max, &number) &&
-            number >= key->min) {
+        if (value->kind == TOKEN_WORD && number_parse(text, key->max, &item->number) &&
+            item->number >= key->min) {
             return STATUS_OK;
         }
         return scanner_fail(scanner, value->line,
@@ -302,14 +319,15 @@ static enum status scan_value(struct scanner *scanner, const struct config_key *
                             "zeros",
                             key->name, shown(text), text.data, key->min, key->max);
     case KIND_SWITCH:
-        if (text_equal(text, TEXT("true")) || text_equal(text, TEXT("false"))) {
+        item->number = text_equal(text, TEXT("true"));
+        if (item->number == 1 || text_equal(text, TEXT("false"))) {
             return STATUS_OK;
         }
         return scanner_fail(scanner, value->line, "%s = %.*s: must be true or false", key->name,
                             shown(text), text.data);
     case KIND_LIST:
         if (token_is(value, '{')) {
-            return scan_list(scanner, key, value);
+            return scan_list(scanner, item);
         }
         return scanner_fail(scanner, value->line, "%s = %.*s: must be a list: { \"a\", \"b\" }",
                             key->name, shown(text), text.data);
@@ -349,14 +367,15 @@ static enum status scan_item(struct scanner *scanner, const struct config_place 
     if (value.kind == TOKEN_END) {
         return scanner_fail(scanner, value.line, "%s: a value is missing", key->name);
     }
-    status = scan_value(scanner, key, &value);
+    struct config_item item = {key, place->title, value.line, scan->strings + scan->strings_size,
+                               0};
+    status = scan_value(scanner, &value, &item);
     if (status != STATUS_OK) {
         return status;
     }
     /* Each key of each section occurs once, so the table can not run over. */
     assert(scan->items_count < CONFIG_ITEMS_MAX);
-    scan->items[scan->items_count] =
-        (struct config_item){key, place->title, value.line, value.text};
+    scan->items[scan->items_count] = item;
     scan->items_count += 1;
     return STATUS_OK;
 }
@@ -365,7 +384,8 @@ static enum status scan_required(struct scanner *scanner, const struct config_pl
 {
     for (size_t i = 0; i < ARRAY_COUNT(config_keys); i++) {
         const struct config_key *key = &config_keys[i];
-        if (key->section == place->section && key->required &&
+        if (key->section == place->section && key->kind == KIND_STRING &&
+            key->default_string == NULL &&
             config_scan_find(scanner->scan, place->section, place->title, key->name) == NULL) {
             return scanner_fail(scanner, place->line, "%s%s%s is missing",
                                 section_names[place->section],
@@ -491,7 +511,6 @@ enum status config_scan(struct config_scan *scan, struct text text, const char *
     if (text.size > CONFIG_BYTES_MAX) {
         return scanner_fail(&scanner, 1, "larger than %d bytes", CONFIG_BYTES_MAX);
     }
-    /* The library reads text up to a NUL byte: nothing may hide behind one. */
     if (text.size > 0 && memchr(text.data, '\0', text.size) != NULL) {
         return scanner_fail(&scanner, 1, "the file contains a NUL byte");
     }

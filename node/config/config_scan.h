@@ -1,7 +1,6 @@
 /*
- * The strict reading of cluster.conf that precedes libconfuse, which by itself takes the last of
- * repeated keys, "010" as eight, "$HOME" from the environment and much else without a word.
- * It knows all keys, where each one stands in the file, and nothing of what they are used for.
+ * The parser of cluster.conf. It knows each key with its type, default and bounds, and records the
+ * line of each value for messages. config.c checks what the values mean.
  */
 #ifndef NODE_CONFIG_SCAN_H
 #define NODE_CONFIG_SCAN_H
@@ -60,16 +59,18 @@ struct config_key {
     enum config_section section;
     enum config_kind kind;
     const char *name;
-    bool required;
-    uint32_t min, max; /* numbers only */
+    const char *default_string; /* a string without a default is required */
+    uint32_t default_number;    /* for a switch, 0 or 1 */
+    uint32_t min, max;          /* numbers only */
 };
 
-/* One "key = value" of the file; texts are borrowed from it. */
+/* One "key = value" of the file. */
 struct config_item {
     const struct config_key *key;
     uint32_t title; /* of the node section it stands in; else 0 */
     uint32_t line;
-    struct text value; /* as written: with its quotes, a list with its braces */
+    const char *string; /* without quotes; a list's strings follow each other, each with its NUL */
+    uint32_t number;    /* for a switch, 0 or 1; for a list, the count of its strings */
 };
 
 /* One section of the file. */
@@ -84,12 +85,15 @@ enum {
     CONFIG_ITEMS_MAX = 4 * NODES_MAX + 32 /* every key of every section once, and some */
 };
 
+/* Holds pointers into itself, so it is never copied. */
 struct config_scan {
     struct config_item items[CONFIG_ITEMS_MAX];
     uint32_t items_count;
     struct config_place places[CONFIG_PLACES_MAX];
     uint32_t places_count;
     uint32_t lines_count;
+    char strings[CONFIG_BYTES_MAX];
+    size_t strings_size;
 };
 
 /*
@@ -103,5 +107,9 @@ enum status MUST_CHECK config_scan(struct config_scan *scan, struct text text, c
 const struct config_item *config_scan_find(const struct config_scan *scan,
                                            enum config_section section, uint32_t title,
                                            const char *name);
+
+/* Returns the value of a key, or its default with line 0. The key must be in the tables above. */
+struct config_item config_scan_value(const struct config_scan *scan, enum config_section section,
+                                     uint32_t title, const char *name);
 
 #endif

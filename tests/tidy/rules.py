@@ -47,7 +47,6 @@ DOORS = (
     (r"openssl/.*", r"base/(net/(tls|certificate)|crypto/crypto)(_\w+)?\.c"
                     r"|base/net/tls_internal\.h|tests/.*"),
     (r"(cjson/)?cJSON\.h", r"gateway/json/message\.c|tests/.*"),
-    (r"confuse\.h", r"node/config/config\.c|tests/.*"),
     (r"cmocka\.h", r"tests/support/check\.h"),
 )
 

@@ -29,7 +29,6 @@ BREAKS = (
     (rules.doors, "consensus/x.c", "#include <openssl/ssl.h>\n", 1),
     (rules.doors, "cli/x.c", "#include <cjson/cJSON.h>\n", 1),
     (rules.doors, "gateway/x.c", "#include <wslay/wslay.h>\n", 1),
-    (rules.doors, "node/main.c", "#include <confuse.h>\n", 1),
     (rules.doors, "tests/unit/base/test_x.c", "#include <cmocka.h>\n", 1),
     *((rules.banned_calls, "base/x.c", f"void f(void)\n{{\n    {name}(a);\n}}\n", 3)
       for name in rules.BANNED_CALLS),
