@@ -1,6 +1,5 @@
 /*
- * What was: an account as it stood at a point, and the lines of a statement
- * (docs/internals/formats.md).
+ * What was: an account as it stood at a point, and the lines of a statement.
  */
 #ifndef LEDGER_PAST_SHOWN_H
 #define LEDGER_PAST_SHOWN_H
