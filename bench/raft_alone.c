@@ -8,8 +8,8 @@
 #include "base/check.h"
 #include "base/net/certificate.h"
 #include "base/system/clock.h"
+#include "base/text/args.h"
 #include "cli/bench/histogram.h"
-#include "cli/console/args.h"
 #include "consensus/consensus.h"
 
 #include <errno.h>

@@ -28,10 +28,6 @@ enum {
     DEV_WALK_FILES_MAX = 8   /* open while the directory is removed */
 };
 
-static const char USAGE[] =
-    "usage: payledgerd dev [--listen HOST:PORT] [--origin URL]... [--exit-with-stdin]\n"
-    "                      [--insecure-open]\n";
-
 struct dev {
     char host[HOST_BYTES_MAX + 1];
     uint16_t port; /* 0: the kernel chooses */
@@ -224,26 +220,17 @@ static const char *value_take(struct dev *dev, const char *name, const char *val
     return NULL;
 }
 
-static bool arguments_parse(struct dev *dev, int argc, char **argv)
+static bool options_take(struct dev *dev, const struct args *args)
 {
-    for (int i = 2; i < argc; i++) {
-        const char *name = argv[i];
-        if (strcmp(name, "--exit-with-stdin") == 0) {
-            dev->exit_with_stdin = true;
-        } else if (strcmp(name, "--insecure-open") == 0) {
-            dev->insecure_open = true;
-        } else if (strcmp(name, "--listen") != 0 && strcmp(name, "--origin") != 0) {
-            (void)fprintf(stderr, "payledgerd: dev has no option %s\n", name);
+    dev->exit_with_stdin = args_has(args, "--exit-with-stdin");
+    dev->insecure_open = args_has(args, "--insecure-open");
+    for (uint32_t i = 0; i < args->options_count; i++) {
+        const char *name = args->options[i].option->name;
+        const char *value = args->options[i].value;
+        const char *wrong = value != NULL ? value_take(dev, name, value) : NULL;
+        if (wrong != NULL) {
+            (void)fprintf(stderr, "payledgerd: %s %s: %s\n", name, value, wrong);
             return false;
-        } else if (++i == argc) {
-            (void)fprintf(stderr, "payledgerd: %s needs a value\n", name);
-            return false;
-        } else {
-            const char *wrong = value_take(dev, name, argv[i]);
-            if (wrong != NULL) {
-                (void)fprintf(stderr, "payledgerd: %s %s: %s\n", name, argv[i], wrong);
-                return false;
-            }
         }
     }
     if (!dev->insecure_open && !address_is_loopback(dev->host)) {
@@ -328,15 +315,14 @@ static enum exit_status prepare_and_run(struct dev *dev, char **argv)
     return node_run(&config, argv);
 }
 
-enum exit_status dev_run(int argc, char **argv)
+enum exit_status dev_run(const struct args *args, char **argv)
 {
     static struct dev dev = {.host = "127.0.0.1",
                              .clock = {.data = &dev,
                                        .monotonic_ns = monotonic_ns,
                                        .wall_ns = shifted_wall_ns,
                                        .boot_ns = shifted_boot_ns}};
-    if (!arguments_parse(&dev, argc, argv)) {
-        (void)fputs(USAGE, stderr);
+    if (!options_take(&dev, args)) {
         return EXIT_USAGE;
     }
     node_hold_signals(); /* a signal must not end the process while the directory exists */

@@ -7,13 +7,15 @@
 
 #include "base/system/clock.h"
 #include "base/system/log.h"
+#include "base/text/args.h"
 
 struct dev;
 struct gateway_backend;
 struct node;
 
-/* Runs until the node stops. argv is that of the process, with "dev" at index 1. */
-enum exit_status dev_run(int argc, char **argv);
+/* Runs until the node stops. `args` has the options of the command, and argv is that of the
+ * process. */
+enum exit_status dev_run(const struct args *args, char **argv);
 
 /* The machine's clocks, with wall and boot time moved forward by every advance_to so far. */
 const struct clock *dev_clock(const struct dev *dev);

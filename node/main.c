@@ -3,6 +3,7 @@
  */
 #include "base/limits.h"
 #include "base/system/clock.h"
+#include "base/text/args.h"
 #include "base/text/nearest.h"
 #include "ledger/model/level.h"
 #include "node/datadir/datadir.h"
@@ -72,172 +73,14 @@ static const char *const USAGE =
     "             69 data of a newer version, 74 disk error, 75 temporary failure,\n"
     "             76 the ledger differs from other nodes', 78 configuration error\n";
 
-struct arguments {
-    const char *verb;
-    const char *config;
-    const char *to, *from;
-    uint32_t node;
-    bool full;
-    bool accept_loss;
-    bool only_continues;
-    struct backup_until until;
+/* What a command runs with. */
+struct invocation {
+    struct args args;
+    char **argv;               /* of the process; a node restarts itself with them */
+    uint32_t node;             /* --node N, or 0 */
+    struct backup_until until; /* --until and --until-seq */
+    struct config config;      /* loaded for the commands that take --config */
 };
-
-static bool parse_number(const char *text, uint64_t most, uint64_t *number)
-{
-    u128 value = 0;
-    if (!u128_parse(text, strlen(text), &value) || value == 0 || value > most) {
-        return false;
-    }
-    *number = (uint64_t)value;
-    return true;
-}
-
-/* What a command takes besides --config and --node. */
-enum { TAKES_FULL = 1, TAKES_TO = 2, TAKES_FROM = 4, TAKES_UNTIL = 8 };
-
-static const struct verb {
-    const char *name;
-    uint32_t takes;
-} verbs[] = {
-    {"format", 0},        {"start", 0},
-    {"test", 0},          {"moved", 0},
-    {"join", 0},          {"check", TAKES_FULL | TAKES_FROM},
-    {"backup", TAKES_TO}, {"restore", TAKES_FROM | TAKES_UNTIL},
-};
-
-/* False: there is no such option, or it is not of this command. */
-static bool option_known(const struct verb *verb, const char *name)
-{
-    const uint32_t takes = strcmp(name, "--full") == 0   ? TAKES_FULL
-                           : strcmp(name, "--to") == 0   ? TAKES_TO
-                           : strcmp(name, "--from") == 0 ? TAKES_FROM
-                           : strcmp(name, "--until") == 0 || strcmp(name, "--until-seq") == 0 ||
-                                   strcmp(name, "--accept-loss") == 0 ||
-                                   strcmp(name, "--continue") == 0
-                               ? TAKES_UNTIL
-                               : 0;
-    return takes != 0 ? (verb->takes & takes) != 0
-                      : strcmp(name, "--config") == 0 || strcmp(name, "--node") == 0;
-}
-
-static void command_unknown(const char *name)
-{
-    struct nearest nearest = {.given = text_of(name)};
-    for (size_t i = 0; i < ARRAY_COUNT(verbs); i++) {
-        nearest_offer(&nearest, verbs[i].name);
-    }
-    nearest_offer(&nearest, "dev"); /* these two parse their own arguments */
-    nearest_offer(&nearest, "missing");
-    (void)fprintf(stderr, "payledgerd: no such command: %s%s\n", name, nearest.hint);
-}
-
-static void option_unknown(const struct verb *verb, const char *name)
-{
-    static const char *const options[] = {"--config",    "--node",        "--full",
-                                          "--to",        "--from",        "--until",
-                                          "--until-seq", "--accept-loss", "--continue"};
-    struct nearest nearest = {.given = text_of(name)};
-    for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
-        if (option_known(verb, options[i])) {
-            nearest_offer(&nearest, options[i]);
-        }
-    }
-    (void)fprintf(stderr, "payledgerd: no such option: %s%s\n", name, nearest.hint);
-}
-
-static bool value_take(const char *name, const char *value, struct arguments *arguments)
-{
-    uint64_t number = 0;
-    if (strcmp(name, "--config") == 0) {
-        arguments->config = value;
-    } else if (strcmp(name, "--to") == 0) {
-        arguments->to = value;
-    } else if (strcmp(name, "--from") == 0) {
-        arguments->from = value;
-    } else if (strcmp(name, "--until") == 0) {
-        return time_parse(text_of(value), &arguments->until.time_ns);
-    } else if (strcmp(name, "--until-seq") == 0) {
-        return parse_number(value, SEQ_MAX, &arguments->until.seq);
-    } else {
-        const bool is_node = parse_number(value, NODE_ID_MAX, &number);
-        arguments->node = (uint32_t)number;
-        return is_node;
-    }
-    return true;
-}
-
-/* A backup is looked at without a node. */
-static const char *arguments_lack(const struct verb *verb, const struct arguments *arguments)
-{
-    const bool has_node = arguments->config != NULL && arguments->node != 0;
-    if ((verb->takes & TAKES_FULL) != 0 && arguments->from != NULL) {
-        return arguments->config == NULL && arguments->node == 0
-                   ? NULL
-                   : "--from cannot be used with --config or --node";
-    }
-    if (arguments->accept_loss &&
-        (arguments->until.seq != SEQ_MAX || arguments->until.time_ns != INT64_MAX)) {
-        return "--accept-loss restores everything, so it cannot be used with --until or "
-               "--until-seq";
-    }
-    if (arguments->accept_loss && arguments->only_continues) {
-        return "--continue adds from a backup, so it cannot be used with --accept-loss";
-    }
-    return !has_node ? "--config and --node are required"
-           : (verb->takes & TAKES_TO) != 0 && arguments->to == NULL      ? "--to is required"
-           : (verb->takes & TAKES_UNTIL) != 0 && arguments->from == NULL ? "--from is required"
-                                                                         : NULL;
-}
-
-static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
-{
-    const struct verb *verb = NULL;
-    if (argc < 2) {
-        (void)fprintf(stderr, "payledgerd: a command is missing\n");
-        return false;
-    }
-    arguments->verb = argv[1];
-    arguments->until = (struct backup_until){SEQ_MAX, INT64_MAX};
-    for (size_t i = 0; i < ARRAY_COUNT(verbs); i++) {
-        verb = strcmp(verbs[i].name, argv[1]) == 0 ? &verbs[i] : verb;
-    }
-    if (verb == NULL) {
-        command_unknown(argv[1]);
-        return false;
-    }
-    for (int i = 2; i < argc; i++) {
-        const char *name = argv[i];
-        if (!option_known(verb, name)) {
-            option_unknown(verb, name);
-            return false;
-        }
-        if (strcmp(name, "--full") == 0) {
-            arguments->full = true;
-            continue;
-        }
-        if (strcmp(name, "--accept-loss") == 0) {
-            arguments->accept_loss = true;
-            continue;
-        }
-        if (strcmp(name, "--continue") == 0) {
-            arguments->only_continues = true;
-            continue;
-        }
-        const char *value = ++i < argc ? argv[i] : NULL;
-        if (value == NULL || !value_take(name, value, arguments)) {
-            (void)fprintf(stderr, "payledgerd: %s %s%s\n", name,
-                          value == NULL ? "needs a value" : "cannot be ",
-                          value == NULL ? "" : value);
-            return false;
-        }
-    }
-    const char *lack = arguments_lack(verb, arguments);
-    if (lack != NULL) {
-        (void)fprintf(stderr, "payledgerd: %s\n", lack);
-    }
-    return lack == NULL;
-}
 
 /* payledgerd help, or --help anywhere. */
 static bool asks_for_help(int argc, char **argv)
@@ -249,8 +92,9 @@ static bool asks_for_help(int argc, char **argv)
     return asks;
 }
 
-static enum exit_status format(const struct config *config)
+static enum exit_status format(struct invocation *invocation)
 {
+    const struct config *config = &invocation->config;
     char error[DATADIR_ERROR_BYTES];
     enum status status = datadir_format(config, error, sizeof(error));
     if (status == STATUS_OK) {
@@ -262,8 +106,9 @@ static enum exit_status format(const struct config *config)
     return status == STATUS_EXISTS ? EXIT_DATA : EXIT_DISK;
 }
 
-static enum exit_status join(const struct config *config)
+static enum exit_status join(struct invocation *invocation)
 {
+    const struct config *config = &invocation->config;
     char error[DATADIR_ERROR_BYTES];
     const enum exit_status status = join_run(config, error, sizeof(error));
     if (status != EXIT_DONE) {
@@ -275,8 +120,13 @@ static enum exit_status join(const struct config *config)
     return EXIT_DONE;
 }
 
-static enum exit_status check(const struct config *config, bool full)
+static enum exit_status check(struct invocation *invocation)
 {
+    const struct config *config = &invocation->config;
+    const bool full = args_has(&invocation->args, "--full");
+    if (args_has(&invocation->args, "--from")) {
+        return restore_check(args_last(&invocation->args, "--from"), full);
+    }
     char text[DATADIR_ERROR_BYTES];
     struct position position;
     const enum exit_status status = check_run(config, full, &position, text, sizeof(text));
@@ -314,8 +164,9 @@ static void standard_files_open(void)
     }
 }
 
-static enum exit_status moved(const struct config *config)
+static enum exit_status moved(struct invocation *invocation)
 {
+    const struct config *config = &invocation->config;
     char error[DATADIR_ERROR_BYTES];
     struct datadir *dir = NULL;
     enum status status = datadir_open(&dir, config, error, sizeof(error));
@@ -343,36 +194,232 @@ static enum exit_status moved(const struct config *config)
     return EXIT_DONE;
 }
 
-static enum exit_status start(struct config *config, char **argv)
+static enum exit_status start(struct invocation *invocation)
 {
-    const enum exit_status status = node_run(config, argv);
+    const enum exit_status status = node_run(&invocation->config, invocation->argv);
     log_flush(LOG_END_MS);
     return status;
 }
 
+static enum exit_status test(struct invocation *invocation)
+{
+    return preflight_run(&invocation->config);
+}
+
+static enum exit_status backup(struct invocation *invocation)
+{
+    fault_watch();
+    return backup_run(&invocation->config, args_last(&invocation->args, "--to"));
+}
+
+static enum exit_status restore(struct invocation *invocation)
+{
+    const struct args *args = &invocation->args;
+    const char *from = args_last(args, "--from");
+    fault_watch();
+    if (args_has(args, "--accept-loss")) {
+        return restore_survivor(&invocation->config, from);
+    }
+    return restore_run(&invocation->config, from, &invocation->until, args_has(args, "--continue"));
+}
+
+static enum exit_status dev(struct invocation *invocation)
+{
+    return dev_run(&invocation->args, invocation->argv);
+}
+
+static enum exit_status import(struct invocation *invocation)
+{
+    const struct args *args = &invocation->args;
+    return import_run(args_last(args, "--from"), args_last(args, "--to"),
+                      args_last(args, "--expect"));
+}
+
+static enum exit_status missing(struct invocation *invocation)
+{
+    const struct args *args = &invocation->args;
+    fault_watch();
+    return missing_run(args_last(args, "--from"), args_last(args, "--node"),
+                       args_last(args, "--ca"));
+}
+
+/* ---- the command line ----------------------------------------------------------------------- */
+
+/* An option may be repeated, and its last value counts. Only `import` rejects a repetition. */
+#define OPTION(name, value)                                                                        \
+    {                                                                                              \
+        name, value, true, ""                                                                      \
+    }
+#define OPTIONS(...) ((const struct option[]){__VA_ARGS__, OPTIONS_END})
+#define NODE_OPTIONS OPTION("--config", "FILE"), OPTION("--node", "N")
+
+enum { REQUIRED_MAX = 2 };
+
+static const struct verb {
+    const char *name;
+    enum exit_status (*run)(struct invocation *invocation);
+    bool of_node; /* it needs --config and --node N */
+    const struct option *options;
+    const char *required[REQUIRED_MAX]; /* further options that it needs */
+} verbs[] = {
+    {"format", format, true, OPTIONS(NODE_OPTIONS), {NULL}},
+    {"start", start, true, OPTIONS(NODE_OPTIONS), {NULL}},
+    {"test", test, true, OPTIONS(NODE_OPTIONS), {NULL}},
+    {"moved", moved, true, OPTIONS(NODE_OPTIONS), {NULL}},
+    {"join", join, true, OPTIONS(NODE_OPTIONS), {NULL}},
+    {"check",
+     check,
+     true,
+     OPTIONS(NODE_OPTIONS, OPTION("--full", NULL), OPTION("--from", "DIR")),
+     {NULL}},
+    {"backup", backup, true, OPTIONS(NODE_OPTIONS, OPTION("--to", "DIR")), {"--to"}},
+    {"restore",
+     restore,
+     true,
+     OPTIONS(NODE_OPTIONS, OPTION("--from", "DIR"), OPTION("--until", "TIME"),
+             OPTION("--until-seq", "N"), OPTION("--accept-loss", NULL), OPTION("--continue", NULL)),
+     {"--from"}},
+    {"dev",
+     dev,
+     false,
+     OPTIONS(OPTION("--listen", "HOST:PORT"), OPTION("--origin", "URL"),
+             OPTION("--exit-with-stdin", NULL), OPTION("--insecure-open", NULL)),
+     {NULL}},
+    {"import",
+     import,
+     false,
+     OPTIONS({"--from", "FILE", false, ""}, {"--to", "DIR", false, ""},
+             {"--expect", "FILE", false, ""}),
+     {"--from", "--to"}},
+    {"missing",
+     missing,
+     false,
+     OPTIONS(OPTION("--from", "DIR"), OPTION("--node", "HOST:PORT"), OPTION("--ca", "FILE")),
+     {NULL}},
+};
+
+/* Prints a message and returns NULL if there is no such command. */
+static const struct verb *verb_find(const char *name)
+{
+    struct nearest nearest = {.given = text_of(name)};
+    for (size_t i = 0; i < ARRAY_COUNT(verbs); i++) {
+        if (strcmp(verbs[i].name, name) == 0) {
+            return &verbs[i];
+        }
+        nearest_offer(&nearest, verbs[i].name);
+    }
+    (void)fprintf(stderr, "payledgerd: no such command: %s%s\n", name, nearest.hint);
+    return NULL;
+}
+
+/* Converts an option that is a number or a time. Returns false if its value is invalid. */
+static bool value_take(struct invocation *invocation, const char *name, const char *value)
+{
+    if (strcmp(name, "--until") == 0) {
+        return time_parse(text_of(value), &invocation->until.time_ns);
+    }
+    if (strcmp(name, "--until-seq") == 0) {
+        return number_parse(value, SEQ_MAX, &invocation->until.seq) && invocation->until.seq > 0;
+    }
+    if (strcmp(name, "--node") == 0) {
+        uint64_t number = 0;
+        const bool valid = number_parse(value, NODE_ID_MAX, &number) && number > 0;
+        invocation->node = (uint32_t)number;
+        return valid;
+    }
+    return true;
+}
+
+/* Returns what is wrong with the combination of a node command's options, or NULL. */
+static const char *combination_fault(const struct verb *verb, const struct invocation *invocation)
+{
+    const struct args *args = &invocation->args;
+    const bool has_config = args_has(args, "--config");
+    const bool has_node = args_has(args, "--node");
+    if (verb->run == check && args_has(args, "--from")) {
+        return has_config || has_node ? "--from cannot be used with --config or --node" : NULL;
+    }
+    if (args_has(args, "--accept-loss") &&
+        (invocation->until.seq != SEQ_MAX || invocation->until.time_ns != INT64_MAX)) {
+        return "--accept-loss restores everything, so it cannot be used with --until or "
+               "--until-seq";
+    }
+    if (args_has(args, "--accept-loss") && args_has(args, "--continue")) {
+        return "--continue adds from a backup, so it cannot be used with --accept-loss";
+    }
+    return has_config && has_node ? NULL : "--config and --node are required";
+}
+
+/* Parses the arguments after the command's name. On failure, `error` says what is wrong. */
+static bool arguments_parse(const struct verb *verb, int argc, struct invocation *invocation,
+                            char error[ARGS_ERROR_BYTES])
+{
+    struct args *args = &invocation->args;
+    if (args_parse(args, argc - 2, invocation->argv + 2, &verb->options, 1, error) != STATUS_OK) {
+        return false;
+    }
+    if (args->words_count > 0) {
+        (void)snprintf(error, ARGS_ERROR_BYTES, "unexpected argument '%.80s'", args->words[0]);
+        return false;
+    }
+    for (uint32_t i = 0; verb->of_node && i < args->options_count; i++) {
+        const struct args_option *given = &args->options[i];
+        if (!value_take(invocation, given->option->name, given->value)) {
+            (void)snprintf(error, ARGS_ERROR_BYTES, "%s cannot be %.80s", given->option->name,
+                           given->value);
+            return false;
+        }
+    }
+    const char *fault = verb->of_node ? combination_fault(verb, invocation) : NULL;
+    if (fault != NULL) {
+        (void)snprintf(error, ARGS_ERROR_BYTES, "%s", fault);
+        return false;
+    }
+    for (size_t i = 0; i < REQUIRED_MAX && verb->required[i] != NULL; i++) {
+        if (!args_has(args, verb->required[i])) {
+            (void)snprintf(error, ARGS_ERROR_BYTES, "%s is required", verb->required[i]);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Loads the configuration. Also fails, with a message, if the command cannot run on the data
  * directory or its file system. */
-static enum exit_status config_use(struct config *config, const struct arguments *arguments)
+static enum exit_status config_use(const struct verb *verb, struct invocation *invocation)
 {
-    const char *verb = arguments->verb;
+    struct config *config = &invocation->config;
     char error[CONFIG_ERROR_BYTES];
-    if (config_load(config, arguments->config, arguments->node, error, sizeof(error)) !=
-        STATUS_OK) {
+    if (config_load(config, args_last(&invocation->args, "--config"), invocation->node, error,
+                    sizeof(error)) != STATUS_OK) {
         (void)fprintf(stderr, "payledgerd: %s\n", error);
         return EXIT_CONFIG;
     }
     log_set_level(config->log);
     log_set_format(config->log_format);
-    if (survivor_needs_import(config, strcmp(verb, "check") == 0)) {
-        return strcmp(verb, "test") == 0 ? EXIT_CONFIG : EXIT_DATA;
+    if (survivor_needs_import(config, verb->run == check)) {
+        return verb->run == test ? EXIT_CONFIG : EXIT_DATA;
     }
-    return preflight_file_system(config, verb) ? EXIT_DONE : EXIT_CONFIG;
+    if (!preflight_file_system(config, verb->name)) {
+        return EXIT_CONFIG;
+    }
+    const bool needs_own_data = verb->run != format && verb->run != join && verb->run != check;
+    char foreign[DATADIR_ERROR_BYTES];
+    if (needs_own_data && identity_is_foreign(config->data, foreign, sizeof(foreign))) {
+        (void)fprintf(stderr, "payledgerd: %s\n", foreign);
+        return EXIT_CONFIG;
+    }
+    return EXIT_DONE;
 }
 
 int main(int argc, char **argv)
 {
     standard_files_open();
-    if (argc > 1 && strcmp(argv[1], COPY_CHECK_VERB) == 0) {
+    if (argc < 2) {
+        (void)fprintf(stderr, "payledgerd: a command is missing\n%s", USAGE);
+        return EXIT_USAGE;
+    }
+    if (strcmp(argv[1], COPY_CHECK_VERB) == 0) {
         return copy_check_main(argc, argv);
     }
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
@@ -383,61 +430,22 @@ int main(int argc, char **argv)
         (void)printf("%s", USAGE);
         return EXIT_DONE;
     }
-    if (argc >= 2 && strcmp(argv[1], "import") == 0) {
-        return (int)import_run(argc - 2, argv + 2);
-    }
-    if (argc >= 2 && strcmp(argv[1], "missing") == 0) {
-        fault_watch();
-        return (int)missing_run(argc - 2, argv + 2);
-    }
-    if (argc >= 2 && strcmp(argv[1], "dev") == 0) {
-        return (int)dev_run(argc, argv);
-    }
-    struct arguments arguments = {0};
-    if (!parse_arguments(argc, argv, &arguments)) {
-        (void)fputs(argc < 2 ? USAGE : "usage: see payledgerd help\n", stderr);
+    static struct invocation invocation;
+    invocation.argv = argv;
+    invocation.until = (struct backup_until){SEQ_MAX, INT64_MAX};
+    const struct verb *verb = verb_find(argv[1]);
+    char error[ARGS_ERROR_BYTES];
+    if (verb == NULL || !arguments_parse(verb, argc, &invocation, error)) {
+        if (verb != NULL) {
+            (void)fprintf(stderr, "payledgerd: %s\n", error);
+        }
+        (void)fputs("usage: see payledgerd help\n", stderr);
         return EXIT_USAGE;
     }
-    if (arguments.from != NULL && arguments.config == NULL) {
-        return (int)restore_check(arguments.from, arguments.full);
-    }
-    if (strcmp(arguments.verb, "start") == 0) {
+    if (verb->run == start) {
         node_hold_signals();
     }
-    static struct config config;
-    const enum exit_status usable = config_use(&config, &arguments);
-    if (usable != EXIT_DONE) {
-        return (int)usable;
-    }
-    if (strcmp(arguments.verb, "format") == 0) {
-        return (int)format(&config);
-    }
-    if (strcmp(arguments.verb, "join") == 0) {
-        return (int)join(&config);
-    }
-    if (strcmp(arguments.verb, "check") == 0) {
-        return (int)check(&config, arguments.full);
-    }
-    char foreign[DATADIR_ERROR_BYTES];
-    if (identity_is_foreign(config.data, foreign, sizeof(foreign))) {
-        (void)fprintf(stderr, "payledgerd: %s\n", foreign);
-        return EXIT_CONFIG;
-    }
-    if (strcmp(arguments.verb, "restore") == 0) {
-        fault_watch();
-        return (int)(arguments.accept_loss ? restore_survivor(&config, arguments.from)
-                                           : restore_run(&config, arguments.from, &arguments.until,
-                                                         arguments.only_continues));
-    }
-    if (strcmp(arguments.verb, "test") == 0) {
-        return (int)preflight_run(&config);
-    }
-    if (strcmp(arguments.verb, "moved") == 0) {
-        return (int)moved(&config);
-    }
-    if (strcmp(arguments.verb, "backup") == 0) {
-        fault_watch();
-        return (int)backup_run(&config, arguments.to);
-    }
-    return (int)start(&config, argv);
+    const enum exit_status usable =
+        args_has(&invocation.args, "--config") ? config_use(verb, &invocation) : EXIT_DONE;
+    return (int)(usable == EXIT_DONE ? verb->run(&invocation) : usable);
 }

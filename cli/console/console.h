@@ -5,7 +5,7 @@
 #define CLIENT_CONSOLE_H
 
 #include "base/crypto/key_file.h"
-#include "cli/console/args.h"
+#include "base/text/args.h"
 #include "cli/rpc/call.h"
 #include "ledger/model/types.h"
 

@@ -361,39 +361,13 @@ static bool work_publish(struct import *import, const struct position *end)
     return true;
 }
 
-enum { OPTION_FROM, OPTION_TO, OPTION_EXPECT, OPTIONS };
-
-static bool options_read(int argc, char **argv, const char *values[OPTIONS])
+enum exit_status import_run(const char *from, const char *to, const char *expect)
 {
-    static const char *const names[OPTIONS] = {"--from", "--to", "--expect"};
-    for (int i = 0; i < argc; i += 2) {
-        size_t option = 0;
-        while (option < OPTIONS && strcmp(argv[i], names[option]) != 0) {
-            option++;
-        }
-        if (option == OPTIONS || i + 1 == argc || values[option] != NULL) {
-            (void)fprintf(stderr, "payledgerd: %s: %s\n", argv[i],
-                          option == OPTIONS ? "unknown option" : "needs exactly one value");
-            return false;
-        }
-        values[option] = argv[i + 1];
-    }
-    return values[OPTION_FROM] != NULL && values[OPTION_TO] != NULL;
-}
-
-enum exit_status import_run(int argc, char **argv)
-{
-    const char *values[OPTIONS] = {NULL};
-    if (!options_read(argc, argv, values)) {
-        (void)fprintf(stderr, "usage: payledgerd import --from FILE --to DIR [--expect FILE]\n");
-        return EXIT_USAGE;
-    }
     struct import import = {.lock_fd = -1, .expiry_ns = INT64_MAX};
     buffer_init(&import.form, REQUEST_BYTES_MAX);
-    bool fine =
-        input_open(&import.history, values[OPTION_FROM]) &&
-        (values[OPTION_EXPECT] == NULL || input_open(&import.balances, values[OPTION_EXPECT])) &&
-        work_open(&import, values[OPTION_TO]) && history_import(&import);
+    bool fine = input_open(&import.history, from) &&
+                (expect == NULL || input_open(&import.balances, expect)) &&
+                work_open(&import, to) && history_import(&import);
     const struct position end = fine ? ledger_written(import.ledger) : (struct position){0};
     fine = fine && backup_write(&import, &end);
     ledger_close(import.ledger);

@@ -7,7 +7,7 @@
 
 #include "base/system/log.h"
 
-/* Takes the arguments after "import". Prints what it did, or why not. */
-enum exit_status import_run(int argc, char **argv);
+/* Takes the values of the options; `expect` may be NULL. Prints what it did, or why not. */
+enum exit_status import_run(const char *from, const char *to, const char *expect);
 
 #endif

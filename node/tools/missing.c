@@ -92,23 +92,9 @@ static enum exit_status log_check(const struct missing *missing)
     return ahead ? EXIT_DATA : EXIT_DONE;
 }
 
-static bool words_read(struct missing *missing, int count, char **words)
+static bool options_take(struct missing *missing, const char *from, const char *node)
 {
-    const char *from = NULL;
-    const char *node = NULL;
-    for (int i = 0; i + 1 < count; i += 2) {
-        if (strcmp(words[i], "--from") == 0) {
-            from = words[i + 1];
-        } else if (strcmp(words[i], "--node") == 0) {
-            node = words[i + 1];
-        } else if (strcmp(words[i], "--ca") == 0) {
-            missing->ask.ca_path = words[i + 1];
-            missing->ask.tls = true;
-        } else {
-            return false;
-        }
-    }
-    if (count % 2 != 0 || from == NULL || strlen(from) > PATH_BYTES_MAX || node == NULL ||
+    if (from == NULL || strlen(from) > PATH_BYTES_MAX || node == NULL ||
         !address_parse(text_of(node), missing->host, &missing->ask.port)) {
         return false;
     }
@@ -149,11 +135,13 @@ static enum exit_status missing_open(struct missing *missing)
                                                                                  : EXIT_DISK;
 }
 
-enum exit_status missing_run(int count, char **words)
+enum exit_status missing_run(const char *from, const char *node, const char *ca_path)
 {
     struct missing missing = {.ask = {.path = "/v1", .timeout_ms = MISSING_ASK_MS}};
     missing.ask.key = getenv("PAYLEDGER_KEY");
-    if (!words_read(&missing, count, words)) {
+    missing.ask.ca_path = ca_path;
+    missing.ask.tls = ca_path != NULL;
+    if (!options_take(&missing, from, node)) {
         (void)fprintf(stderr, "%s", USAGE);
         return EXIT_USAGE;
     }

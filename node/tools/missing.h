@@ -8,8 +8,8 @@
 
 #include "base/system/log.h"
 
-/* The words behind "payledgerd missing". Writes requests to standard output, all else to standard
- * error. */
-enum exit_status missing_run(int count, char **words);
+/* Takes the values of the options, NULL for an absent one. Writes requests to standard output, all
+ * else to standard error. */
+enum exit_status missing_run(const char *from, const char *node, const char *ca_path);
 
 #endif

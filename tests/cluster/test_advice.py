@@ -55,7 +55,9 @@ async def mistyped_commands_and_options(run):
         done = subprocess.run([run.binary("payledger"), "help", "--man"], stdout=full,
                               stderr=subprocess.PIPE, check=False)
     assert done.returncode == 2 and b"cannot write" in done.stderr, done
-    for words, meant in ((("strat",), "start"), (("backup", "--confg", "x"), "--config")):
+    for words, meant in ((("strat",), "start"), (("backup", "--confg", "x"), "--config"),
+                         (("imprt",), "import"), (("import", "--form=x"), "--from"),
+                         (("missing", "--nod", "x"), "--node"), (("dev", "--lisen"), "--listen")):
         done = cluster.daemon(*words)
         assert done.returncode == DAEMON_USAGE and f"did you mean '{meant}'?" in done.stderr, done
 

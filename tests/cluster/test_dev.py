@@ -148,8 +148,8 @@ async def bad_arguments_are_rejected_with_the_cause(run):
             (["--listen", ":0"], "must be HOST:PORT"),
             (["--listen"], "--listen needs a value"),
             (["--origin", "http://localhost/app"], "must be a scheme, a host"),
-            (["--origin", "http://localhost"] * 100, "too many origins"),
-            (["--config", "cluster.conf"], "dev has no option --config")):
+            (["--origin", "http://localhost"] * 17, "too many origins"),
+            (["--config", "cluster.conf"], "unknown option '--config'")):
         async with dev(run, *arguments) as node:
             assert cause in await node.ended(64), arguments
     async with dev(run, below="/absent") as node:

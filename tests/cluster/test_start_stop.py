@@ -41,6 +41,14 @@ async def usage_is_64(run):
 
 
 @case()
+async def an_option_may_have_an_equals_sign_and_its_last_value_counts(run):
+    cluster = run.cluster()
+    cluster.format()
+    check_status(cluster.daemon("test", "--config", "absent.conf", f"--config={cluster.config}",
+                                "--node=9", "--node", "1"), 0)
+
+
+@case()
 async def help_and_version_are_0(run):
     cluster = run.cluster()
     for name in ("payledgerd", "payledger"):

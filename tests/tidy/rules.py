@@ -59,6 +59,7 @@ UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
 
 # Sources without a test file of their own, each with the place where it is tested.
 WITHOUT_TEST = {
+    "base/text/args.c": "tests/unit/cli/test_args.c",
     "base/crypto/revoked.c": "tests/cluster/test_upkeep.py",
     "consensus/log/owner.c": "tests/cluster/test_mixed_files.py",
     "node/datadir/audit.c": "tests/cluster/test_mixed_files.py",

@@ -1,4 +1,4 @@
-#include "cli/console/args.h"
+#include "base/text/args.h"
 
 #include "tests/support/check.h"
 

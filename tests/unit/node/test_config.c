@@ -66,6 +66,14 @@ static void test_defaults(void **state)
     assert_int_equal(config.copy_hold_bytes, RAFT_COPY_HOLD_BYTES);
 }
 
+static void test_comments_may_stand_inside_a_list(void **state)
+{
+    (void)state;
+    check_ok(parse(TOP NODES TLS "origins = { # shops\n\"http://a\", # old\n\"http://b\" }", 1));
+    assert_int_equal(config.origins_count, 2);
+    assert_string_equal(config.origins[1], "http://b");
+}
+
 static void test_every_key(void **state)
 {
     (void)state;
@@ -329,6 +337,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_defaults),
+        cmocka_unit_test(test_comments_may_stand_inside_a_list),
         cmocka_unit_test(test_every_key),
         cmocka_unit_test(test_relative_paths_start_at_the_file),
         cmocka_unit_test(test_nodes_are_sorted),

@@ -1,8 +1,8 @@
 /*
  * The words and options of a command line, split by a table of what is allowed.
  */
-#ifndef CLIENT_ARGS_H
-#define CLIENT_ARGS_H
+#ifndef BASE_ARGS_H
+#define BASE_ARGS_H
 
 #include "base/limits.h"
 #include "base/status.h"
@@ -48,6 +48,8 @@ enum status MUST_CHECK args_parse(struct args *args, int count, char *const *arg
 bool args_has(const struct args *args, const char *name);
 /* The value of the n-th use of an option; NULL where there are not so many. */
 const char *args_value(const struct args *args, const char *name, uint32_t n);
+/* The value of the last use of an option; NULL if it is not given. */
+const char *args_last(const struct args *args, const char *name);
 
 /*
  * A whole number within bounds, or the fallback where the option is not given. STATUS_INVALID with

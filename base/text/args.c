@@ -1,5 +1,5 @@
 /* Takes a command line apart by tables of options, and names the option that is wrong. */
-#include "cli/console/args.h"
+#include "base/text/args.h"
 
 #include "base/check.h"
 #include "base/text/nearest.h"
@@ -115,6 +115,16 @@ const char *args_value(const struct args *args, const char *name, uint32_t n)
                 return args->options[i].value;
             }
             n -= 1;
+        }
+    }
+    return NULL;
+}
+
+const char *args_last(const struct args *args, const char *name)
+{
+    for (uint32_t i = args->options_count; i > 0; i--) {
+        if (strcmp(args->options[i - 1].option->name, name) == 0) {
+            return args->options[i - 1].value;
         }
     }
     return NULL;
