@@ -9,41 +9,38 @@ import re
 import shlex
 import sys
 
-from . import keeper, loads, pairs, payledger, plan, postgres, publish, report, rounds, scale
+from . import keeper, loads, pairs, payledger, plan, postgres, publish, rounds, scale
 from . import scenarios, workspace
 from .context import Context
 
 STORE = os.path.join(payledger.ROOT, "bench", "store")
+KINDS = (*publish.KINDS, "operations")
 PAIRS, PAIR_SECONDS, SCALE_SECONDS, SCALE_ORDERS = 3, 2, 5, 10_000_000
 
 
 def parser():
     made = argparse.ArgumentParser(
-        prog="bench/run", description="Compares payledger with PostgreSQL and etcd on this "
-        "machine, and measures the targets of docs/performance.md.")
-    made.add_argument("what", nargs="?", default="compare",
-                      choices=(*publish.KINDS, "report", "publish"),
-                      help="compare (the default); loads [NAME ...]: named loads, in pairs with "
-                      "--against; postgres [NAME ...]: loads in pairs with PostgreSQL; scale: a "
-                      "ledger of --payments orders; targets [NAME ...]; report: the tables of the "
-                      "stored results; publish: the same into docs/performance.md and docs/figures")
-    made.add_argument("names", nargs="*", help="of targets or loads; all of them without a name")
-    made.add_argument("--size", choices=tuple(plan.SIZES), default="full",
-                      help="quick: minutes, one round, less of everything; medium: shorter rounds")
-    made.add_argument("--quick", action="store_const", const="quick", dest="size")
-    made.add_argument("--minutes", type=float, help="what does not fit into them is left out")
-    made.add_argument("--list", action="store_true", help="the names of the targets")
+        prog="bench/run", description="Measures the figures of docs/performance.md.")
+    made.add_argument("what", choices=(*KINDS, "report", "publish"),
+                      help="loads [NAME ...]: named loads, in pairs with --against; postgres "
+                      "[NAME ...]: loads in pairs with PostgreSQL; scale: a ledger of --payments "
+                      "orders; operations [NAME ...]: backups, recovery, overload and the like; "
+                      "report: print the stored results; publish: write those of loads, postgres "
+                      "and scale into docs/performance.md")
+    made.add_argument("names", nargs="*", help="of loads or operations; all of them without a name")
     made.add_argument("--rounds", "--pairs", type=int)
     made.add_argument("--seconds", type=int, help="measured time of a round")
-    made.add_argument("--payments", type=int, help="stored by targets of a large ledger")
-    made.add_argument("--idle", type=int, help="connections of the target connections")
-    made.add_argument("--trace", type=int, help="seconds of the target half_rate's trace")
-    made.add_argument("--systems", default=",".join(plan.SYSTEMS), help="which of them")
+    made.add_argument("--payments", type=int, help="stored in a large ledger")
     made.add_argument("--build", default=os.path.join(payledger.ROOT, "build", "release"))
-    made.add_argument("--against", type=os.path.abspath,
-                      help="another version's build, for `loads` and the target `against`")
+    made.add_argument("--against", type=os.path.abspath, help="another build, for loads")
     made.add_argument("--dir", default="/tmp", help="on the disk that is to be measured")
     made.add_argument("--store", default=STORE, help="where results are kept as JSON")
+    group = made.add_argument_group("options of operations")
+    group.add_argument("--list", action="store_true", help="print their names")
+    group.add_argument("--size", choices=tuple(plan.SIZES), default="full",
+                       help="medium: shorter rounds; quick: one round, and less of everything")
+    group.add_argument("--idle", type=int, help="idle clients of `connections`")
+    group.add_argument("--trace", type=int, help="seconds of `half_rate`")
     return made
 
 
@@ -68,49 +65,21 @@ def load(options, kind):
     return None
 
 
-def settings_of(options):
-    settings = plan.SIZES[options.size]()
-    systems = tuple(options.systems.split(","))
-    unknown = [name for name in systems if name not in plan.SYSTEMS]
-    if unknown:
-        raise workspace.Failed(f"--systems: there is no {unknown[0]}")
-    given = {"rounds": options.rounds, "seconds": options.seconds, "idle": options.idle,
-             "payments": options.payments, "trace_s": options.trace, "against": options.against}
-    return dataclasses.replace(settings, systems=systems,
-                               **{name: value for name, value in given.items() if value})
-
-
-def compare(options, command):
-    settings = settings_of(options)
-    space = workspace.Workspace(options.dir)
-    try:
-        done = rounds.compare(space, options.build, settings, command,
-                              rounds.Deadline(options.minutes),
-                              lambda content: save(options, content))
-    finally:
-        space.close()
-    print(report.text(done))
-    print(f"stored in {store_path(options, 'compare')}; bench/run publish makes tables and figures")
-    return 0
-
-
-def targets(options, command):
+def operations(options, command):
     if options.list:
         for scenario in scenarios.ALL:
             print(f"{scenario.name:14} {scenario.what}: {scenario.target}")
         return 0
-    settings = settings_of(options)
+    given = {"rounds": options.rounds, "seconds": options.seconds, "idle": options.idle,
+             "payments": options.payments, "trace_s": options.trace}
+    settings = dataclasses.replace(plan.SIZES[options.size],
+                                   **{name: value for name, value in given.items() if value})
     chosen = scenarios.chosen(options.names)
-    space = workspace.Workspace(options.dir)
-    context = Context(space, options.build, settings, rounds.Deadline(options.minutes))
-    try:
-        done = scenarios.run(context, chosen, command, load(options, "targets"),
-                             load(options, "compare"), lambda content: save(options, content))
-    finally:
-        context.close()
-        space.close()
+    with contextlib.closing(workspace.Workspace(options.dir)) as space, \
+            contextlib.closing(Context(space, options.build, settings)) as context:
+        done = scenarios.run(context, chosen, command, load(options, "operations"),
+                             lambda content: save(options, content))
     print(scenarios.text(done))
-    print(f"stored in {store_path(options, 'targets')}")
     return 0
 
 
@@ -129,7 +98,7 @@ def paired(options, command):
         done.update(seconds=options.seconds or PAIR_SECONDS, pairs=options.rounds or PAIRS)
         pairs.run(space, makers, wanted, done, lambda content: save(options, content))
     print(pairs.postgres_text(done) if beside
-          else pairs.current_text(done) + "\n" + pairs.verdicts_text(done))
+          else pairs.current_text(done) + "\n" + pairs.ratios_text(done))
     return 0
 
 
@@ -147,21 +116,21 @@ def scaled(options, command):
 
 def run(options, command):
     try:
-        if options.what == "targets" or options.list:
-            return targets(options, command)
-        if options.what == "compare":
-            return compare(options, command)
+        if options.what == "operations":
+            return operations(options, command)
         if options.what in ("loads", "postgres"):
             return paired(options, command)
         if options.what == "scale":
             return scaled(options, command)
-        found = {kind: load(options, kind) for kind in publish.KINDS}
+        found = {kind: load(options, kind) for kind in KINDS}
         if not any(found.values()):
             raise workspace.Failed(f"nothing is stored in {options.store} yet")
         if options.what == "publish":
             return publish.publish(found)
         for text in publish.texts(found).values():
             print(text)
+        if found["operations"]:
+            print(scenarios.text(found["operations"]))
         return 0
     except workspace.Wrong as error:
         print(f"bench/run: THE BOOK IS WRONG: {error}", file=sys.stderr)

@@ -1,36 +1,30 @@
-"""What the targets share: systems that are started once, rounds that alternate, known peaks."""
+"""What the scenarios share: systems that are started once, and rounds that alternate."""
 
-import json
-import os
-import socket
 import time
 
-from . import figures, payledger, plan, rounds, workspace
+from . import figures, payledger, plan, rounds
 from .workload import ID_KINDS, Workload
 
-SINGLE = Workload(clients=64, in_flight=plan.PIPELINE, accounts=plan.ACCOUNTS)
+SINGLE = Workload(clients=64, in_flight=16)
 # Room for what comes while an answer takes long: the open loop must not become a closed one.
-OPEN = Workload(clients=64, in_flight=256, accounts=plan.ACCOUNTS)
-ONE = Workload(clients=1, in_flight=1, accounts=plan.ACCOUNTS)
-BATCH = Workload(clients=4, in_flight=4, payments=plan.BATCH, accounts=plan.ACCOUNTS)
+OPEN = Workload(clients=64, in_flight=256)
+ONE = Workload(clients=1, in_flight=1)
+BATCH = Workload(clients=4, in_flight=4, payments=1000)
 
 
 class Skipped(Exception):
-    """A target that can not be measured here, and why."""
+    """A scenario that can not be measured here, and why."""
 
 
 class Context:
-    def __init__(self, space, build, settings, deadline):
+    def __init__(self, space, build, settings):
         self.space = space
         self.build = build
         self.settings = settings
-        self.deadline = deadline
         self.rounds = settings.rounds
         self.seconds = settings.seconds
         self.warmup = settings.warmup
         self.systems = {}
-        self.measured = {}  # what several targets are read from
-        self.compared = None  # the last comparison on this machine
         self.big = None  # a cluster that holds settings.payments
         self.flushes = []
         self.busy = []
@@ -41,38 +35,34 @@ class Context:
         """A shared one, paused unless it is its turn."""
         if name not in self.systems:
             rounds.say(f"starting {name}")
-            if name == "payledger-tls":
-                made = payledger.Payledger(self.space, self.build, tls=True, label="payledger-tls")
-            else:
-                made = rounds.make(name, self.space, self.build)
+            made = payledger.Payledger(self.space, self.build, tls=name == "payledger-tls",
+                                       label=name)
             self.systems[name] = made
             made.start()
             made.pause()
         return self.systems[name]
 
     def own(self, **options):
-        """A cluster for one target only; the caller closes it."""
+        """A cluster for one scenario only; the caller closes it."""
         return payledger.Payledger(self.space, self.build, label="payledger-own", **options)
 
-    def filled(self, before=None):
+    def filled(self):
         """The cluster that holds many payments over many accounts: filled once, paused unless it is
-        its turn. before(cluster) is called when the accounts are open."""
+        its turn."""
         if self.big is None:
             self.big = payledger.Payledger(self.space, self.build, label="payledger-big")
             self.big.start()
             self.big.open(self.settings.many_accounts)
-            if before is not None:
-                before(self.big)
             begin = time.monotonic()
             stored = self.big.fill(self.settings.payments, self.settings.many_accounts,
-                                   self.deadline.left_s(self.settings.fill_s),
-                                   ID_KINDS)
+                                   self.settings.fill_s, ID_KINDS)
             rounds.say(f"    {stored:,} payments stored ({time.monotonic() - begin:.0f} s)")
             self.big.pause()
         return self.big
 
     def close(self):
-        rounds.close(self.systems)
+        while self.systems:
+            self.systems.popitem()[1].close()
         if self.big is not None:
             self.big.close()
             self.big = None
@@ -122,17 +112,6 @@ class Context:
         """A fixed arrival rate; with its series by seconds."""
         return system.run(self.timed(load, rate=max(1, int(rate)), seconds=seconds))
 
-    def raft_alone(self, entry_bytes):
-        """Raft without a ledger, one entry at a time, on the same disk."""
-        folder = self.space.folder(f"raft{len(os.listdir(self.space.dir))}")
-        port = three_ports()
-        out = self.space.call(os.path.join(self.build, "bench", "raft_alone"), "--dir",
-                              folder, "--port", str(port), "--bytes", str(entry_bytes),
-                              "--seconds", str(self.seconds))
-        report = json.loads(out.strip().splitlines()[-1])
-        return {"payments_per_s": report["rate"],
-                "latency_us": {"p50": report["p50_us"], "p99": report["p99_us"]}}
-
 
 def middle(results):
     """The medians of what rounds gave."""
@@ -143,20 +122,3 @@ def middle(results):
     for name in ("log_bytes_per_payment", "cores", "load_cores", "overloaded"):
         made[name] = figures.median([result.get(name) for result in results])
     return made
-
-
-def three_ports():
-    """The first of three ports in a row that nobody listens on."""
-    for _ in range(100):
-        first = payledger.clusters.free_ports(1)[0]
-        probes = [socket.socket() for _ in range(3)]
-        try:
-            for number, probe in enumerate(probes):
-                probe.bind(("127.0.0.1", first + number))
-            return first
-        except OSError:
-            continue
-        finally:
-            for probe in probes:
-                probe.close()
-    raise workspace.Failed("there are no three free ports in a row")

@@ -5,15 +5,14 @@ which a twin would spoil, are taken in turn."""
 
 import concurrent.futures
 import contextlib
-import dataclasses
 import functools
 import itertools
 import selectors
 import socket
 import threading
 
-from . import figures, payledger, plan, rounds
-from .context import BATCH, OPEN, SINGLE, Skipped
+from . import figures, payledger, plan
+from .context import BATCH, OPEN, SINGLE
 from .speed import Outcome
 from .workspace import Failed
 
@@ -22,8 +21,6 @@ SUBSCRIBERS_RATE_MIN = 0.95
 READERS = 1000
 READERS_P99_MAX = 1.5
 KEY_TIME_MAX = 1.03
-NOISE = 1.05
-ARRIVALS = (10_000, 20_000, 30_000)
 READ_BYTES = 1 << 18
 FIGURES = {
     "rate": ("{:,.0f}/s", lambda one: one["payments_per_s"]),
@@ -106,9 +103,8 @@ def feed_pairs(context, how, plain, system, queries, load, names):
     return f"{text}; they got {figures.median(rates):,.0f} events/s", ratios
 
 
-def twin(context, build=None):
-    return started(payledger.Payledger(context.space, build or context.build,
-                                       label="payledger-twin"))
+def twin(context):
+    return started(payledger.Payledger(context.space, context.build, label="payledger-twin"))
 
 
 def subscribers(context):
@@ -147,24 +143,3 @@ def key(context):
                  for load in (context.timed(SINGLE), context.timed(BATCH))}
     return Outcome("; ".join(f"{count:,} a request: {text}" for count, (text, _) in found.items()),
                    all(ratios["nodes' time"] <= KEY_TIME_MAX for _, ratios in found.values()))
-
-
-def against(context):
-    if context.settings.against is None:
-        raise Skipped("--against names the folder with the other version's programs")
-    closed = {"one a request": SINGLE, "1,000 a request": BATCH,
-              "8,190 a request": dataclasses.replace(BATCH, in_flight=1, payments=8190)}
-    found = {}
-    with twin(context, context.settings.against) as old, started(context.own()) as new:
-        for label, load in closed.items():
-            runs = [functools.partial(system.run, context.timed(load)) for system in (old, new)]
-            found[label] = pairs(context, at_once, *runs, ("rate", "nodes' time", "log"))
-        old.pause()
-        new.pause()
-        for rate in ARRIVALS:
-            load = context.timed(OPEN, rate=rate)
-            runs = [lambda system=system: rounds.measure(context.space, system, load)["result"]
-                    for system in (old, new)]
-            found[f"{rate:,} arrive a second"] = pairs(context, in_turn, *runs, ("p99",))
-    return Outcome("; ".join(f"{label}: {text}" for label, (text, _) in found.items()),
-                   all(ratios.get("nodes' time", 1) <= NOISE for _, ratios in found.values()))

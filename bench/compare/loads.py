@@ -1,4 +1,4 @@
-"""The named loads of `bench/run loads` and `bench/run postgres`, with their targets."""
+"""The named loads of `bench/run loads` and `bench/run postgres`."""
 
 import dataclasses
 from collections.abc import Callable
@@ -13,20 +13,11 @@ MILLION = 1_000_000
 
 
 @dataclasses.dataclass(frozen=True)
-class Target:
-    """A bound on a figure, or on its ratio to the other side of the pairs."""
-    figure: str  # rate is a lower bound; p50, p99 (ms) and written (kB) are upper bounds
-    bound: float
-    is_ratio: bool = True
-
-
-@dataclasses.dataclass(frozen=True)
 class Load:
     name: str
     what: str
     group: str  # each group starts on new clusters
     workload: Workload
-    targets: tuple[Target, ...] = ()
     driver: Callable[[Payledger, Workload], Result] | None = None  # None: the system's own
     # The other side of its pairs is the same cluster without the driver.
     against_itself: bool = False
@@ -43,34 +34,28 @@ def arrivals(rate: int) -> Workload:
 FULL = Workload(clients=4, payments=8189, more=LEADER)
 ORDERS = Workload(clients=4, payments=1000, accounts=MILLION, ids="random", shape="order",
                   more=LEADER)
-OPEN_TARGETS = (Target("p50", 0.7), Target("p99", 1))
-NO_SLOWER = 0.95  # pairs of equal builds differ by about 5 %
 
 LOADS = (
-    Load("alone", "1 client", "single", pool(1, LEADER), (Target("rate", NO_SLOWER),)),
+    Load("alone", "1 client", "single", pool(1, LEADER)),
     Load("read", "1 client reads accounts", "single", pool(1, (*LEADER, "--mix", "0:1"))),
-    Load("pool-2", "2 clients", "single", pool(2, LEADER), (Target("rate", 4.5),)),
-    Load("pool-8", "8 clients", "single", pool(8), (Target("rate", 3),)),
-    Load("http-8", "8 clients over HTTP", "single", pool(8), (Target("rate", 3),), drivers.http),
-    Load("http-64", "64 clients over HTTP", "single", pool(64), (), drivers.http),
-    Load("pay-list", "a list right after each payment", "single", pool(1),
-         (Target("p99", 10, is_ratio=False),), drivers.pay_then_list),
-    Load("polled", "8 clients beside a polling reader", "single", pool(8), (Target("rate", 0.9),),
-         drivers.polled, against_itself=True),
+    Load("pool-2", "2 clients", "single", pool(2, LEADER)),
+    Load("pool-8", "8 clients", "single", pool(8)),
+    Load("http-8", "8 clients over HTTP", "single", pool(8), drivers.http),
+    Load("http-64", "64 clients over HTTP", "single", pool(64), drivers.http),
+    Load("pay-list", "a list right after each payment", "single", pool(1), drivers.pay_then_list),
+    Load("polled", "8 clients beside a polling reader", "single", pool(8), drivers.polled,
+         against_itself=True),
     Load("open-1k", "1,000 arrivals/s", "single", arrivals(1000)),
-    Load("open-10k", "10,000 arrivals/s", "single", arrivals(10_000), OPEN_TARGETS),
-    Load("open-20k", "20,000 arrivals/s", "single", arrivals(20_000), OPEN_TARGETS),
-    Load("full", "4 clients, batches of 8,189", "batches", FULL, (Target("rate", 1.5),)),
-    Load("random", "`full` with random ids", "batches", dataclasses.replace(FULL, ids="random"),
-         (Target("rate", 2.3),)),
+    Load("open-10k", "10,000 arrivals/s", "single", arrivals(10_000)),
+    Load("open-20k", "20,000 arrivals/s", "single", arrivals(20_000)),
+    Load("full", "4 clients, batches of 8,189", "batches", FULL),
+    Load("random", "`full` with random ids", "batches", dataclasses.replace(FULL, ids="random")),
     # It comes first in its group, and fills the account cache for the other two.
     Load("million", "`full` on 1,000,000 accounts", "large",
-         dataclasses.replace(FULL, accounts=MILLION), (Target("rate", 2.2),)),
-    Load("orders", "4 clients, batches of 1,000 orders", "large", ORDERS,
-         (Target("rate", 2.5), Target("written", 1.5, is_ratio=False))),
+         dataclasses.replace(FULL, accounts=MILLION)),
+    Load("orders", "4 clients, batches of 1,000 orders", "large", ORDERS),
     Load("shop", "5,000 orders arrive per second", "large",
-         dataclasses.replace(arrivals(5000), accounts=MILLION, ids="random", shape="order"),
-         (Target("p99", 0.1),)),
+         dataclasses.replace(arrivals(5000), accounts=MILLION, ids="random", shape="order")),
 )
 
 # Each client of either system has one request in flight.

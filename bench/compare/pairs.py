@@ -1,4 +1,4 @@
-"""Runs named loads in alternating pairs against another build or PostgreSQL, and judges them."""
+"""Runs named loads in alternating pairs against another build or PostgreSQL."""
 
 import contextlib
 import dataclasses
@@ -9,15 +9,15 @@ from typing import Any
 
 from . import figures, loads, report, rounds, workspace
 from .drivers import Result
-from .loads import Load, Target
+from .loads import Load
 
 OURS, OTHER = "ours", "other"
 SETTLE_S = 0.2
-UNITS = {"rate": "/s", "p50": " ms", "p99": " ms", "written": " kB"}
+LOGGED = ("rate", "p50", "p99", "written")
 
 
 def figure(result: Result, name: str) -> float | None:
-    """A figure of one round, in the unit of UNITS; "cpu" is in microseconds per payment."""
+    """Of one round: "rate" per second, "p50" and "p99" in ms, "cpu" in us and "written" in kB."""
     if name in ("p50", "p99"):
         return float(result["latency_us"][name]) / 1000
     if name == "cpu":
@@ -37,18 +37,6 @@ def ratios(content: Result, load: Load, name: str) -> list[float]:
     """Ours divided by the other side, for each complete pair."""
     each = map(figures.ratio, side(content, load, OURS, name), side(content, load, OTHER, name))
     return [one for one in each if one is not None]
-
-
-def verdict(content: Result, load: Load, target: Target) -> str:
-    found = (figures.median(ratios(content, load, target.figure)) if target.is_ratio
-             else figures.median(side(content, load, OURS, target.figure)))
-    at_least = target.figure == "rate"
-    asked = (f"{target.figure} {'>=' if at_least else '<='} {target.bound:g}"
-             f"{' x' if target.is_ratio else UNITS[target.figure]}")
-    if found is None:
-        return f"{asked}: not measured"
-    reached = found >= target.bound if at_least else found <= target.bound
-    return f"{asked}: {'met' if reached else 'MISSED'} ({found:.2f})"
 
 
 def run(space: workspace.Workspace, makers: dict[str, Callable[[], Any]], wanted: list[Load],
@@ -79,7 +67,7 @@ def _pair(space: workspace.Workspace, systems: dict[str, Any], load: Load, secon
                              run=driver and functools.partial(driver, system))
         rows.append({**row, "name": load.name, "side": which})
         rounds.say(f"{load.name} {number + 1} {which}: " + ", ".join(
-            f"{name} {_text(figure(row['result'], name), name)}" for name in UNITS))
+            f"{name} {_text(figure(row['result'], name), name)}" for name in LOGGED))
     return rows
 
 
@@ -120,15 +108,14 @@ def postgres_text(content: Result) -> str:
                   for load in _measured(content)])
 
 
-def verdicts_text(content: Result) -> str:
-    """The other side's figures, the median ratios of the pairs, and the targets."""
+def ratios_text(content: Result) -> str:
+    """The other side's figures, and the median ratios of the pairs."""
     rows = []
     for load in _measured(content):
         rates = ratios(content, load, "rate")
         rows.append([load.name, *_cells(content, load, OTHER, ("rate", "p50", "p99")),
                      *(figures.ratio_text(figures.median(ratios(content, load, name)))
                        for name in ("rate", "p50", "p99", "cpu")),
-                     " ".join(map(figures.ratio_text, rates)),
-                     "; ".join(verdict(content, load, target) for target in load.targets)])
+                     " ".join(map(figures.ratio_text, rates))])
     return report.table(["load", "other/s", "other p50", "other p99", "rate x", "p50 x", "p99 x",
-                         "CPU x", "rate x of each pair", "targets"], rows)
+                         "CPU x", "rate x of each pair"], rows)

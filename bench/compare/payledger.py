@@ -81,9 +81,6 @@ class Payledger:
             self.cluster.signal(number, signal.SIGCONT)
         self.cluster.close()
 
-    def settings(self):
-        return {"config": self.cluster.config_text()}
-
     # ---- asking ------------------------------------------------------------------------------
 
     def addresses(self):

@@ -20,8 +20,6 @@ PGBENCH_THREADS = 2
 # pgbench's time begins before its clients connect; what is left of it at the end is not measured.
 CONNECTIONS_PER_S = 100
 ATTEMPTS_MAX = 3
-FILL_CLIENTS = 1  # the fastest: calls by sets wait for each other's accounts
-FILL_CALLS_MAX = 500
 
 # What differs from Debian's defaults. The first two are those of durability and are also the
 # defaults; the others are in PostgreSQL's favour: memory, no pause of a checkpoint in a round, and
@@ -240,9 +238,6 @@ class Postgres:
         self.servers.clear()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def settings(self):
-        return {**SETTINGS, "synchronous_standby_names": SYNCHRONOUS}
-
     # ---- asking ------------------------------------------------------------------------------
 
     def query(self, text, database=DATABASE, name=PRIMARY, timeout_s=1800):
@@ -251,28 +246,12 @@ class Postgres:
             "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1", "-d", database, "-f", "-",
             stdin=text + ";\n", timeout_s=timeout_s).strip()
 
-    def stored(self):
-        return int(self.query("SELECT count(*) FROM payment"))
-
     def open(self, accounts):
         if self.accounts >= accounts:
             return
         self.query(f"INSERT INTO account (id) SELECT generate_series({self.accounts + 1}, "
                    f"{accounts}); VACUUM ANALYZE account")
         self.accounts = accounts
-
-    def fill(self, payments, accounts, seconds_max):
-        """As payledger's."""
-        self.open(accounts)
-        end = time.monotonic() + seconds_max
-        stored = self.stored()
-        load = workload.Workload(clients=FILL_CLIENTS, payments=1000, accounts=accounts)
-        while stored < payments and time.monotonic() < end:
-            calls = min(FILL_CALLS_MAX, -(-(payments - stored) // (1000 * FILL_CLIENTS)))
-            self._pgbench(load, ["-t", str(calls)], 1800)
-            stored = self.stored()
-        self.query("VACUUM ANALYZE account; ANALYZE payment")
-        return stored
 
     # ---- load --------------------------------------------------------------------------------
 
@@ -347,5 +326,3 @@ def right(before, after, acknowledged):
     last = [int(word or 0) for word in after.split("|")]
     moved = (last[0] - first[0]) // workload.AMOUNT_MINOR
     return last[0] == last[1] == last[2] and moved >= acknowledged
-
-

@@ -1,20 +1,11 @@
-"""Carries stored results into docs/: tables between marks, and figures."""
+"""Writes stored results between the marks in docs/performance.md."""
 
 import os
-import re
 
-from . import pairs, payledger, report, scale, scenarios, workspace
+from . import pairs, payledger, scale, workspace
 
 PAGE = os.path.join(payledger.ROOT, "docs", "performance.md")
-FIGURES = os.path.join(payledger.ROOT, "docs", "figures")
-# For each kind of stored result: its part of the page, a heading if the page has none, its text.
-KINDS = {
-    "loads": ("loads", "", pairs.current_text),
-    "postgres": ("postgres", "", pairs.postgres_text),
-    "scale": ("scale", "", scale.text),
-    "compare": ("side by side", "## Compared with PostgreSQL and etcd\n\n", report.text),
-    "targets": ("targets", "## Targets\n\n", scenarios.text),
-}
+KINDS = {"loads": pairs.current_text, "postgres": pairs.postgres_text, "scale": scale.text}
 
 
 def mark(name, place):
@@ -22,9 +13,12 @@ def mark(name, place):
 
 
 def texts(found):
-    """{name of a marked part: its text} of what is stored."""
-    return {name: heading + text(found[kind]) for kind, (name, heading, text) in KINDS.items()
-            if found.get(kind)}
+    """{kind: its text} of what is stored. A load that ran beside PostgreSQL appears only there."""
+    if found.get("loads") and found.get("postgres"):
+        beside = {row["name"] for row in found["postgres"]["rounds"]}
+        rounds = [row for row in found["loads"]["rounds"] if row["name"] not in beside]
+        found = {**found, "loads": {**found["loads"], "rounds": rounds}}
+    return {kind: text(found[kind]) for kind, text in KINDS.items() if found.get(kind)}
 
 
 def replace(page, name, text):
@@ -37,38 +31,13 @@ def replace(page, name, text):
     return f"{head}{begin}\n\n{text.strip()}\n\n{end}{tail}"
 
 
-def drawings(found):
-    """{name of a marked part: {file name: SVG}} of what is stored."""
-    made = {}
-    if found.get("compare"):
-        made["side by side"] = report.drawings(found["compare"])
-    if found.get("targets"):
-        made["targets"] = scenarios.drawings(found["targets"])
-    return made
-
-
 def publish(found):
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()
-    drawn = drawings(found)
-    made_texts = texts(found)
-    linked = set(re.findall(r"figures/([\w-]+\.svg)", page))
-    for name, _, _ in KINDS.values():  # a part without a stored result is emptied, not left stale
-        links = "\n".join(f"![{file.removesuffix('.svg')}](figures/{file})"
-                          for file in drawn.get(name, ()))
-        page = replace(page, name, made_texts.get(name, "").strip() + "\n\n" + links)
-    for file in linked:
-        if f"figures/{file}" not in page:
-            os.remove(os.path.join(FIGURES, file))
-    os.makedirs(FIGURES, exist_ok=True)
-    for made in drawn.values():
-        for name, text in made.items():
-            _write(os.path.join(FIGURES, name), text)
-    _write(PAGE, page)
-    print(f"wrote docs/performance.md and {sum(map(len, drawn.values()))} figures")
+    made = texts(found)
+    for kind in KINDS:  # a part without a stored result is emptied, not left stale
+        page = replace(page, kind, made.get(kind, ""))
+    with open(PAGE, "w", encoding="utf-8") as file:
+        file.write(page)
+    print("wrote docs/performance.md")
     return 0
-
-
-def _write(path, text):
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(text)

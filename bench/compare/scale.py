@@ -13,10 +13,6 @@ ROWS = 20  # payments, refusals and holds of the quiet account
 ORDERS_PER_HOLD = 100  # open holds of other accounts grow with the ledger
 HOLDS_PER_BATCH = 1000
 HOLD_S = 86400
-RATE_KEPT_MIN = 0.9
-MEMORY_MIB_MAX = 768
-READY_S_MAX = 5
-SAME_TIMES, SAME_MS = 1.5, 1  # a read takes the same time if it is within this factor, plus noise
 READS: dict[str, tuple[str, str, Result]] = {
     "events": ("event.list", "events", {"accounts": ["quiet"]}),
     "refusals": ("event.list", "events", {"accounts": ["quiet"], "types": ["payment.refused"]}),
@@ -98,22 +94,16 @@ def run(small: Payledger, large: Payledger, orders: int, seconds: int, count: in
 def text(content: Result) -> str:
     small, large = content["stages"]
 
-    def row(what: str, name: str, target: str = "", reached: bool | None = None) -> list[str]:
-        return [what, figures.ratio_text(small[name]), figures.ratio_text(large[name]), target,
-                "" if reached is None else "yes" if reached else "no"]
+    def row(what: str, name: str) -> list[str]:
+        return [what, figures.ratio_text(small[name]), figures.ratio_text(large[name])]
 
     rows = [
         row("orders per second", "rate"),
-        ["rate kept, median of the pairs, %", "", f"{content['rate_kept'] * 100:.0f}",
-         f"at least {RATE_KEPT_MIN * 100:.0f}",
-         "yes" if content["rate_kept"] >= RATE_KEPT_MIN else "no"],
-        row("a node's memory without mapped files, MiB", "memory", f"at most {MEMORY_MIB_MAX}",
-            large["memory"] <= MEMORY_MIB_MAX),
+        ["rate kept, median of the pairs, %", "", f"{content['rate_kept'] * 100:.0f}"],
+        row("a node's memory without mapped files, MiB", "memory"),
         row("a node's ledger file, MB", "disk"),
-        *(row(f"a quiet account's {name}, ms", name, "the same time",
-              large[name] <= SAME_TIMES * small[name] + SAME_MS) for name in READS),
-        ["ready after `kill -9`, s", "", figures.ratio_text(content["ready_s"]),
-         f"at most {READY_S_MAX}", "yes" if content["ready_s"] <= READY_S_MAX else "no"],
+        *(row(f"a quiet account's {name}, ms", name) for name in READS),
+        ["ready after `kill -9`, s", "", figures.ratio_text(content["ready_s"])],
     ]
-    head = ["", f"{small['stored']:,} stored", f"{large['stored']:,} stored", "target", "met"]
+    head = ["", f"{small['stored']:,} stored", f"{large['stored']:,} stored"]
     return f"{report.machine_text(content)}\n\n{report.table(head, rows)}\n"

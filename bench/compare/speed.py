@@ -1,12 +1,10 @@
-"""Targets of rate and latency: each is a function of the context that gives an Outcome."""
+"""TLS, a steady load and overload: each is a function of the context that gives an Outcome."""
 
 import dataclasses
 
-from . import figures, report
-from .context import BATCH, ONE, OPEN, SINGLE, Skipped
-from .workload import Workload
+from . import figures
+from .context import ONE, OPEN, SINGLE
 
-RAFT_ENTRY_BYTES = 128  # where the bench does not say what a payment takes in the log
 STALL_TIMES = 10
 SETTLE_S = 2
 WELL_SHARE = 0.8  # of the arrivals of a second are answered in it when all is well
@@ -40,86 +38,9 @@ def ms(result, share="p50"):
     return figures.ms_text(result["latency_us"][share]) + " ms"
 
 
-def side_by_side(context):
-    """{label: result} of our two forms and of the others' best: from the last comparison, which has
-    more loads than would be measured here, else in turn."""
-    if "side by side" not in context.measured:
-        found = context.compared and compared(report.Summary(context.compared))
-        context.measured["side by side"] = found or in_turn(context)
-    return context.measured["side by side"]
-
-
-def compared(summary):
-    """None where something is missing."""
-    rows = {"payledger": summary.best("clients", "payledger", clients=SINGLE.clients,
-                                      in_flight=SINGLE.in_flight),
-            "payledger-1000": summary.best("batch", "payledger", distribution="uniform"),
-            "postgres": summary.best("clients", "postgres"),
-            "etcd": summary.best("clients", "etcd"),
-            "postgres-1000": summary.best("batch", "postgres", distribution="uniform")}
-    if None in rows.values():
-        return None
-    return {label: {"payments_per_s": row["rate"], "latency_us": row["latency"],
-                    "of": f", in the comparison of {summary.report['started']}"}
-            for label, row in rows.items()}
-
-
-def in_turn(context):
-    accounts = SINGLE.accounts
-    loads = {"payledger": ("payledger", context.timed(SINGLE)),
-             "payledger-1000": ("payledger", context.timed(BATCH))}
-    for name in ("postgres", "etcd"):
-        if name not in context.settings.systems:
-            raise Skipped(f"{name} is not among --systems")
-        for clients in (64, 200):
-            loads[f"{name} {clients}"] = (name, context.timed(
-                Workload(clients=clients, accounts=accounts)))
-    for clients in (1, 2):
-        loads[f"postgres-1000 {clients}"] = ("postgres", context.timed(
-            Workload(clients=clients, payments=BATCH.payments, accounts=accounts)))
-    results = context.alternate_loads(loads)
-    best = {}
-    for label, result in results.items():
-        name = label.split(" ")[0]
-        if name not in best or rate(best[name]) < rate(result):
-            best[name] = {**result, "of": ""}
-    return best
-
-
 def rates(results):
     return {label: {"payments_per_s": rate(result), **result["latency_us"]}
             for label, result in results.items()}
-
-
-def single(context):
-    results = side_by_side(context)
-    ours, theirs = results["payledger"], results["postgres"]
-    times = rate(ours) / rate(theirs)
-    return Outcome(f"{per_s(ours)}, p99 {ms(ours, 'p99')}: {figures.ratio_text(times)} x "
-                   f"PostgreSQL's {per_s(theirs)}{ours['of']}", times >= 8, rates(results))
-
-
-def batch(context):
-    results = side_by_side(context)
-    ours = results["payledger-1000"]
-    times = {name: rate(ours) / rate(results[name])
-             for name in ("postgres", "etcd", "postgres-1000")}
-    text = (f"{per_s(ours)}: {figures.ratio_text(times['postgres'])} x PostgreSQL's "
-            f"{per_s(results['postgres'])}, {figures.ratio_text(times['etcd'])} x etcd's "
-            f"{per_s(results['etcd'])}; {figures.ratio_text(times['postgres-1000'])} x "
-            f"PostgreSQL's {per_s(results['postgres-1000'])} with 1,000 payments per "
-            f"transaction{ours['of']}")
-    return Outcome(text, times["postgres"] >= 15 and times["etcd"] >= 30, rates(results))
-
-
-def hot(context):
-    spread = context.timed(SINGLE)
-    results = context.alternate_loads({
-        "uniform": ("payledger", spread),
-        "hot": ("payledger", dataclasses.replace(spread, distribution="hot"))})
-    share = rate(results["hot"]) / rate(results["uniform"])
-    return Outcome(f"{per_s(results['hot'])} of {per_s(results['uniform'])}: "
-                   f"{figures.percent_text(share)}", share >= 0.8, rates(results))
 
 
 def tls(context):
@@ -129,24 +50,6 @@ def tls(context):
     share = rate(results["with"]) / rate(results["without"])
     return Outcome(f"{per_s(results['with'])} of {per_s(results['without'])}: "
                    f"{figures.percent_text(share)}", share >= 0.75, rates(results))
-
-
-def latency(context):
-    load = context.timed(ONE, more=("--to", "leader"))
-    first = context.run("payledger", load)
-    entry = int(first.get("log_bytes_per_payment") or RAFT_ENTRY_BYTES)
-    entry = max(16, (entry + 7) // 8 * 8)
-    results = context.alternate({
-        "payment": lambda: context.run("payledger", load),
-        "raft alone": lambda: context.raft_alone(entry)})
-    times = {share: results["payment"]["latency_us"][share] /
-             results["raft alone"]["latency_us"][share] for share in ("p50", "p99")}
-    text = (f"entries of {entry} bytes: p50 {ms(results['payment'])}, "
-            f"{figures.ratio_text(times['p50'])} x raft alone ({ms(results['raft alone'])}); "
-            f"p99 {ms(results['payment'], 'p99')}, "
-            f"{figures.ratio_text(times['p99'])} x ({ms(results['raft alone'], 'p99')})")
-    return Outcome(text, times["p50"] <= 2.5 and times["p99"] <= 4,
-                   {**rates(results), "entry_bytes": entry})
 
 
 def seconds_of(result):

@@ -1,9 +1,8 @@
-"""Targets of growth, connections, slow nodes and recovery."""
+"""Measures idle connections, slow nodes and recovery."""
 
 import asyncio
 import concurrent.futures
 import contextlib
-import dataclasses
 import os
 import resource
 import sys
@@ -12,8 +11,7 @@ import time
 
 from . import figures, payledger, plan, workspace
 from .context import SINGLE, Skipped, middle
-from .speed import Outcome, ms, per_s, rate, rates, seconds_of
-from .workload import ID_KINDS
+from .speed import Outcome, ms, rate, rates, seconds_of
 
 sys.path.insert(0, os.path.join(payledger.ROOT, "tests", "cluster"))
 
@@ -33,71 +31,6 @@ COPY_WAIT_S = 600
 COPY_RATE = 1000  # payments/s meanwhile
 COPY_LOAD_S = 60  # longer than a copy takes
 SETTLE_S = 5
-MEMORY_LOOK_S = 0.25
-
-
-def growth(context):
-    payments, accounts = context.settings.payments, context.settings.many_accounts
-    load = context.timed(SINGLE, accounts=accounts)
-    rounds = {"empty": [], "full": []}
-    empty_bytes, before_count = 0, 0
-
-    def before(system):
-        nonlocal empty_bytes, before_count
-        # What opening the accounts changed has to reach the disk first.
-        settle(system)
-        os.sync()
-        empty_bytes, before_count = system.disk_bytes(1), system.stored()
-        rounds["empty"] = kinds_in_turn(context, system, load)
-    if context.big is not None:
-        raise Skipped("the empty ledger is measured first: name growth before recovery")
-    system = context.filled(before)
-    system.resume()
-    settle(system)
-    stored = system.stored()
-    with most_memory(system) as memory:
-        rounds["full"] = kinds_in_turn(context, system, load)
-    settle(system)
-    bytes_each = (system.disk_bytes(1) - empty_bytes) / (system.stored() - before_count)
-    system.pause()
-    memory = max(memory)
-    shares = {ids: rate(full) / max(1, rate(rounds["empty"][ids]))
-              for ids, full in rounds["full"].items()}
-    text = "; ".join(f"ids {ids}: {per_s(rounds['full'][ids])} of {per_s(rounds['empty'][ids])}, "
-                     f"{figures.percent_text(share)}" for ids, share in shares.items())
-    text += (f"; {stored:,} payments, {accounts:,} accounts; memory {memory >> 20} MiB; "
-             f"{bytes_each:.0f} bytes of disk per payment")
-    reached = min(shares.values()) >= 0.7 and memory < 512 << 20 and bytes_each <= 450
-    return Outcome(text, reached and stored >= payments,
-                   {"shares": shares, "memory_bytes": memory, "bytes_per_payment": bytes_each,
-                    "stored": stored, "accounts": accounts,
-                    **{name: rates(found) for name, found in rounds.items()}})
-
-
-@contextlib.contextmanager
-def most_memory(system):
-    """A list of what the largest node has, looked at while the body runs."""
-    seen, over = [], threading.Event()
-
-    def look():
-        while True:
-            seen.append(max(workspace.memory_bytes([pid]) for pid in system.roots()))
-            if over.wait(MEMORY_LOOK_S):
-                return
-    thread = threading.Thread(target=look)
-    thread.start()
-    try:
-        yield seen
-    finally:
-        over.set()
-        thread.join()
-
-
-def kinds_in_turn(context, system, load):
-    """{kind of ids: medians}, once a round each."""
-    def run(ids):
-        return system.run(dataclasses.replace(load, ids=ids))
-    return context.alternate({ids: (lambda ids=ids: run(ids)) for ids in ID_KINDS})
 
 
 def settle(system):
@@ -326,7 +259,7 @@ def recovery(context):
     try:
         transfer = state_transfer(context, system)
     finally:
-        # It is not what it was: a target that follows fills another one.
+        # It is not what it was: a scenario that follows fills another one.
         context.big = None
         system.close()
     times = transfer["p99_us"] / transfer["calm_p99_us"]

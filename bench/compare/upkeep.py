@@ -30,7 +30,7 @@ def holding(context, payments):
         context.systems[NAME].start()
     system = context.systems[NAME]
     with rounds.turn(system):
-        system.fill(payments, SINGLE.accounts, context.deadline.left_s(context.settings.fill_s))
+        system.fill(payments, SINGLE.accounts, context.settings.fill_s)
         settle_disk(system)
         yield system
 

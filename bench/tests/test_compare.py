@@ -7,30 +7,20 @@ import subprocess
 import sys
 import tempfile
 import time
-import types
 import unittest
-from xml.etree import ElementTree
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 
-from compare import charts, etcd, figures, machine, payledger, plan, postgres  # noqa: E402
-from compare import publish, report, rounds, scenarios, speed, workspace  # noqa: E402
-from compare.workload import Workload, result  # noqa: E402
-
-
-def a_round(system, sweep, load, rate, number=0, filled=0, p99=2000):
-    return {"system": system, "sweeps": [sweep], "load": load.key(), "round": number,
-            "filled": filled, "stored": filled or 1, "busy_share": 0.0, "flush_us": {"p50": 900},
-            "result": result(rate, {"p50": 1000, "p99": p99}, right=True, cores=1.5,
-                             load_cores=0.2)}
+from compare import figures, machine, payledger, plan, postgres  # noqa: E402
+from compare import publish, report, scenarios, workspace  # noqa: E402
+from compare.workload import Workload  # noqa: E402
 
 
 def a_report(rounds):
-    return {"kind": "compare", "command": "bench/run --quick", "started": "2026-01-01T00:00:00Z",
+    return {"command": "bench/run loads", "started": "2026-01-01T00:00:00Z", "rounds": rounds,
             "machine": {"cpu": "x", "cores": 2, "memory_mib": 1, "system": "Debian", "kernel": "6",
-                        "disk": "ext4", "busy_share": 0.0, "versions": {"etcd": None}},
-            "rounds": rounds, "left_out": []}
+                        "disk": "ext4", "busy_share": 0.0, "versions": {"postgres": None}}}
 
 
 class Figures(unittest.TestCase):
@@ -60,48 +50,10 @@ class Figures(unittest.TestCase):
 
 
 class Plan(unittest.TestCase):
-    def test_accounts_and_payments_only_grow_from_group_to_group(self):
-        for size in plan.SIZES.values():
-            settings = size()
-            points = [point for group in plan.groups(settings) for point in group]
-            self.assertEqual(points, plan.points(settings))
-            fresh = next(number for number, point in enumerate(points) if point.fresh)
-            for since_start in (points[:fresh], points[fresh:]):
-                fills = [point.fill for point in since_start]
-                self.assertEqual(fills, sorted(fills))
-                accounts = [max(load.accounts for load in point.loads.values())
-                            for point in since_start]
-                self.assertEqual(accounts, sorted(accounts))
-
-    def test_no_point_is_measured_together_with_one_that_stores_first(self):
-        for group in plan.groups(plan.full()):
-            self.assertFalse(any(point.fill or point.fresh for point in group[1:]))
-
-    def test_the_medium_size_measures_all_that_the_full_one_does(self):
-        def kinds(settings):
-            return {(point.sweeps, system, load.clients, load.accounts, load.distribution)
-                    for point in plan.points(settings) for system, load in point.loads.items()}
-        self.assertEqual(kinds(plan.medium()), kinds(plan.full()))
-        self.assertLess(plan.medium().estimate_s(), 23 * 60)
-
-    def test_nothing_fits_beyond_the_end(self):
-        deadline = rounds.Deadline(1)
-        self.assertTrue(deadline.fits(50))
-        self.assertFalse(deadline.fits(70))
-        self.assertTrue(rounds.Deadline().fits(1e9))
-        self.assertTrue(50 < deadline.left_s(3600) <= 60)
-        self.assertEqual(rounds.Deadline(-1).left_s(10), 0)
-
     def test_every_system_comes_first_in_some_round(self):
         names = ("a", "b", "c")
         self.assertEqual([plan.order(names, n)[0] for n in range(3)], ["a", "b", "c"])
         self.assertEqual(sorted(plan.order(names, 2)), ["a", "b", "c"])
-
-    def test_all_systems_get_the_same_accounts_and_contention(self):
-        for point in plan.points(plan.full()):
-            kinds = {(load.accounts, load.distribution, load.payments, load.seconds)
-                     for load in point.loads.values()}
-            self.assertEqual(len(kinds), 1)
 
 
 class Parsing(unittest.TestCase):
@@ -142,76 +94,16 @@ class Parsing(unittest.TestCase):
                           read["log_bytes_per_payment"]), (10.5, False, 0.5, 88.5))
         self.assertEqual(figures.time_s(read["started_at"]), 1795428000.5)
 
-    def test_a_wrong_book_of_etcd_ends_everything(self):
-        space = workspace.Workspace("/tmp")
-        self.addCleanup(space.close)
-        for status, kind in ((1, workspace.Failed), (3, workspace.Wrong)):
-            system = etcd.Etcd.__new__(etcd.Etcd)
-            system.load, system.accounts = "load", 10_000
-            system.leader, system.roots = (lambda: 1), (lambda: [])
-            system.space = types.SimpleNamespace(
-                call=lambda *_, timeout_s, wrong, status=status: space.call(
-                    "sh", "-c", f"exit {status}", timeout_s=timeout_s, wrong=wrong))
-            with self.assertRaises(kind) as raised:
-                system.run(Workload())
-            self.assertIs(type(raised.exception), kind)
-
 
 class Reports(unittest.TestCase):
-    def rounds(self):
-        load = Workload(clients=64)
-        rows = [a_round("payledger", "clients", load, rate, number)
-                for number, rate in enumerate((100, 300, 200))]
-        rows += [a_round("postgres", "clients", load, 20), a_round("etcd", "clients", load, 10)]
-        rows += [a_round(system, sweep, load, 50) for system in plan.SYSTEMS
-                 for sweep in ("contention", "accounts", "stored")]
-        rows.append(a_round("payledger", "batch", Workload(payments=1000), 400))
-        return rows
-
-    def test_rounds_of_one_load_become_their_median(self):
-        row = report.Summary(a_report(self.rounds())).best("clients", "payledger")
-        self.assertEqual((row["rate"], row["rounds"], row["spread"]), (200, 3, 1.0))
-
-    def test_ratios_stand_beside_what_the_others_do_best(self):
-        text = report.text(a_report(self.rounds()))
-        line = next(line for line in text.splitlines() if line.startswith("| PostgreSQL, one"))
-        self.assertEqual([cell.strip() for cell in line.split("|")[2:6]],
-                         ["64", "20", "10.0", "20.0"])
-
-    def test_targets_are_read_from_a_whole_comparison(self):
-        rows = self.rounds()
-        self.assertIsNone(speed.compared(report.Summary(a_report(rows))))
-        rows.append(a_round("payledger", "clients", Workload(clients=64, in_flight=16), 900))
-        rows.append(a_round("postgres", "batch", Workload(payments=1000), 60))
-        found = speed.compared(report.Summary(a_report(rows)))
-        self.assertEqual({name: speed.rate(result) for name, result in found.items()},
-                         {"payledger": 900, "payledger-1000": 400, "postgres": 20, "etcd": 10,
-                          "postgres-1000": 60})
-
     def test_figures_of_another_version_do_not_stand_beside_these(self):
         about = {name: 1 for name in machine.IDENTITY}
         self.assertTrue(machine.same(about, {**about, "load_average": 7}))
         self.assertFalse(machine.same(about, {**about, "commit": 2}))
 
     def test_other_load_is_said(self):
-        rounds = self.rounds()
-        self.assertNotIn("under other load", report.text(a_report(rounds)))
-        for row in rounds:
-            row["busy_share"] = 0.5
-        self.assertIn("under other load", report.text(a_report(rounds)))
-
-    def test_every_drawing_is_well_formed_and_names_its_command(self):
-        drawings = report.drawings(a_report(self.rounds()))
-        self.assertEqual(sorted(drawings), ["accounts.svg", "contention.svg", "latency.svg",
-                                            "stored.svg"])
-        for text in drawings.values():
-            ElementTree.fromstring(text)
-            self.assertIn("bench/run --quick", text)
-
-    def test_axes_of_powers_of_ten_hold_all_values(self):
-        axis = charts.Axis([3, 250], 0, 100, True)
-        self.assertEqual(axis.ticks(), [1, 10, 100, 1000])
-        self.assertTrue(0 < axis.place(3) < axis.place(250) < 100)
+        self.assertNotIn("under other load", report.machine_text(a_report([{"busy_share": 0.0}])))
+        self.assertIn("under other load", report.machine_text(a_report([{"busy_share": 0.5}])))
 
     def test_only_what_is_between_the_marks_is_replaced(self):
         begin, end = publish.mark("x", "begins"), publish.mark("x", "ends")
@@ -221,14 +113,14 @@ class Reports(unittest.TestCase):
         with self.assertRaises(workspace.Failed):
             publish.replace("nothing", "x", "new")
 
-    def test_a_target_that_was_not_measured_says_so(self):
-        content = {**a_report([]), "kind": "targets", "targets": {
-            "hot": {"text": "90 %", "reached": True, "busy_share": 0.0, "figures": {},
-                    "started": "2026-01-01T00:00:00Z", "command": "bench/run targets",
+    def test_a_scenario_that_was_not_measured_says_so(self):
+        content = {**a_report([]), "scenarios": {
+            "tls": {"text": "90 %", "reached": True, "busy_share": 0.0, "figures": {},
+                    "started": "2026-01-01T00:00:00Z", "command": "bench/run operations",
                     "size": "quick"}}}
         rows = scenarios.text(content).splitlines()
         self.assertTrue(any("| 90 % | yes (quick run) |" in row for row in rows))
-        self.assertTrue(any(row.startswith("| single") and "not measured" in row for row in rows))
+        self.assertTrue(any(row.startswith("| holds") and "not measured" in row for row in rows))
 
 
 class Workspaces(unittest.TestCase):

@@ -1,4 +1,4 @@
-"""bench/run loads, postgres and scale: the order of rounds, ratios, verdicts and publishing."""
+"""bench/run loads, postgres and scale: the order of rounds, ratios and publishing."""
 
 import os
 import sys
@@ -35,22 +35,23 @@ def measured(names, ours, other):
 
 
 class Pairs(unittest.TestCase):
-    def test_sides_alternate_and_the_median_ratio_decides(self):
+    def test_sides_alternate_and_the_ratio_is_the_median_of_the_pairs(self):
         content, order = measured(["pool-8"], [400, 1000, 700], [100, 500, 200])
         self.assertEqual(order, ["ours", "other", "other", "ours", "ours", "other"])
-        self.assertIn("rate >= 3 x: met (3.50)", pairs.verdicts_text(content))
-        content, _ = measured(["pool-2"], [400, 1000, 700], [100, 500, 200])
-        self.assertIn("rate >= 4.5 x: MISSED (3.50)", pairs.verdicts_text(content))
-
-    def test_latency_targets_are_upper_bounds(self):
-        content, _ = measured(["open-10k", "pay-list"], [200] * 6, [100] * 6)
-        self.assertIn("p50 <= 0.7 x: met (0.50)", pairs.verdicts_text(content))
-        self.assertIn("p99 <= 10 ms: met (9.00)", pairs.verdicts_text(content))
+        self.assertRegex(pairs.ratios_text(content), r" 3\.50 \|.* 4\.00 2\.00 3\.50 \|")
 
     def test_a_polled_cluster_is_paired_with_itself(self):
         content, order = measured(["polled"], [80, 100, 100, 80, 80, 100], [])
         self.assertEqual(set(order), {"ours"})
-        self.assertIn("MISSED (0.80)", pairs.verdicts_text(content))
+        self.assertIn("0.80 0.80 0.80", pairs.ratios_text(content))
+
+    def test_a_load_beside_postgres_is_published_once(self):
+        alone, _ = measured(["read", "pool-8"], [555] * 3 + [777] * 3, [1] * 6)
+        beside, _ = measured(["pool-8"], [888] * 3, [1] * 3)
+        page = "".join(publish.texts({"loads": alone,
+                                      "postgres": {**beside, "kind": "postgres"}}).values())
+        self.assertEqual([rate in page for rate in (" 555 |", " 777 |", " 888 |")],
+                         [True, False, True])
 
     def test_an_unknown_load_is_named(self):
         with self.assertRaisesRegex(workspace.Failed, "no load pool-3"):
@@ -61,7 +62,7 @@ class Pairs(unittest.TestCase):
         with open(publish.PAGE, encoding="utf-8") as file:
             page = publish.replace(file.read(), "scale", "stale figures")
         with tempfile.NamedTemporaryFile("w+", encoding="utf-8") as file, \
-                mock.patch.object(publish, "PAGE", file.name), mock.patch("os.remove"):
+                mock.patch.object(publish, "PAGE", file.name):
             file.write(page)
             file.flush()
             publish.publish({"loads": content})
