@@ -88,6 +88,7 @@ struct ledger_request {
     struct buffer outcomes; /* outcome forms; init by ledger_submit, deinit by the caller */
     /* private to the ledger */
     bool simulated;
+    bool raises_level;
     enum request_mode mode;
     uint32_t count;
     uint32_t cost; /* of all its commands */
@@ -105,6 +106,9 @@ struct ledger_entry {
     bool proposed; /* set by the proposer once raft has taken it: then only apply or
                       `unknown` may follow */
 };
+
+/* Sets the feature level without a journal record (level.h). The next commit stores it. */
+void ledger_level_set(struct ledger *ledger, uint32_t level);
 
 /*
  * A new epoch: this node leads in `term` and everything before it is applied. The overlay must be

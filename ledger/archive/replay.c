@@ -78,16 +78,12 @@ enum status ledger_replay(struct ledger *ledger, struct text bytes)
     return STATUS_OK;
 }
 
-void ledger_replay_level(struct ledger *ledger, uint32_t level)
-{
-    ledger->position.level = level;
-    ledger->store_view.view.level = level;
-}
-
 enum status ledger_replay_begin(struct ledger *ledger)
 {
     assert(!entry_is_open(ledger));
-    ledger_replay_level(ledger, LEVEL_NEWEST);
+    if (ledger->position.seq == 0) {
+        ledger_level_set(ledger, LEVEL_NEWEST);
+    }
     return ledger_begin(ledger);
 }
 
@@ -123,7 +119,7 @@ enum status ledger_replay_all(struct ledger *source, struct ledger *rebuilt)
     enum status status = store_read_begin(source->store, &from);
     if (status == STATUS_OK) {
         status = ledger_replay_begin(rebuilt);
-        ledger_replay_level(rebuilt, end->level);
+        ledger_level_set(rebuilt, end->level);
     }
     for (uint64_t seq = 1; seq <= end->seq && status == STATUS_OK; seq++) {
         struct text bytes = {0};

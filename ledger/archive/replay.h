@@ -12,17 +12,12 @@
  * A ledger that is empty, or was made in this way, gets the next records of another one.
  * STATUS_CORRUPT: this one can not be done again; then, and after any other error, it is closed,
  * and its file ends at some entry before. It ends where an entry ends, and then stands at `index`
- * of a log.
+ * of a log. The records do not say at which level a ledger started: an empty ledger gets
+ * LEVEL_NEWEST, and any other keeps its level.
  */
 enum status MUST_CHECK ledger_replay_begin(struct ledger *ledger);
 enum status MUST_CHECK ledger_replay(struct ledger *ledger, struct text record);
 enum status MUST_CHECK ledger_replay_end(struct ledger *ledger, uint64_t index);
-
-/*
- * The records do not say at which level a ledger started. ledger_replay_begin sets LEVEL_NEWEST,
- * ledger_replay_all the level of its source. This sets another; the next commit stores it.
- */
-void ledger_replay_level(struct ledger *ledger, uint32_t level);
 
 /* The state after the records so far, to be read only. Valid until ledger_replay_end. */
 struct view *ledger_replay_view(struct ledger *ledger);

@@ -282,10 +282,7 @@ static enum status apply_entry(struct application *application, struct reader it
         metric_add(ledger->metrics, METRIC_ENTRIES_VOID, 1);
         return STATUS_OK;
     }
-    if (ledger->position.seq == 0 && application->header.level > ledger->position.level) {
-        ledger->position.level = application->header.level;
-        ledger->store_view.view.level = application->header.level;
-    }
+    level_follow(ledger, &application->header, items);
     ledger->applying_ns = application->header.time_ns;
     answer_others(application);
     if (application->header.count > 0) {

@@ -216,6 +216,11 @@ void classify_sender(struct view *view, int64_t time_ns, const struct command *c
 void item_refuse(struct item *item, const struct command *command, enum code code, enum field field,
                  uint32_t leg);
 
+/* ---- level.c ------------------------------------------------------------------------------- */
+
+/* Before an entry is executed: adopts the level at which the leader built it. */
+void level_follow(struct ledger *ledger, const struct entry_header *header, struct reader items);
+
 /* ---- answer.c ------------------------------------------------------------------------------ */
 
 /* Answers an IN_ENTRY item: the command was just executed on the store's view. */

@@ -94,7 +94,7 @@ void ledger_epoch_end(struct ledger *ledger, struct list *answered)
 }
 
 /*
- * Until its first record a ledger takes the level of its entries (apply.c). A raise at that time
+ * Until its first record a ledger takes the level of its entries (level.c). A raise at that time
  * sets the level here, and so is answered as a replay.
  */
 static void first_level_take(struct ledger *ledger, const struct ledger_request *request,
@@ -130,6 +130,7 @@ static enum code request_judge(struct ledger *ledger, struct ledger_request *req
     }
     request->next = 0;
     request->cost = 0;
+    request->raises_level = false;
     request->rest = reader;
     enum code code = CODE_OK;
     const bool payments_only = mode_is_atomic(request->mode) || mode_is_brief(request->mode);
@@ -141,6 +142,7 @@ static enum code request_judge(struct ledger *ledger, struct ledger_request *req
             return CODE_INVALID_REQUEST;
         }
         request->cost += command_cost(&command);
+        request->raises_level |= command.kind == COMMAND_LEVEL_RAISE;
         if (ledger->next_seq == 1) {
             first_level_take(ledger, request, &command);
         }
@@ -225,6 +227,9 @@ static enum status fill(struct ledger *ledger, struct pending *pending,
            pending->cost < ENTRY_COMMANDS_ENOUGH) {
         struct ledger_request *request =
             CONTAINER_OF(ledger->waiting.next, struct ledger_request, node);
+        if (request->raises_level && pending->count > 0) {
+            break; /* an entry states one level, so a raise begins a new entry */
+        }
         warmed = (warmed > 0 ? warmed : warm_requests(ledger)) - 1;
         const enum place place = place_request(ledger, pending, execution, request);
         if (ledger->overlay.view.error != STATUS_OK) {

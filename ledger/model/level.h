@@ -3,9 +3,9 @@
  * on every node, and grows by a command of the log; a program runs a range of them. Whatever is new
  * belongs to a level above those that there are, and is not used before the ledger has come to it.
  *
- * A ledger starts at LEVEL_OLDEST. Until its first record it takes the level that a log entry
- * names, which uses no seq: the leader names the highest level that every node it has heard runs. A
- * restored ledger is at LEVEL_NEWEST. Later only an operator raises the level
+ * A ledger starts at LEVEL_OLDEST, or at LEVEL_NEWEST if it is restored, and then takes the level
+ * that the log's entries state, which uses no seq. Until the cluster's first record, the leader
+ * states a level that every node it has heard can run. Later only an operator raises the level
  * (gateway/methods/upgrade.h). Rules ask view_level(), never LEVEL_NEWEST.
  *
  * Entries of the log and the ledger's position say their level. Above LEVEL_NEWEST they are newer

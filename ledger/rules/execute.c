@@ -149,11 +149,10 @@ void account_open_effect(struct view *view, const struct command *command,
 enum code level_raise_decide(struct view *view, const struct command *command,
                              struct decision *decision, struct plan *plan)
 {
+    (void)view;
+    (void)command;
     (void)plan;
-    decision->field = FIELD_TO;
-    if (command->level_raise.to <= view_level(view)) {
-        return CODE_ALREADY_EXISTS;
-    }
+    /* The leader logs only a raise above its own level. A restored node may be there already. */
     decision->field = FIELD_NONE;
     return CODE_OK;
 }

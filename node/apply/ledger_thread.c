@@ -28,6 +28,7 @@ enum {
 enum work_kind {
     WORK_SUBMIT,
     WORK_APPLY,
+    WORK_LEVEL,
     WORK_EPOCH_BEGIN,
     WORK_EPOCH_END,
     WORK_DURABLE,
@@ -218,6 +219,11 @@ static void work_do(struct ledger_thread *thread, struct list *item, struct list
         return;
     case WORK_APPLY:
         work_apply(thread, work, answered);
+        break;
+    case WORK_LEVEL:
+        if (ledger_position(thread->options.ledger).seq == work->seq) {
+            ledger_level_set(thread->options.ledger, (uint32_t)work->ticket);
+        }
         break;
     case WORK_EPOCH_BEGIN:
         assert(!thread->in_epoch);
@@ -535,6 +541,14 @@ void ledger_thread_apply(struct ledger_thread *thread, uint64_t index, const uin
     } else {
         queue_push_quietly(&thread->queue, &work->queued.node, size);
     }
+}
+
+void ledger_thread_level_set(struct ledger_thread *thread, uint64_t seq, uint32_t level)
+{
+    struct work *work = work_make(WORK_LEVEL, 0);
+    work->seq = seq;
+    work->ticket = level;
+    work_send(thread, work);
 }
 
 void ledger_thread_epoch_begin(struct ledger_thread *thread, uint64_t epoch, uint64_t term)

@@ -93,6 +93,9 @@ void ledger_thread_submit(struct ledger_thread *thread, struct job *job);
 void ledger_thread_apply(struct ledger_thread *thread, uint64_t index, const uint8_t *bytes,
                          size_t size);
 
+/* Outside an epoch: sets the feature level, if the ledger is still at this seq. */
+void ledger_thread_level_set(struct ledger_thread *thread, uint64_t seq, uint32_t level);
+
 /* Epochs, in the order of the log: begin comes after the apply of the barrier. */
 void ledger_thread_epoch_begin(struct ledger_thread *thread, uint64_t epoch, uint64_t term);
 void ledger_thread_epoch_end(struct ledger_thread *thread);

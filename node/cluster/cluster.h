@@ -10,6 +10,8 @@ void core_on_apply(void *data, uint64_t index, const uint8_t *bytes, size_t size
 void core_events(struct node *node);
 /* Proposes the entries that were held. */
 void core_entries_release(struct node *node);
+/* Restarts the epoch if an older node that started late needs another feature level. */
+void core_level_look(struct node *node);
 void core_tick(struct node *node, uint64_t now_ns);
 
 /* ---- gossip.c */
@@ -31,6 +33,15 @@ void handover_look(struct node *node, uint64_t now_ns);
 uint32_t handover_heir(const struct node *node, uint64_t now_ns);
 /* What the others are told: may this node lead? */
 enum node_room handover_room(const struct node *node);
+
+/* ---- levels.c */
+/* After each status of a peer: a new ledger must not start at a level that stops a node. */
+void levels_compare(struct node *node);
+/*
+ * The level that a restored ledger must change to before its first new record, because a peer with
+ * an older program has restored the same journal to that level. 0: no change.
+ */
+uint32_t levels_restored(const struct node *node, const struct position *position);
 
 /* ---- membership.c */
 /* Each TICK_MS. */

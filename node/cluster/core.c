@@ -90,8 +90,23 @@ static void epoch_begin(struct node *node)
     node->epoch++;
     node->epoch_runs = true;
     clocks_look(node, now_of(node)); /* its first time is in the log for ever */
+    const struct position position = ledger_thread_position(node->ledger_thread);
+    const uint32_t level = levels_restored(node, &position);
+    if (level != 0) {
+        log_info(PART, "using feature level %u, to which an older node was restored", level);
+        ledger_thread_level_set(node->ledger_thread, position.seq, level);
+    }
     ledger_thread_epoch_begin(node->ledger_thread, node->epoch, node->term);
     epoch_jobs_route(node);
+}
+
+void core_level_look(struct node *node)
+{
+    const struct position position = ledger_thread_position(node->ledger_thread);
+    if (node->epoch_runs && levels_restored(node, &position) != 0) {
+        epoch_end(node);
+        barrier_plan(node);
+    }
 }
 
 void core_on_role(void *data, enum consensus_role role, uint64_t term, uint32_t leader)

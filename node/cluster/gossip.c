@@ -48,6 +48,7 @@ static void status_send(struct node *node, uint64_t now_ns)
     status->role = (uint8_t)node->role;
     status->copy_active = copy_active(node, now_ns);
     status->room = handover_room(node);
+    status->flags = PEER_ADOPTS_LEVEL;
     status->leader = node->leader;
     status->term = node->term;
     status->seq = position.seq;
@@ -147,17 +148,6 @@ static void peer_address_hear(struct node *node, struct peer_state *peer, struct
                  peer->id, address, peer->peer_address);
     }
     memcpy(peer->peer_address, address, sizeof(address));
-}
-
-/* A new ledger must not start at a level that would stop one of its nodes. */
-static void levels_compare(struct node *node)
-{
-    uint32_t lowest = LEVEL_NEWEST;
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        const uint32_t known = node->peers[i].status.level_known;
-        lowest = known != 0 && known < lowest ? known : lowest;
-    }
-    atomic_store(&node->admission.levels_behind, LEVEL_NEWEST - lowest);
 }
 
 void gossip_on_status(struct node *node, uint32_t id, const struct link_status *status)
@@ -495,6 +485,7 @@ void gossip_tick(struct node *node, uint64_t now_ns)
     node->gossip_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
     status_send(node, now_ns);
     clocks_look(node, now_ns);
+    core_level_look(node);
     leader_watch(node, now_ns);
     forward_look(node, now_ns);
     handover_look(node, now_ns);

@@ -69,6 +69,8 @@ static void status_write(struct buffer *out, const struct link_status *status)
     for (uint32_t i = 0; i < status->counters_count; i++) {
         write_varint(out, status->counters[i]);
     }
+
+    write_u8(out, status->flags);
 }
 
 static void clock_read(struct reader *reader, struct link_status *status)
@@ -127,6 +129,9 @@ static void status_read(struct reader *reader, struct link_status *status)
     }
     if (reader_left(reader) > 0) {
         counters_read(reader, status);
+    }
+    if (reader_left(reader) > 0) {
+        status->flags = read_u8(reader);
     }
 }
 

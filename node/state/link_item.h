@@ -47,6 +47,13 @@ enum node_room {
     ROOM_REFUSES /* it leads, since nobody else can, and refuses payments */
 };
 
+/* Releases up to 0.2.0 send no flags. */
+enum peer_flag {
+    PEER_ADOPTS_LEVEL = 1, /* its ledger takes the feature level that log entries state */
+    PEER_LOW_STORAGE = 2,  /* its disk or map is below the reserve */
+    PEER_STOPPING = 4
+};
+
 struct link_status {
     uint8_t role;     /* enum consensus_role */
     bool copy_active; /* it is serving or has just served a copy of its state */
@@ -73,6 +80,7 @@ struct link_status {
     /* the first so many of base/system/metrics.h; the others are not known */
     uint32_t counters_count;
     uint64_t counters[METRIC_COUNT];
+    uint8_t flags; /* enum peer_flag */
 };
 
 struct link_item {

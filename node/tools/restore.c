@@ -77,6 +77,10 @@ static enum exit_status piece_replay(struct restore *restore, const struct archi
 {
     struct reader records = reader_of(piece->records.data, piece->records.size);
     uint64_t seq = piece->first;
+    /* The backup may come from a cluster that was itself restored, at a higher level. */
+    if (restore->ledger != NULL && piece->level > ledger_position(restore->ledger).level) {
+        ledger_level_set(restore->ledger, piece->level);
+    }
     while (seq <= piece->last) {
         int64_t time_ns = 0;
         const uint64_t last = archive_entry(records, seq, &time_ns);

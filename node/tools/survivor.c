@@ -323,7 +323,7 @@ static enum status ledger_make(struct survivor *survivor, bool is_legacy, const 
         status = STATUS_NOT_FOUND;
     } else if (status == STATUS_OK) {
         /* As from a backup: nodes with the same records must begin with the same log. */
-        ledger_replay_level(remade.ledger, LEVEL_NEWEST);
+        ledger_level_set(remade.ledger, LEVEL_NEWEST);
         status = ledger_replay_place(remade.ledger, LOG_RESTORED_INDEX, tail.record_term);
         (void)snprintf(error, error_size, "%s: %s", path, directory_failure_text(path, status));
     }

@@ -134,6 +134,88 @@ static void an_entry_with_another_level_than_it_leads_to_is_damaged(void **state
     driver.damaged = true;
 }
 
+/* Applies the leader's waiting entries on both ledgers. Returns how many there were. */
+static uint32_t replicate(struct driver *follower)
+{
+    uint32_t count = 0;
+    for (struct ledger_entry *entry; (entry = driver_verify(&driver)) != NULL; count++) {
+        assert_false(driver_apply_entry(follower, entry).different);
+        (void)driver_apply_entry(&driver, entry);
+    }
+    return count;
+}
+
+/* Two ledgers have equal journals and these levels. The leader's next command is `command`. */
+static void check_levels_meet(uint32_t leader_level, uint32_t follower_level,
+                              const struct command *command, uint32_t wanted)
+{
+    static struct driver follower;
+    const struct command first = make_currency("EUR", 2);
+    struct call *calls[] = {call_at(LEVEL_OLDEST, &first), call_at(LEVEL_OLDEST, command)};
+    driver_close(&driver);
+    driver_open(&driver);
+    driver_open(&follower);
+    for (size_t i = 0; i < ARRAY_COUNT(calls); i++) {
+        driver_lead(&driver);
+        driver_submit(&driver, calls[i]);
+        assert_int_equal(replicate(&follower), 1);
+        assert_int_equal(call_code(calls[i], 0), CODE_OK);
+        call_free(calls[i]);
+        driver_resign(&driver);
+        if (i == 0) {
+            ledger_level_set(driver.ledger, leader_level);
+            ledger_level_set(follower.ledger, follower_level);
+        }
+    }
+    check_ok(ledger_commit(follower.ledger));
+    driver_restart(&follower);
+    const struct position ours = ledger_position(driver.ledger);
+    const struct position theirs = ledger_position(follower.ledger);
+    assert_true(theirs.seq == 2 && digest_equal(&ours.digest, &theirs.digest));
+    assert_true(ours.level == wanted && theirs.level == wanted);
+    driver_close(&follower);
+}
+
+static void a_restored_ledger_takes_the_level_of_the_log(void **state)
+{
+    (void)state;
+    const struct command currency = make_currency("USD", 2);
+    for (uint32_t leader = LEVEL_OLDEST; leader <= LEVEL_NEWEST; leader++) {
+        for (uint32_t follower = LEVEL_OLDEST; follower <= LEVEL_NEWEST; follower++) {
+            check_levels_meet(leader, follower, &currency, leader);
+            for (uint32_t to = leader + 1; to <= LEVEL_NEWEST; to++) {
+                const struct command raise = make_raise(to);
+                check_levels_meet(leader, follower, &raise, to);
+            }
+        }
+    }
+}
+
+static void a_raise_begins_its_entry(void **state)
+{
+    (void)state;
+    static struct driver follower;
+    const struct command commands[] = {make_currency("EUR", 2), make_currency("USD", 2),
+                                       make_raise(LEVEL_NEWEST), make_currency("CHF", 2)};
+    struct call *calls[ARRAY_COUNT(commands)];
+    driver_open(&follower);
+    driver_lead(&driver);
+    for (size_t i = 0; i < ARRAY_COUNT(commands); i++) {
+        calls[i] = call_at(LEVEL_OLDEST, &commands[i]);
+        driver_submit(&driver, calls[i]);
+        if (i == 0) {
+            assert_int_equal(replicate(&follower), 1);
+        }
+    }
+    assert_int_equal(replicate(&follower), 2);
+    for (size_t i = 0; i < ARRAY_COUNT(commands); i++) {
+        assert_int_equal(call_code(calls[i], 0), CODE_OK);
+        call_free(calls[i]);
+    }
+    assert_int_equal(ledger_position(follower.ledger).level, LEVEL_NEWEST);
+    driver_close(&follower);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -144,6 +226,8 @@ int main(void)
         TEST(an_empty_ledger_is_raised_without_a_record),
         TEST(what_the_level_has_not_is_refused_until_it_is_raised),
         TEST(an_entry_with_another_level_than_it_leads_to_is_damaged),
+        TEST(a_restored_ledger_takes_the_level_of_the_log),
+        TEST(a_raise_begins_its_entry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -145,11 +145,12 @@ static void test_a_status_may_end_early_or_late(void **state)
                                               .level_known = 4,
                                               .version = TEXT("v"),
                                               .counters_count = 2,
-                                              .counters = {5, 6}}};
+                                              .counters = {5, 6},
+                                              .flags = PEER_STOPPING}};
     form(&item, &out);
     enum { BASE = 2 + 5 * 8 + DIGEST_BYTES, ADDRESSES = 4 + 1, CLOCK = 2 + 3 * 8, ROOM = 1 };
-    enum { PROGRAM = 2 + 2 + 2, COUNTERS = 1 + 2 };
-    static const size_t groups[] = {BASE, ADDRESSES, CLOCK, ROOM, PROGRAM, COUNTERS};
+    enum { PROGRAM = 2 + 2 + 2, COUNTERS = 1 + 2, FLAGS = 1 };
+    static const size_t groups[] = {BASE, ADDRESSES, CLOCK, ROOM, PROGRAM, COUNTERS, FLAGS};
     size_t accepted = 0;
     size_t end = HEAD_BYTES + BASE;
     for (size_t size = HEAD_BYTES; size <= out.size; size++) {
@@ -167,6 +168,7 @@ static void test_a_status_may_end_early_or_late(void **state)
         assert_int_equal(read.status.room, accepted > 3 ? ROOM_SHORT : ROOM_ENOUGH);
         assert_int_equal(read.status.level_known, accepted > 4 ? 4 : 0);
         assert_int_equal(read.status.counters_count, accepted > 5 ? 2 : 0);
+        assert_int_equal(read.status.flags, accepted > 6 ? PEER_STOPPING : 0);
         end += accepted < ARRAY_COUNT(groups) ? groups[accepted] : 0;
     }
     assert_int_equal(accepted, ARRAY_COUNT(groups));
@@ -187,8 +189,8 @@ static void test_counters_of_a_later_version_are_passed_over(void **state)
     struct link_item item = {.kind = LINK_STATUS};
     item.status.counters_count = METRIC_COUNT;
     form(&item, &out);
-    /* One byte a counter, all zero. */
-    const size_t at = out.size - METRIC_COUNT - 1;
+    /* One byte a counter, all zero, and one for the flags. */
+    const size_t at = out.size - METRIC_COUNT - 2;
     assert_int_equal(out.data[at], METRIC_COUNT);
     out.data[at] = METRIC_COUNT + 1;
     write_u8(&out, 0);
