@@ -4,11 +4,10 @@ from __future__ import annotations
 import re
 import time
 from datetime import date
-from typing import Any, Callable, Iterator, TypeVar
+from typing import Callable, Iterator, TypeVar
 
 from payledger import Client, Refused, Unavailable
-from payledger._json import encode
-from payledger.types import Event, EventListResult, LegResult
+from payledger.types import EventListResult, LegResult
 
 from .text import FAILED, Failure, log, quoted
 
@@ -18,11 +17,6 @@ OUTAGE_PAUSE_SECONDS = 1
 YEAR_MIN, YEAR_MAX = 1970, 2261  # the protocol's range of times
 _TIME = re.compile(r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[-+]\d\d:\d\d)")
 T = TypeVar("T")
-
-
-def to_json(event: Event | dict[str, Any]) -> bytes:
-    """The protocol's form, with amounts as strings. `payledger.dumps` would write numbers."""
-    return encode(event)
 
 
 def midnight(day: date, days_later: int = 0) -> str:

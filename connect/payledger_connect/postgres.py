@@ -6,7 +6,7 @@ from argparse import Namespace
 from typing import Any, Sequence
 
 import psycopg
-from payledger import Client
+from payledger import Client, encode
 from payledger.types import Event
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.sql import Identifier
@@ -62,7 +62,7 @@ class Changes:
         self.progress = (event["cursor"], seq, moment)
         self.rows["events"].append((
             seq, moment, type_, event["id"] if type_.startswith("payment.") else None,
-            event.get("reference"), ledger.to_json(event).decode()))
+            event.get("reference"), encode(event).decode()))
         if type_ == "account.opened":
             scale = ledger.patiently(lambda: client.scale(event["currency"]))
             self.rows["accounts"].append(

@@ -19,7 +19,7 @@ from email.utils import parsedate_to_datetime
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from payledger import Client, Refused, __version__, is_final_refusal
+from payledger import Client, Refused, __version__, encode, is_final_refusal
 from payledger.types import Event
 
 from . import ledger
@@ -195,7 +195,7 @@ def retry_after(value: str) -> float:
 
 def deliver(event: Event, endpoint: Endpoint, secrets: Secrets, state: State) -> None:
     id_ = f"evt_{event['cursor']}"
-    body = ledger.to_json({"type": event["type"], "timestamp": event["time"], "data": event})
+    body = encode({"type": event["type"], "timestamp": event["time"], "data": event})
     began, backoff = time.monotonic(), BACKOFF_SECONDS_MIN
     while True:
         wait, gone = backoff * random.uniform(0.8, 1), False
