@@ -8,12 +8,16 @@ element "..." allows more elements.
 lines. Ids, times, keys and spacing are not compared. A command without output must succeed. With
 PAYLEDGER_DOCS_UPDATE=1, output that differs is written into the page.
 
+"pycon" has a Python session. All such blocks of a page run as one doctest, in the place of the
+first. In an output, "..." stands for any text.
+
 "LANGUAGE file=NAME" is saved under that name for the commands that follow.
 """
 import asyncio
 import json
 import os
 import re
+import shlex
 import subprocess
 from pathlib import Path
 
@@ -120,6 +124,19 @@ async def console_faults(shell, block):
     return faults, updated
 
 
+async def python_faults(shell, text):
+    """Runs the Python sessions of a page. All other lines become empty, to keep line numbers."""
+    lines = [""] * text.count("\n")
+    for block in BLOCK.finditer(text):
+        if block[1] == "pycon":
+            first, body = text.count("\n", 0, block.start(2)), block[2].splitlines()
+            lines[first:first + len(body)] = body
+    Path(shell.dir, "session.txt").write_text("\n".join(lines), encoding="utf-8")
+    status, output = await shell.run(f"PYTHONPATH={shlex.quote(TREE)}/sdk/python "
+                                     "python3 -B -m doctest -o ELLIPSIS session.txt")
+    return [output] if status != 0 else []
+
+
 async def replay(page, shell, client=None):
     """Runs the examples of a page, and fails with all that differ. Returns their number."""
     text = updated = page_text(page)
@@ -142,6 +159,9 @@ async def replay(page, shell, client=None):
         elif kind == "console":
             found, real = await console_faults(shell, body)
             updated = updated.replace(block.group(), f"```console\n{real}```", 1)
+            count += 1
+        elif kind == "pycon" and block.start() == text.index("```pycon"):
+            found = await python_faults(shell, text)
             count += 1
         elif " file=" in kind:
             Path(shell.dir, kind.partition(" file=")[2]).write_text(body, encoding="utf-8")
