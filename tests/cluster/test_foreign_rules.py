@@ -1,5 +1,5 @@
 """What another ledger's public tests state as rules, walked here: foreign_rules.txt has the table
-and its grammar, docs/internals/tigerbeetle-differences.md what came out of it."""
+and its grammar, docs/guides/tigerbeetle-differences.md what came out of it."""
 import asyncio
 import os
 import re
@@ -10,7 +10,7 @@ from cluster import slow
 from harness import HERE, TREE, case
 
 TABLE = os.path.join(HERE, "foreign_rules.txt")
-PAGE = os.path.join(TREE, "docs", "internals", "tigerbeetle-differences.md")
+PAGE = os.path.join(TREE, "docs", "guides", "tigerbeetle-differences.md")
 # The accounts of a rule, opened where it names them; `nobody` never is.
 ACCOUNTS = {
     "alice": {}, "bob": {}, "carol": {}, "shop": {}, "foreign": {},
