@@ -113,7 +113,7 @@ class Payledger:
     def written_bytes(self):
         """What was written to the nodes' block device so far, divided among them; 0 without one.
         A process's own count is too high where the page cache has large folios."""
-        device = os.stat(self.cluster.data_dir(1)).st_dev
+        device = os.stat(self.cluster.dir).st_dev
         path = f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat"
         with contextlib.suppress(OSError), open(path, encoding="ascii") as file:
             return int(file.read().split()[6]) * 512 / len(self.cluster.nodes)
