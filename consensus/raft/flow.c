@@ -1,6 +1,6 @@
 /*
  * Decides which of raft's messages are not sent, since the same entries are still on their way to
- * that follower.
+ * that follower, and which are sent twice.
  */
 #include "consensus/raft/flow.h"
 
@@ -87,11 +87,61 @@ static int flow_pass(struct flow *flow, struct raft_io *io, struct raft_io_send 
     return error;
 }
 
+/*
+ * raft learns that a connection is dead only by losing a message to it. Followers exchange nothing
+ * but votes, so after a peer's restart the lost message is a vote, and raft would not repeat it
+ * before the election has failed. A repeated message waits for the new connection.
+ */
+struct flow_vote {
+    struct raft_io_send inner;
+    struct raft_io_send *outer;
+    raft_io_send_cb done;
+    struct raft_io *io;
+    struct raft_message message;
+    bool repeated;
+};
+
+static void flow_vote_sent(struct raft_io_send *inner, int status)
+{
+    struct flow_vote *vote = inner->data;
+    struct consensus *consensus = consensus_of(vote->io);
+    if (status == RAFT_IOERR && !vote->repeated && !consensus->closing) {
+        vote->repeated = true;
+        if (flow_pass(&consensus->flow, vote->io, inner, &vote->message, flow_vote_sent) == 0) {
+            return;
+        }
+    }
+    struct raft_io_send *outer = vote->outer;
+    raft_io_send_cb done = vote->done;
+    free(vote);
+    done(outer, status);
+}
+
+static int flow_vote_send(struct flow *flow, struct raft_io *io, struct raft_io_send *outer,
+                          const struct raft_message *message, raft_io_send_cb done)
+{
+    struct flow_vote *vote = malloc(sizeof *vote);
+    if (vote == NULL) {
+        return flow_pass(flow, io, outer, message, done);
+    }
+    *vote = (struct flow_vote){
+        .inner.data = vote, .outer = outer, .done = done, .io = io, .message = *message};
+    outer->cb = done;
+    const int error = flow_pass(flow, io, &vote->inner, message, flow_vote_sent);
+    if (error != 0) {
+        free(vote);
+    }
+    return error;
+}
+
 static int flow_send(struct raft_io *io, struct raft_io_send *outer,
                      const struct raft_message *message, raft_io_send_cb done)
 {
     struct flow *flow = &consensus_of(io)->flow;
     const struct raft_append_entries *append = &message->append_entries;
+    if (message->type == RAFT_REQUEST_VOTE || message->type == RAFT_REQUEST_VOTE_RESULT) {
+        return flow_vote_send(flow, io, outer, message, done);
+    }
     if (message->type != RAFT_APPEND_ENTRIES || append->n_entries == 0) {
         return flow_pass(flow, io, outer, message, done);
     }

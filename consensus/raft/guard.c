@@ -341,7 +341,7 @@ void guard_recv(struct raft_io *io, struct raft_message *message)
     if (message->type == RAFT_APPEND_ENTRIES) {
         guard_loaded_compare(guard, &message->append_entries);
     }
-    message_check_handed(message, raft, &guard->handed_ms);
+    message_check_handed(message, raft, &guard->handed_ms, &guard->handed_to);
     /* raft keeps the former leader's id when a vote moves a follower to a new term. */
     raft_term term = message_leader_term(message);
     if (term >= guard->heard_term && term != 0) {

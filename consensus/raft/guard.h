@@ -43,6 +43,7 @@ struct guard {
     raft_term heard_term;
     raft_time heard_at;
     uint32_t handed_ms;  /* until a vote may say again that the lead was handed over */
+    raft_id handed_to;   /* the candidate whose vote said so last */
     bool refusal_logged; /* since the last look of the watchdog */
     enum { HEARS_NO_LEADER, HEARS_OLD_LEADER, HEARS_LEADER } hears; /* what raft is being given */
     raft_index loaded_index; /* of the snapshot that raft is being given; 0: none */

@@ -63,8 +63,13 @@ const char *message_objection(const struct raft_message *message, const struct r
  * can not know it.
  */
 void message_check_handed(struct raft_message *message, const struct raft *raft,
-                          uint32_t *handed_ms)
+                          uint32_t *handed_ms, raft_id *handed_to)
 {
+    const raft_term term = message_leader_term(message);
+    if (message->server_id == *handed_to && term != 0 && term >= raft->current_term) {
+        *handed_ms = 0;
+        *handed_to = 0;
+    }
     if (message->type != RAFT_REQUEST_VOTE || !message->request_vote.disrupt_leader) {
         return;
     }
@@ -74,5 +79,6 @@ void message_check_handed(struct raft_message *message, const struct raft *raft,
         message->request_vote.disrupt_leader = false;
     } else {
         *handed_ms = RAFT_HANDED_MS;
+        *handed_to = message->server_id;
     }
 }

@@ -25,8 +25,9 @@ const char *message_objection(const struct raft_message *message, const struct r
  * A vote may say that the present leader has handed the lead over to its sender: then it is heard
  * although there is a leader. Takes that word out of a message whose sender may not say it.
  * `handed_ms`: for how long a follower still believes nobody; the caller counts it down.
+ * `handed_to`: the candidate that it last believed. The wait ends when that candidate leads.
  */
 void message_check_handed(struct raft_message *message, const struct raft *raft,
-                          uint32_t *handed_ms);
+                          uint32_t *handed_ms, raft_id *handed_to);
 
 #endif

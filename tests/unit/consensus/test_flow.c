@@ -123,6 +123,25 @@ static void repetition_is_dropped_and_answered_later(void **state)
     free(fake);
 }
 
+static void a_vote_that_met_a_dead_connection_is_sent_once_more(void **state)
+{
+    (void)state;
+    struct fake *fake = calloc(1, sizeof *fake);
+    assert_non_null(fake);
+    fake->io = (struct raft_io){.impl = fake, .data = &fake->raft, .send = fake_send};
+    fake->raft.data = &fake->consensus;
+    list_init(&fake->consensus.transport.pumps);
+    flow_install(&fake->consensus.flow, &fake->io, &fake->consensus.transport, 3000);
+    struct raft_io_send request = {.data = fake};
+    const struct raft_message vote = {.type = RAFT_REQUEST_VOTE_RESULT, .server_id = 2};
+    assert_int_equal(fake->io.send(&fake->io, &request, &vote, raft_sent), 0);
+    fake->taken_done[0](fake->taken[0], RAFT_IOERR);
+    assert_true(fake->taken_count == 2 && fake->done_count == 0);
+    fake->taken_done[1](fake->taken[1], RAFT_IOERR);
+    assert_true(fake->taken_count == 2 && fake->done_count == 1);
+    free(fake);
+}
+
 /* A dropped message is a heartbeat less: a short election timeout leaves less time for that. */
 static void short_timeouts_are_kept_alive(void **state)
 {
@@ -160,6 +179,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_on_their_way_are_repetitions),
         cmocka_unit_test(news_are_never_held_back),
+        cmocka_unit_test(a_vote_that_met_a_dead_connection_is_sent_once_more),
         cmocka_unit_test(short_timeouts_are_kept_alive),
         cmocka_unit_test(the_first_entry_after_a_pause_is_sent_at_once),
         cmocka_unit_test(repetition_is_dropped_and_answered_later),
