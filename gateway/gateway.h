@@ -35,8 +35,11 @@ struct cluster_node {
     uint32_t level_known;                    /* the highest that it runs; 0: not heard yet */
     uint64_t silent_ns;                      /* since it was last heard; 0: itself */
     bool takes_part;                         /* it votes and stores, as far as is known */
-    bool refuses;                            /* it leads, and has no room for payments */
-    bool runs_twice;                         /* two processes have its identity */
+    bool lags;                               /* it is not known to be near the leader's index */
+    bool stopping;
+    bool low_storage;  /* its disk or map is below the reserve */
+    bool refuses;      /* it leads, and has no room for payments */
+    bool runs_twice;   /* two processes have its identity */
     uint32_t behind_s; /* what it applied last is so much older than what the leader did */
     uint32_t
         counters_count; /* the first so many of base/system/metrics.h; the others are not known */

@@ -2,7 +2,8 @@
  * Start: lock and check the data directory -> answer probes -> fetch the state if a note says so ->
  * ledger and its thread -> raft (loads its log; a log shorter than the ledger is refused before
  * this node can vote) -> clients. Stop, on SIGTERM: refuse new requests and finish what is in
- * flight -> hand leadership over -> close raft, ledger, clients; all within five seconds.
+ * flight -> hand leadership over, and stay until the successor leads -> close raft, ledger,
+ * clients; all within five seconds.
  */
 #include "node/node.h"
 
@@ -70,10 +71,6 @@ static void stop_enter(struct node *node, enum node_stop stop)
 {
     node->stop = stop;
     node->stop_at_ns = clock_monotonic_ns(node->clock);
-    if (stop == STOP_TRANSFER && node->role == ROLE_LEADER &&
-        consensus_transfer(node->consensus, 0) == STATUS_OK) {
-        return;
-    }
     if (stop == STOP_CLOSE) {
         copy_close(node);
         consensus_close(node->consensus, on_consensus_closed, node);
@@ -91,6 +88,7 @@ static void stop_begin(struct node *node)
     client_port_release(&node->port);
     gateway_drain(node->gateway);
     stop_enter(node, STOP_DRAIN);
+    node->gossip_at_ns = 0;
     gossip_refresh(node);
 }
 
@@ -119,10 +117,12 @@ static void stop_tick(struct node *node, uint64_t now_ns)
     bool idle = gateway_calls(node->gateway) == 0 && atomic_load(&node->admission.jobs) == 0;
     if (node->stop == STOP_DRAIN && (idle || waited_ms >= SHUTDOWN_DRAIN_MS)) {
         stop_enter(node, STOP_TRANSFER);
+        (void)handover_before_stop(node, now_ns); /* the next tick may close: peers hear it first */
         return;
     }
-    if (node->stop == STOP_TRANSFER && (node->role != ROLE_LEADER || node->config->dev != NULL ||
-                                        waited_ms >= SHUTDOWN_TRANSFER_MS)) {
+    if (node->stop == STOP_TRANSFER &&
+        (node->config->dev != NULL || waited_ms >= SHUTDOWN_TRANSFER_MS ||
+         handover_before_stop(node, now_ns))) {
         stop_enter(node, STOP_CLOSE);
     }
 }

@@ -31,6 +31,10 @@ void footprint_tick(struct node *node, uint64_t now_ns);
 void handover_look(struct node *node, uint64_t now_ns);
 /* The reachable peer with room whose ledger is furthest, and not far behind; 0: none. */
 uint32_t handover_heir(const struct node *node, uint64_t now_ns);
+/* Is the peer's disk or map below its reserve? */
+bool handover_peer_is_low(const struct node *node, const struct peer_state *peer);
+/* Each tick of a stop: transfers leadership. True: a successor leads, or none is needed. */
+bool handover_before_stop(struct node *node, uint64_t now_ns);
 /* What the others are told: may this node lead? */
 enum node_room handover_room(const struct node *node);
 

@@ -48,7 +48,8 @@ static void status_send(struct node *node, uint64_t now_ns)
     status->role = (uint8_t)node->role;
     status->copy_active = copy_active(node, now_ns);
     status->room = handover_room(node);
-    status->flags = PEER_ADOPTS_LEVEL;
+    status->flags = (uint8_t)(PEER_ADOPTS_LEVEL | (node->low_storage ? PEER_LOW_STORAGE : 0) |
+                              (node->stop != STOP_NO ? PEER_STOPPING : 0));
     status->leader = node->leader;
     status->term = node->term;
     status->seq = position.seq;
@@ -190,6 +191,9 @@ static void node_fill_self(struct node *node, struct cluster_node *out)
                                  .version = PAYLEDGER_VERSION,
                                  .level_known = LEVEL_NEWEST,
                                  .takes_part = told_takes_part(node),
+                                 .lags = !node->lag.is_near,
+                                 .stopping = node->stop != STOP_NO,
+                                 .low_storage = node->low_storage,
                                  .refuses = node->room == ROOM_REFUSES};
     out->role = node->role == ROLE_LEADER      ? "leader"
                 : node->role == ROLE_CANDIDATE ? "candidate"
@@ -214,6 +218,9 @@ static void node_fill_peer(const struct node *node, const struct peer_state *pee
                                  .reachable = peer_reachable(peer, now_ns),
                                  .clock_offset_ns = clocks_peer_offset(node, peer),
                                  .level_known = peer->status.level_known,
+                                 .lags = !peer->lag.is_near,
+                                 .stopping = (peer->status.flags & PEER_STOPPING) != 0,
+                                 .low_storage = handover_peer_is_low(node, peer),
                                  .refuses = peer->status.room == ROOM_REFUSES,
                                  .runs_twice = told_runs_twice(peer, now_ns)};
     const uint64_t heard_ns = peer->heard_at_ns == 0 ? node->problems.begun_ns : peer->heard_at_ns;
@@ -269,15 +276,32 @@ static void problems_refresh(struct node *node, uint64_t now_ns, struct cluster_
     metric_set(&node->metrics, METRIC_SPARE_NODES, status->spare);
 }
 
-/* By the counters of the leader that refuses payments. */
-static const char *full_reason(uint64_t map_bytes, uint64_t used_bytes)
+/* Compares each node's index with the leader's. While no leader is heard, no node is near. */
+static void lags_look(struct node *node, uint64_t own_index, uint64_t now_ns)
 {
-    return problems_map_is_short(map_bytes, map_bytes - used_bytes)
-               ? "payments are rejected (storage_full): the leader's ledger is nearly full; raise "
-                 "map_mb"
-               : "payments are rejected (storage_full): the leader is low on disk space; free some";
+    const struct peer_state *leader = node_peer(node, leader_heard(node, now_ns));
+    const bool has_leader = node->role == ROLE_LEADER ||
+                            (leader != NULL && leader->answers && peer_reachable(leader, now_ns));
+    const uint64_t leader_index = leader != NULL ? leader->status.index : own_index;
+    if (!has_leader || node->role == ROLE_LEADER) {
+        node->lag = (struct lag){0};
+    }
+    if (has_leader) {
+        lag_look(&node->lag, own_index, leader_index, now_ns);
+    }
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        struct peer_state *peer = &node->peers[i];
+        const bool is_heard = has_leader && peer->answers && peer_reachable(peer, now_ns);
+        if (!is_heard || peer == leader) {
+            peer->lag = (struct lag){0};
+        }
+        if (is_heard) {
+            lag_look(&peer->lag, peer->status.index, leader_index, now_ns);
+        }
+    }
 }
 
+/* A lack of storage does not count here: the node still serves reads. */
 static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t size)
 {
     const char *why = NULL;
@@ -297,14 +321,11 @@ static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t 
             why = "the leader is not connected";
         } else if (!peer_reachable(leader, now_ns)) {
             why = "the leader is not responding";
-        } else if (leader->status.room == ROOM_REFUSES) {
-            why = full_reason(leader->status.counters[METRIC_LEDGER_MAP_BYTES],
-                              leader->status.counters[METRIC_LEDGER_BYTES]);
         } else if (!node->votes) {
             why = "the node is joining the cluster: its ledger may be far behind";
+        } else if (!node->lag.is_near) {
+            why = "the node is catching up with the leader";
         }
-    } else if (node->room == ROOM_REFUSES) {
-        why = full_reason(node->config->map_bytes, metric_get(&node->metrics, METRIC_LEDGER_BYTES));
     }
     (void)snprintf(reason, size, "%s", why == NULL ? "" : why);
     return why == NULL;
@@ -317,6 +338,7 @@ void gossip_refresh(struct node *node)
     const struct position position = ledger_thread_position(node->ledger_thread);
     metric_set(&node->metrics, METRIC_TAKES_PART, told_takes_part(node) ? 1 : 0);
     metric_set(&node->metrics, METRIC_LEDGER_TIME, (uint64_t)position.time_ns / 1000000000);
+    lags_look(node, position.index, now_ns);
     struct consensus_members members;
     consensus_members(node->consensus, &members);
     struct cluster_status status = {.node = node->id,

@@ -1,8 +1,8 @@
 /*
  * A leader that can not work hands over: one that is short of room or time, to a node that has
  * both; one whose ledger applies nothing though work waits (a disk that hangs, memory that is
- * swapped), to any. Payments are refused (storage_full) only where nobody is left who could take
- * them; a leader that is slow goes on where all are.
+ * swapped), to any. Payments are rejected (storage_full) if the leader lacks space and cannot hand
+ * over, or if no quorum has space. A slow leader keeps leading if all nodes are slow.
  */
 #include "node/cluster/cluster.h"
 
@@ -14,7 +14,7 @@
 static const char *const PART = "handover";
 
 enum {
-    DISK_PERIOD_MS = 1000,
+    DISK_PERIOD_MS = 250,
     HANDOVER_PERIOD_MS = 10000, /* between two tries */
     HANDOVER_MS_MAX = 2000,     /* who still leads then refuses until the next one */
     STUCK_MS = 3000,
@@ -48,6 +48,42 @@ static bool disk_is_short(struct node *node, uint64_t now_ns)
     return node->disk_short;
 }
 
+bool handover_peer_is_low(const struct node *node, const struct peer_state *peer)
+{
+    const struct link_status *status = &peer->status;
+    if (status->flags != 0 || status->room == ROOM_ENOUGH) {
+        return (status->flags & PEER_LOW_STORAGE) != 0;
+    }
+    /* An older program reports the same when it is short of CPU time. */
+    const uint64_t map = status->counters[METRIC_LEDGER_MAP_BYTES];
+    return status->counters[METRIC_DISK_FREE] < node->config->disk_reserve_bytes ||
+           problems_map_is_short(map, map - status->counters[METRIC_LEDGER_BYTES]);
+}
+
+/* Would the next entry need a node that is below its reserve in order to be committed? */
+static bool quorum_is_low(const struct node *node, uint64_t now_ns)
+{
+    uint32_t low = node->low_storage ? 1 : 0;
+    uint32_t heard = 1;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && !peer->is_guest) {
+            heard++;
+            low += handover_peer_is_low(node, peer) ? 1 : 0;
+        }
+    }
+    return low > 0 && heard - low <= node_voters(node) / 2;
+}
+
+/* A node that has just started ignores a transfer until it has heard this leader. */
+static bool is_better_heir(const struct node *node, const struct link_status *one,
+                           const struct link_status *other)
+{
+    const bool one_follows = consensus_number(one->leader) == node->id;
+    const bool other_follows = consensus_number(other->leader) == node->id;
+    return one_follows != other_follows ? one_follows : one->index > other->index;
+}
+
 uint32_t handover_heir(const struct node *node, uint64_t now_ns)
 {
     const uint64_t index = ledger_thread_position(node->ledger_thread).index;
@@ -56,7 +92,7 @@ uint32_t handover_heir(const struct node *node, uint64_t now_ns)
         const struct peer_state *peer = &node->peers[i];
         if (peer_reachable(peer, now_ns) && !peer->is_guest && peer->status.room == ROOM_ENOUGH &&
             peer->status.index + HEIR_ENTRIES_MAX >= index &&
-            (heir == NULL || peer->status.index > heir->status.index)) {
+            (heir == NULL || is_better_heir(node, &peer->status, &heir->status))) {
             heir = peer;
         }
     }
@@ -65,7 +101,29 @@ uint32_t handover_heir(const struct node *node, uint64_t now_ns)
 
 enum node_room handover_room(const struct node *node)
 {
-    return node->room == ROOM_ENOUGH && node->slow ? ROOM_SHORT : node->room;
+    const bool unfit = node->slow || node->stop != STOP_NO;
+    return node->room == ROOM_ENOUGH && unfit ? ROOM_SHORT : node->room;
+}
+
+bool handover_before_stop(struct node *node, uint64_t now_ns)
+{
+    uint32_t staying = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        staying += peer->link_up && !peer->is_guest && !(peer->status.flags & PEER_STOPPING);
+    }
+    if (staying == 0) {
+        return true;
+    }
+    if (node->role != ROLE_LEADER) {
+        /* The successor may need this node's vote, which is lost if the node closes too early. */
+        return node->stop_transfers == 0 || node->leader != 0;
+    }
+    /* After a failed attempt, consensus chooses the nodes in turn. */
+    const uint32_t heir = node->stop_transfers == 0 ? handover_heir(node, now_ns) : 0;
+    const enum status status = consensus_transfer(node->consensus, heir);
+    node->stop_transfers += status != STATUS_AGAIN || node->stop_transfers == 0 ? 1 : 0;
+    return false;
 }
 
 static bool handover_is_due(const struct node *node, uint64_t now_ns)
@@ -92,6 +150,8 @@ static void room_look(struct node *node, uint64_t now_ns)
     const bool is_short = disk_is_short(node, now_ns) || map_short;
     const bool leads = node->role == ROLE_LEADER;
     const enum node_room before = node->room;
+    const bool was_short = node->low_storage;
+    node->low_storage = is_short;
     const char *why =
         map_short ? "the ledger's file nears map_mb" : "disk space is below the reserve";
     const char *remedy = map_short ? MAP_REMEDY : DISK_REMEDY;
@@ -99,16 +159,20 @@ static void room_look(struct node *node, uint64_t now_ns)
     if (heir != 0 && handover_is_due(node, now_ns)) {
         hand_over(node, now_ns, heir, why);
     }
-    const bool refuses =
-        is_short && leads &&
-        (heir == 0 || now_ns - node->handed_over_ns >= (uint64_t)HANDOVER_MS_MAX * 1000000);
+    const bool keeps_lead =
+        heir == 0 || now_ns - node->handed_over_ns >= (uint64_t)HANDOVER_MS_MAX * 1000000;
+    const bool refuses = leads && ((is_short && keeps_lead) || quorum_is_low(node, now_ns));
     node->room = refuses ? ROOM_REFUSES : is_short ? ROOM_SHORT : ROOM_ENOUGH;
     atomic_store(&node->admission.disk_short, refuses);
-    if (refuses && before != ROOM_REFUSES) {
+    if (refuses && before != ROOM_REFUSES && is_short) {
         log_error(PART, "%s: payments are rejected (storage_full); %s", why, remedy);
-    } else if (is_short && !leads && before == ROOM_ENOUGH) {
-        log_warn(PART, "%s: payments continue, but this node will not lead; %s", why, remedy);
-    } else if (!is_short && before != ROOM_ENOUGH) {
+    } else if (refuses && before != ROOM_REFUSES) {
+        log_error(PART, "no quorum has storage space: payments are rejected (storage_full). "
+                        "`payledger status` names the nodes and what they lack");
+    } else if (is_short && !leads && !was_short) {
+        log_warn(PART, "%s: payments continue while a quorum of other nodes has space; %s", why,
+                 remedy);
+    } else if (node->room == ROOM_ENOUGH && (was_short || (leads && before == ROOM_REFUSES))) {
         log_info(PART, "storage space is sufficient again");
     }
 }

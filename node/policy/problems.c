@@ -100,7 +100,7 @@ static int64_t disk_low(const struct seen *seen, const struct cluster_node *node
         return 0; /* not told yet, or plenty */
     }
     append(text, PROBLEM_TEXT_BYTES,
-           "node %u has %" PRIu64 " MB of disk space left, and cannot lead below %" PRIu64
+           "node %u has %" PRIu64 " MB of disk space left, and its reserve is %" PRIu64
            " MB: free disk space",
            node->id, megabytes(free), megabytes(reserve));
     return free == 0 ? 1000 : (int64_t)(reserve / (free / 1000 + 1));
@@ -243,7 +243,7 @@ static const struct cluster_node *leader_of(const struct cluster_status *status)
 
 static bool is_up(const struct cluster_node *node)
 {
-    return node->reachable && node->takes_part;
+    return node->votes && node->reachable && node->takes_part && !node->stopping;
 }
 
 uint64_t problems_map_reserve(uint64_t map_bytes)
@@ -262,12 +262,14 @@ static bool map_is_short(const struct cluster_node *node)
     return problems_map_is_short(map, map - node->counters[METRIC_LEDGER_BYTES]);
 }
 
-/* As a leader it would refuse payments. */
-static bool lacks_room(const struct problems_now *now, const struct cluster_node *node)
+static const char *storage_remedy(const struct problems_now *now, const struct cluster_node *node)
 {
-    const uint64_t map = node->counters[METRIC_LEDGER_MAP_BYTES]; /* 0: not told yet */
-    return map != 0 &&
-           (node->counters[METRIC_DISK_FREE] < now->disk_reserve_bytes || map_is_short(node));
+    if (!map_is_short(node)) {
+        return "free disk space";
+    }
+    return node->counters[METRIC_DISK_FREE] < now->disk_reserve_bytes
+               ? "free disk space, raise map_mb and restart it"
+               : "raise map_mb and restart it";
 }
 
 static uint32_t voters_unheard(const struct cluster_status *status)
@@ -287,6 +289,33 @@ static uint32_t voters_left(const struct cluster_status *status)
         count += status->nodes[i].votes ? 1 : 0;
     }
     return count;
+}
+
+static void missing_write(const struct seen *seen, char *text)
+{
+    for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
+        const struct cluster_node *node = &seen->status->nodes[i];
+        if (!node->votes) {
+            if (node->reachable) {
+                append(text, SUMMARY_BYTES, " Node %u is not a voting member yet.", node->id);
+            }
+            continue;
+        }
+        if (!node->reachable) {
+            append(text, SUMMARY_BYTES, " Node %u has been unreachable since ", node->id);
+            moment_append(text, SUMMARY_BYTES, seen, seen->now->wall_ns - (int64_t)node->silent_ns);
+            append(text, SUMMARY_BYTES, ".");
+        } else if (node->stopping) {
+            append(text, SUMMARY_BYTES, " Node %u is stopping.", node->id);
+        } else if (!node->takes_part) {
+            append(text, SUMMARY_BYTES, " Node %u is up but not participating yet.", node->id);
+        } else if (node->low_storage) {
+            append(text, SUMMARY_BYTES, " Node %u is low on storage (%s).", node->id,
+                   storage_remedy(seen->now, node));
+        } else if (node->lags) {
+            append(text, SUMMARY_BYTES, " Node %u is catching up.", node->id);
+        }
+    }
 }
 
 static void stopped_write(const struct seen *seen, char *text)
@@ -309,34 +338,8 @@ static void stopped_write(const struct seen *seen, char *text)
     } else if (leader == NULL || !leader->reachable || !leader->refuses) {
         append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
     } else {
-        const bool disk = leader->counters[METRIC_DISK_FREE] < seen->now->disk_reserve_bytes;
-        const bool map = map_is_short(leader) || !disk;
-        append(text, SUMMARY_BYTES, "Node %u leads and %s%s%s.", leader->id,
-               disk ? "is low on disk space: " DISK_REMEDY : "", disk && map ? ". Also, " : "",
-               map ? "its ledger is near map_mb: " MAP_REMEDY : "");
-    }
-}
-
-static void missing_write(const struct seen *seen, char *text)
-{
-    for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
-        const struct cluster_node *node = &seen->status->nodes[i];
-        if (!node->votes) {
-            if (node->reachable) {
-                append(text, SUMMARY_BYTES, " Node %u is not a voting member yet.", node->id);
-            }
-            continue;
-        }
-        if (!node->reachable) {
-            append(text, SUMMARY_BYTES, " Node %u has been unreachable since ", node->id);
-            moment_append(text, SUMMARY_BYTES, seen, seen->now->wall_ns - (int64_t)node->silent_ns);
-            append(text, SUMMARY_BYTES, ".");
-        } else if (!node->takes_part) {
-            append(text, SUMMARY_BYTES, " Node %u is up but not participating yet.", node->id);
-        } else if (lacks_room(seen->now, node)) {
-            append(text, SUMMARY_BYTES, " Node %u is too low on storage to lead (%s).", node->id,
-                   map_is_short(node) ? "raise map_mb" : "free disk space");
-        }
+        append(text, SUMMARY_BYTES, "Storage is full; reads still work.");
+        missing_write(seen, text);
     }
 }
 
@@ -366,11 +369,12 @@ static void nodes_count_up(struct problems *problems, const struct problems_now 
     const uint32_t left = voters_left(status);
     status->members = now->voters > left ? now->voters : left;
     status->up = 0;
-    uint32_t may_lead = 0;
+    uint32_t dependable = 0;
     for (uint32_t i = 0; i < status->nodes_count; i++) {
         struct cluster_node *node = &status->nodes[i];
-        status->up += node->votes && is_up(node) ? 1 : 0;
-        may_lead += node->votes && is_up(node) && !lacks_room(now, node) ? 1 : 0;
+        /* Without a leader there is nobody to keep up with. */
+        status->up += is_up(node) && (!node->lags || !status->payments_accepted) ? 1 : 0;
+        dependable += is_up(node) && !node->lags && !node->low_storage ? 1 : 0;
         /* Who waits for his vote begins with nothing, and nobody counts on him. */
         if (leader == NULL || !leader->reachable || node->index >= leader->index || !node->votes) {
             problems->even_ns[i] = now->now_ns;
@@ -384,10 +388,7 @@ static void nodes_count_up(struct problems *problems, const struct problems_now 
         node->behind_s = behind_s > 0 ? (uint32_t)behind_s : 0;
     }
     const uint32_t majority = status->members / 2 + 1;
-    status->spare = status->up > majority ? status->up - majority : 0;
-    if (status->spare >= may_lead) { /* one of these must be left */
-        status->spare = may_lead > 0 ? may_lead - 1 : 0;
-    }
+    status->spare = dependable > majority ? dependable - majority : 0;
 }
 
 /* ---- beginning and ending ------------------------------------------------------------------ */

@@ -17,6 +17,7 @@
 #include "node/config/config.h"
 #include "node/config/expiry.h"
 #include "node/datadir/datadir.h"
+#include "node/policy/lag.h"
 #include "node/policy/log_clock.h"
 #include "node/policy/pace.h"
 #include "node/policy/problems.h"
@@ -86,6 +87,7 @@ struct peer_state {
     uint64_t unreached_ns; /* since then it is heard, and no link to it comes up; 0: not so */
     struct clock_readings clock;
     struct link_status status;
+    struct lag lag;
     struct peer_log log;
     uint64_t asked_ns;       /* when it last asked for a digest, */
     uint64_t doubted_ns;     /* and when its own differed; 0: never */
@@ -228,10 +230,12 @@ struct node {
     uint32_t
         voters; /* and so many altogether, as far as this node knows the members; 0: not at all */
     uint64_t gossip_at_ns;
+    struct lag lag;
     uint64_t leaderless_since_ns; /* 0: there is a leader */
     uint64_t leaderless_at_ns;    /* when that is in the log next */
     uint64_t disk_at_ns;
     bool disk_short;         /* as of then */
+    bool low_storage;        /* the disk or the map is below its reserve */
     enum node_room room;     /* knows of the map, too */
     uint64_t handed_over_ns; /* when this node last tried; 0: never */
     struct pace pace;
@@ -268,6 +272,7 @@ struct node {
     /* stopping */
     enum node_stop stop;
     uint64_t stop_at_ns;
+    uint32_t stop_transfers; /* leadership transfers that the stop has begun */
     bool closed;
     enum exit_status exit_status;
 };

@@ -44,7 +44,7 @@ struct link_log {
 enum node_room {
     ROOM_ENOUGH,
     ROOM_SHORT,  /* it will not lead where another one can */
-    ROOM_REFUSES /* it leads, since nobody else can, and refuses payments */
+    ROOM_REFUSES /* it leads, and rejects payments: it or the quorum lacks space */
 };
 
 /* Releases up to 0.2.0 send no flags. */

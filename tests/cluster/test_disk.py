@@ -151,7 +151,7 @@ async def other_leads(cluster, victim):
 
 @case()
 async def where_all_are_short_of_space_payments_are_refused(run):
-    """storage_full comes early and is not recorded; every node says that it is not ready."""
+    """storage_full comes early and is not recorded; every node stays ready for reads."""
     cluster = run.cluster(top="disk_reserve_mb = 1048576")
     if shutil.disk_usage(cluster.dir).free >= 1048576 * MEBIBYTE:
         raise Skip("this disk has more room than any reserve")
@@ -169,7 +169,9 @@ async def where_all_are_short_of_space_payments_are_refused(run):
     async def told():
         texts = [await asyncio.to_thread(cluster.http, number, "GET", "/readyz")
                  for number in cluster.nodes]
-        return all(code == 503 and b"storage_full" in text for code, _, text in texts)
+        summaries = [(await cluster.status(number))["summary"] for number in cluster.nodes]
+        return all(code == 200 for code, _, _ in texts) and all(
+            "Storage is full" in summary for summary in summaries)
     await wait_until("all nodes to say so", 10, told)
 
 

@@ -80,6 +80,7 @@ class Standby:
             await self.pay(client)
             assert await posted(client, self.account) == self.paid
             assert (await self.cluster.metrics(number))["payledger_level"] == level
+        assert await self.cluster.metric_sum("payledger_copies_served_total") == 0
         await check_cluster(self.cluster)
 
 

@@ -153,9 +153,9 @@ async def pay_until_refused(cluster, client, weight):
 
 
 async def reports(cluster):
-    texts = [await readyz(cluster, 1), (await cluster.status(1))["summary"],
+    texts = [(await cluster.status(1))["summary"],
              *re.findall("error handover.*", cluster.log_text(1))]
-    return len(texts) > 2 and "storage_full" in texts[0] and texts
+    return len(texts) > 1 and "Storage is full" in texts[0] and texts
 
 
 @case(90, slow=True)
@@ -178,7 +178,10 @@ async def a_map_that_a_killed_reader_filled_is_free_again(run):
             texts = await wait_until("the node to report it", 10, lambda: reports(cluster))
         finally:
             reader.kill()
-    await cluster.wait_leader()
+
+    async def accepted():
+        return (await cluster.status(1))["payments_accepted"]
+    await wait_until("payments to be accepted", 15, accepted)
     full_bytes = file_bytes(cluster, 1)
     for _ in range(4):
         await commit(cluster, 1, client, weight, 50)

@@ -126,14 +126,18 @@ static void a_node_is_ready_when_it_can_serve(void **state)
     node_peer(node, 2)->answers = false;
     expect_ready(rig, "the leader is not connected"); /* it could not answer */
     hear(rig);
+    expect_ready(rig, "the node is catching up with the leader");
+    node_peer(node, 2)->status.index = 1;
+    node->lag = (struct lag){0};
     expect_ready(rig, "");
     rig->now_ns += (uint64_t)PEER_SILENT_MS * 1000000;
     expect_ready(rig, "the leader is not responding"); /* its connection may hang */
     hear(rig);
+    node_peer(node, 2)->status.index = 1;
     expect_ready(rig, "");
     node_peer(node, 2)->status.room = ROOM_REFUSES;
-    expect_ready(
-        rig, "payments are rejected (storage_full): the leader is low on disk space; free some");
+    expect_ready(rig, ""); /* reads still work */
+    assert_false(status.payments_accepted);
     node_peer(node, 2)->answers = false;
     expect_ready(rig, "the leader is not connected");
     node->leader = 0;
@@ -162,6 +166,7 @@ static void a_node_whose_threads_hang_is_not_ready(void **state)
     struct node_rig *rig = *state;
     const uint64_t most_ns = (uint64_t)HANG_MS * 1000000;
     hear(rig);
+    node_peer(&rig->node, 2)->status.index = 1;
     gossip_refresh(&rig->node);
     node_rig_step(rig);
     rig->now_ns += most_ns;

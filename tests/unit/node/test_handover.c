@@ -30,8 +30,11 @@ static int set_up(void **state)
 
 static void hear(struct node_rig *rig, uint32_t peer, enum node_room room, uint64_t index)
 {
-    const struct link_status told = {
-        .client_address = TEXT("localhost:2"), .term = 1, .room = room, .index = index};
+    const struct link_status told = {.client_address = TEXT("localhost:2"),
+                                     .term = 1,
+                                     .room = room,
+                                     .index = index,
+                                     .flags = PEER_ADOPTS_LEVEL};
     gossip_on_status(&rig->node, peer, &told);
 }
 
@@ -80,8 +83,55 @@ static void where_nobody_has_room_payments_are_refused(void **state)
     rig->node.leader = 1;
     gossip_refresh(&rig->node);
     node_status(&rig->node, &status);
-    assert_false(status.ready);
-    assert_non_null(strstr(status.ready_reason, "storage_full"));
+    assert_true(status.ready && !status.payments_accepted);
+}
+
+static void followers_without_room_make_the_leader_refuse(void **state)
+{
+    struct node_rig *rig = *state;
+    struct link_status *second = &node_peer(&rig->node, 2)->status;
+    struct link_status *third = &node_peer(&rig->node, 3)->status;
+    node_rig_lead(rig);
+    rig->config.disk_reserve_bytes = 1;
+    look_after(rig, SECOND, ROOM_SHORT);
+    second->flags = third->flags = 0; /* older programs, whose counters say 0 bytes free */
+    handover_look(&rig->node, rig->now_ns);
+    assert_true(refuses(rig));
+    second->counters[METRIC_DISK_FREE] = 1; /* it is only slow */
+    handover_look(&rig->node, rig->now_ns);
+    assert_false(refuses(rig));
+    second->flags = PEER_ADOPTS_LEVEL | PEER_LOW_STORAGE; /* by a reserve of its own */
+    handover_look(&rig->node, rig->now_ns);
+    assert_true(refuses(rig));
+    third->flags = PEER_ADOPTS_LEVEL;
+    handover_look(&rig->node, rig->now_ns);
+    assert_false(refuses(rig));
+    node_peer(&rig->node, 3)->link_up = false;
+    handover_look(&rig->node, rig->now_ns);
+    assert_true(refuses(rig) && transfers == 0);
+}
+
+static void a_stopping_leader_tries_until_its_successor_leads(void **state)
+{
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    assert_true(handover_before_stop(node, rig->now_ns)); /* a follower */
+    node_rig_lead(rig);
+    look_after(rig, SECOND, ROOM_ENOUGH);
+    node_peer(node, 2)->status.leader = 1; /* node 3 is further, but has not heard this leader */
+    assert_false(handover_before_stop(node, rig->now_ns));
+    assert_true(transfers == 1 && heir == 2);
+    assert_false(handover_before_stop(node, rig->now_ns));
+    assert_true(transfers == 2 && heir == 0);
+    node->role = ROLE_FOLLOWER;
+    node->leader = 0;
+    assert_false(handover_before_stop(node, rig->now_ns));
+    node->leader = 2;
+    assert_true(handover_before_stop(node, rig->now_ns));
+    node->role = ROLE_LEADER;
+    node_peer(node, 2)->status.flags = PEER_STOPPING;
+    node_peer(node, 3)->link_up = false;
+    assert_true(handover_before_stop(node, rig->now_ns));
 }
 
 static void an_heir_is_reachable_and_not_far_behind(void **state)
@@ -177,6 +227,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_leader_without_room_hands_over_to_one_that_has_it),
         TEST(where_nobody_has_room_payments_are_refused),
+        TEST(followers_without_room_make_the_leader_refuse),
+        TEST(a_stopping_leader_tries_until_its_successor_leads),
         TEST(an_heir_is_reachable_and_not_far_behind),
         TEST(a_leader_that_applies_nothing_hands_over),
         TEST(a_leader_without_time_hands_over_to_one_that_has_it),

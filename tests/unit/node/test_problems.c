@@ -160,7 +160,7 @@ static void it_begins_after_two_seconds_and_ends_after_ten(void **state)
     expect("disk_low", 3, ERROR);
     assert_string_equal(
         find("disk_low", 3)->text,
-        "node 3 has 512 MB of disk space left, and cannot lead below 1024 MB: free disk space");
+        "node 3 has 512 MB of disk space left, and its reserve is 1024 MB: free disk space");
     *free = 100 * GB;
     pass(8.9);
     expect("disk_low", 3, ERROR);
@@ -205,18 +205,30 @@ static void a_silent_node_is_named_and_its_figures_are_not_judged(void **state)
     assert_non_null(strstr(status.summary, "since 2026-12-17 15:00 UTC."));
 }
 
-static void a_node_with_room_must_be_left(void **state)
+static void a_node_that_is_low_on_storage_is_no_spare_one(void **state)
 {
     (void)state;
-    status.nodes[1].counters[METRIC_DISK_FREE] = GB - 1;
-    pass(1);
-    assert_int_equal(status.spare, 1);
-    status.nodes[2].counters[METRIC_LEDGER_BYTES] = 10 * GB - 1;
+    status.nodes[1].low_storage = true;
     pass(1);
     assert_true(status.up == 3 && status.spare == 0);
+    assert_string_equal(
+        status.summary,
+        "One more failure and payments stop. Node 2 is low on storage (free disk space).");
+}
+
+static void a_node_that_lags_or_stops_is_no_spare_one(void **state)
+{
+    (void)state;
+    status.nodes[1].lags = true;
+    pass(1);
+    assert_true(status.up == 2 && status.spare == 0);
     assert_string_equal(status.summary,
-                        "One more failure and payments stop. Node 2 is too low on storage to lead "
-                        "(free disk space). Node 3 is too low on storage to lead (raise map_mb).");
+                        "One more failure and payments stop. Node 2 is catching up.");
+    status.nodes[1].lags = false;
+    status.nodes[2].stopping = true;
+    pass(1);
+    assert_true(status.up == 2 && status.spare == 0);
+    assert_string_equal(status.summary, "One more failure and payments stop. Node 3 is stopping.");
 }
 
 /* It votes for nobody and stores nothing: no majority may be made with it. */
@@ -293,17 +305,18 @@ static void it_says_why_payments_have_stopped(void **state)
     (void)state;
     status.payments_accepted = false;
     status.nodes[0].refuses = true;
-    status.nodes[0].counters[METRIC_DISK_FREE] = 0;
-    expect_stopped("Payments have stopped. Node 1 leads and is low on disk space: free disk "
-                   "space on the node.");
-    status.nodes[0].counters[METRIC_DISK_FREE] = 2 * GB;
-    expect_stopped("Payments have stopped. Node 1 leads and its ledger is near map_mb: raise "
-                   "map_mb in cluster.conf and restart the node.");
-    status.nodes[0].counters[METRIC_DISK_FREE] = 0;
-    status.nodes[0].counters[METRIC_LEDGER_BYTES] = 10 * GB - 1;
-    expect_stopped("Payments have stopped. Node 1 leads and is low on disk space: free disk "
-                   "space on the node. Also, its ledger is near map_mb: raise map_mb in "
-                   "cluster.conf and restart the node.");
+    status.nodes[1].low_storage = status.nodes[2].low_storage = true;
+    status.nodes[2].counters[METRIC_LEDGER_BYTES] = 10 * GB - 1;
+    expect_stopped(
+        "Payments have stopped. Storage is full; reads still work. Node 2 is low on "
+        "storage (free disk space). Node 3 is low on storage (raise map_mb and restart it).");
+    status.nodes[1].low_storage = false;
+    status.nodes[1].reachable = false;
+    status.nodes[2].counters[METRIC_DISK_FREE] = 0;
+    expect_stopped("Payments have stopped. Storage is full; reads still work. Node 2 has been "
+                   "unreachable since 15:00:00 UTC. Node 3 is low on storage (free disk space, "
+                   "raise map_mb and restart it).");
+    status.nodes[1].reachable = true;
     status.leader = 0;
     expect_stopped("Payments have stopped. The nodes are electing a leader.");
     status.nodes[1].reachable = status.nodes[2].reachable = false;
@@ -414,7 +427,8 @@ int main(void)
         TEST(it_begins_after_two_seconds_and_ends_after_ten),
         TEST(a_node_that_has_just_started_waits),
         TEST(a_silent_node_is_named_and_its_figures_are_not_judged),
-        TEST(a_node_with_room_must_be_left),
+        TEST(a_node_that_is_low_on_storage_is_no_spare_one),
+        TEST(a_node_that_lags_or_stops_is_no_spare_one),
         TEST(a_node_that_takes_no_part_is_no_spare_one),
         TEST(who_is_behind_is_told_by_log_time),
         TEST(the_fewer_with_another_digest_are_wrong),
