@@ -2,6 +2,7 @@
 import random
 import uuid
 
+from cluster import slow
 from proxy import Gate, error, ids_of, instead, passing
 from world import Ledger, call, case, coalescing, failed, new_id, until, value
 
@@ -130,6 +131,19 @@ async def a_rate_limit_shrinks_the_batches(t):
     await client.all(t.payments(2))
     await client.all(t.payments(30))
     assert max(len(ids_of(one)) for one in proxy.requests) > 2
+
+
+@case(coalescing)
+async def queued_calls_get_the_code_that_holds_them_up(t):
+    _, key = await t.user(rate=1)
+    client = await t.client(key=key)
+    outcomes = await client.all(t.payments(300, timeout=slow(1.5)))
+    errors = [one for one in outcomes if "error" in one]
+    assert {one["code"] for one in errors} == {"overloaded"}
+    assert not [one for one in errors if "param" in one["data"]]
+    _, client = await t.behind(instead(error("no_leader")), coalesce=False)
+    outcomes = await client.all(t.payments(70, timeout=slow(1)))
+    assert {one["code"] for one in outcomes} == {"no_leader"}
 
 
 @case(coalescing)

@@ -1,7 +1,7 @@
 """Whole programs: exit, fork, threads, module loading, the test helpers, and the READMEs."""
 import re
 
-from world import SDK, case, once_a_language, run
+from world import SDK, case, failed, once_a_language, run
 
 
 def readme(target):
@@ -112,6 +112,34 @@ import { Refused } from 'payledger'
 const { Client } = createRequire(import.meta.url)('payledger')
 console.log(await new Client().account.get({ id: 'nobody' }).catch((e) => e instanceof Refused))
 """, NO_COLOR="1")).strip() == "true"
+
+
+@case(lambda target: target.name in ("node-http", "node-ws"))
+async def bundles_of_both_kinds_pay(t):
+    await t.script("""
+import { execFileSync } from 'node:child_process'
+import assert from 'node:assert'
+import fs from 'node:fs'
+fs.writeFileSync('app.js', `
+  import { Client, Refused, newId } from 'payledger'
+  import { startLedger } from 'payledger/testing'
+  const { BANK: debit, SHOP: credit } = process.env
+  const same = require('payledger').Refused === Refused
+  new Client()
+  new Client().pay({ id: newId(), debit, credit, amount: 1n })
+    .then((paid) => console.log(paid.status, same, typeof startLedger))`)
+for (const [format, file] of [['esm', 'out.mjs'], ['cjs', 'out.cjs']]) {
+  execFileSync('esbuild', ['app.js', '--bundle', '--platform=node', `--format=${format}`,
+    `--outfile=${file}`])
+  assert.equal(String(execFileSync(process.execPath, [file])), 'posted true function\\n')
+}
+""", NO_COLOR="1", FORCE_COLOR="0")
+
+
+@case(once_a_language)
+async def an_unknown_field_points_to_metadata(t):
+    outcome = await (await t.client()).one(t.pay(description="lunch"))
+    failed(outcome, "TypeError", says="your own data in metadata")
 
 
 @case(lambda target: target.name == "node-http")

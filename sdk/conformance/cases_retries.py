@@ -45,7 +45,7 @@ async def doubt_outlasts_a_revoked_key(t):
 async def only_a_proof_avoids_doubt(t):
     faults = [(one, "OutcomeUnknown") for one in (DROP, TRUNCATE, 502, 503, error("unknown"))]
     faults += [(error("no_leader"), "Refused")]
-    faults += [(status, "Refused") for status in (408, 429) if t.target.scheme == "http"]
+    faults += [(status, "OutcomeUnknown") for status in (408, 429)]
     for fault, kind in faults:
         # The harmless failure in between must not clear the doubt.
         _, client = await t.behind(instead(fault), instead(error("overloaded")),
@@ -244,6 +244,37 @@ async def a_rejecting_proxy_fails_at_once(t):
     for status in (307, 404):
         proxy, client = await t.behind(key=new_key())
         proxy.refusal, proxy.location = status, f"http://127.0.0.1:{elsewhere.port}/v1"
-        outcome = failed(await client.one(t.pay()), "Unavailable", says="no node accepts")
+        # A rejected WebSocket handshake comes before the payment is sent.
+        kind = "Unavailable" if t.target.scheme == "ws" else "OutcomeUnknown"
+        outcome = failed(await client.one(t.pay()), kind, says="no node accepts")
         assert f"HTTP {status // 10}" in outcome["message"], outcome
     assert not elsewhere.transports, "a redirect was followed"
+
+
+@case(lambda target: target.scheme == "http")
+async def an_error_page_proves_nothing(t):
+    """The node posts the payment, and a proxy replaces its response."""
+    for status in (301, 302, 400, 401, 403, 404, 405, 413, 421, 499):
+        _, client = await t.behind(after(status))
+        calls = t.payments(2)
+        for outcome in await client.all(calls):
+            failed(outcome, "OutcomeUnknown", says=f"HTTP {status}")
+        assert await t.ledger.posted(calls) == [1, 1]
+        failed(await client.one(call("ledger.info")), "Unavailable", says=f"HTTP {status}")
+
+
+@case()
+async def an_address_that_has_worked_is_retried(t):
+    proxy, client = await t.behind(passing, after(302), passing)
+    value(await client.one(t.pay()))
+    assert value(await client.one(t.pay()))["replayed"] is True
+    for status in (404, 302):
+        start = (await t.ledger.ask("ledger.info"))["seq"]
+        proxy.refusal, proxy.refused = status, 0
+        for transport in proxy.transports:
+            transport.abort()
+        following = client.iterate(call("follow", {"from": start, "accounts": [t.shop]}), take=1)
+        await until("three retries", lambda: proxy.refused >= 3 or following.done())
+        paid = await t.ledger.ask("payment.create", **t.fields(amount="1"))
+        proxy.refusal = None
+        assert [event["id"] for event in value(await following)] == [paid["id"]]

@@ -76,8 +76,6 @@ MUTANTS = {
          "data.recorded === null",
          "python | _call.py | self.last = error | "
          'self.last = error; self.doubt &= data["recorded"] is None'),
-        ("5xx proves nothing", "node-http | transport.js | if (isRejection(status)) | if (true)",
-         "python | _transport.py | if 300 <= status < 500: | if True:"),
         ("an unknown method may write",
          "node-http | call.js | this.write = | this.write = method !== 'payment.newer' &&",
          "python | _call.py | self.write = | self.write = method != 'payment.newer' and")],
@@ -146,6 +144,9 @@ MUTANTS = {
          "python-ws | _aiohttp.py | raise status_failure(302) | pass"),
         ("errors do not show the key", "node-http | transport.js | '[key]' | '$&'",
          'python | _transport.py | "[key]" | r"\\g<0>"')],
+    "an_error_page_proves_nothing": [
+        ("a status proves nothing", "node-http | transport.js | NODE_REJECTION.test(body) | true",
+         "python | _transport.py | text.startswith(NODE_REJECTIONS) | True")],
     "concurrent_payments_share_requests": [
         ("512 KiB a batch", "node-http | lanes.js | 512 << 10 | 512 << 12",
          "python-http | _lanes.py | 512 << 10 | 512 << 12")],

@@ -70,6 +70,7 @@ class Proxy:
         self.transports = set()
         self.upstreams = []
         self.refusal = None  # an HTTP status for every request and handshake
+        self.refused = 0
         self.location = upstream
 
     async def start(self):
@@ -114,8 +115,9 @@ class Proxy:
         transport = request.transport
         self.transports.add(transport)
         if self.refusal:
+            status, self.refused = self.refusal, self.refused + 1
             await request.content.read()
-            return web.Response(status=self.refusal, headers={"Location": self.location},
+            return web.Response(status=status, headers={"Location": self.location},
                                 text=f"rejected: {request.headers.get('Authorization')}")
         if request.method == "GET":
             return await self._socket(request)

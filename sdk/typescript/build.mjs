@@ -33,7 +33,8 @@ if (!fs.existsSync(stampFile) || fs.readFileSync(stampFile, 'utf8') !== stamp) {
   const ts = createRequire(script)('typescript')
   fs.rmSync(at('dist'), { recursive: true, force: true })
   compile(ts, ['index.ts', 'node.ts', 'testing.ts'], 'cjs', ts.ModuleKind.CommonJS)
-  compile(ts, ['index.ts'], 'esm', ts.ModuleKind.ES2022)
+  // Bundlers take this build through the condition `module`, for both `import` and `require`.
+  compile(ts, ['index.ts', 'node.ts', 'testing.ts'], 'esm', ts.ModuleKind.ES2022)
   fs.writeFileSync(at('dist/esm/package.json'), '{ "type": "module", "sideEffects": false }\n')
   // On Node.js, `import` re-exports the CommonJS build, so that each error class exists once.
   for (const name of ['node', 'testing']) {

@@ -53,6 +53,7 @@ class Call:
         if any(map(fields.get, ("refund", "capture", "release", "raise"))):
             self.legs = FOLLOW_UP_LEGS
         self.write = method not in READS
+        self.warns = fields.get("final") is not False  # about a provisional result
         self.poll = method == "event.list" and fields.get("wait") is True
         self.timeout = check_timeout(timeout)
         self.deadline = time.monotonic() + timeout

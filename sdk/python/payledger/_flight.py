@@ -9,7 +9,7 @@ import time
 
 from ._call import Call, retry_after
 from ._json import Fields, decode
-from ._transport import ACCESS_CLASS, Attempt, Failure, is_reply
+from ._transport import ACCESS_CLASS, Attempt, Failure, is_general_delay, is_reply
 
 ATTEMPT_SECONDS = 2.0
 ATTEMPT_SECONDS_MAX = 64.0
@@ -17,6 +17,7 @@ POLL_SECONDS = 10.0
 BACKOFF_SECONDS = 0.05
 BACKOFF_SECONDS_MAX = 1.0
 REQUESTS_MAX = 64  # in flight, not counting coalesced payments and polls
+WARNINGS_MAX = 100  # different ones in the life of a client
 # How a node that expects TLS answers a request without it.
 HANG_UP = re.compile(r"(?im)^  (http|ws):.*(closed|reset|disconnected|broken pipe)")
 
@@ -31,7 +32,10 @@ class Route:
         self.nodes = nodes
         # Only grows, so that attempts which fail together move the client once.
         self.turn = _random.randrange(len(nodes))
-        self.answered = False  # whether any node has ever replied
+        self.answered: set[str] = set()  # the nodes that have ever replied
+        # For each method, the latest error that delayed all its calls, and when it came.
+        self.delays: dict[str, tuple[float, Fields]] = {}
+        self.warned: set[str] = set()
         self.ids = itertools.count(1)
         # The latest failure of each node that has not served a request since.
         self.failures: dict[str, Failure] = {}
@@ -43,6 +47,14 @@ class Route:
     def blame(self, attempt: Attempt, failure: Failure) -> None:
         self.failures[attempt.url] = failure
         self.move_on(attempt)
+
+    def note_delay(self, call: Call, error: Fields) -> None:
+        self.delays[call.method] = time.monotonic(), error
+
+    def warn(self, message: str) -> None:
+        if message not in self.warned and len(self.warned) < WARNINGS_MAX:
+            self.warned.add(message)
+            logger.warning("%s", message)
 
     def give_up(self, call: Call, reason: str) -> None:
         failures = self.failures.copy()
@@ -56,6 +68,10 @@ class Route:
             return
         if call.flight:
             call.flight.leave(call, True)
+        # A call that got no reply of its own was held up by what the calls before it got.
+        when, error = self.delays.get(call.method, (0.0, None))
+        if call.last is None and error and when >= call.deadline - call.timeout:
+            call.last = {**error, "data": dict(error["data"])}
         queued = "" if call.flight else " (it was queued behind other calls)"
         self.give_up(call, f"no final answer within {call.timeout:g} s{queued}")
 
@@ -107,17 +123,19 @@ class Flight:
         self.hopeless.discard(attempt.url)
         if failure:
             route.blame(attempt, failure)
+            route.delays.clear()
             for call in self.calls:
                 if attempt.sent:
                     call.suspect()
                 call.last = None
-            if failure.permanent:
+            # A proxy that has worked may answer anything while no node is ready.
+            if failure.permanent and attempt.url not in route.answered:
                 self.hopeless.add(attempt.url)
             self.lost += 1
             if self.lost % len(route.nodes) == 0:
                 wait = BACKOFF_SECONDS
         else:
-            route.answered = True
+            route.answered.add(attempt.url)
             route.failures.pop(attempt.url, None)
             self.lost = 0
             for call in self.calls:
@@ -125,6 +143,8 @@ class Flight:
                     code = call.last["data"]["code"]
                     failure = Failure(f"{call.last['message']} ({code})")
                     route.failures[attempt.url] = failure
+                    if is_general_delay(call.last):
+                        route.note_delay(call, call.last)
                     if code != "overloaded":
                         route.move_on(attempt)
                     if not call.done():
@@ -184,4 +204,6 @@ class Flight:
             call.refuse(decode(reply["error"]))
         else:
             result = reply["result"]
+            if result.get("provisional") is True and call.warns:
+                self.route.warn(f"{call.method}: {result.get('warning')}")
             call.end(result if call.method == "rpc.discover" else decode(result), None)

@@ -1,19 +1,21 @@
 """Converts between the application's values and the protocol's JSON."""
 from __future__ import annotations
 
+import functools
 import json
 import math
 import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timezone
 from decimal import Decimal
-from typing import Any, Callable, Dict
+from typing import Any, Callable, Dict, TypeVar, cast
 from uuid import UUID
 
 from ._tables import AMOUNT_NAMES
 from ._values import is_integer
 
 Fields = Dict[str, Any]
+Method = TypeVar("Method", bound=Callable[..., Any])
 
 DEPTH_MAX = 64
 _is_digits = re.compile(r"-?[0-9]+").fullmatch
@@ -28,6 +30,19 @@ def present(required: Sequence[str], fields: Fields) -> Fields:
         if fields[name] is None:
             raise TypeError(f"{name} is required and must not be None")
     return {name: value for name, value in fields.items() if value is not None}
+
+
+def takes_metadata(method: Method) -> Method:
+    """Adds the remedy to Python's error about an unknown keyword."""
+    @functools.wraps(method)
+    def explained(*arguments: Any, **fields: Any) -> Any:
+        try:
+            return method(*arguments, **fields)
+        except TypeError as error:
+            if "unexpected keyword argument" in str(error):
+                error.args = (f"{error} (put your own data in metadata)",)
+            raise
+    return cast(Method, explained)
 
 
 def _write(value: Any, name: str | None, path: str, depth: int) -> str:

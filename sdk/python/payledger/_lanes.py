@@ -8,13 +8,13 @@ from typing import Any, Callable, Coroutine
 from ._call import Call
 from ._flight import Flight, Route
 from ._json import Fields
-from ._transport import ACCESS_CLASS, Attempt, Failure, is_reply, to_failure
+from ._transport import ACCESS_CLASS, Attempt, Failure, is_general_delay, is_reply, to_failure
 
 PAYMENT_REQUESTS_MAX = 4
 BATCH_ITEMS_MAX = 1000
 BATCH_BYTES_MAX = 512 << 10
 BATCH_LEGS_MAX = 4096  # keeps replies below 4 MiB, above which the node omits balances
-UNAVAILABLE_CLASS = -32014
+RATE_RETRY_MS = 100  # as in the node's own `overloaded`
 
 Send = Callable[[Attempt], Coroutine[Any, Any, Fields]]
 
@@ -123,8 +123,15 @@ class PaymentLane(Lane):
 
 def _applies_to_every_item(error: Fields) -> bool:
     data = error["data"]
-    return data.get("recorded") is not False or error.get("code") == ACCESS_CLASS or (
-        error.get("code") == UNAVAILABLE_CLASS and data["code"] != "not_supported_yet")
+    return data.get("recorded") is not False or error.get("code") == ACCESS_CLASS or \
+        is_general_delay(error)
+
+
+def _rate_error_alone(error: Fields) -> Fields:
+    """What a lone payment gets from the rate limit that rejected this batch."""
+    data = {"code": "overloaded", "retryable": True, "recorded": False,
+            "retry_after_ms": RATE_RETRY_MS}
+    return {"message": error["message"].removeprefix("items: "), "data": data}
 
 
 def _remove_prefix(error: Fields, index: int) -> None:
@@ -164,6 +171,7 @@ class Batch(AsyncFlight):
         elif error["data"].get("param") == "items" and \
                 error["data"]["code"] in ("overloaded", "too_many_items"):
             lane.item_limit = len(calls) // 2  # the user's rate limit
+            self.route.note_delay(calls[0], _rate_error_alone(error))
             lane.queue.extendleft(reversed(self._hand_back()))
         elif _applies_to_every_item(error):
             for call in calls:

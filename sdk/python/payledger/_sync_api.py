@@ -6,7 +6,7 @@ from typing import Any, Literal, Mapping, Sequence
 from uuid import UUID
 
 from . import types as t
-from ._json import Fields, present
+from ._json import Fields, present, takes_metadata
 from ._listing import Listing
 
 
@@ -87,6 +87,7 @@ class AccountMethods:
         result = self._client._list("account.list", "accounts", fields, timeout)
         return result
 
+    @takes_metadata
     def open(
         self, *,
         id: str,
@@ -171,6 +172,7 @@ class AccountMethods:
         result = self._client._finish("account.sum", fields, timeout)
         return result
 
+    @takes_metadata
     def update(
         self, *,
         id: str,
@@ -628,6 +630,7 @@ class PaymentMethods:
         result = self._client._call("payment.batch", fields, timeout)
         return result
 
+    @takes_metadata
     def create(
         self, *,
         id: str | UUID,
@@ -1002,6 +1005,7 @@ class Api:
     def _pay(self, fields: Fields, timeout: float | None, posts: bool) -> Any:
         raise NotImplementedError
 
+    @takes_metadata
     def pay(
         self, *,
         id: str | UUID,
@@ -1046,6 +1050,7 @@ class Api:
         result = self._pay(fields, timeout, True)
         return result
 
+    @takes_metadata
     def refund(
         self, *,
         id: str | UUID,
@@ -1081,6 +1086,7 @@ class Api:
         result = self._pay(fields, timeout, True)
         return result
 
+    @takes_metadata
     def hold(
         self, *,
         id: str | UUID,
@@ -1127,6 +1133,7 @@ class Api:
         result = self._pay(fields, timeout, False)
         return result
 
+    @takes_metadata
     def capture(
         self, *,
         id: str | UUID,
@@ -1162,6 +1169,7 @@ class Api:
         result = self._pay(fields, timeout, True)
         return result
 
+    @takes_metadata
     def raise_(
         self, *,
         id: str | UUID,
@@ -1197,6 +1205,7 @@ class Api:
         result = self._pay(fields, timeout, False)
         return result
 
+    @takes_metadata
     def release(
         self, *,
         id: str | UUID,

@@ -9,6 +9,10 @@ from typing import Any
 from ._json import Fields, loads
 
 ACCESS_CLASS = -32013  # the JSON-RPC code of errors about keys and permissions
+UNAVAILABLE_CLASS = -32014
+# How a node rejects a request without reading it. A status alone proves nothing, because a proxy
+# can turn the 502 that follows an executed request into any other status.
+NODE_REJECTIONS = ("this Host header is not allowed", "this origin is not allowed")
 IDLE_SECONDS = 30.0
 REPLY_BYTES_MAX = 16 << 20
 EXCERPT_LENGTH = 200
@@ -74,6 +78,12 @@ def is_reply(value: Any) -> bool:
         isinstance(error.get("data"), dict) and isinstance(error["data"].get("code"), str)
 
 
+def is_general_delay(error: Fields) -> bool:
+    """Whether an error says that the node takes no such request now, whatever it contains."""
+    return bool(error.get("code") == UNAVAILABLE_CLASS and
+                error["data"]["code"] != "not_supported_yet")
+
+
 def parse_reply(text: str) -> Fields | None:
     try:
         value: Fields = loads(text)
@@ -96,6 +106,6 @@ def read_response(attempt: Attempt, status: int, body: bytes) -> Fields:
     reply = parse_reply(text)
     if reply and (reply.get("id") == attempt.id or (reply.get("id") is None and "error" in reply)):
         return reply
-    if 300 <= status < 500:
+    if 400 <= status < 500 and text.startswith(NODE_REJECTIONS):
         attempt.sent = False
     raise status_failure(status, "" if status == 200 else text)

@@ -18,6 +18,8 @@ export class Call {
   readonly id: string | undefined
   readonly write: boolean
   readonly poll: boolean
+  /** Whether a provisional result gets a warning. */
+  readonly warns: boolean
   readonly deadline: number
   /** Fail after the first attempt. */
   once = false
@@ -47,6 +49,7 @@ export class Call {
     this.id = typeof id === 'string' && ABOUT_A_PAYMENT.test(method) ? id : undefined
     this.write = !READS.has(method)
     this.poll = method === 'event.list' && fields.wait === true
+    this.warns = fields.final !== false
     this.deadline = performance.now() + timeoutMs
   }
 

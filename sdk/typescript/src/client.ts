@@ -136,7 +136,8 @@ export class BaseClient extends Api {
     const { required, allowed } = WRAPPERS[name]
     for (const field of Object.keys(fields)) {
       if (!allowed.includes(field) && fields[field] !== undefined) {
-        throw new TypeError(`${name} has no field ${field}; it takes ${allowed.join(', ')}`)
+        const hint = allowed.includes('metadata') ? '. Put your own data in metadata' : ''
+        throw new TypeError(`${name} has no field ${field}; it takes ${allowed.join(', ')}${hint}`)
       }
     }
     // Without hold_seconds, for example, a hold would be posted as a payment.

@@ -2,7 +2,7 @@
 import type { Call } from './call.js'
 import { decode, isObject } from './json.js'
 import type { Settings } from './options.js'
-import { ACCESS_CLASS, Failure, isReply, toFailure } from './transport.js'
+import { ACCESS_CLASS, Failure, isGeneralDelay, isReply, toFailure } from './transport.js'
 import type { Attempt, Reply, RpcError, Transport } from './transport.js'
 
 const ATTEMPT_MS = 2_000
@@ -10,6 +10,7 @@ const ATTEMPT_MS_MAX = 64_000
 const POLL_MS = 10_000
 const BACKOFF_MS = 50
 const BACKOFF_MS_MAX = 1_000
+const WARNINGS_MAX = 100 // different ones in the life of a client
 /** How a node that expects TLS answers a request without it. */
 const HANG_UP = /^ {2}(http|ws):.*(closed|reset|hang up)/im
 
@@ -18,8 +19,11 @@ export class Route {
   /** Only grows, so that attempts which fail together move the client once. */
   turn: number
   requests = 0
-  /** Whether any node has ever replied. */
-  answered = false
+  /** The nodes that have ever replied. */
+  readonly answered = new Set<string>()
+  /** For each method, the latest error that delayed all its calls, and when it came. */
+  readonly delays = new Map<string, { at: number, error: RpcError }>()
+  private readonly warned = new Set<string>()
   /** The latest failure of each node that has not served a request since. */
   readonly failures = new Map<string, Failure>()
 
@@ -35,10 +39,20 @@ export class Route {
     if (this.turn === turn) this.turn++
   }
 
+  noteDelay(call: Call, error: RpcError): void {
+    this.delays.set(call.method, { at: performance.now(), error })
+  }
+
+  warn(message: string): void {
+    if (this.warned.has(message) || this.warned.size >= WARNINGS_MAX) return
+    this.warned.add(message)
+    console.warn(`payledger: ${message}`)
+  }
+
   giveUp(call: Call, reason: string): void {
     const failures = [...this.failures]
     const list = failures.map(([url, failure]) => `\n  ${url}: ${failure.message}`).join('')
-    const hint = !this.answered && HANG_UP.test(list)
+    const hint = this.answered.size === 0 && HANG_UP.test(list)
       ? '\n  If the nodes use TLS, use https or wss, and set ca for a private CA.' : ''
     call.giveUp(reason + list + hint, failures.at(-1)?.[1])
   }
@@ -46,6 +60,11 @@ export class Route {
   expire(call: Call): void {
     const queued = call.flight ? '' : ' (it was queued behind other calls)'
     call.flight?.leave(call, true)
+    // A call that got no reply of its own was held up by what the calls before it got.
+    const delay = this.delays.get(call.method)
+    if (delay && delay.at >= call.deadline - call.timeoutMs) {
+      call.last ??= { ...delay.error, data: { ...delay.error.data } }
+    }
     this.giveUp(call, `no final answer within ${call.timeoutMs} ms${queued}`)
   }
 }
@@ -61,7 +80,7 @@ export class Flight {
   private interrupt: (timedOut: boolean) => void = () => undefined
   private attemptMs = ATTEMPT_MS
 
-  constructor(private readonly route: Route, protected calls: Call[]) {
+  constructor(protected readonly route: Route, protected calls: Call[]) {
     for (const call of calls) call.flight = this
   }
 
@@ -98,15 +117,17 @@ export class Flight {
       let waitMs = 0
       if (failure) {
         this.blame(url, turn, failure)
+        route.delays.clear()
         for (const call of this.calls) {
           if (attempt.sent) call.suspect()
           call.last = undefined
         }
-        if (failure.permanent) hopeless.add(url)
+        // A proxy that has worked may answer anything while no node is ready.
+        if (failure.permanent && !route.answered.has(url)) hopeless.add(url)
         else hopeless.delete(url)
         if (++lost % nodes === 0) waitMs = BACKOFF_MS
       } else {
-        route.answered = true
+        route.answered.add(url)
         route.failures.delete(url)
         hopeless.delete(url)
         lost = 0
@@ -114,6 +135,7 @@ export class Flight {
           if (!last) continue
           failure = new Failure(`${last.message} (${last.data.code})`)
           route.failures.set(url, failure)
+          if (isGeneralDelay(last)) route.noteDelay(this.calls[0], last)
           if (last.data.code !== 'overloaded') route.moveOn(turn)
         }
         for (const { last, done } of this.calls) {
@@ -152,6 +174,9 @@ export class Flight {
 
   protected deliver(call: Call, { result, error }: Reply): void {
     call.last = undefined
+    if (call.warns && isObject(result) && result.provisional === true) {
+      this.route.warn(`${call.method}: ${String(result.warning)}`)
+    }
     if (error) call.refuse(decode(error) as RpcError)
     else call.end(false, call.method === 'rpc.discover' ? result : decode(result))
   }

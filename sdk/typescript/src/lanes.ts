@@ -3,14 +3,14 @@ import type { Call } from './call.js'
 import { Flight } from './flight.js'
 import type { Route } from './flight.js'
 import { isObject } from './json.js'
-import { ACCESS_CLASS, Failure, isReply } from './transport.js'
+import { ACCESS_CLASS, Failure, isGeneralDelay, isReply } from './transport.js'
 import type { Reply, RpcError } from './transport.js'
 
 const PAYMENT_REQUESTS_MAX = 4
 const BATCH_ITEMS_MAX = 1_000
 const BATCH_BYTES_MAX = 512 << 10
 const BATCH_LEGS_MAX = 4_096 // keeps replies below 4 MiB, above which the node omits balances
-const UNAVAILABLE_CLASS = -32014
+const RATE_RETRY_MS = 100 // as in the node's own `overloaded`
 
 export class Lane {
   queue = new Set<Call>()
@@ -78,9 +78,14 @@ export class PaymentLane extends Lane {
   }
 }
 
-function appliesToEveryItem({ code, data }: RpcError): boolean {
-  return data.recorded !== false || code === ACCESS_CLASS ||
-    (code === UNAVAILABLE_CLASS && data.code !== 'not_supported_yet')
+function appliesToEveryItem(error: RpcError): boolean {
+  return error.data.recorded !== false || error.code === ACCESS_CLASS || isGeneralDelay(error)
+}
+
+/** What a lone payment gets from the rate limit that rejected this batch. */
+function rateErrorAlone({ code, message }: RpcError): RpcError {
+  return { code, message: message.replace(/^items: /, ''),
+    data: { code: 'overloaded', retryable: true, recorded: false, retry_after_ms: RATE_RETRY_MS } }
 }
 
 /** Rewrites the error of an item to what a lone payment would have got. */
@@ -121,6 +126,7 @@ class Batch extends Flight {
     } else if (error.data.param === 'items' &&
       /^(overloaded|too_many_items)$/.test(error.data.code)) {
       lane.itemLimit = calls.length >> 1 // the user's rate limit
+      this.route.noteDelay(calls[0], rateErrorAlone(error))
       lane.queue = new Set([...this.handBack(), ...lane.queue])
     } else if (appliesToEveryItem(error)) {
       for (const call of calls) this.deliver(call, { error: { ...error, data: { ...error.data } } })

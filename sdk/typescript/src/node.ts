@@ -1,6 +1,8 @@
 // The entry point for Node.js, Deno and Bun.
 import { X509Certificate, randomUUID, webcrypto } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { resolve } from 'node:path'
 import { BaseClient } from './client.js'
 import { httpTransport } from './http.js'
 import { timeOrdered } from './ids.js'
@@ -18,15 +20,26 @@ function http(settings: Settings): Transport {
   return settings.fetch ? fetchTransport(settings) : httpTransport(settings)
 }
 
-/** Prefers the package `ws`: the global WebSocket takes no CA and cannot be unreferenced. */
-function socket({ key, ca }: Settings): Transport {
-  let Ws: new (url: string, protocol: string, options: object) => Socket
+type SocketClass = new (url: string, protocol: string, options: object) => Socket
+
+/** An ES module bundle cannot run the CommonJS code of `ws`, so it loads the installed package. */
+function findWs(): SocketClass | undefined {
   try {
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- an optional dependency
-    Ws = require('ws') as typeof Ws
+    const found: unknown = require('ws')
+    if (typeof found === 'function') return found as SocketClass
+  } catch { /* not installed, or in such a bundle */ }
+  try {
+    return createRequire(resolve(process.argv[1]))('ws') as SocketClass
   } catch {
-    return standardSocketTransport(key, ca)
+    return undefined
   }
+}
+
+/** Prefers the package `ws`: the global WebSocket takes no CA and cannot be unreferenced. */
+function socket({ key, ca }: Settings): Transport {
+  const Ws = findWs()
+  if (!Ws) return standardSocketTransport(key, ca)
   const options = { ca, tls: { ca }, // Bun reads the CA from `tls`
     perMessageDeflate: false, maxPayload: REPLY_BYTES_MAX, autoSelectFamily: true }
   return socketTransport(key, (url) => new Ws(url, SUBPROTOCOL, options))

@@ -6,7 +6,13 @@ import type { ReadFile, Settings } from './options.js'
 export const ACCESS_CLASS = -32013 // the JSON-RPC code of errors about keys and permissions
 export const IDLE_MS = 30_000
 export const REPLY_BYTES_MAX = 16 << 20
+const UNAVAILABLE_CLASS = -32014
 const EXCERPT_LENGTH = 200
+/**
+ * How a node rejects a request without reading it. A status alone proves nothing, because a proxy
+ * can turn the 502 that follows an executed request into any other status.
+ */
+const NODE_REJECTION = /^this (Host header|origin) is not allowed/
 
 export interface RpcError { code: number, message: string, data: ErrorData }
 export interface Reply { id?: unknown, result?: unknown, error?: RpcError }
@@ -67,6 +73,11 @@ export function isReply(value: unknown): value is Reply {
     typeof error.data.code === 'string'
 }
 
+/** Whether an error says that the node takes no such request now, whatever it contains. */
+export function isGeneralDelay({ code, data }: RpcError): boolean {
+  return code === UNAVAILABLE_CLASS && data.code !== 'not_supported_yet'
+}
+
 export function parseReply(text: string): Reply | undefined {
   try {
     const value: unknown = JSON.parse(text)
@@ -91,7 +102,7 @@ export function statusFailure(status: number, body = ''): Failure {
 export function readResponse(attempt: Attempt, status: number, body: string): Reply {
   const reply = parseReply(body)
   if (reply && (reply.id === attempt.id || (reply.id === null && reply.error))) return reply
-  if (isRejection(status)) attempt.sent = false
+  if (isRejection(status) && NODE_REJECTION.test(body)) attempt.sent = false
   throw statusFailure(status, status === 200 ? '' : body)
 }
 
