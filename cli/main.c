@@ -27,6 +27,10 @@ static enum client_exit help(int count, char *const *words)
         return output_end(NULL, CLIENT_DONE);
     }
     char topic[128] = "";
+    /* Common options after the topic are ignored, like those before `help`. */
+    for (int i = 0; i < count; i++) {
+        count = strncmp(words[i], "--", 2) == 0 ? i : count;
+    }
     for (int i = 0; i < count; i++) {
         size_t used = strlen(topic);
         (void)snprintf(topic + used, sizeof(topic) - used, "%s%s", i > 0 ? " " : "", words[i]);
@@ -64,6 +68,18 @@ static int help_find(int argc, char *const *argv)
     return at < argc ? at : argc;
 }
 
+/* An unknown option that resembles no other is often meant to carry the user's own data. */
+static const char *metadata_hint(const struct verb *verb, const char *error)
+{
+    const bool unknown = strstr(error, "unknown option") == error && strchr(error, '?') == NULL;
+    for (const struct option *option = verb->options; unknown && option->name != NULL; option++) {
+        if (strcmp(option->name, "--metadata") == 0) {
+            return "; put your own data in --metadata JSON";
+        }
+    }
+    return "";
+}
+
 static enum client_exit run(const struct verb *verb, int count, char *const *arguments)
 {
     struct console console = {.out = stdout, .errors = stderr, .verb = verb};
@@ -72,7 +88,7 @@ static enum client_exit run(const struct verb *verb, int count, char *const *arg
     char error[ARGS_ERROR_BYTES];
     if (args_parse(&console.args, count, arguments, tables, ARRAY_COUNT(tables), error) !=
         STATUS_OK) {
-        return console_usage(&console, "%s", error);
+        return console_usage(&console, "%s%s", error, metadata_hint(verb, error));
     }
     if (console.args.words_count < verb->words_min) {
         return console_usage(&console, "an argument is missing");
@@ -114,10 +130,10 @@ int main(int argc, char **argv)
         (void)printf("payledger " PAYLEDGER_VERSION " level %u\n", (unsigned)LEVEL_NEWEST);
         return CLIENT_DONE;
     }
-    if (strcmp(argv[1], "help") == 0) {
-        return (int)help(argc - 2, argv + 2);
-    }
     const int begin = command_begin(argc, argv);
+    if (begin < argc && strcmp(argv[begin], "help") == 0) {
+        return (int)help(argc - begin - 1, argv + begin + 1);
+    }
     int used = 0;
     struct command_verb made;
     const struct verb *verb = verb_find(argv + begin, argc - begin, &used, &made);

@@ -147,6 +147,24 @@ void time_format(int64_t time_ns, char text[TIME_TEXT_BYTES])
     digits_put(text + 29, (int)(time_ns % NS_PER_SECOND));
 }
 
+const char *time_unix_hint(uint64_t number, char text[UNIX_HINT_BYTES])
+{
+    const uint64_t first_s = 946684800; /* 2000-01-01 */
+    const uint64_t end_s = 4102444800;  /* 2100-01-01 */
+    text[0] = '\0';
+    for (uint64_t per_second = 1; per_second <= 1000000; per_second *= 1000) {
+        const uint64_t seconds = number / per_second;
+        if (seconds >= first_s && seconds < end_s) {
+            char time[TIME_TEXT_BYTES];
+            time_format((int64_t)seconds * NS_PER_SECOND, time);
+            (void)snprintf(text, UNIX_HINT_BYTES,
+                           ". If %llu is a Unix time, write \"%.19sZ\" instead",
+                           (unsigned long long)number, time);
+        }
+    }
+    return text;
+}
+
 int64_t time_next_day_ns(int64_t time_ns)
 {
     assert(time_ns >= 0 && time_ns <= TIME_NS_MAX);

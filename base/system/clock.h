@@ -46,6 +46,14 @@ bool time_parse(struct text text, int64_t *time_ns);
 int64_t time_next_day_ns(int64_t time_ns);
 int64_t time_next_month_ns(int64_t time_ns);
 
+enum { UNIX_HINT_BYTES = 128 };
+
+/*
+ * For a seq that looks like a Unix time of this century, in seconds, milliseconds or microseconds:
+ * a sentence that names that time and starts with ". ". Otherwise "". Returns `text`.
+ */
+const char *time_unix_hint(uint64_t number, char text[UNIX_HINT_BYTES]);
+
 /* "300 days" and its terminator. */
 enum { SPAN_TEXT_BYTES = 32 };
 

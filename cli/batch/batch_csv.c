@@ -5,7 +5,7 @@
 #include "cli/batch/batch_parse.h"
 
 #include "base/check.h"
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 #include "cli/console/zone.h"
 #include "ledger/model/reference.h"
 

@@ -2,8 +2,8 @@
 #include "cli/batch/batch_edits.h"
 
 #include "base/check.h"
+#include "base/text/amount.h"
 #include "cli/batch/batch_parse.h"
-#include "cli/console/amount.h"
 #include "cli/console/table.h"
 #include "cli/rpc/identifier.h"
 

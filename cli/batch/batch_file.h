@@ -15,7 +15,7 @@
 #define CLIENT_BATCH_FILE_H
 
 #include "base/crypto/crypto.h"
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 #include "ledger/model/types.h"
 
 struct batch_item {

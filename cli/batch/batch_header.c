@@ -4,7 +4,7 @@
  */
 #include "cli/batch/batch_parse.h"
 
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 
 #include <ctype.h>
 #include <stdio.h>

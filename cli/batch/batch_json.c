@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "base/text/amount.h"
 #include "base/text/nearest.h"
-#include "cli/console/amount.h"
 #include "cli/console/console.h"
 #include "gateway/methods/method.h"
 #include "ledger/model/commands.h"

@@ -2,8 +2,8 @@
 #include "cli/bench/bench_checks.h"
 
 #include "base/check.h"
+#include "base/text/amount.h"
 #include "cli/bench/bench_message.h"
-#include "cli/console/amount.h"
 #include "cli/rpc/ask.h"
 
 #include <string.h>

@@ -303,6 +303,7 @@ void line_connect(struct line *line)
         .loop = &lane->loop,
         .host = node->host,
         .port = node->port,
+        .path = node->path,
         .tls = lane->tls,
         .open_timeout_ms = CLIENT_CONNECT_MS,
         .key = lane->load->client->key,

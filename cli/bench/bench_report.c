@@ -2,7 +2,7 @@
 #include "cli/bench/bench_report.h"
 
 #include "base/check.h"
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 #include "cli/console/table.h"
 
 enum { BUSY_PERCENT = 80 };

@@ -2,9 +2,9 @@
 #include "cli/commands/dry_run.h"
 
 #include "base/system/progress.h"
+#include "base/text/amount.h"
 #include "cli/commands/dry_run_parts.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/escape.h"
 #include "cli/console/list.h"
 

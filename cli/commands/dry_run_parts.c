@@ -2,7 +2,7 @@
 #include "cli/commands/dry_run_parts.h"
 
 #include "base/check.h"
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 #include "ledger/model/access.h"
 #include "ledger/model/reference.h"
 

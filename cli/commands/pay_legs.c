@@ -2,7 +2,7 @@
 #include "cli/commands/pay_legs.h"
 
 #include "base/check.h"
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 #include "gateway/methods/params.h"
 #include "ledger/model/extras.h"
 

@@ -1,7 +1,7 @@
 /* currency list, account get|list|freeze ...; other changes are in verb_command.c */
 #include "base/check.h"
+#include "base/text/amount.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/list.h"
 #include "cli/console/point.h"
 #include "cli/console/table.h"

@@ -1,7 +1,7 @@
 /* call: passes requests through, one from the command line or those of a file. */
 #include "base/check.h"
+#include "base/text/amount.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 
 #include <errno.h>
 #include <stdlib.h>

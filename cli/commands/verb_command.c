@@ -4,8 +4,8 @@
  * asked of the gateway's own parser, before anything is sent. Payments have a verb of their own.
  */
 #include "base/check.h"
+#include "base/text/amount.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/iso4217.h"
 #include "gateway/methods/field_json.h"
 #include "gateway/methods/method.h"

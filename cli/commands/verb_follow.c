@@ -5,9 +5,9 @@
  */
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "base/text/amount.h"
 #include "cli/commands/dry_run.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/list.h"
 #include "cli/console/point.h"
 #include "cli/rpc/identifier.h"

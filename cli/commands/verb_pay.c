@@ -1,10 +1,10 @@
 /* pay FROM TO "19.99 EUR"; hold, the same with an end */
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "base/text/amount.h"
 #include "cli/commands/dry_run.h"
 #include "cli/commands/pay_legs.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/point.h"
 #include "cli/console/table.h"
 #include "cli/rpc/identifier.h"

@@ -1,6 +1,6 @@
 /* payment get, holds, waiting: a payment with what became of it, and the money that is held. */
+#include "base/text/amount.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/list.h"
 #include "cli/console/table.h"
 #include "ledger/model/reference.h"

@@ -1,7 +1,7 @@
 /* history, totals, status: what only reads. */
 #include "base/check.h"
+#include "base/text/amount.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/list.h"
 #include "cli/console/point.h"
 #include "cli/console/table.h"

@@ -5,10 +5,10 @@
  */
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "base/text/amount.h"
 #include "cli/commands/new_key.h"
 #include "cli/commands/rule_check.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/list.h"
 #include "cli/console/point.h"
 #include "cli/console/table.h"

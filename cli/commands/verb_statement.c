@@ -1,7 +1,7 @@
 /* statement ACCOUNT --month 2026-12 */
 #include "base/check.h"
+#include "base/text/amount.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/list.h"
 #include "cli/console/point.h"
 #include "cli/console/table.h"
@@ -81,6 +81,7 @@ static enum client_exit span_write(struct console *console, const struct zone *z
     if (args_has(&console->args, "--from") || args_has(&console->args, "--to")) {
         return console_usage(console, "--month cannot be used with --from or --to");
     }
+    point_final(console, writer);
     return month_write(writer, zone, month)
                ? CLIENT_DONE
                : console_usage(console, "--month %.40s: must be like 2026-12, " TIME_RANGE, month);

@@ -1,6 +1,6 @@
 /* totals --prefix --at: account.sum for every currency, all at one seq. */
+#include "base/text/amount.h"
 #include "cli/commands/verbs.h"
-#include "cli/console/amount.h"
 #include "cli/console/point.h"
 #include "cli/console/table.h"
 #include "ledger/api/sum.h"

@@ -10,7 +10,8 @@
 
 static const struct option common_options[] = {
     {"--node", "HOST:PORT", true,
-     "node address; repeatable (default: PAYLEDGER_NODES, or 127.0.0.1:2346, 2347 and 2348)"},
+     "node address or URL; repeatable (default: PAYLEDGER_NODES, or 127.0.0.1:2346, 2347 and "
+     "2348)"},
     {"--tls", NULL, false, "use TLS; requires --ca"},
     {"--ca", "FILE", false,
      "use TLS and verify the nodes with this CA certificate (default: PAYLEDGER_CA)"},
@@ -57,6 +58,7 @@ static const struct option due_options[] = {
 
 static const struct option get_options[] = {
     {"--at", POINT_VALUE, false, "show the state at this point; a date means the end of that day"},
+    FINAL_OPTION,
     ZONE_OPTION,
     CONSOLE_READ_OPTIONS,
     OPTIONS_END};
@@ -64,6 +66,7 @@ static const struct option get_options[] = {
 static const struct option accounts_options[] = {
     {"--prefix", "TEXT", false, "list only accounts with this id prefix, sorted by id"},
     {"--at", POINT_VALUE, false, "show the state at this point: 2026-12-31 means the end of 2026"},
+    FINAL_OPTION,
     ZONE_OPTION,
     {"--csv", NULL, false, "print all accounts as CSV"},
     {"--limit", "N", false, "maximum number of rows (default: all)"},
@@ -78,6 +81,7 @@ static const struct option accounts_options[] = {
 
 static const struct option history_options[] = {
     SPAN_OPTIONS,
+    FINAL_OPTION,
     {"--limit", "N", false, "maximum number of rows (default: all)"},
     CONSOLE_READ_OPTIONS,
     OPTIONS_END};
@@ -85,6 +89,7 @@ static const struct option history_options[] = {
 static const struct option statement_options[] = {
     {"--month", "YYYY-MM", false, "cover one calendar month"},
     SPAN_OPTIONS,
+    FINAL_OPTION,
     ZONE_OPTION,
     {"--csv", NULL, false, "print all lines as CSV"},
     {"--limit", "N", false, "maximum number of lines (default: all)"},
@@ -95,6 +100,7 @@ static const struct option events_options[] = {
     {"--follow", NULL, false, "keep printing new events as they happen"},
     {"--from", "AGE|" POINT_VALUE, false, "start after this point, such as 2h or 2026-12-01"},
     {"--to", POINT_VALUE, false, "end at this point; a date includes that day (default: now)"},
+    FINAL_OPTION,
     {"--cursor", "CURSOR", false, "resume after this event; overrides --from unless it is \"\""},
     {"--account", "PATTERN", true,
      "show only events of this account, or of a pattern such as customer:*"},
@@ -107,6 +113,7 @@ static const struct option events_options[] = {
 static const struct option totals_options[] = {
     {"--prefix", "TEXT", false, "add up the balances of accounts whose ids start with TEXT"},
     {"--at", POINT_VALUE, false, "add up the balances at that point; a date means its end"},
+    FINAL_OPTION,
     ZONE_OPTION,
     {"--limit", "N", false, "show at most N currencies (all)"},
     CONSOLE_READ_OPTIONS,

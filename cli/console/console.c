@@ -5,8 +5,9 @@
 #include "cli/console/console.h"
 
 #include "base/check.h"
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 #include "cli/console/escape.h"
+#include "cli/console/nodes.h"
 #include "ledger/model/types.h"
 
 #include <poll.h>
@@ -124,6 +125,13 @@ void console_refusal(const struct console *console, struct text message, const s
     }
     if (exceeds) {
         (void)snprintf(text, REFUSAL_TEXT_BYTES, "%s %.*s is left of the payment, %s %.*s needed",
+                       available, (int)currency.size, currency.data, needed, (int)currency.size,
+                       currency.data);
+        return;
+    }
+    if (member_boolean(data, "sweep")) {
+        (void)snprintf(text, REFUSAL_TEXT_BYTES,
+                       "the sources have %s %.*s together for this sweep, %s %.*s needed",
                        available, (int)currency.size, currency.data, needed, (int)currency.size,
                        currency.data);
         return;
@@ -318,6 +326,12 @@ enum client_exit console_send(struct console *console, const char *method, enum 
     }
     const struct text params = {(const char *)console->params.data, console->params.size};
     *sent = caller_call(caller, method, params, reply);
+    if (*sent == CALL_DONE && !console->point_warned &&
+        member_boolean(reply->result, "provisional")) {
+        const struct text warning = member_text(reply->result, "warning");
+        (void)console_fail(console, "warning: %.*s", (int)warning.size, warning.data);
+        console->point_warned = true;
+    }
     return CLIENT_DONE;
 }
 
@@ -471,60 +485,6 @@ enum client_exit console_money(struct console *console, uint32_t word, struct mo
 
 /* ---- options ------------------------------------------------------------------------------ */
 
-static bool node_add(struct client_options *options, struct text address)
-{
-    if (options->nodes_count == CLIENT_NODES_MAX) {
-        return false;
-    }
-    struct client_node *node = &options->nodes[options->nodes_count];
-    if (!address_parse(address, node->host, &node->port)) {
-        return false;
-    }
-    options->nodes_count += 1;
-    return true;
-}
-
-/* "a:1,b:2,c:3" */
-static bool nodes_add(struct client_options *options, const char *list)
-{
-    const char *at = list;
-    for (;;) {
-        size_t size = strcspn(at, ",");
-        if (!node_add(options, (struct text){at, size})) {
-            return false;
-        }
-        if (at[size] == '\0') {
-            return true;
-        }
-        at += size + 1;
-    }
-}
-
-static enum client_exit nodes_read(struct console *console)
-{
-    static const char fallback[] = "127.0.0.1:2346,127.0.0.1:2347,127.0.0.1:2348";
-    for (uint32_t i = 0; args_value(&console->args, "--node", i) != NULL; i++) {
-        const char *list = args_value(&console->args, "--node", i);
-        if (!nodes_add(&console->options, list)) {
-            return console_usage(console, "--node %.80s: must be HOST:PORT, at most %d of them",
-                                 list, CLIENT_NODES_MAX);
-        }
-    }
-    if (console->options.nodes_count > 0) {
-        return CLIENT_DONE;
-    }
-    const char *list = getenv("PAYLEDGER_NODES");
-    if (list == NULL || list[0] == '\0') {
-        list = fallback;
-    }
-    if (!nodes_add(&console->options, list)) {
-        return console_usage(console,
-                             "PAYLEDGER_NODES=%.80s: must be HOST:PORT,HOST:PORT..., at most %d",
-                             list, CLIENT_NODES_MAX);
-    }
-    return CLIENT_DONE;
-}
-
 /* To some commands a node is a number, and none is asked. Completion runs when a shell starts. */
 static bool asks_no_node(const struct console *console)
 {
@@ -546,14 +506,6 @@ enum client_exit console_open(struct console *console, const struct verb *verb)
     buffer_init(&console->params, MESSAGE_BYTES_MAX);
     buffer_init(&console->currencies, CLIENT_CURRENCIES_MAX * sizeof(struct currency_scale));
     console->json = args_has(&console->args, "--json");
-    const char *ca = args_has(&console->args, "--ca") ? NULL : getenv("PAYLEDGER_CA");
-    console->options.ca_path =
-        ca != NULL && ca[0] != '\0' ? ca : args_value(&console->args, "--ca", 0);
-    console->options.tls = args_has(&console->args, "--tls") || console->options.ca_path != NULL;
-    if (console->options.tls && console->options.ca_path == NULL) {
-        return console_usage(console, "--tls: needs --ca FILE, the CA certificate that signed the "
-                                      "node certificates (pki/ca.pem), to verify the nodes");
-    }
     uint64_t timeout_ms = 0;
     if (args_number(&console->args, "--timeout", CLIENT_TIMEOUT_MS, 1, CLIENT_TIMEOUT_MS_MAX,
                     &timeout_ms, error) != STATUS_OK) {

@@ -53,6 +53,7 @@ struct console {
     struct buffer params;     /* for the command's use */
     struct buffer currencies; /* struct currency_scale, fetched once */
     bool currencies_known;
+    bool point_warned; /* that a point is not reached, which is said once */
 };
 
 /* Takes the common options from the arguments and the environment. Prints what is wrong. */

@@ -2,7 +2,7 @@
 #include "cli/console/list.h"
 
 #include "base/check.h"
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 #include "cli/console/escape.h"
 
 #include <string.h>
@@ -52,9 +52,12 @@ static void head_take(struct progress *progress, const struct list *list,
         if (known) {
             continue;
         }
+        bool flag = false;
         json_key(&writer, value_name(one));
         if (value_kind(one) == VALUE_STRING) {
             json_text(&writer, value_text(one));
+        } else if (value_boolean(one, &flag)) {
+            json_boolean(&writer, flag);
         } else {
             json_raw(&writer, value_source(one).size > 0 ? value_source(one) : TEXT("null"));
         }

@@ -59,12 +59,22 @@ static enum client_exit moment_read(struct console *console, const char *option,
     return CLIENT_DONE;
 }
 
+void point_final(const struct console *console, struct json_writer *writer)
+{
+    if (args_has(&console->args, "--final")) {
+        json_field_boolean(writer, "final", true);
+    }
+}
+
 enum client_exit point_option(struct console *console, struct json_writer *writer,
                               const char *option, const char *field)
 {
     const char *value = args_value(&console->args, option, 0);
     int64_t time_ns = 0;
     uint64_t seq = 0;
+    if (strcmp(field, "from") != 0) {
+        point_final(console, writer);
+    }
     if (value == NULL) {
         return CLIENT_DONE;
     }
@@ -173,11 +183,15 @@ static enum client_exit seq_check(struct console *console, const struct args_opt
     if (end != CLIENT_DONE || (exists && !date)) {
         return end;
     }
+    char hint[UNIX_HINT_BYTES];
+    const bool is_unix = !exists && time_unix_hint(seq, hint)[0] != '\0';
+    console->point_warned = console->point_warned || !exists;
     (void)console_fail(console,
                        "%s%s %s is read as a seq%s (the last is %lld). Write a date like "
-                       "2026-12-31",
+                       "2026-12-31%s",
                        date && !exists ? "" : "warning: ", given->option->name, given->value,
-                       exists ? "" : ", and there is no such seq", (long long)last);
+                       exists ? "" : ", and there is no such seq", (long long)last,
+                       is_unix ? hint : "");
     return date && !exists ? CLIENT_USAGE : CLIENT_DONE;
 }
 
@@ -185,7 +199,7 @@ static enum client_exit ending_check(struct console *console, int64_t end_ns)
 {
     struct reply reply;
     int64_t ledger_ns = 0;
-    if (end_ns <= clock_wall_ns(clock_system())) {
+    if (end_ns <= clock_wall_ns(clock_system()) || args_has(&console->args, "--final")) {
         return CLIENT_DONE;
     }
     const enum client_exit end = console_position(console, &reply);
@@ -193,6 +207,7 @@ static enum client_exit ending_check(struct console *console, int64_t end_ns)
         !(time_parse(member_text(reply.result, "time"), &ledger_ns) && end_ns <= ledger_ns)) {
         (void)fprintf(console->errors, "warning: the period has not ended: these are the balances "
                                        "so far, and they can still change\n");
+        console->point_warned = true;
     }
     return end;
 }

@@ -16,10 +16,18 @@
         "--tz", "ZONE", false, "time zone of dates, such as Europe/Berlin or +01:00 (default UTC)" \
     }
 
+#define FINAL_OPTION                                                                               \
+    {                                                                                              \
+        "--final", NULL, false, "fail if the ledger has not reached the given point"               \
+    }
+
 /* The zone of --tz. Prints what is wrong. */
 enum client_exit point_zone(struct console *console, struct zone *zone);
 
-/* Appends the field where the option is given. */
+/* Appends `final` if --final is given. */
+void point_final(const struct console *console, struct json_writer *writer);
+
+/* Appends the field where the option is given. For an end point, it also calls point_final. */
 enum client_exit point_option(struct console *console, struct json_writer *writer,
                               const char *option, const char *field);
 

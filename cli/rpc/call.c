@@ -9,7 +9,6 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
-#include "cli/rpc/connection.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -244,6 +243,7 @@ static bool caller_connect(struct caller *caller, uint64_t deadline_ms)
         .loop = &caller->loop,
         .host = node->host,
         .port = node->port,
+        .path = node->path,
         .tls = caller->tls,
         .key = caller->options.key,
         .open_timeout_ms = CLIENT_CONNECT_MS,
@@ -288,6 +288,13 @@ static enum attempt attempt_judge(struct caller *caller)
         return ATTEMPT_UNKNOWN;
     }
     const struct reply *reply = &caller->reply;
+    /* A proxy may speak JSON-RPC too, but only a node says what became of the request. */
+    if (reply->result == NULL ? reply->code.size == 0
+                              : !caller->many && value_kind(reply->result) != VALUE_OBJECT) {
+        caller_note(caller, "the response is not from a node: %.*s",
+                    (int)earlier(reply->message.size, 300), reply->message.data);
+        return ATTEMPT_UNKNOWN;
+    }
     if (reply->result != NULL) {
         return ATTEMPT_ANSWERED;
     }

@@ -6,6 +6,7 @@
 #define CLIENT_CALL_H
 
 #include "base/net/address.h"
+#include "cli/rpc/connection.h"
 #include "gateway/json/message.h"
 
 #include <stdio.h>
@@ -13,6 +14,7 @@
 struct client_node {
     char host[HOST_BYTES_MAX + 1];
     uint16_t port;
+    char path[CONNECTION_PATH_BYTES]; /* what a proxy wants before "/v1"; usually empty */
 };
 
 struct client_options {

@@ -20,6 +20,7 @@ struct connection {
     struct buffer out;
     char key[WEBSOCKET_KEY_BYTES];
     char address[ADDRESS_TEXT_BYTES];
+    char path[CONNECTION_PATH_BYTES + sizeof("/v1")];
     char reason[256]; /* what we know better than the stream */
     bool tls;
     bool heard; /* a byte came */
@@ -66,7 +67,8 @@ static void on_stream_open(struct stream *stream, void *data)
     struct connection *connection = data;
     assert(!connection->open);
     (void)stream;
-    websocket_request_write(&connection->out, connection->address, "/v1", connection->key);
+    websocket_request_write(&connection->out, connection->address, connection->path,
+                            connection->key);
     if (connection_flush(connection) != STATUS_OK) {
         connection_fail(connection, "cannot send the WebSocket handshake");
     }
@@ -241,6 +243,8 @@ enum status connection_open(struct connection **opened, const struct connection_
     connection->tls = options->tls != NULL;
     connection->login_key = options->key;
     address_format(options->host, options->port, connection->address);
+    (void)snprintf(connection->path, sizeof(connection->path), "%s/v1",
+                   options->path != NULL ? options->path : "");
     buffer_init(&connection->out, SESSION_WRITE_BYTES_MAX);
     enum status status = http_open(&connection->http, HTTP_SIDE_CLIENT);
     if (status == STATUS_OK) {

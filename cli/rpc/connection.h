@@ -10,6 +10,8 @@
 
 #include "base/net/stream.h"
 
+enum { CONNECTION_PATH_BYTES = 128 };
+
 struct connection;
 
 struct connection_callbacks {
@@ -24,6 +26,7 @@ struct connection_options {
     uv_loop_t *loop;
     const char *host;
     uint16_t port;
+    const char *path;        /* before "/v1"; NULL: nothing */
     struct tls_context *tls; /* NULL: plain */
     const char *key;         /* borrowed until on_close; NULL: none */
     uint32_t open_timeout_ms;

@@ -164,6 +164,7 @@ static const struct field_spec error_data[] = {
     {"currency", TYPE_CURRENCY, false, "currency of available and needed"},
     {"available", TYPE_BALANCE, false, "what is left of the funds, the limit or the original"},
     {"needed", TYPE_BALANCE, false, "what the payment needs"},
+    {"sweep", TYPE_BOOLEAN, false, "true: available is what all sources of a sweep have together"},
     {"mandate", TYPE_ACCOUNT_ID, false, "the mandate that refused the payment"},
     {"rule", TYPE_ACCOUNT_ID, false, "the rule that refused the payment"},
     {"resets_at", TYPE_TIME_NULL, false, "limit_exceeded: when the limit resets; null: never"},

@@ -47,11 +47,16 @@ static void fail_at(struct fields *fields, const char *name, enum code code, con
 static void fail_unknown(struct fields *fields, const char *name)
 {
     struct nearest nearest = {.given = text_of(name)};
+    bool has_metadata = fields->parent.leg >= 0 && !fields->parent.of_conditions;
     for (uint32_t i = 0; i < fields->count; i++) {
         nearest_offer(&nearest, fields->specs[i].name);
+        has_metadata = has_metadata || strcmp(fields->specs[i].name, "metadata") == 0;
     }
     char message[FAILURE_MESSAGE_BYTES_MAX];
-    (void)snprintf(message, sizeof message, "unknown field%s", nearest.hint);
+    (void)snprintf(message, sizeof message, "unknown field%s",
+                   nearest.hint[0] != '\0' || !has_metadata ? nearest.hint
+                   : fields->parent.leg >= 0 ? "; put your own data in the payment's `metadata`"
+                                             : "; put your own data in `metadata`");
     fail_at(fields, name, CODE_UNKNOWN_FIELD, message);
 }
 

@@ -188,6 +188,16 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call)
     }
 }
 
+void fields_final(struct fields *fields, struct call *call)
+{
+    fields_boolean(fields, fields->count - 1, &call->query.final);
+    call->query.asked_to = call->query.to;
+    /* Only a read barrier tells how late it is in an idle ledger. */
+    if (call->query.final && call->read_mode == READ_MIN_SEQ) {
+        call->read_mode = READ_LINEARIZABLE;
+    }
+}
+
 void call_set_query(struct call *call, enum query_kind kind)
 {
     call->query = (struct query){.kind = kind, .asker = call->sender, .limit = LIST_ITEMS_DEFAULT};

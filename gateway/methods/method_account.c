@@ -20,9 +20,11 @@ static const struct field_spec get_specs[] = {
     {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
     {"at", TYPE_POINT, false, "read the state at this point; default: now"},
     FIELDS_READ_MODE,
+    FIELD_FINAL_SPEC,
 };
 
-static const struct field_spec get_results[] = {FIELDS_ACCOUNT(false), FIELDS_POSITION};
+static const struct field_spec get_results[] = {FIELDS_ACCOUNT(false), FIELDS_POSITION,
+                                                FIELDS_PROVISIONAL};
 
 static enum code get_parse(const struct value *params, struct call *call, bool *immediate,
                            struct failure *failure)
@@ -35,6 +37,7 @@ static enum code get_parse(const struct value *params, struct call *call, bool *
     fields_account_id(&fields, GET_ID, &id);
     fields_point(&fields, GET_AT, &call->query.to);
     fields_read_mode(&fields, GET_MIN_SEQ, call);
+    fields_final(&fields, call);
     account_set(&call->query, id);
     call->kind = query_is_scan(&call->query) ? CALL_SCAN : CALL_READ;
     return fields.code;
@@ -96,6 +99,7 @@ static const struct field_spec account_list_specs[] = {
     {"limit", TYPE_LIMIT, false, "rows per page; default 100"},
     {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
+    FIELD_FINAL_SPEC,
 };
 
 static enum code account_list_parse(const struct value *params, struct call *call, bool *immediate,
@@ -111,6 +115,7 @@ static enum code account_list_parse(const struct value *params, struct call *cal
     fields_integer(&fields, ACCOUNTS_LIMIT, 1, LIST_ITEMS_MAX, &limit);
     fields_cursor(&fields, ACCOUNTS_CURSOR, &call->query.cursor);
     fields_read_mode(&fields, ACCOUNTS_MIN_SEQ, call);
+    fields_final(&fields, call);
     call->query.limit = (uint32_t)limit;
     return fields.code;
 }
@@ -120,6 +125,7 @@ static const struct field_spec account_list_results[] = {
      .schema = "Account"},
     {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
+    FIELDS_PROVISIONAL,
 };
 
 const struct method method_account_list = {

@@ -36,6 +36,7 @@ static const struct field_spec list_specs[] = {
     {"limit", TYPE_LIMIT, false, "events per page; default 100"},
     {"cursor", TYPE_CURSOR, false, "continue after this cursor, from an earlier page or an event"},
     FIELDS_READ_MODE,
+    FIELD_FINAL_SPEC,
 };
 
 /* ---- the filter ----------------------------------------------------------------------------- */
@@ -152,7 +153,7 @@ static void seq_wait(struct call *call)
     struct query *query = &call->query;
     if (query->has_after) {
         query->cursor_seq = query->after.seq;
-    } else if (query->from.kind == POINT_SEQ && call->read_mode != READ_STALE &&
+    } else if (query->from.kind == POINT_SEQ && call->read_mode != READ_STALE && !query->final &&
                call->min_seq < query->from.seq) {
         call->min_seq = query->from.seq;
     }
@@ -178,6 +179,7 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
     query->limit = (uint32_t)limit;
     cursor_read(&fields, LIST_CURSOR, query);
     fields_read_mode(&fields, LIST_MIN_SEQ, call);
+    fields_final(&fields, call);
     seq_wait(call);
     return fields.code;
 }
@@ -189,6 +191,7 @@ static const struct field_spec list_results[] = {
      "cursor of the next page; null on the last page in newest-first order"},
     {"end", TYPE_BOOLEAN, true, "true: there are no more events yet"},
     FIELDS_POSITION,
+    FIELDS_PROVISIONAL,
 };
 
 const struct method method_event_list = {
@@ -212,6 +215,7 @@ static const struct field_spec follow_specs[] = {
     {"user", TYPE_USER, false, "only events of requests sent by this user"},
     {"from", TYPE_POINT, false, "start after this point; default: now"},
     {"cursor", TYPE_CURSOR, false, "resume after this event; overrides from"},
+    FIELD_FINAL_SPEC,
 };
 
 static enum code subscribe_parse(const struct value *params, struct call *call, bool *immediate,
@@ -223,6 +227,7 @@ static enum code subscribe_parse(const struct value *params, struct call *call, 
     call_set_query(call, QUERY_EVENT_LIST);
     filter_read(&fields, FOLLOW_ACCOUNTS, FOLLOW_TYPES, FOLLOW_USER, call);
     fields_point(&fields, FOLLOW_FROM, &call->query.from);
+    fields_final(&fields, call);
     cursor_read(&fields, FOLLOW_CURSOR, &call->query);
     call->query.oldest_first = true;
     call->query.live = true;
@@ -234,6 +239,7 @@ static enum code subscribe_parse(const struct value *params, struct call *call, 
 static const struct field_spec subscribe_results[] = {
     {"subscription", TYPE_INTEGER, true, "subscription number, included in each notification"},
     {"cursor", TYPE_CURSOR, true, "the position after which the subscription starts"},
+    FIELDS_PROVISIONAL,
 };
 
 const struct method method_event_subscribe = {

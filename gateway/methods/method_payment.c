@@ -416,6 +416,7 @@ static const struct field_spec list_specs[] = {
     {"limit", TYPE_LIMIT, false, "payments per page; default 100"},
     {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
+    FIELD_FINAL_SPEC,
 };
 
 /* One field says which payments; only an account's have a span and an order to choose. */
@@ -485,6 +486,7 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
     call->query.oldest_first = order == 1;
     fields_integer(&fields, LIST_LIMIT, 1, LIST_ITEMS_MAX, &limit);
     fields_read_mode(&fields, LIST_MIN_SEQ, call);
+    fields_final(&fields, call);
     if (call->query.kind == QUERY_PAYMENT_LIST) {
         fields_span_cursor(&fields, LIST_CURSOR, call);
     } else {
@@ -504,6 +506,7 @@ static const struct field_spec list_results[] = {
     {"payments", TYPE_ARRAY, true, "payments as returned by payment.get", .schema = "Payment"},
     {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
+    FIELDS_PROVISIONAL,
 };
 
 const struct method method_payment_list = {

@@ -15,6 +15,7 @@ static const struct field_spec specs[] = {
     {"limit", TYPE_LIMIT, false, "lines per page; default 100"},
     {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
+    FIELD_FINAL_SPEC,
 };
 
 /* Mixed up, they would make an empty statement, which looks like an account that nobody used. */
@@ -72,6 +73,7 @@ static enum code parse(const struct value *params, struct call *call, bool *imme
     span_check(&fields, &call->query);
     fields_integer(&fields, SPAN_LIMIT, 1, LIST_ITEMS_MAX, &limit);
     fields_read_mode(&fields, SPAN_MIN_SEQ, call);
+    fields_final(&fields, call);
     fields_span_cursor(&fields, SPAN_CURSOR, call);
     memcpy(call->query.account, id.data, id.size);
     call->query.account_size = (uint8_t)id.size;
@@ -91,6 +93,7 @@ static const struct field_spec results[] = {
      .schema = "StatementLine"},
     {"cursor", TYPE_CURSOR, true, "cursor of the next page; null on the last page"},
     FIELDS_POSITION,
+    FIELDS_PROVISIONAL,
 };
 
 const struct method method_account_statement = {

@@ -11,12 +11,13 @@ static const struct field_spec specs[] = {
     {"currency", TYPE_CURRENCY, true, "only accounts in this currency"},
     {"prefix", TYPE_ACCOUNT_ID, false, "only accounts whose ids start with this text"},
     {"at", TYPE_POINT, false, "the balances at that point; default: now"},
-    {"cursor", TYPE_CURSOR, false, "from the previous result; repeat currency and prefix"},
+    {"cursor", TYPE_CURSOR, false, "from the previous result; repeat the other parameters"},
     FIELDS_READ_MODE,
+    FIELD_FINAL_SPEC,
 };
 
 static const struct field_spec results[] = {
-    {"cursor", TYPE_CURSOR, true, "if not null, the only member: call again with it"},
+    {"cursor", TYPE_CURSOR, true, "if not null, the sums are missing: call again with it"},
     {"currency", TYPE_CURRENCY, false, "code of the currency"},
     {"scale", TYPE_SCALE, false, "decimals of its minor unit"},
     {"credit_normal", TYPE_OBJECT, false, "sums of the credit-normal accounts", .schema = "Sums"},
@@ -24,6 +25,7 @@ static const struct field_spec results[] = {
     {"seq", TYPE_INTEGER, false, "all balances are those at this seq"},
     {"term", TYPE_INTEGER, false, "Raft term at seq"},
     {"time", TYPE_TIME, false, "ledger time at seq"},
+    FIELDS_PROVISIONAL,
 };
 
 static void cursor_parse(struct fields *fields, struct call *call)
@@ -58,6 +60,7 @@ static enum code parse(const struct value *params, struct call *call, bool *imme
     fields_prefix(&fields, SUM_PREFIX, &call->query);
     fields_point(&fields, SUM_AT, &call->query.to);
     fields_read_mode(&fields, SUM_MIN_SEQ, call);
+    fields_final(&fields, call);
     write_text(&call->request, code);
     if (fields.code == CODE_OK && fields_has(&fields, SUM_CURSOR)) {
         cursor_parse(&fields, call);

@@ -88,6 +88,20 @@ void batch_head_write(struct buffer *form, size_t head_size, enum request_mode m
     }
 void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
 
+/* The last parameter of every method that takes a point, and what its result then may have. */
+#define FIELD_FINAL_SPEC                                                                           \
+    {                                                                                              \
+        "final", TYPE_BOOLEAN, false, "true: reject a point that the ledger has not reached"       \
+    }
+#define FIELDS_PROVISIONAL                                                                         \
+    {"provisional", TYPE_BOOLEAN, false,                                                           \
+     "true: a point is not reached, so the result can change"},                                    \
+    {                                                                                              \
+        "warning", TYPE_STRING, false, "with provisional: the reason, for people"                  \
+    }
+/* Call it after the points and the read mode are read, and before the cursor. */
+void fields_final(struct fields *fields, struct call *call);
+
 /* Fields of the state that was read, or of an outcome's entry. */
 #define FIELDS_POSITION                                                                            \
     {"seq", TYPE_INTEGER, true, "sequence number"}, {"term", TYPE_INTEGER, true, "Raft term"},     \

@@ -4,6 +4,7 @@
 #include "gateway/render/render.h"
 
 #include "base/check.h"
+#include "base/system/clock.h"
 #include "gateway/methods/members.h"
 #include "gateway/methods/method_table.h"
 #include "gateway/render/render_parts.h"
@@ -79,6 +80,20 @@ static void original_write(struct json_writer *writer, const struct standing *or
     json_object_close(writer);
 }
 
+static void amounts_write(struct json_writer *writer, const struct error_shown *error)
+{
+    if (error->currency.size > 0) {
+        json_field_text(writer, "currency", error->currency);
+        if (!error->available_unseen) {
+            json_field_i128(writer, "available", error->available);
+        }
+        json_field_u128(writer, "needed", error->needed);
+    }
+    if (error->sweep) {
+        json_field_boolean(writer, "sweep", true);
+    }
+}
+
 void error_write(struct json_writer *writer, const struct error_shown *error)
 {
     const struct code_info *info = code_info(error->code);
@@ -116,13 +131,7 @@ void error_write(struct json_writer *writer, const struct error_shown *error)
         json_field_i128(writer, "posted", error->stands->posted);
         json_field_u128(writer, "held", error->stands->held);
     }
-    if (error->currency.size > 0) {
-        json_field_text(writer, "currency", error->currency);
-        if (!error->available_unseen) {
-            json_field_i128(writer, "available", error->available);
-        }
-        json_field_u128(writer, "needed", error->needed);
-    }
+    amounts_write(writer, error);
     if (error->limited != NULL) {
         limited_write(writer, error->limited);
     }
@@ -164,6 +173,7 @@ static void about_fill(const struct outcome *outcome, struct error_shown *error)
 {
     switch ((int)outcome->code) {
     case CODE_INSUFFICIENT_FUNDS:
+        error->sweep = outcome_sweep_short(outcome);
         error->available_unseen = outcome->subject.size == 0;
         error->currency = outcome->currency;
         error->available = outcome->available;
@@ -190,9 +200,13 @@ static void about_fill(const struct outcome *outcome, struct error_shown *error)
         error->account = outcome->subject;
         break;
     case CODE_NOT_ALLOWED:
-        /* The leg's account, or else the method itself. */
+        /* The leg's account, and the method unless the request itself names that account. */
         error->account = outcome->field != FIELD_NONE ? outcome->subject : TEXT("");
-        error->method = error->account.size == 0 ? command_row(outcome->kind)->method : NULL;
+        if (error->account.size == 0 ||
+            (outcome->kind == COMMAND_PAYMENT && outcome->field != FIELD_DEBIT &&
+             outcome->field != FIELD_CREDIT)) {
+            error->method = command_row(outcome->kind)->method;
+        }
         break;
     case CODE_NOT_APPROVED:
         error->by = outcome->subject;
@@ -232,7 +246,7 @@ void outcome_error_write(struct json_writer *writer, const struct outcome *outco
         about_fill(outcome, &error);
     }
     char payment[UUID_TEXT_BYTES];
-    if (uuid_valid(&outcome->payment) && !terse) {
+    if (uuid_valid(&outcome->payment) && !outcome_sweep_short(outcome) && !terse) {
         uuid_format(&outcome->payment, payment);
         error.payment = text_of(payment);
     }
@@ -311,7 +325,9 @@ void render_immediate(const struct call *call, const struct gateway_backend *bac
         backend->status(backend->data, &status);
         members_write(&writer, &status, members_are_so(&status, &request->members));
     } else if (request->method == METHOD_EVENT_UNSUBSCRIBE) {
+        json_object_open(&writer);
         subscription_write(&writer, request->subscription, &call->query.after);
+        json_object_close(&writer);
     } else if (request->method == METHOD_RPC_DISCOVER) {
         discover_write(&writer);
     } else {
@@ -327,6 +343,16 @@ void render_immediate(const struct call *call, const struct gateway_backend *bac
 struct told render_told(const struct call *call, struct buffer *out)
 {
     assert(call->rpc.has_method);
+    char hint[UNIX_HINT_BYTES];
+    /* The event methods wait for the seq in `from`, and would never reach a Unix time. */
+    if (call->code == CODE_READ_TIMEOUT && time_unix_hint(call->query.from.seq, hint)[0] != '\0') {
+        char text[FAILURE_MESSAGE_BYTES_MAX];
+        (void)snprintf(text, sizeof(text), "the ledger has not reached the seq in `from`%s", hint);
+        const struct error_shown error = {
+            .code = call->code, .message = text_of(text), .trace = text_of(call->rpc.trace)};
+        error_reply(&call->rpc, &error, out);
+        return (struct told){.code = call->code};
+    }
     if (call->code != CODE_OK) {
         render_code(&call->rpc, call->code, out);
         return (struct told){.code = call->code};

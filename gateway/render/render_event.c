@@ -37,10 +37,8 @@ void event_write(struct json_writer *writer, const struct event_shown *event)
 void subscription_write(struct json_writer *writer, uint32_t number,
                         const struct event_cursor *cursor)
 {
-    json_object_open(writer);
     json_field_unsigned(writer, "subscription", number);
     cursor_field(writer, cursor);
-    json_object_close(writer);
 }
 
 /* Which filter took it: there is one. */

@@ -28,6 +28,7 @@ struct error_shown {
     i128 available;
     bool keeps_id;         /* it is recorded, whatever its code says */
     bool available_unseen; /* it is left out: the balance is another's */
+    bool sweep;            /* `available` is that of all sources of a sweep */
     u128 needed;
     uint64_t changed_seq;             /* changed_meanwhile; 0: left out */
     const struct outcome_row *stands; /* account_not_empty: what is there; NULL: left out */
@@ -54,6 +55,15 @@ void error_write(struct json_writer *writer, const struct error_shown *error);
 /* A whole reply that is an error. */
 void error_reply(const struct rpc_request *request, const struct error_shown *error,
                  struct buffer *out);
+
+/* The name of the parameter that a point was given in. */
+const char *unreached_param(const struct query *query, enum unreached unreached);
+/* Says that this point is not reached, and names the Unix time that a seq may be. */
+struct text unreached_message(const struct query *query, enum unreached unreached,
+                              char text[FAILURE_MESSAGE_BYTES_MAX]);
+/* `provisional` and `warning` as fields, if a point is not reached. */
+void provisional_write(struct json_writer *writer, const struct query *query,
+                       const struct answer_head *head);
 
 /* seq, term, time as fields. */
 void position_write(struct json_writer *writer, const struct position_shown *position);
@@ -110,7 +120,7 @@ void payment_write_then(struct json_writer *writer, const struct payment_shown *
 void event_write(struct json_writer *writer, const struct event_shown *event);
 bool events_write(struct json_writer *writer, const struct query *query,
                   const struct answer_head *head, struct reader *reader);
-/* The result of event.subscribe and event.unsubscribe as one value. */
+/* The result of event.subscribe and event.unsubscribe, without braces. */
 void subscription_write(struct json_writer *writer, uint32_t number,
                         const struct event_cursor *cursor);
 

@@ -3,6 +3,39 @@
  */
 #include "gateway/render/render_parts.h"
 
+#include "base/system/clock.h"
+
+#include <stdio.h>
+
+const char *unreached_param(const struct query *query, enum unreached unreached)
+{
+    const bool at = query->kind == QUERY_ACCOUNT_GET || query->kind == QUERY_ACCOUNT_LIST ||
+                    query->kind == QUERY_SUM;
+    return unreached == UNREACHED_FROM ? "from" : at ? "at" : "to";
+}
+
+struct text unreached_message(const struct query *query, enum unreached unreached,
+                              char text[FAILURE_MESSAGE_BYTES_MAX])
+{
+    const struct point *point = unreached == UNREACHED_FROM ? &query->from : &query->asked_to;
+    char hint[UNIX_HINT_BYTES];
+    (void)snprintf(text, FAILURE_MESSAGE_BYTES_MAX,
+                   "`%s` is a %s that the ledger has not reached, so the result can still change%s",
+                   unreached_param(query, unreached), point->kind == POINT_SEQ ? "seq" : "time",
+                   time_unix_hint(point->seq, hint));
+    return text_of(text);
+}
+
+void provisional_write(struct json_writer *writer, const struct query *query,
+                       const struct answer_head *head)
+{
+    char text[FAILURE_MESSAGE_BYTES_MAX];
+    if (head->unreached != UNREACHED_NONE) {
+        json_field_boolean(writer, "provisional", true);
+        json_field_text(writer, "warning", unreached_message(query, head->unreached, text));
+    }
+}
+
 void account_past_show(struct json_writer *writer, const struct account_past *view)
 {
     json_field_text(writer, "id", view->id);

@@ -343,6 +343,7 @@ static bool account_get_write(struct json_writer *writer, const struct query *qu
     } else {
         account_past_show(writer, &past);
     }
+    provisional_write(writer, query, head);
     position_write(writer, &position);
     json_object_close(writer);
     return true;
@@ -389,6 +390,7 @@ static bool list_write(struct json_writer *writer, const struct query *query,
     } else {
         whole = page_write(writer, "payments", query, head, reader, payment_item_write);
     }
+    provisional_write(writer, query, head);
     position_write(writer, &position);
     json_object_close(writer);
     return whole;
@@ -428,7 +430,10 @@ static bool result_write(struct json_writer *writer, const struct call *call,
     case QUERY_EVENT_LIST:
         if (query->begin_only) {
             const bool whole = event_cursor_read(reader, &begin);
+            json_object_open(writer);
             subscription_write(writer, call->rpc.subscription, &begin);
+            provisional_write(writer, query, head);
+            json_object_close(writer);
             return whole;
         }
         return list_write(writer, query, head, reader);
@@ -497,7 +502,13 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
                                     .position = position_of(&head)};
         struct buffer message;
         buffer_init(&message, FAILURE_MESSAGE_BYTES_MAX);
-        if (head.code == CODE_NOT_FOUND) {
+        if (head.code == CODE_POINT_NOT_REACHED) {
+            char text[FAILURE_MESSAGE_BYTES_MAX];
+            write_format(&message, "%s",
+                         unreached_message(&call->query, head.unreached, text).data);
+            error.param = text_of(unreached_param(&call->query, head.unreached));
+            error.has_position = true;
+        } else if (head.code == CODE_NOT_FOUND) {
             absent_message(&call->query, &message);
         } else if (head.code == CODE_BATCH_TOO_LARGE) {
             write_format(&message, SIMULATE_TOO_LARGE);

@@ -69,10 +69,12 @@ bool rule_item_write(struct json_writer *writer, struct reader *reader, uint64_t
 void limited_write(struct json_writer *writer, const struct outcome *outcome)
 {
     json_field_text(writer, outcome->limit.is_mandate ? "mandate" : "rule", outcome->subject);
-    if (outcome->code == CODE_LIMIT_EXCEEDED) {
+    if (outcome->code == CODE_LIMIT_EXCEEDED && outcome->needed != 0) {
         json_field_text(writer, "currency", outcome->currency);
         json_field_i128(writer, "available", outcome->available);
         json_field_u128(writer, "needed", outcome->needed);
+    }
+    if (outcome->code == CODE_LIMIT_EXCEEDED) {
         end_time_write(writer, "resets_at", period_resets_ns(outcome->limit.per, outcome->time_ns));
     }
 }

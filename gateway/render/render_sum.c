@@ -50,6 +50,7 @@ bool sum_result_write(struct json_writer *writer, const struct query *query,
         side_write(writer, "debit_normal", &sum.sides[1]);
         position_write(writer, &(struct position_shown){head->seq, head->term, head->time_ns});
     }
+    provisional_write(writer, query, head);
     json_object_close(writer);
     return true;
 }

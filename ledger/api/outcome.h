@@ -69,6 +69,15 @@ struct outcome {
      * payment that has a status, with names, and then its wait, if it had one */
 };
 
+/*
+ * Whether a sweep was refused because its sources together fell short. Such an outcome names its
+ * own payment, a mark that nodes of earlier releases can read too.
+ */
+static inline bool outcome_sweep_short(const struct outcome *outcome)
+{
+    return outcome->code == CODE_INSUFFICIENT_FUNDS && uuid_valid(&outcome->payment);
+}
+
 /* An account as account.get shows it. */
 struct account_shown {
     struct text id;

@@ -121,18 +121,6 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
                 : "a partial capture requires all credit accounts of the hold, or a point-of-sale "
                   "mandate for them; a user who may pay its legs can capture it in full";
     }
-    if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
-        outcome->subject.size > 0 &&
-        (outcome->field == FIELD_DEBIT || outcome->field == FIELD_CREDIT)) {
-        write_format(out,
-                     outcome->field == FIELD_DEBIT
-                         ? "the user may not pay from %.*s: that requires the role pay and the "
-                           "account, or an active mandate in its currency (mandate.list)"
-                         : "the user may not pay into %.*s: no mandate covers it as `credit`, or "
-                           "it is debit-normal and must be owned by the user or named in a mandate",
-                     (int)outcome->subject.size, outcome->subject.data);
-        return true;
-    }
     if (outcome->code == CODE_ALREADY_EXISTS && outcome->field == FIELD_FINGERPRINT) {
         text = outcome->kind == COMMAND_USER_CREATE
                    ? "this API key belongs to another user, or the user exists with a different "
@@ -207,6 +195,19 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
     }
 }
 
+static void sweep_message(const struct outcome *outcome, struct buffer *out)
+{
+    char available[U128_TEXT_BYTES];
+    char needed[U128_TEXT_BYTES];
+    if (outcome->needed == 0) {
+        write_format(out, "the sources together have too little for this sweep");
+        return;
+    }
+    i128_format(outcome->available, available);
+    u128_format(outcome->needed, needed);
+    write_format(out, "the sources have %s together for this sweep, %s needed", available, needed);
+}
+
 /* False: the refusal is about neither a condition nor a raise. */
 static bool extras_message(const struct outcome *outcome, struct buffer *out)
 {
@@ -230,10 +231,43 @@ static bool extras_message(const struct outcome *outcome, struct buffer *out)
     return true;
 }
 
+/* not_allowed, where the subject is the account that a leg lacks. */
+static void leg_message(const struct outcome *outcome, struct buffer *out)
+{
+    const int size = (int)outcome->subject.size;
+    const char *account = outcome->subject.data;
+    if (outcome->field == FIELD_DEBIT || outcome->field == FIELD_CREDIT) {
+        write_format(out,
+                     outcome->field == FIELD_DEBIT
+                         ? "the user may not pay from %.*s: that requires the role pay and the "
+                           "account, or an active mandate in its currency (mandate.list)"
+                         : "the user may not pay into %.*s: no mandate covers it as `credit`, or "
+                           "it is debit-normal and must be owned by the user or named in a mandate",
+                     size, account);
+        if (!outcome->short_form) {
+            write_format(out, "; see legs[%u]", outcome->leg);
+        }
+        return;
+    }
+    write_format(out, "legs[%u] of the original needs permission for %.*s: ", outcome->leg, size,
+                 account);
+    if (outcome->field == FIELD_REFUND) {
+        write_format(out, "a refund requires the role pay and that account, or an active mandate "
+                          "for the reversed leg");
+    } else if (!extras_message(outcome, out)) {
+        (void)user_message(outcome, out);
+    }
+}
+
 void outcome_message(const struct outcome *outcome, struct buffer *out)
 {
     if (outcome->code == CODE_LIMIT_EXCEEDED && outcome->subject.size > 0 && outcome->needed != 0) {
         limit_message(outcome, out);
+    } else if (outcome_sweep_short(outcome)) {
+        sweep_message(outcome, out);
+    } else if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
+               outcome->field != FIELD_NONE && outcome->subject.size > 0) {
+        leg_message(outcome, out);
     } else if (outcome->status == PAYMENT_LAPSED) {
         write_format(out, "the payment was not approved in time");
     } else if (outcome->code == CODE_NOT_APPROVED && outcome->subject.size > 0) {

@@ -9,7 +9,8 @@
 /* Where the head's fields stand. */
 enum {
     AT_CODE = 0,
-    AT_ZERO = 1, /* 3 bytes */
+    AT_UNREACHED = 1,
+    AT_ZERO = 2, /* 2 bytes */
     AT_COUNT = 4,
     AT_SEQ = 8,
     AT_TERM = 16,
@@ -35,6 +36,7 @@ void answer_head_put(uint8_t at[ANSWER_HEAD_BYTES], const struct answer_head *he
     assert(head->seq <= SEQ_MAX);
     memset(at, 0, AT_COUNT);
     at[AT_CODE] = (uint8_t)head->code;
+    at[AT_UNREACHED] = (uint8_t)head->unreached;
     put_u32(at + AT_COUNT, head->count);
     put_u64(at + AT_SEQ, head->seq);
     put_u64(at + AT_TERM, head->term);
@@ -67,11 +69,13 @@ enum status answer_head_read(struct reader *reader, struct answer_head *head)
         }
     }
     const uint8_t code = at[AT_CODE];
-    if ((code != CODE_OK && code_info((enum code)code) == NULL) || get_u64(at + AT_SEQ) > SEQ_MAX) {
+    if ((code != CODE_OK && code_info((enum code)code) == NULL) || get_u64(at + AT_SEQ) > SEQ_MAX ||
+        at[AT_UNREACHED] > UNREACHED_TO) {
         return STATUS_INVALID;
     }
     struct answer_head read = {
         .code = (enum code)code,
+        .unreached = (enum unreached)at[AT_UNREACHED],
         .seq = get_u64(at + AT_SEQ),
         .term = get_u64(at + AT_TERM),
         .time_ns = (int64_t)get_u64(at + AT_TIME),

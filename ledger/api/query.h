@@ -58,7 +58,9 @@ struct query {
     bool oldest_first;   /* PAYMENT_LIST, EVENT_LIST */
     /* PAYMENT_LIST, STATEMENT, EVENT_LIST: what came after it; now: from the beginning */
     struct point from;
-    struct point to; /* the same: up to there. ACCOUNT_GET, ACCOUNT_LIST: as it was then */
+    struct point to;       /* the same: up to there. ACCOUNT_GET, ACCOUNT_LIST: as it was then */
+    struct point asked_to; /* `to` as the client gave it; a cursor may have replaced `to` since */
+    bool final;            /* a point that is not reached gets CODE_POINT_NOT_REACHED */
     /* Lists, TOTALS: 1..LIST_ITEMS_MAX; an answer of many bytes ends earlier. TOTALS, 0: all. */
     uint32_t limit;
     uint64_t cursor; /* the same: 0 from the start; else what an earlier answer gave */
@@ -85,6 +87,9 @@ struct query {
 
 bool query_is_scan(const struct query *query);
 
+/* The point of a query that the ledger has not reached. The result can then still change. */
+enum unreached { UNREACHED_NONE, UNREACHED_FROM, UNREACHED_TO };
+
 /*
  * The head of every answer, then `count` views:
  *   ACCOUNT_GET, ACCOUNT_LIST: account_shown, of the past account_past; PAYMENT_GET,
@@ -109,6 +114,7 @@ struct answer_head {
     uint64_t accounts_count, payments_count, currencies_count;
     struct digest digest;
     uint32_t count;
+    enum unreached unreached;
 };
 
 enum { ANSWER_HEAD_BYTES = 96 };

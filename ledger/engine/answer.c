@@ -475,6 +475,10 @@ enum status answer_looked_up(struct ledger *ledger, const struct item *item)
     outcome.field = item->field;
     outcome.leg = item->leg;
     outcome.subject = item->subject;
+    if (item->code == CODE_NOT_ALLOWED && item->account != 0 &&
+        state_account(ledger->shown, item->account, &account)) {
+        outcome.subject = (struct text){.data = account.id, .size = account.id_size};
+    }
     if (item->code == CODE_CHANGED_MEANWHILE || item->code == CODE_ACCOUNT_NOT_EMPTY) {
         const enum status status = command_row(item->kind)->shown == SHOWN_USER
                                        ? user_stands(ledger, &outcome)

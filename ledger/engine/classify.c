@@ -104,7 +104,14 @@ void item_refuse(struct item *item, const struct command *command, enum code cod
     item->field = pays && payment_follows(&command->payment) && field != FIELD_NONE
                       ? payment_kind_field(&command->payment)
                       : field;
-    item->leg = item->field == field ? leg : 0;
+    /* The legs are resolved only if the sender can read the original (resolve_new). */
+    const bool of_original = code == CODE_NOT_ALLOWED && item->field != field &&
+                             command->payment.has_legs &&
+                             (field == FIELD_DEBIT || field == FIELD_CREDIT);
+    item->account = of_original
+                        ? payment_side(&command->payment, 2 * leg + (field == FIELD_CREDIT))->number
+                        : 0;
+    item->leg = item->field == field || of_original ? leg : 0;
     /* A field that is no name is about the object that the item names. */
     item->subject = subject.size > 0 ? subject : item->subject;
 }

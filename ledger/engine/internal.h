@@ -38,6 +38,8 @@ struct item {
     /* REPLAY: the payment's seq, or the account's or currency's number. FIXED as a mismatch: the
      * seq of what stands under the id; 0: nothing. */
     uint64_t replay;
+    /* FIXED as not_allowed: the original's account that `leg` lacks permission for; 0: none. */
+    uint64_t account;
 };
 
 /* A verified entry in flight, and whom it answers. */

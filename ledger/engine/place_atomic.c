@@ -204,7 +204,7 @@ static void give_up(const struct ledger *ledger, struct item *items, uint32_t co
 }
 
 /* Tells the sender which payment of the batch he may not pay, by its number among the new ones. */
-static void bar_show(struct ledger_request *request, struct item *items,
+static void bar_show(struct view *view, struct ledger_request *request, struct item *items,
                      const struct group_bar *bar)
 {
     struct reader rest = request->rest;
@@ -214,6 +214,7 @@ static void bar_show(struct ledger_request *request, struct item *items,
         const enum status status = command_read(&rest, &command, NULL);
         assert(status == STATUS_OK);
         if (items[i].disposition == ITEM_IN_ENTRY && number++ == bar->number) {
+            classify(view, &command, &(struct item){0}); /* for the legs of its original */
             item_refuse(&items[i], &command, bar->code, bar->field, bar->leg);
             return;
         }
@@ -263,7 +264,7 @@ enum place place_atomic(struct ledger *ledger, struct pending *pending,
     const enum place place =
         survey.count == 0 ? PLACE_DONE : append_group(ledger, pending, execution, &survey, &bar);
     if (bar.code != CODE_OK) {
-        bar_show(request, &pending->items[items_before], &bar);
+        bar_show(&ledger->overlay.view, request, &pending->items[items_before], &bar);
         give_up(ledger, &pending->items[items_before], request->count);
     }
     return place;

@@ -281,6 +281,16 @@ static void extras_fill(const struct decision *decision, const struct payment *r
     shown->ends_ns = decision->ends_ns;
 }
 
+/* A sweep that has taken enough can still lack funds, in one of its other accounts. */
+static bool sweep_fell_short(const struct payment *payment)
+{
+    u128 reached = 0;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        reached += payment->has_total || payment->legs[i].up_to ? payment->legs[i].amount : 0;
+    }
+    return reached < (payment->has_total ? payment->total : 1);
+}
+
 /* All that its record tells; the status is the caller's. */
 static enum status payment_fill(struct store_txn *txn, const struct record *record,
                                 const struct payment *payment, struct payment_shown *view)
@@ -309,6 +319,9 @@ static enum status payment_fill(struct store_txn *txn, const struct record *reco
     }
     if (decision->code == CODE_EXCEEDS_ORIGINAL) {
         view->outcome.payment = payment->original;
+    }
+    if (decision->code == CODE_INSUFFICIENT_FUNDS && payment->up_to && sweep_fell_short(payment)) {
+        view->outcome.payment = record->id;
     }
     if (decision->code == CODE_CURRENCY_MISMATCH) {
         return mismatch_fill(txn, &payment->legs[decision->leg],

@@ -54,6 +54,8 @@ enum status MUST_CHECK run_sum(struct run *run);
 
 /* Adds the account as it was after run->head.seq; nothing where it was not open yet. */
 enum status MUST_CHECK run_past_account_add(struct run *run, uint64_t number);
+/* Notes in the head which point is not reached. With `final`, that becomes the head's code. */
+enum status MUST_CHECK run_points_check(struct run *run);
 /* The head becomes that of the state at the point. */
 enum status MUST_CHECK run_past_begin(struct run *run, const struct point *point);
 enum status MUST_CHECK run_payment_list(struct run *run);

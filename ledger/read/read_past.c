@@ -10,6 +10,40 @@
 #include "ledger/model/record.h"
 #include "ledger/read/read_wait.h"
 
+/* Ledger time never goes back, so nothing can be added before a time that an entry has had. */
+static bool point_reached(const struct run *run, const struct point *point)
+{
+    if (point->kind == POINT_TIME) {
+        return point->time_ns <= run->position->time_ns || point->time_ns <= run->query->now_ns;
+    }
+    return point->kind == POINT_NOW || point->seq <= run->position->seq ||
+           (run->query->live && point->seq <= tail_seq(run->tail));
+}
+
+enum status run_points_check(struct run *run)
+{
+    const struct query *query = run->query;
+    bool to_reached = point_reached(run, &query->asked_to);
+    enum status status = STATUS_OK;
+    /* A cursor stays at the seq of its first page, even if the ledger has passed the point since.
+     */
+    if (to_reached && query->asked_to.kind != POINT_NOW && query->to.kind == POINT_SEQ) {
+        uint64_t seq = 0;
+        status = past_seq(run->txn, run->position, &query->asked_to, &seq);
+        to_reached = seq <= query->to.seq;
+    }
+    if (!query->has_after && !point_reached(run, &query->from)) {
+        run->head.unreached = UNREACHED_FROM;
+    } else if (!to_reached) {
+        run->head.unreached = UNREACHED_TO;
+    }
+    if (query->final && run->head.unreached != UNREACHED_NONE) {
+        run->head.code = CODE_POINT_NOT_REACHED;
+        run->head.time_ns = query->now_ns > run->head.time_ns ? query->now_ns : run->head.time_ns;
+    }
+    return status;
+}
+
 enum status run_past_begin(struct run *run, const struct point *point)
 {
     if (point->kind == POINT_NOW) {

@@ -374,7 +374,8 @@ static enum status run_from_cursor(struct run *run)
         run->head.code = CODE_CURSOR_FOREIGN;
         return STATUS_OK;
     }
-    return run_kind(run);
+    const enum status status = run_points_check(run);
+    return status == STATUS_OK && run->head.code == CODE_OK ? run_kind(run) : status;
 }
 
 /* With his rights of now, whatever state is read, and however long the question has waited. */

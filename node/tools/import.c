@@ -10,6 +10,7 @@
 #include "ledger/model/level.h"
 #include "node/datadir/directory.h"
 #include "node/tools/backup_files.h"
+#include "node/tools/import_expect.h"
 #include "node/tools/import_parse.h"
 
 #include <errno.h>
@@ -24,7 +25,8 @@
 enum { MAP_TIMES = 4, MAP_BASE_GIB = 64, REFUSAL_BYTES = 512, IMPORT_TERM = 1 };
 
 struct import {
-    struct input history, balances;
+    struct input history;
+    struct expected balances;
     struct input executed; /* the line of the history that the ledger has reached; not open */
     char to[PATH_BYTES_MAX + 1];
     char work[PATH_BYTES_MAX + 16];    /* becomes `to` */
@@ -33,7 +35,8 @@ struct import {
     struct ledger *ledger;
     uint64_t epoch;
     struct buffer form;
-    int64_t expiry_ns; /* of the next hold; INT64_MAX: there is none */
+    int64_t expiry_ns;   /* of the next hold; INT64_MAX: there is none */
+    int64_t warned_step; /* the latest ZONE_STEP_NS that a line was reported to move into */
     enum exit_status status;
 };
 
@@ -170,6 +173,36 @@ static bool outcomes_judge(struct input *at, const struct ledger_request *reques
                                 : "it repeats an earlier line, or changes nothing. Remove it");
 }
 
+/* Every time zone starts its days at a multiple of this. */
+#define ZONE_STEP_NS (INT64_C(15) * 60 * 1000000000)
+
+/* Lines with one time are stored 1 ns apart. That must not change the day of any unnoticed. */
+static bool day_kept(struct import *import, const struct parsed_line *line)
+{
+    const int64_t stored_ns = ledger_position(import->ledger).time_ns;
+    if (stored_ns / ZONE_STEP_NS <= line->time_ns / ZONE_STEP_NS) {
+        return true;
+    }
+    char stored[TIME_TEXT_BYTES];
+    time_format(stored_ns, stored);
+    if (stored_ns >= line->day_end_ns) {
+        return input_fail(&import->executed,
+                          "time: lines are stored at least 1 ns apart, so this one would move to "
+                          "%s, in the next day. Give the day's last lines an earlier time, such "
+                          "as 23:59:59",
+                          stored);
+    }
+    if (import->warned_step != stored_ns / ZONE_STEP_NS) {
+        import->warned_step = stored_ns / ZONE_STEP_NS;
+        progress_clear(&import->executed.progress);
+        (void)fprintf(stderr,
+                      "payledgerd: warning: %s: line %llu moves to %s, because lines are stored at "
+                      "least 1 ns apart. In some time zones, that is the next day\n",
+                      import->executed.path, (unsigned long long)line->number, stored);
+    }
+    return true;
+}
+
 static bool line_import(struct import *import, const struct parsed_line *line, struct text commands)
 {
     if (!holds_expire(import, line->time_ns)) {
@@ -177,8 +210,8 @@ static bool line_import(struct import *import, const struct parsed_line *line, s
     }
     struct ledger_request request = {0};
     import->executed.line = line->number;
-    const bool fine =
-        execute(import, line, commands, &request) && outcomes_judge(&import->executed, &request);
+    const bool fine = execute(import, line, commands, &request) &&
+                      outcomes_judge(&import->executed, &request) && day_kept(import, line);
     buffer_deinit(&request.outcomes);
     return fine;
 }
@@ -254,7 +287,7 @@ static bool history_import(struct import *import)
     }
     struct view *view = ledger_replay_view(import->ledger);
     const bool fine =
-        import->balances.path == NULL || input_balances_match(&import->balances, view);
+        import->balances.input.path == NULL || expected_match(&import->balances, view);
     return ledger_fine(import, view->error) && fine &&
            ledger_fine(import, ledger_commit(import->ledger));
 }
@@ -356,8 +389,8 @@ static bool work_publish(struct import *import, const struct position *end)
     digest_format(&end->digest, digest);
     (void)printf("imported %llu accounts and %llu payments%s\n%s: seq %llu, time %s, digest %s\n",
                  (unsigned long long)end->accounts_count, (unsigned long long)end->payments_count,
-                 import->balances.path != NULL ? "; all balances are as expected" : "", import->to,
-                 (unsigned long long)end->seq, time, digest);
+                 import->balances.input.path != NULL ? "; all balances are as expected" : "",
+                 import->to, (unsigned long long)end->seq, time, digest);
     return true;
 }
 
@@ -366,7 +399,7 @@ enum exit_status import_run(const char *from, const char *to, const char *expect
     struct import import = {.lock_fd = -1, .expiry_ns = INT64_MAX};
     buffer_init(&import.form, REQUEST_BYTES_MAX);
     bool fine = input_open(&import.history, from) &&
-                (expect == NULL || input_open(&import.balances, expect)) &&
+                (expect == NULL || expected_open(&import.balances, expect)) &&
                 work_open(&import, to) && history_import(&import);
     const struct position end = fine ? ledger_written(import.ledger) : (struct position){0};
     fine = fine && backup_write(&import, &end);
@@ -380,8 +413,8 @@ enum exit_status import_run(const char *from, const char *to, const char *expect
     }
     buffer_deinit(&import.form);
     input_close(&import.history);
-    input_close(&import.balances);
+    expected_close(&import.balances);
     return import.status != EXIT_DONE           ? import.status
            : import.history.status != EXIT_DONE ? import.history.status
-                                                : import.balances.status;
+                                                : import.balances.input.status;
 }

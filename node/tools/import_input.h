@@ -1,10 +1,11 @@
-/* The input files of an import: their lines, and the file of expected balances. */
+/* The input files of an import: their lines, and messages about them. */
 #ifndef NODE_IMPORT_INPUT_H
 #define NODE_IMPORT_INPUT_H
 
+#include "base/bytes.h"
+#include "base/limits.h"
 #include "base/system/log.h"
 #include "base/system/progress.h"
-#include "ledger/model/view.h"
 
 enum { INPUT_FAULT_BYTES = 1024 };
 
@@ -39,7 +40,10 @@ bool input_fail(struct input *input, const char *format, ...) __attribute__((for
 /* Prints the last failure. Always false. */
 bool input_report(struct input *input);
 
-/* Whether the file lists every account once, with its posted balance. False after messages. */
-bool input_balances_match(struct input *input, struct view *view);
+/* Reports errno, and sets EXIT_DISK. Always false. */
+bool input_read_fail(struct input *input);
+
+/* The text without the bytes of `set` at its ends. */
+struct text input_trim(struct text text, const char *set);
 
 #endif

@@ -47,7 +47,7 @@ def scratch(t):
 
 
 async def install_each_way(t, prepare, pay):
-    """Runs each installation recipe of the README in a new project, and pays from it."""
+    """Runs each installation recipe of the guide in a new project, and pays from it."""
     top = scratch(t)
     repository = top / "repository"
     shutil.copytree(SDK, repository / "sdk", ignore=shutil.ignore_patterns("node_modules"))
@@ -55,7 +55,8 @@ async def install_each_way(t, prepare, pay):
         shutil.copy(SDK.parent / name, repository)
     await run("sh", "-ec", "git init -q; git add .; git -c user.name=test -c user.email=test@test "
               "-c commit.gpgsign=false commit -qm test", cwd=repository)
-    recipes = blocks(readme(t.target), "sh")
+    recipes = [one for one in blocks((SDK.parent / "docs/guides/sdks.md").read_text(), "sh")
+               if ("pip install" if t.target.python else "npm install") in one]
     assert len(recipes) >= 2
     environment = {
         **t.world.environment(), "PYTHONPATH": "", "REPO": str(repository), "BANK": t.bank,

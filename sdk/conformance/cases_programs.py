@@ -1,7 +1,7 @@
 """Whole programs: exit, fork, threads, module loading, the test helpers, and the READMEs."""
 import re
 
-from world import SDK, case, failed, once_a_language, run
+from world import SDK, Ledger, case, failed, once_a_language, run
 
 
 def readme(target):
@@ -134,6 +134,44 @@ for (const [format, file] of [['esm', 'out.mjs'], ['cjs', 'out.cjs']]) {
   assert.equal(String(execFileSync(process.execPath, [file])), 'posted true function\\n')
 }
 """, NO_COLOR="1", FORCE_COLOR="0")
+
+
+@case(once_a_language)
+async def a_provisional_result_gets_one_warning(t):
+    output = await t.script("""
+import os, sys
+from payledger import Client, Refused
+sys.stderr = sys.stdout
+client, shop = Client(), os.environ["SHOP"]
+for at, final in ((1798761600, None), (1798761600, None), (1798848000, False)):
+    assert client.account.get(id=shop, at=at, final=final)["provisional"]
+try:
+    list(client.account.statement(id=shop, to="2200-01-01T00:00:00Z", final=True))
+except Refused as error:
+    print(error.code)
+""" if t.target.python else """
+import { Client } from 'payledger'
+console.warn = console.log
+const client = new Client(), id = process.env.SHOP
+for (const [at, final] of [[1798761600], [1798761600], [1798848000, false]]) {
+  if (!(await client.account.get({ id, at, final })).provisional) process.exit(1)
+}
+await client.account.statement({ id, to: '2200-01-01T00:00:00Z', final: true }).pages().next()
+  .catch((error) => console.log(error.code))
+""")
+    warning, code = output.splitlines()
+    assert "account.get" in warning and "2027-01-01T00:00:00Z" in warning, output
+    assert code == "point_not_reached"
+
+
+@case(once_a_language)
+async def the_programs_of_the_main_readme_need_no_accounts(t):
+    ledger = await Ledger.start(t.world.build, nodes=1)
+    (program,) = blocks((SDK.parent / "README.md").read_text(),
+                        "python file=pay.py" if t.target.python else "js file=pay.mjs")
+    for _ in range(2):
+        assert await t.script(program, PAYLEDGER_NODES=ledger.urls("http")[0]) == "posted\n"
+    ledger.cluster.close()
 
 
 @case(once_a_language)

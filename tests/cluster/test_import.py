@@ -111,7 +111,7 @@ BAD_LINES = (
 BAD_BALANCES = (
     (BALANCES.replace("7501", "75.00"), "line 3: ann has 75.01 EUR after the history, but 75.00"),
     (BALANCES.replace("7501", "-7501"), "but -75.01 is"),
-    (BALANCES.replace("7501", "75.010"), "line 3: posted"),
+    (BALANCES.replace("7501", "75.011"), "line 3: posted"),
     (BALANCES.replace("7501", "75,01"), "line 3: it has 3 columns"),
     (BALANCES.replace("7501", "9" * 50), "line 3: posted"),
     (BALANCES.replace("ann,7501\n", ""), "without a row for ann"),
@@ -167,6 +167,50 @@ async def a_hold_expires_in_the_entry_of_a_line_that_was_moved_to_its_end(run):
     done = imported(cluster, [*START, pay("2024-02-01", 2, "ann", "shop", 10000, hold_seconds=1),
                               pay(almost, 3, "bank", "shop", 1), pay(almost, 4, "ann", "shop", 1)])
     assert "seq 9, time 2024-02-01T00:00:01.000000000Z" in done.stdout, done
+
+
+@case(60)
+async def a_line_never_moves_into_another_day_unnoticed(run):
+    cluster = prepared(run, nodes=1)
+
+    def many(when, count, to):
+        lines = [pay(when, 10 + number, "bank", "ann", 1) for number in range(count)]
+        return imported(cluster, [*START, *lines], to=to)
+    for zone in ("Z", "+02:00", "-03:30"):
+        done = many(f"2024-03-31T23:59:59.999999{zone}", 1500, "late")
+        assert done.returncode == DATA_STATUS and "line 1006: time: " in done.stderr, done
+        assert "next day" in done.stderr and not os.path.exists(f"{cluster.dir}/late"), done
+    done = many("2024-03-31T23:59:59.999999Z", 1000, "fits")
+    assert done.stderr == "" and "time 2024-03-31T23:59:59.999999999Z" in done.stdout, done
+    done = many("2024-03-31T21:59:59.999999Z", 1500, "berlin")
+    assert done.returncode == 0 and done.stderr.count("warning") == 1, done
+    assert "line 1006 moves to 2024-03-31T22:00:00" in done.stderr, done
+
+
+@case(60)
+async def expected_balances_are_read_first_and_as_batch_reads_them(run):
+    cluster = prepared(run, nodes=1)
+    history = [*START[:3], line("2024-01-01", "account.update",
+                                {"id": "ann", "overdraft": "unlimited"}),
+               line("2024-01-01", "account.update", {"id": "bank", "overdraft": "unlimited"}),
+               pay("2024-02-01", 1, "ann", "bank", 250050)]
+    forms = ("-2500.5000", "-2,500.50", "-2.500,50", "-2 500,5", "-2'500.50", "-€2,500.50",
+             "EUR -2500.50", "-2\u00a0500,50 eur", "-250050")
+    for number, form in enumerate(forms):
+        text = f'id,note,posted\nann,"two\nlines","{form}"\nbank,,-2500.50\n'
+        imported(cluster, history, text, to=f"form{number}", check=True)
+    for number, encoding in enumerate(("utf-16", "utf-16-be", "utf-8")):
+        text = "id\tposted\rann\t-2.500,50 €\rbank\t-250050".encode(encoding)
+        pathlib.Path(cluster.dir, "saved.csv").write_bytes(text)
+        cluster.daemon("import", "--from", "history.jsonl", "--to", f"saved{number}", "--expect",
+                       "saved.csv", check=True)
+    for form, fault in (("-2,500.50 USD", "currency"), ("-2,500,000", "whole or minor units"),
+                        ("-2,500", "thousands or decimals")):
+        done = imported(cluster, history, f'id,posted\nann,"{form}"\nbank,-250050\n')
+        assert done.returncode == DATA_STATUS and fault in done.stderr, done
+    for rows in ("ann,lots", "ann,1\nann,1", "ann,1,2", "a n,1"):
+        done = imported(cluster, ["{"], f"id,posted\n{rows}\n")
+        assert "balances.csv: line" in done.stderr and "history" not in done.stderr, done
 
 
 def on_terminal(cluster, *arguments):

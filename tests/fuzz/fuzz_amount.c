@@ -1,5 +1,5 @@
 /* Any bytes as money: an accepted amount has the typed digits, and the strict parser agrees. */
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 
 #include "tests/support/check.h"
 

@@ -85,6 +85,7 @@ struct model_outcome {
     uint32_t leg;
     i128 available;
     u128 needed;
+    bool sweep_short; /* its sources together fell short */
     uint64_t about;   /* the set of accounts whose balances these tell of */
     uint64_t sources; /* of a sweep: the set of accounts that its up_to legs draw on */
     bool rule_veiled;

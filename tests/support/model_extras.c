@@ -120,6 +120,7 @@ bool model_sweep(const struct model_books *books, struct model_payment *payment,
         outcome->leg = 0;
         return true;
     }
+    outcome->sweep_short = true;
     outcome->available = (i128)reached;
     outcome->needed = payment->total != 0 ? payment->total : 1;
     return model_refuse(outcome, CODE_INSUFFICIENT_FUNDS, outcome->field, outcome->leg);

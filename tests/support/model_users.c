@@ -169,7 +169,11 @@ bool model_may_pay(const struct model *model, const struct model_command *comman
         return true;
     }
     if (whole->follows == FIELD_RELEASE) {
-        return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_RELEASE, 0);
+        uint32_t leg = 0;
+        while (user->role == ROLE_PAY && has_account(user, whole->legs[leg].credit)) {
+            leg++;
+        }
+        return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_RELEASE, leg);
     }
     struct model_leg left[LEGS_MAX];
     if (ends_hold) {
@@ -181,15 +185,16 @@ bool model_may_pay(const struct model *model, const struct model_command *comman
         if (leg->amount == 0 && !ends_hold && whole->extend_seconds == 0) {
             continue;
         }
-        if (ends_hold && leg->amount < left[i].amount &&
-            !model_takes_less(model, command->sender, leg, outcome->time_ns)) {
-            return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_CAPTURE, 0);
-        }
         const enum field field = model_leg_lack(model, command->sender, leg, outcome->time_ns);
         if (field != FIELD_NONE) {
             return model_refuse(outcome, CODE_NOT_ALLOWED,
-                                whole->follows != FIELD_NONE ? whole->follows : field,
-                                whole->follows != FIELD_NONE ? 0 : i);
+                                whole->follows != FIELD_NONE ? whole->follows : field, i);
+        }
+    }
+    for (uint32_t i = 0; ends_hold && i < whole->legs_count; i++) {
+        if (whole->legs[i].amount < left[i].amount &&
+            !model_takes_less(model, command->sender, &whole->legs[i], outcome->time_ns)) {
+            return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_CAPTURE, i);
         }
     }
     return true;

@@ -65,6 +65,8 @@ WITHOUT_TEST = {
     "node/datadir/audit.c": "tests/cluster/test_mixed_files.py",
     "node/datadir/file_system.c": "tests/cluster/test_file_systems.py",
     "base/system/progress.c": "tests/cluster/test_import.py",
+    "cli/console/nodes.c": "tests/cluster/test_cli_addresses.py",
+    "node/tools/import_expect.c": "tests/cluster/test_import.py",
     "node/tools/import_input.c": "tests/cluster/test_import.py",
     "node/tools/import_parse.c": "tests/cluster/test_import.py",
     "ledger/engine/alone.c": "tests/unit/node/test_import.c",

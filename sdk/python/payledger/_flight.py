@@ -18,6 +18,7 @@ BACKOFF_SECONDS = 0.05
 BACKOFF_SECONDS_MAX = 1.0
 REQUESTS_MAX = 64  # in flight, not counting coalesced payments and polls
 WARNINGS_MAX = 100  # different ones in the life of a client
+UNIX_TIME = "is a Unix time"  # in the error about a seq that follow would wait for in vain
 # How a node that expects TLS answers a request without it.
 HANG_UP = re.compile(r"(?im)^  (http|ws):.*(closed|reset|disconnected|broken pipe)")
 
@@ -201,6 +202,8 @@ class Flight:
     def deliver(self, call: Call, reply: Fields) -> None:
         call.last = None
         if "error" in reply:
+            if UNIX_TIME in reply["error"]["message"] and reply["error"]["data"].get("retryable"):
+                self.route.warn(f"{call.method}: {reply['error']['message']}")
             call.refuse(decode(reply["error"]))
         else:
             result = reply["result"]

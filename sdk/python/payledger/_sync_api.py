@@ -42,6 +42,7 @@ class AccountMethods:
         at: int | str | datetime | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        final: bool | None = None,
         timeout: float | None = None,
     ) -> t.AccountGetResult:
         """Returns one account with its balances.
@@ -51,10 +52,11 @@ class AccountMethods:
             at: read the state at this point; default: now
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            final: true: reject a point that the ledger has not reached
         """
         fields = present(
             ["id"],
-            {"id": id, "at": at, "min_seq": min_seq, "stale": stale})
+            {"id": id, "at": at, "min_seq": min_seq, "stale": stale, "final": final})
         result: t.AccountGetResult
         result = self._client._call("account.get", fields, timeout)
         return result
@@ -67,6 +69,7 @@ class AccountMethods:
         cursor: str | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        final: bool | None = None,
         timeout: float | None = None,
     ) -> Listing[t.Account, t.AccountListResult]:
         """Lists accounts, page by page.
@@ -78,11 +81,12 @@ class AccountMethods:
             cursor: cursor from the previous page; null: first page
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            final: true: reject a point that the ledger has not reached
         """
         fields = present(
             [],
             {"prefix": prefix, "at": at, "limit": limit, "cursor": cursor, "min_seq": min_seq,
-             "stale": stale})
+             "stale": stale, "final": final})
         result: Listing[t.Account, t.AccountListResult]
         result = self._client._list("account.list", "accounts", fields, timeout)
         return result
@@ -123,6 +127,7 @@ class AccountMethods:
         cursor: str | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        final: bool | None = None,
         timeout: float | None = None,
     ) -> Listing[t.StatementLine, t.AccountStatementResult]:
         """Returns an account's payments in a period, oldest first, with the balance after each.
@@ -135,11 +140,12 @@ class AccountMethods:
             cursor: cursor from the previous page; null: first page
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            final: true: reject a point that the ledger has not reached
         """
         fields = present(
             ["id"],
             {"id": id, "from": from_, "to": to, "limit": limit, "cursor": cursor,
-             "min_seq": min_seq, "stale": stale})
+             "min_seq": min_seq, "stale": stale, "final": final})
         result: Listing[t.StatementLine, t.AccountStatementResult]
         result = self._client._list("account.statement", "lines", fields, timeout)
         return result
@@ -152,6 +158,7 @@ class AccountMethods:
         cursor: str | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        final: bool | None = None,
         timeout: float | None = None,
     ) -> t.AccountSumResult:
         """Adds up the balances of many accounts, now or at a point in the past.
@@ -160,14 +167,15 @@ class AccountMethods:
             currency: only accounts in this currency
             prefix: only accounts whose ids start with this text
             at: the balances at that point; default: now
-            cursor: from the previous result; repeat currency and prefix
+            cursor: from the previous result; repeat the other parameters
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            final: true: reject a point that the ledger has not reached
         """
         fields = present(
             ["currency"],
             {"currency": currency, "prefix": prefix, "at": at, "cursor": cursor, "min_seq": min_seq,
-             "stale": stale})
+             "stale": stale, "final": final})
         result: t.AccountSumResult
         result = self._client._finish("account.sum", fields, timeout)
         return result
@@ -369,6 +377,7 @@ class EventMethods:
         cursor: str | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        final: bool | None = None,
         timeout: float | None = None,
     ) -> Listing[t.Event, t.EventListResult]:
         """Lists events, one for each seq.
@@ -385,12 +394,13 @@ class EventMethods:
             cursor: continue after this cursor, from an earlier page or an event
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            final: true: reject a point that the ledger has not reached
         """
         fields = present(
             [],
             {"accounts": accounts, "types": types, "user": user, "from": from_, "to": to,
              "order": order, "wait": wait, "limit": limit, "cursor": cursor, "min_seq": min_seq,
-             "stale": stale})
+             "stale": stale, "final": final})
         result: Listing[t.Event, t.EventListResult]
         result = self._client._list("event.list", "events", fields, timeout)
         return result
@@ -730,6 +740,7 @@ class PaymentMethods:
         cursor: str | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        final: bool | None = None,
         timeout: float | None = None,
     ) -> Listing[t.Payment, t.PaymentListResult]:
         """Lists payments by account, original payment, status or id prefix, page by page.
@@ -747,12 +758,13 @@ class PaymentMethods:
             cursor: cursor from the previous page; null: first page
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            final: true: reject a point that the ledger has not reached
         """
         fields = present(
             [],
             {"account": account, "original": original, "status": status, "prefix": prefix,
              "from": from_, "to": to, "order": order, "party": party, "limit": limit,
-             "cursor": cursor, "min_seq": min_seq, "stale": stale})
+             "cursor": cursor, "min_seq": min_seq, "stale": stale, "final": final})
         result: Listing[t.Payment, t.PaymentListResult]
         result = self._client._list("payment.list", "payments", fields, timeout)
         return result

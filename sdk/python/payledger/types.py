@@ -25,12 +25,12 @@ ErrorCode = Literal[
     "cursor_invalid", "not_found", "idempotency_mismatch", "already_exists", "currency_not_found",
     "too_many_currencies", "changed_meanwhile", "cursor_foreign", "account_not_empty", "last_admin",
     "too_many_subscriptions", "login_required", "key_unknown", "not_allowed", "too_many",
-    "account_not_found", "currency_mismatch", "same_account", "reference_conflict",
-    "payment_expired", "overflow", "insufficient_funds", "batch_aborted", "payment_not_found",
-    "original_differs", "hold_ended", "exceeds_original", "account_frozen", "account_closed",
-    "limit_exceeded", "approval_needed", "not_approved", "condition_failed", "overloaded",
-    "no_leader", "leadership_lost", "storage_full", "shutting_down", "read_timeout", "unknown",
-    "internal", "not_now", "not_supported_yet"]
+    "point_not_reached", "account_not_found", "currency_mismatch", "same_account",
+    "reference_conflict", "payment_expired", "overflow", "insufficient_funds", "batch_aborted",
+    "payment_not_found", "original_differs", "hold_ended", "exceeds_original", "account_frozen",
+    "account_closed", "limit_exceeded", "approval_needed", "not_approved", "condition_failed",
+    "overloaded", "no_leader", "leadership_lost", "storage_full", "shutting_down", "read_timeout",
+    "unknown", "internal", "not_now", "not_supported_yet"]
 
 
 class _Leg(TypedDict):
@@ -377,6 +377,8 @@ class ErrorData(_ErrorData, total=False):
     available: int
     #: what the payment needs
     needed: int
+    #: true: available is what all sources of a sweep have together
+    sweep: bool
     #: the mandate that refused the payment
     mandate: str
     #: the rule that refused the payment
@@ -1658,9 +1660,13 @@ class AccountGetResult(_AccountGetResult, total=False):
     metadata_seq: int
     #: as given; omitted if it is empty
     metadata: Dict[str, Any]
+    #: true: a point is not reached, so the result can change
+    provisional: bool
+    #: with provisional: the reason, for people
+    warning: str
 
 
-class AccountListResult(TypedDict):
+class _AccountListResult(TypedDict):
     #: accounts as returned by account.get, in order of opening
     accounts: List[Account]
     #: cursor of the next page; null on the last page
@@ -1673,7 +1679,14 @@ class AccountListResult(TypedDict):
     time: str
 
 
-class AccountStatementResult(TypedDict):
+class AccountListResult(_AccountListResult, total=False):
+    #: true: a point is not reached, so the result can change
+    provisional: bool
+    #: with provisional: the reason, for people
+    warning: str
+
+
+class _AccountStatementResult(TypedDict):
     #: id of the account
     id: str
     #: its currency
@@ -1697,8 +1710,15 @@ class AccountStatementResult(TypedDict):
     time: str
 
 
+class AccountStatementResult(_AccountStatementResult, total=False):
+    #: true: a point is not reached, so the result can change
+    provisional: bool
+    #: with provisional: the reason, for people
+    warning: str
+
+
 class _AccountSumResult(TypedDict):
-    #: if not null, the only member: call again with it
+    #: if not null, the sums are missing: call again with it
     cursor: str | None
 
 
@@ -1717,6 +1737,10 @@ class AccountSumResult(_AccountSumResult, total=False):
     term: int
     #: ledger time at seq
     time: str
+    #: true: a point is not reached, so the result can change
+    provisional: bool
+    #: with provisional: the reason, for people
+    warning: str
 
 
 class PaymentBatchResult(TypedDict, total=False):
@@ -1855,7 +1879,7 @@ class PaymentGetResult(_PaymentGetResult, total=False):
     metadata: Dict[str, Any]
 
 
-class PaymentListResult(TypedDict):
+class _PaymentListResult(TypedDict):
     #: payments as returned by payment.get
     payments: List[Payment]
     #: cursor of the next page; null on the last page
@@ -1868,7 +1892,14 @@ class PaymentListResult(TypedDict):
     time: str
 
 
-class EventListResult(TypedDict):
+class PaymentListResult(_PaymentListResult, total=False):
+    #: true: a point is not reached, so the result can change
+    provisional: bool
+    #: with provisional: the reason, for people
+    warning: str
+
+
+class _EventListResult(TypedDict):
     #: per event: cursor, type, seq, term, time, and the affected object
     events: List[Event]
     #: cursor of the next page; null on the last page in newest-first order
@@ -1881,6 +1912,13 @@ class EventListResult(TypedDict):
     term: int
     #: ledger time
     time: str
+
+
+class EventListResult(_EventListResult, total=False):
+    #: true: a point is not reached, so the result can change
+    provisional: bool
+    #: with provisional: the reason, for people
+    warning: str
 
 
 class LedgerTotalsResult(TypedDict):

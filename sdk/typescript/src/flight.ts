@@ -11,6 +11,7 @@ const POLL_MS = 10_000
 const BACKOFF_MS = 50
 const BACKOFF_MS_MAX = 1_000
 const WARNINGS_MAX = 100 // different ones in the life of a client
+const UNIX_TIME = 'is a Unix time' // in the error about a seq that follow would wait for in vain
 /** How a node that expects TLS answers a request without it. */
 const HANG_UP = /^ {2}(http|ws):.*(closed|reset|hang up)/im
 
@@ -176,6 +177,9 @@ export class Flight {
     call.last = undefined
     if (call.warns && isObject(result) && result.provisional === true) {
       this.route.warn(`${call.method}: ${String(result.warning)}`)
+    }
+    if (error?.data.retryable && error.message.includes(UNIX_TIME)) {
+      this.route.warn(`${call.method}: ${error.message}`)
     }
     if (error) call.refuse(decode(error) as RpcError)
     else call.end(false, call.method === 'rpc.discover' ? result : decode(result))

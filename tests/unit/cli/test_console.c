@@ -69,10 +69,10 @@ static void test_wrong_nodes_are_named(void **state)
     assert_int_equal(open_with(&console, node_option, wrong), CLIENT_USAGE);
     close_it(&console);
     assert_non_null(strstr(errors, "--node a:1,b"));
-    assert_int_equal(setenv("PAYLEDGER_NODES", "a:1,", 1), 0);
+    assert_int_equal(setenv("PAYLEDGER_NODES", "a:1,b", 1), 0);
     assert_int_equal(open_with(&console, NULL, NULL), CLIENT_USAGE);
     close_it(&console);
-    assert_non_null(strstr(errors, "PAYLEDGER_NODES=a:1,"));
+    assert_non_null(strstr(errors, "PAYLEDGER_NODES=a:1,b"));
     assert_int_equal(unsetenv("PAYLEDGER_NODES"), 0);
     char zero[] = "0";
     assert_int_equal(open_with(&console, timeout_option, zero), CLIENT_USAGE);

@@ -14,12 +14,12 @@ export type ErrorCode = 'malformed_json' | 'duplicate_key' | 'nesting_too_deep' 
   'batch_too_large' | 'cursor_invalid' | 'not_found' | 'idempotency_mismatch' | 'already_exists' |
   'currency_not_found' | 'too_many_currencies' | 'changed_meanwhile' | 'cursor_foreign' |
   'account_not_empty' | 'last_admin' | 'too_many_subscriptions' | 'login_required' | 'key_unknown' |
-  'not_allowed' | 'too_many' | 'account_not_found' | 'currency_mismatch' | 'same_account' |
-  'reference_conflict' | 'payment_expired' | 'overflow' | 'insufficient_funds' | 'batch_aborted' |
-  'payment_not_found' | 'original_differs' | 'hold_ended' | 'exceeds_original' | 'account_frozen' |
-  'account_closed' | 'limit_exceeded' | 'approval_needed' | 'not_approved' | 'condition_failed' |
-  'overloaded' | 'no_leader' | 'leadership_lost' | 'storage_full' | 'shutting_down' | 'read_timeout'
-  | 'unknown' | 'internal' | 'not_now' | 'not_supported_yet'
+  'not_allowed' | 'too_many' | 'point_not_reached' | 'account_not_found' | 'currency_mismatch' |
+  'same_account' | 'reference_conflict' | 'payment_expired' | 'overflow' | 'insufficient_funds' |
+  'batch_aborted' | 'payment_not_found' | 'original_differs' | 'hold_ended' | 'exceeds_original' |
+  'account_frozen' | 'account_closed' | 'limit_exceeded' | 'approval_needed' | 'not_approved' |
+  'condition_failed' | 'overloaded' | 'no_leader' | 'leadership_lost' | 'storage_full' |
+  'shutting_down' | 'read_timeout' | 'unknown' | 'internal' | 'not_now' | 'not_supported_yet'
 
 export interface Leg {
   /** account to debit */
@@ -340,6 +340,8 @@ export interface ErrorData {
   available?: bigint
   /** what the payment needs */
   needed?: bigint
+  /** true: available is what all sources of a sweep have together */
+  sweep?: boolean
   /** the mandate that refused the payment */
   mandate?: string
   /** the rule that refused the payment */
@@ -1517,6 +1519,10 @@ export interface AccountGetResult {
   term: number
   /** ledger time */
   time: string
+  /** true: a point is not reached, so the result can change */
+  provisional?: boolean
+  /** with provisional: the reason, for people */
+  warning?: string
 }
 
 export interface AccountListResult {
@@ -1530,6 +1536,10 @@ export interface AccountListResult {
   term: number
   /** ledger time */
   time: string
+  /** true: a point is not reached, so the result can change */
+  provisional?: boolean
+  /** with provisional: the reason, for people */
+  warning?: string
 }
 
 export interface AccountStatementResult {
@@ -1554,10 +1564,14 @@ export interface AccountStatementResult {
   term: number
   /** ledger time */
   time: string
+  /** true: a point is not reached, so the result can change */
+  provisional?: boolean
+  /** with provisional: the reason, for people */
+  warning?: string
 }
 
 export interface AccountSumResult {
-  /** if not null, the only member: call again with it */
+  /** if not null, the sums are missing: call again with it */
   cursor: string | null
   /** code of the currency */
   currency?: string
@@ -1573,6 +1587,10 @@ export interface AccountSumResult {
   term?: number
   /** ledger time at seq */
   time?: string
+  /** true: a point is not reached, so the result can change */
+  provisional?: boolean
+  /** with provisional: the reason, for people */
+  warning?: string
 }
 
 export interface PaymentBatchResult {
@@ -1716,6 +1734,10 @@ export interface PaymentListResult {
   term: number
   /** ledger time */
   time: string
+  /** true: a point is not reached, so the result can change */
+  provisional?: boolean
+  /** with provisional: the reason, for people */
+  warning?: string
 }
 
 export interface EventListResult {
@@ -1731,6 +1753,10 @@ export interface EventListResult {
   term: number
   /** ledger time */
   time: string
+  /** true: a point is not reached, so the result can change */
+  provisional?: boolean
+  /** with provisional: the reason, for people */
+  warning?: string
 }
 
 export interface LedgerTotalsResult {
@@ -2108,6 +2134,8 @@ export interface AccountGetParams {
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** true: reject a point that the ledger has not reached */
+  final?: boolean | undefined
 }
 
 export interface AccountListParams {
@@ -2123,6 +2151,8 @@ export interface AccountListParams {
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** true: reject a point that the ledger has not reached */
+  final?: boolean | undefined
 }
 
 export interface AccountStatementParams {
@@ -2140,6 +2170,8 @@ export interface AccountStatementParams {
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** true: reject a point that the ledger has not reached */
+  final?: boolean | undefined
 }
 
 export interface AccountSumParams {
@@ -2149,12 +2181,14 @@ export interface AccountSumParams {
   prefix?: string | undefined
   /** the balances at that point; default: now */
   at?: number | string | Date | undefined
-  /** from the previous result; repeat currency and prefix */
+  /** from the previous result; repeat the other parameters */
   cursor?: string | null | undefined
   /** read a state that includes this seq */
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** true: reject a point that the ledger has not reached */
+  final?: boolean | undefined
 }
 
 export interface PaymentBatchParams {
@@ -2223,6 +2257,8 @@ export interface PaymentListParams {
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** true: reject a point that the ledger has not reached */
+  final?: boolean | undefined
 }
 
 export interface EventListParams {
@@ -2248,6 +2284,8 @@ export interface EventListParams {
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** true: reject a point that the ledger has not reached */
+  final?: boolean | undefined
 }
 
 export interface LedgerTotalsParams {

@@ -2,7 +2,7 @@
  * Reads and writes amounts as people do, with a currency's decimals; the protocol has minor units
  * only.
  */
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 
 #include "base/check.h"
 #include "base/text/json_text.h"

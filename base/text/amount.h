@@ -2,8 +2,8 @@
  * Amounts as people write them: "19.99 EUR" is 1999 minor units of a currency with scale 2. Exact
  * in both directions; no rounding, no floating point.
  */
-#ifndef CLIENT_AMOUNT_H
-#define CLIENT_AMOUNT_H
+#ifndef BASE_AMOUNT_H
+#define BASE_AMOUNT_H
 
 #include "base/bytes.h"
 #include "base/limits.h"

@@ -1,4 +1,4 @@
-#include "cli/console/amount.h"
+#include "base/text/amount.h"
 
 #include "tests/support/check.h"
 

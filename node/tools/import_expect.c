@@ -1,0 +1,366 @@
+/* Reads the expected balances before an import, and compares them with the ledger after it. */
+#include "node/tools/import_expect.h"
+
+#include "base/text/amount.h"
+#include "ledger/model/state.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+enum { FAULTS_MAX = 20, QUOTED_BYTES_MAX = 80, TITLE_LINES_MAX = 20 };
+
+/* The file stays in memory, because it may be a pipe. This is about 100 million rows. */
+#define EXPECTED_BYTES_MAX ((size_t)4 << 30)
+
+struct row {
+    struct text id, posted;
+    uint64_t line;
+};
+
+/* ---- the file ------------------------------------------------------------------------------- */
+
+/* Surrogates are copied one by one: no id or amount has them. */
+static void utf16_convert(const struct buffer *raw, bool big_endian, struct buffer *out)
+{
+    for (size_t at = 0; at + 1 < raw->size; at += 2) {
+        const uint32_t unit =
+            (uint32_t)raw->data[at + !big_endian] << 8 | raw->data[at + big_endian];
+        if (unit >= 0x800) {
+            write_u8(out, (uint8_t)(0xe0 | unit >> 12));
+            write_u8(out, (uint8_t)(0x80 | (unit >> 6 & 0x3f)));
+        } else if (unit >= 0x80) {
+            write_u8(out, (uint8_t)(0xc0 | unit >> 6));
+        }
+        write_u8(out, (uint8_t)(unit < 0x80 ? unit : 0x80 | (unit & 0x3f)));
+    }
+}
+
+static bool file_read(struct expected *expected)
+{
+    struct buffer *text = &expected->text;
+    for (ssize_t count = 1; count != 0 && buffer_reserve(text, STREAM_READ_BYTES);) {
+        count = read(expected->input.fd, text->data + text->size, STREAM_READ_BYTES);
+        if (count < 0 && errno != EINTR) {
+            return input_read_fail(&expected->input);
+        }
+        text->size += count > 0 ? (size_t)count : 0;
+    }
+    const uint8_t *first = text->data;
+    if (!text->failed && text->size >= 2 &&
+        (first[0] >= 0xfe ? first[1] >= 0xfe : first[0] == 0 || first[1] == 0)) {
+        struct buffer converted;
+        buffer_init(&converted, EXPECTED_BYTES_MAX);
+        utf16_convert(text, first[0] == 0xfe || first[0] == 0, &converted);
+        buffer_swap(text, &converted);
+        buffer_deinit(&converted);
+    }
+    errno = EFBIG;
+    return !text->failed || input_read_fail(&expected->input);
+}
+
+/* Takes the next row that is not empty. A quoted cell may have line breaks. */
+static bool line_next(struct expected *expected, struct text *rest, struct text *line)
+{
+    while (rest->size > 0) {
+        bool quoted = false;
+        bool may_open = true; /* a quote in the middle of a cell is only text */
+        size_t size = 0;
+        for (char byte = '\0'; size < rest->size && (quoted || (byte != '\n' && byte != '\r'));) {
+            byte = rest->data[size++];
+            const bool crlf = byte == '\r' && size < rest->size && rest->data[size] == '\n';
+            size += crlf ? 1 : 0;
+            expected->input.line += byte == '\n' || byte == '\r' || size == rest->size ? 1 : 0;
+            const bool toggles = byte == '"' && (quoted || may_open);
+            quoted = quoted != toggles;
+            may_open =
+                toggles || byte == ',' || byte == ';' || byte == '\t' || (may_open && byte == ' ');
+        }
+        *line = input_trim((struct text){rest->data, size}, " \r\n");
+        *rest = (struct text){rest->data + size, rest->size - size};
+        if (input_trim(*line, " ,;\t").size > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Finds a cell, without its quotes and spaces, and returns how many the line has. */
+static uint32_t cell_find(struct text line, char separator, uint32_t column, struct text *cell)
+{
+    uint32_t count = 0;
+    bool quoted = false;
+    for (size_t begin = 0, i = 0; i <= line.size; i++) {
+        if (i < line.size && (quoted || line.data[i] != separator)) {
+            quoted = quoted != (line.data[i] == '"');
+            continue;
+        }
+        if (count++ == column) {
+            *cell = blanks_trim((struct text){line.data + begin, i - begin});
+            *cell = blanks_trim(input_trim(*cell, "\""));
+        }
+        begin = i + 1;
+    }
+    return count;
+}
+
+static bool is_named(struct text cell, const char *name)
+{
+    return cell.size == strlen(name) && strncasecmp(cell.data, name, cell.size) == 0;
+}
+
+static bool is_header(struct expected *expected, struct text line)
+{
+    struct text cell = TEXT("");
+    for (const char *separator = ",;\t"; *separator != '\0'; separator++) {
+        expected->separator = *separator;
+        expected->id_column = expected->posted_column = UINT32_MAX;
+        expected->columns = cell_find(line, *separator, 0, &cell);
+        for (uint32_t i = 0; i < expected->columns && i < JSON_KEYS_MAX; i++) {
+            (void)cell_find(line, *separator, i, &cell);
+            expected->id_column = is_named(cell, "id") ? i : expected->id_column;
+            expected->posted_column = is_named(cell, "posted") ? i : expected->posted_column;
+        }
+        if (expected->id_column != UINT32_MAX && expected->posted_column != UINT32_MAX) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Titles may stand above it. */
+static bool header_read(struct expected *expected, struct text *rest)
+{
+    struct text line = TEXT("");
+    for (uint32_t i = 0; i <= TITLE_LINES_MAX && line_next(expected, rest, &line); i++) {
+        if (is_header(expected, line)) {
+            return true;
+        }
+    }
+    expected->input.line = 1;
+    return input_fail(&expected->input, "the header must name the columns id and posted");
+}
+
+/* ---- balances ------------------------------------------------------------------------------- */
+
+static bool prefix_take(struct text *text, char byte)
+{
+    const bool found = text->size > 0 && text->data[0] == byte;
+    *text = found ? (struct text){text->data + 1, text->size - 1} : *text;
+    return found;
+}
+
+/* "1999" is minor units, as in the protocol. "19.99" and "19,99" are whole units. */
+static bool plain_parse(struct text text, uint8_t scale, u128 *minor)
+{
+    size_t point = 0;
+    *minor = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        const char byte = text.data[i];
+        if ((byte == '.' || byte == ',') && point == 0 && i > 0 && i + 1 < text.size) {
+            point = i;
+        } else if (byte >= '0' && byte <= '9' && *minor <= BALANCE_LIMIT / 10) {
+            *minor = *minor * 10 + (uint8_t)(byte - '0');
+        } else {
+            return false;
+        }
+    }
+    size_t decimals = point == 0 ? scale : text.size - point - 1;
+    for (; decimals < scale && *minor <= BALANCE_LIMIT / 10; decimals++) {
+        *minor *= 10;
+    }
+    return decimals == scale && text.size > 0;
+}
+
+/* Also reads the amounts of `payledger batch`. Returns NULL or the fault. code NULL: any currency.
+ */
+static const char *balance_parse(const struct expected *expected, struct text text,
+                                 const char *code, uint8_t scale, i128 *balance)
+{
+    const enum amount_mark mark = expected->separator == ','   ? AMOUNT_MARK_USUALLY_POINT
+                                  : expected->separator == ';' ? AMOUNT_MARK_USUALLY_COMMA
+                                                               : AMOUNT_MARK_UNKNOWN;
+    char room[CURRENCY_CODE_BYTES_MAX];
+    struct text named = TEXT("USD");
+    u128 minor = 0;
+    bool negative = !prefix_take(&text, '+') && prefix_take(&text, '-');
+    const bool is_money = prefix_take(&text, '$') || money_split(text, &text, &named);
+    if (is_money && (!currency_code_valid(currency_upper(named, room)) ||
+                     (code != NULL && !text_equal(currency_upper(named, room), text_of(code))))) {
+        return "must be an amount in the account's currency";
+    }
+    text = blanks_trim(text);
+    negative = negative || (is_money && prefix_take(&text, '-'));
+    if (is_money || !plain_parse(text, scale, &minor)) {
+        const enum amount_error error = amount_typed(text, scale, mark, &minor);
+        if (error != AMOUNT_OK) {
+            return amount_error_text(error);
+        }
+        if (!is_money && scale > 0 && !amount_has_mark(text, scale, mark)) {
+            return "could be whole or minor units: write it with decimals";
+        }
+    }
+    *balance = negative ? -(i128)minor : (i128)minor;
+    return NULL;
+}
+
+static int quoted_size(struct text text)
+{
+    return text.size < QUOTED_BYTES_MAX ? (int)text.size : QUOTED_BYTES_MAX;
+}
+
+/* ---- before the import ---------------------------------------------------------------------- */
+
+static bool row_add(struct expected *expected, struct text line)
+{
+    struct input *input = &expected->input;
+    struct row row = {.id = TEXT(""), .posted = TEXT(""), .line = input->line};
+    (void)cell_find(line, expected->separator, expected->id_column, &row.id);
+    const uint32_t cells =
+        cell_find(line, expected->separator, expected->posted_column, &row.posted);
+    if (cells != expected->columns) {
+        return input_fail(input, "it has %u columns, but the header has %u", cells,
+                          expected->columns);
+    }
+    if (!account_id_valid(row.id)) {
+        return input_fail(input, "id \"%.*s\" is not an account id", quoted_size(row.id),
+                          row.id.data);
+    }
+    /* The history has yet to say which currency the account has. */
+    i128 ignored = 0;
+    const char *fault = balance_parse(expected, row.posted, NULL, 0, &ignored);
+    for (uint8_t scale = 1; fault != NULL && scale <= CURRENCY_SCALE_MAX; scale++) {
+        fault = balance_parse(expected, row.posted, NULL, scale, &ignored) != NULL ? fault : NULL;
+    }
+    write_bytes(&expected->rows, &row, sizeof(row));
+    return fault == NULL || input_fail(input, "posted \"%.*s\": %s", quoted_size(row.posted),
+                                       row.posted.data, fault);
+}
+
+static int line_compare(const void *one, const void *other)
+{
+    const struct row *a = one;
+    const struct row *b = other;
+    return (a->line > b->line) - (a->line < b->line);
+}
+
+static int id_compare(const void *one, const void *other)
+{
+    const struct text a = ((const struct row *)one)->id;
+    const struct text b = ((const struct row *)other)->id;
+    const int order = a.size != b.size ? (int)a.size - (int)b.size : memcmp(a.data, b.data, a.size);
+    return order != 0 ? order : line_compare(one, other);
+}
+
+static void duplicates_report(struct expected *expected, uint32_t faults)
+{
+    struct row *rows = (void *)expected->rows.data;
+    const size_t count = expected->rows.size / sizeof(*rows);
+    qsort(rows, count, sizeof(*rows), id_compare);
+    for (size_t i = 1; i < count && faults < FAULTS_MAX; i++) {
+        if (text_equal(rows[i].id, rows[i - 1].id)) {
+            expected->input.line = rows[i].line;
+            (void)input_fail(&expected->input, "%.*s is listed twice", (int)rows[i].id.size,
+                             rows[i].id.data);
+            faults++;
+        }
+    }
+    qsort(rows, count, sizeof(*rows), line_compare);
+}
+
+bool expected_open(struct expected *expected, const char *path)
+{
+    buffer_init(&expected->text, EXPECTED_BYTES_MAX);
+    buffer_init(&expected->rows, EXPECTED_BYTES_MAX);
+    if (!input_open(&expected->input, path) || !file_read(expected)) {
+        return false;
+    }
+    struct text rest = {(const char *)expected->text.data, expected->text.size};
+    struct text line = TEXT("");
+    uint32_t faults = 0;
+    if (!header_read(expected, &rest)) {
+        return false;
+    }
+    while (faults < FAULTS_MAX && line_next(expected, &rest, &line)) {
+        faults += row_add(expected, line) ? 0 : 1;
+    }
+    if (expected->rows.failed) {
+        errno = EFBIG;
+        return input_read_fail(&expected->input);
+    }
+    const uint64_t last = expected->input.line;
+    if (expected->rows.size > 0) {
+        duplicates_report(expected, faults);
+    }
+    expected->input.line = last;
+    return expected->input.status == EXIT_DONE;
+}
+
+void expected_close(struct expected *expected)
+{
+    input_close(&expected->input);
+    buffer_deinit(&expected->text);
+    buffer_deinit(&expected->rows);
+}
+
+/* ---- after the import ----------------------------------------------------------------------- */
+
+static bool row_matches(struct expected *expected, const struct row *row, struct view *view,
+                        bool *listed)
+{
+    struct input *input = &expected->input;
+    uint64_t number = 0;
+    struct account account;
+    struct currency currency;
+    i128 posted = 0;
+    input->line = row->line;
+    if (!state_account_number(view, row->id, &number) || !state_account(view, number, &account) ||
+        !state_currency(view, account.currency, &currency)) {
+        return input_fail(input, "the history opens no account \"%.*s\"", (int)row->id.size,
+                          row->id.data);
+    }
+    listed[number] = true;
+    const char *fault =
+        balance_parse(expected, row->posted, currency.code, currency.scale, &posted);
+    if (fault != NULL) {
+        return input_fail(input, "posted \"%.*s\": %s (%s has %u decimals)",
+                          quoted_size(row->posted), row->posted.data, fault, currency.code,
+                          (unsigned)currency.scale);
+    }
+    if (posted == account_posted(&account)) {
+        return true;
+    }
+    char texts[2][AMOUNT_TEXT_BYTES];
+    amount_format(account_posted(&account), currency.scale, texts[0]);
+    amount_format(posted, currency.scale, texts[1]);
+    return input_fail(input, "%s has %s %s after the history, but %s is expected", account.id,
+                      texts[0], currency.code, texts[1]);
+}
+
+bool expected_match(struct expected *expected, struct view *view)
+{
+    struct input *input = &expected->input;
+    const struct row *rows = (const void *)expected->rows.data;
+    const uint64_t last = input->line;
+    const uint64_t count = state_accounts(view);
+    bool *listed = calloc(count + 1, sizeof(*listed)); /* by account number */
+    if (listed == NULL) {
+        return input_read_fail(input);
+    }
+    uint32_t faults = 0;
+    for (size_t i = 0; i < expected->rows.size / sizeof(*rows) && faults < FAULTS_MAX; i++) {
+        faults += row_matches(expected, &rows[i], view, listed) ? 0 : 1;
+    }
+    input->line = last;
+    for (uint64_t number = 1; number <= count && faults < FAULTS_MAX; number++) {
+        struct account account;
+        if (!listed[number] && state_account(view, number, &account)) {
+            (void)input_fail(input, "the file ends without a row for %s. List every account",
+                             account.id);
+            faults++;
+        }
+    }
+    free(listed);
+    return input->status == EXIT_DONE;
+}

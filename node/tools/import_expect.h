@@ -1,0 +1,26 @@
+/* The CSV file of balances that an import must end with. */
+#ifndef NODE_IMPORT_EXPECT_H
+#define NODE_IMPORT_EXPECT_H
+
+#include "ledger/model/view.h"
+#include "node/tools/import_input.h"
+
+struct expected {
+    struct input input;
+    struct buffer text; /* the whole file, as UTF-8 */
+    struct buffer rows; /* which borrow from `text` */
+    char separator;
+    uint32_t id_column, posted_column, columns;
+};
+
+/*
+ * Reads the whole file, and checks all that does not depend on the history. "-" is standard input.
+ * False after messages. Close it in either case.
+ */
+bool expected_open(struct expected *expected, const char *path);
+void expected_close(struct expected *expected);
+
+/* Whether the file lists every account with its posted balance. False after messages. */
+bool expected_match(struct expected *expected, struct view *view);
+
+#endif
