@@ -219,12 +219,6 @@ bool ledger_has_oversized(struct ledger *ledger, const struct command *command);
  * thread. STATUS_NOT_FOUND where it is not kept (any more, or yet). */
 enum status MUST_CHECK ledger_digest_at(struct ledger *ledger, uint64_t seq, struct digest *digest);
 
-/*
- * Is everything that `older` committed in this ledger too? Told from the last record of `older`:
- * its seq and term belong to one history only. Any thread. The errors of reads.
- */
-enum status MUST_CHECK ledger_follows(struct ledger *ledger, struct ledger *older, bool *follows);
-
 /* A compact copy of the committed state to a descriptor. Any thread; blocks. */
 enum status MUST_CHECK ledger_copy(struct ledger *ledger, int fd);
 

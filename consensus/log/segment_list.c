@@ -57,7 +57,10 @@ static int name_compare(const void *left, const void *right)
     if (a->is_open != b->is_open) {
         return a->is_open ? 1 : -1;
     }
-    return (a->first > b->first) - (a->first < b->first);
+    if (a->first == b->first) {
+        return (a->last > b->last) - (a->last < b->last);
+    }
+    return a->first > b->first ? 1 : -1;
 }
 
 enum status segment_list_open(struct segment_list *list, int dir_fd)

@@ -287,33 +287,3 @@ enum status ledger_copy(struct ledger *ledger, int fd)
 {
     return store_copy(ledger->store, fd);
 }
-
-enum status ledger_follows(struct ledger *ledger, struct ledger *older, bool *follows)
-{
-    const uint64_t seq = ledger_written(older).seq;
-    if (seq == 0 || ledger_written(ledger).seq < seq) {
-        *follows = seq == 0;
-        return STATUS_OK;
-    }
-    struct store_txn *ours = NULL;
-    struct store_txn *theirs = NULL;
-    struct text new_record = {0};
-    struct text old_record = {0};
-    enum status status = store_read_begin(ledger->store, &ours);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    status = store_read_begin(older->store, &theirs);
-    if (status == STATUS_OK) {
-        status = store_record_bytes(ours, seq, &new_record);
-        if (status == STATUS_OK) {
-            status = store_record_bytes(theirs, seq, &old_record);
-        }
-        if (status == STATUS_OK) {
-            *follows = text_equal(new_record, old_record);
-        }
-        store_read_end(theirs);
-    }
-    store_read_end(ours);
-    return status;
-}

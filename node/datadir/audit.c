@@ -5,6 +5,7 @@
 #include "node/datadir/audit.h"
 
 #include "base/system/log.h"
+#include "consensus/log/leftover.h"
 #include "consensus/log/owner.h"
 #include "consensus/log/segment.h"
 #include "consensus/log/segment_list.h"
@@ -35,6 +36,7 @@ struct walk {
 struct audit {
     int dir_fd;
     struct segment_list list;
+    struct segment_list leftovers; /* not in `list`, and deleted only if the rest passes */
     struct ledger *ledger;
     struct position position; /* of the ledger */
     bool is_applied;          /* the ledger's newest entries came from this log, not from a peer */
@@ -333,21 +335,58 @@ static enum status stale_handle(struct audit *audit, enum audit_mode mode)
     return STATUS_OK;
 }
 
-static enum status audit_path(const char *path, const struct consensus_identity *identity,
+/* Lists the log in `path`, which belongs to the data directory `data`. Fails with errno. */
+static enum status files_open(struct audit *audit, const char *data, const char *path)
+{
+    audit->dir_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const enum status status =
+        audit->dir_fd < 0 ? STATUS_IO : segment_list_open(&audit->list, audit->dir_fd);
+    /* A snapshot that is ahead of the ledger is no reason to delete entries. */
+    if (status != STATUS_OK ||
+        (audit->ledger != NULL && audit->position.index < audit->list.snapshot.index)) {
+        return status;
+    }
+    const struct consensus_end cut = datadir_log_cut_peek(data);
+    return leftovers_take(&audit->list, audit->dir_fd, &cut, &audit->leftovers);
+}
+
+static void files_close(struct audit *audit)
+{
+    segment_list_close(&audit->list);
+    segment_list_close(&audit->leftovers);
+    if (audit->dir_fd >= 0) {
+        (void)close(audit->dir_fd);
+    }
+}
+
+/* Fails with errno. */
+static enum status leftovers_handle(const struct audit *audit, enum audit_mode mode)
+{
+    if (mode == AUDIT_REPORT || audit->ledger == NULL || audit->walk.status != STATUS_OK ||
+        audit->leftovers.count == 0) {
+        return STATUS_OK;
+    }
+    log_info("raft",
+             "finishing an interrupted snapshot install or truncation: deleting %zu segments",
+             audit->leftovers.count);
+    return leftovers_delete(&audit->leftovers, audit->dir_fd);
+}
+
+static enum status audit_path(const char *data, const struct consensus_identity *identity,
                               struct ledger *ledger, bool is_applied, enum audit_mode mode,
                               char *error, size_t error_size)
 {
-    struct audit audit = {.ledger = ledger,
-                          .is_applied = is_applied,
-                          .dir_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    char path[PATH_BYTES_MAX + sizeof("/raft")];
+    (void)snprintf(path, sizeof(path), "%s/raft", data);
+    struct audit audit = {.ledger = ledger, .is_applied = is_applied};
     if (ledger != NULL) {
         audit.position = ledger_written(ledger);
     }
-    enum status status =
-        audit.dir_fd < 0 ? STATUS_IO : segment_list_open(&audit.list, audit.dir_fd);
+    enum status status = files_open(&audit, data, path);
     buffer_init(&audit.firsts, (audit.list.count + 1) * DIGEST_BYTES);
     status = status == STATUS_OK ? log_walk(&audit, identity) : status;
     status = status == STATUS_OK ? stale_handle(&audit, mode) : status;
+    status = status == STATUS_OK ? leftovers_handle(&audit, mode) : status;
     if (status != STATUS_OK) {
         (void)snprintf(error, error_size, "%s: cannot check the log: %s", path, strerror(errno));
     } else if (audit.walk.status != STATUS_OK) {
@@ -356,11 +395,17 @@ static enum status audit_path(const char *path, const struct consensus_identity 
                        audit.walk.finding);
     }
     buffer_deinit(&audit.firsts);
-    segment_list_close(&audit.list);
-    if (audit.dir_fd >= 0) {
-        (void)close(audit.dir_fd);
-    }
+    files_close(&audit);
     return status;
+}
+
+bool audit_prepare_copy(const char *data, const char *copy)
+{
+    struct audit audit = {0};
+    const bool done = files_open(&audit, data, copy) == STATUS_OK &&
+                      leftovers_delete(&audit.leftovers, audit.dir_fd) == STATUS_OK;
+    files_close(&audit);
+    return done;
 }
 
 enum status audit_run(const struct datadir *dir, struct ledger *ledger, enum audit_mode mode,
@@ -369,17 +414,15 @@ enum status audit_run(const struct datadir *dir, struct ledger *ledger, enum aud
     uint64_t copied = 0;
     const bool is_applied = ledger != NULL && datadir_copy_index_read(dir, &copied) == STATUS_OK &&
                             ledger_written(ledger).index > copied;
-    return audit_path(datadir_raft_path(dir), datadir_identity(dir), ledger, is_applied, mode,
-                      error, error_size);
+    return audit_path(datadir_path(dir), datadir_identity(dir), ledger, is_applied, mode, error,
+                      error_size);
 }
 
 enum status audit_survivor(const char *data, struct ledger *ledger, char *error, size_t error_size)
 {
-    char path[PATH_BYTES_MAX + sizeof("/raft")];
-    (void)snprintf(path, sizeof(path), "%s/raft", data);
     const uint64_t index = ledger != NULL ? ledger_written(ledger).index : 0;
     uint64_t due = 0;
     const bool is_applied =
         index != 0 && datadir_log_due(data, index, &due) == STATUS_OK && due == index;
-    return audit_path(path, NULL, ledger, is_applied, AUDIT_REPORT, error, error_size);
+    return audit_path(data, NULL, ledger, is_applied, AUDIT_REPORT, error, error_size);
 }

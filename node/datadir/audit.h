@@ -15,7 +15,9 @@
 
 enum audit_mode {
     AUDIT_REPORT, /* changes nothing */
-    AUDIT_REPAIR  /* renames open segments that only repeat older entries to stale-open-N */
+    /* Renames open segments that only repeat older entries to stale-open-N. With a ledger, it also
+     * deletes the segments that libraft was about to delete (consensus/log/leftover.h). */
+    AUDIT_REPAIR
 };
 
 /*
@@ -32,5 +34,9 @@ enum status MUST_CHECK audit_run(const struct datadir *dir, struct ledger *ledge
 /* AUDIT_REPORT for any node's data directory, without the checks of its owner and its vote. */
 enum status MUST_CHECK audit_survivor(const char *data, struct ledger *ledger, char *error,
                                       size_t error_size);
+
+/* Deletes those leftover segments from `copy`, a scratch copy of the log of the data directory
+ * `data`, so that libraft can load it. False with errno. */
+bool audit_prepare_copy(const char *data, const char *copy);
 
 #endif

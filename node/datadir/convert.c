@@ -7,6 +7,7 @@
 #include "node/datadir/directory.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -94,8 +95,8 @@ static enum status remake_beside(const char *path, const char *beside, uint64_t 
     status = ledger_replay_place(remade.ledger, remade.source.index, remade.source.term);
     ledger_close(remade.ledger);
     char parent[PATH_BYTES_MAX + 32];
-    (void)snprintf(parent, sizeof(parent), "%s/..", path);
-    if (status == STATUS_OK && !directory_exchange(parent, beside, path)) {
+    (void)snprintf(parent, sizeof(parent), "%s", path);
+    if (status == STATUS_OK && !directory_exchange(dirname(parent), beside, path)) {
         status = STATUS_IO;
     }
     if (status != STATUS_OK) {
@@ -120,6 +121,7 @@ enum status convert_ledger(const char *path, uint64_t map_bytes, char *error, si
         return STATUS_IO;
     }
     status = remake_beside(path, beside, map_bytes, error, error_size);
+    status = directory_is_full(beside, status) ? STATUS_FULL : status;
     directory_remove_ledger(beside);
     if (status == STATUS_OK) {
         log_info(PART, "%s has store format %u now, and the same digest", path,

@@ -427,12 +427,11 @@ static enum status end_write(struct datadir *dir, const struct note_kind *kind,
     return note_write(dir->fd, kind, payload, sizeof(payload));
 }
 
-static enum status end_read(const struct datadir *dir, const struct note_kind *kind,
-                            struct consensus_end *end)
+static enum status end_read(int dir_fd, const struct note_kind *kind, struct consensus_end *end)
 {
     struct buffer bytes;
     buffer_init(&bytes, NOTE_BYTES_MAX);
-    enum status status = note_read(dir->fd, kind, &bytes);
+    enum status status = note_read(dir_fd, kind, &bytes);
     if (status == STATUS_OK && bytes.size != 16) {
         status = STATUS_CORRUPT;
     }
@@ -450,8 +449,19 @@ enum status datadir_log_cut_write(struct datadir *dir, const struct consensus_en
 
 enum status datadir_log_cut_read(const struct datadir *dir, struct consensus_end *end)
 {
-    const enum status status = end_read(dir, &note_log_cut, end);
+    const enum status status = end_read(dir->fd, &note_log_cut, end);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+struct consensus_end datadir_log_cut_peek(const char *path)
+{
+    struct consensus_end end = {0};
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)end_read(fd, &note_log_cut, &end);
+        (void)close(fd);
+    }
+    return end;
 }
 
 enum status datadir_offered_write(struct datadir *dir, const struct consensus_end *end)
@@ -461,7 +471,7 @@ enum status datadir_offered_write(struct datadir *dir, const struct consensus_en
 
 enum status datadir_offered_take(struct datadir *dir, struct consensus_end *end)
 {
-    const enum status status = end_read(dir, &note_offered, end);
+    const enum status status = end_read(dir->fd, &note_offered, end);
     if (status == STATUS_NOT_FOUND) {
         return status;
     }
@@ -512,6 +522,26 @@ bool datadir_is_doubted(const struct datadir *dir)
     return faccessat(dir->fd, note_doubt.name, F_OK, 0) == 0 || errno != ENOENT;
 }
 
+/* Frees the name raft.old by renaming it to raft.old.1, that to raft.old.2, and so on. */
+static bool old_logs_rotate(const char *old)
+{
+    if (rmdir(old) == 0 || errno == ENOENT) {
+        return true; /* an empty one is from an interrupted attempt */
+    }
+    char names[KEPT_LOGS_MAX][PATH_BYTES_MAX + 32];
+    uint32_t last = 0;
+    (void)snprintf(names[0], sizeof(names[0]), "%s", old);
+    while (last + 1 < KEPT_LOGS_MAX && access(names[last], F_OK) == 0) {
+        last++;
+        (void)snprintf(names[last], sizeof(names[last]), "%s.%u", old, last);
+    }
+    directory_remove(names[last]);
+    while (last > 0 && rename(names[last - 1], names[last]) == 0) {
+        last--;
+    }
+    return last == 0;
+}
+
 /* In one step: a directory without raft/ is refused. */
 static enum status log_set_aside(const struct datadir *dir)
 {
@@ -521,9 +551,9 @@ static enum status log_set_aside(const struct datadir *dir)
     }
     char old[sizeof(dir->raft_path) + 8];
     (void)snprintf(old, sizeof(old), "%s.old", dir->raft_path);
-    directory_remove(old);
-    return mkdir(old, 0700) == 0 && directory_exchange(dir->path, old, dir->raft_path) ? STATUS_OK
-                                                                                       : STATUS_IO;
+    const bool moved = old_logs_rotate(old) && mkdir(old, 0700) == 0 &&
+                       directory_exchange(dir->path, old, dir->raft_path);
+    return moved ? STATUS_OK : STATUS_IO;
 }
 
 enum status datadir_new_life(struct datadir *dir, uint64_t ledger_index)

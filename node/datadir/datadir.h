@@ -13,7 +13,7 @@
  *     lock          held by the running process, names it
  *     raft/         raft's log (consensus_format)
  *     raft/owner    whose log it is, and its last vote (consensus/log/owner.h)
- *     raft.old/     that of the life before
+ *     raft.old/     that of the life before; earlier ones are raft.old.N
  *     ledger/       LMDB
  *
  * Every small file has a magic, a version and a checksum, and is replaced by writing a temporary
@@ -168,6 +168,8 @@ enum status MUST_CHECK datadir_log_due(const char *path, uint64_t ledger_index, 
  * Unchanged where there is no such note. */
 enum status MUST_CHECK datadir_log_cut_write(struct datadir *dir, const struct consensus_end *end);
 enum status MUST_CHECK datadir_log_cut_read(const struct datadir *dir, struct consensus_end *end);
+/* The same for a directory that need not be open. {0} if the marker file cannot be read. */
+struct consensus_end datadir_log_cut_peek(const char *path);
 
 /* The mark DATADIR_DAMAGED: is it there; its raft index, 0 where it says none; durably gone
  * afterwards. */

@@ -69,13 +69,15 @@ static bool stands_by(const struct making *making)
 /* As directory_empty. A run that ended before it had written anything of worth does not count. */
 static enum status blank_look(const struct making *making)
 {
-    static const char *const first[] = {"lock", "ledger", DATADIR_STANDBY ".tmp"};
-    const enum status status = directory_empty_but(making->config->data, first, ARRAY_COUNT(first));
-    if (status != STATUS_OK) {
-        return status;
+    static const char *const first[] = {"lock", "ledger", "raft", "identity.tmp",
+                                        (DATADIR_STANDBY ".tmp")};
+    const char *const parts[] = {making->ledger_path, making->raft_path};
+    enum status status = directory_empty_but(making->config->data, first, ARRAY_COUNT(first));
+    for (size_t i = 0; i < ARRAY_COUNT(parts) && status == STATUS_OK; i++) {
+        status = directory_empty(parts[i]);
+        status = status == STATUS_IO && errno == ENOENT ? STATUS_OK : status;
     }
-    const enum status ledger = directory_empty(making->ledger_path);
-    return ledger == STATUS_IO && errno == ENOENT ? STATUS_OK : ledger;
+    return status;
 }
 
 static enum status ledger_make(struct making *making, struct position *end)

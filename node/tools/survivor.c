@@ -93,7 +93,7 @@ static enum status log_read(const char *path, const char *room, uint64_t ledger_
     (void)snprintf(copy, sizeof(copy), "%s/raft.check", room);
     directory_remove(copy); /* of a run that was killed */
     enum status status = STATUS_IO;
-    if (files_copy(log, copy)) {
+    if (files_copy(log, copy) && audit_prepare_copy(path, copy)) {
         status = consensus_log_read(copy, reading, error, error_size);
     } else {
         (void)snprintf(error, error_size, "cannot copy %s to %s: %s", log, copy, strerror(errno));

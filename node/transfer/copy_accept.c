@@ -4,6 +4,7 @@
 #include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
+#include "ledger/archive/chain.h"
 #include "node/datadir/directory.h"
 
 #include <errno.h>
@@ -15,14 +16,16 @@ static const char *const PART = "fetch";
 
 enum { FILE_BYTES_MAX = PATH_BYTES_MAX + 32 };
 
-struct ledger *copy_open(struct node *node, const char *dir)
+/* Opens only the journal, in any store format. NULL if it cannot be read, as the log says. */
+static struct ledger *copy_open(struct node *node, const char *dir)
 {
     char error[512];
     struct ledger *ledger = NULL;
     const struct ledger_options options = {.path = dir,
                                            .map_bytes = node->config->map_bytes,
                                            .metrics = &node->metrics,
-                                           .read_only = true};
+                                           .read_only = true,
+                                           .records_only = true};
     if (ledger_open(&ledger, &options, error, sizeof(error)) != STATUS_OK) {
         log_warn(PART, "%s", error);
         return NULL;
@@ -41,6 +44,18 @@ bool copy_position(struct node *node, const char *dir, struct position *position
     return true;
 }
 
+bool copy_continues(struct node *node, const char *dir, uint64_t seq, const struct digest *digest)
+{
+    struct ledger *ledger = copy_open(node, dir);
+    bool continues = false;
+    if (ledger != NULL) {
+        const enum status status = ledger_continues(ledger, seq, digest, &continues);
+        continues = continues && status == STATUS_OK;
+        ledger_close(ledger);
+    }
+    return continues;
+}
+
 static void remove_lock(const char *dir)
 {
     char path[FILE_BYTES_MAX];
@@ -50,8 +65,10 @@ static void remove_lock(const char *dir)
 
 void copy_left_remove(struct node *node)
 {
-    char dir[PATH_BYTES_MAX + 16];
+    char dir[FILE_BYTES_MAX];
     (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR, datadir_path(node->dir));
+    directory_remove_ledger(dir);
+    (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR ".remade", datadir_path(node->dir));
     directory_remove_ledger(dir);
 }
 

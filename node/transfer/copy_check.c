@@ -52,13 +52,17 @@ enum exit_status copy_check(const char *dir, uint64_t map_bytes, const struct po
     }
     if (status != STATUS_OK) {
         log_warn(PART, "%s", error);
-        return exit_of(status);
+        return status == STATUS_FULL       ? COPY_EXIT_DISK_FULL
+               : status == STATUS_MAP_FULL ? COPY_EXIT_MAP_FULL
+                                           : exit_of(status);
     }
     struct position position;
     enum exit_status found = EXIT_DONE;
     status = scrub_all(ledger, &position);
     if (status != STATUS_OK) {
-        log_warn(PART, "the copy is corrupt: %s: %s", status_text(status), ledger_damage(ledger));
+        log_warn(PART, "the copy %s: %s: %s",
+                 status == STATUS_CORRUPT ? "is corrupt" : "cannot be checked", status_text(status),
+                 ledger_damage(ledger));
         found = exit_of(status);
     } else {
         found = history_check(ledger, own);
@@ -67,10 +71,29 @@ enum exit_status copy_check(const char *dir, uint64_t map_bytes, const struct po
     return found;
 }
 
+static enum exit_status open_try(const char *dir, uint64_t map_bytes)
+{
+    static struct metrics metrics;
+    char error[512];
+    struct ledger *ledger = NULL;
+    const struct ledger_options options = {.path = dir,
+                                           .map_bytes = map_bytes,
+                                           .metrics = &metrics,
+                                           .read_only = true,
+                                           .records_only = true};
+    /* A crash is expected here, so a sanitizer must not report it. */
+    (void)signal(SIGSEGV, SIG_DFL);
+    (void)signal(SIGBUS, SIG_DFL);
+    if (ledger_open(&ledger, &options, error, sizeof(error)) == STATUS_OK) {
+        ledger_close(ledger);
+    }
+    return EXIT_DONE;
+}
+
 /* ---- the process that looks ---------------------------------------------------------------- */
 
-/* DIR MAP_BYTES SEQ DIGEST */
-enum { ARGUMENTS = 6, NUMBER_TEXT_BYTES = 24 };
+/* DIR MAP_BYTES [SEQ DIGEST] */
+enum { ARGUMENTS = 6, ARGUMENTS_OPEN = 4, NUMBER_TEXT_BYTES = 24 };
 
 static bool number_parse(const char *text, uint64_t *number)
 {
@@ -86,8 +109,10 @@ int copy_check_main(int argc, char **argv)
 {
     uint64_t map_bytes = 0;
     struct position own = {0};
-    if (argc != ARGUMENTS || !number_parse(argv[3], &map_bytes) || map_bytes == 0 ||
-        !number_parse(argv[4], &own.seq) || !digest_parse(text_of(argv[5]), &own.digest)) {
+    const bool has_own = argc == ARGUMENTS && number_parse(argv[4], &own.seq) &&
+                         digest_parse(text_of(argv[5]), &own.digest);
+    if ((!has_own && argc != ARGUMENTS_OPEN) || !number_parse(argv[3], &map_bytes) ||
+        map_bytes == 0) {
         return EXIT_USAGE;
     }
     /* A crash is an answer: no core of it, and no word but its parent's. */
@@ -95,7 +120,7 @@ int copy_check_main(int argc, char **argv)
     (void)setrlimit(RLIMIT_CORE, &none);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)signal(SIGHUP, SIG_IGN); /* a reload of the node does not restart the check */
-    return (int)copy_check(argv[2], map_bytes, &own);
+    return (int)(has_own ? copy_check(argv[2], map_bytes, &own) : open_try(argv[2], map_bytes));
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -107,8 +132,10 @@ static void on_closed(uv_handle_t *handle)
 static void on_exit_status(uv_process_t *process, int64_t status, int number)
 {
     struct copy_checker *checker = process->data;
-    const bool known = number == 0 && (status == EXIT_DONE || status == EXIT_DIVERGED ||
-                                       status == EXIT_NEWER || status == EXIT_DISK);
+    const bool known =
+        number == 0 &&
+        (status == EXIT_DONE || status == EXIT_DIVERGED || status == EXIT_NEWER ||
+         status == EXIT_DISK || status == COPY_EXIT_DISK_FULL || status == COPY_EXIT_MAP_FULL);
     /* These were meant for the node, and went to its whole process group or cgroup. */
     const bool interrupted = number == SIGHUP || number == SIGTERM || number == SIGINT;
     checker->found = known ? (enum exit_status)status : interrupted ? EXIT_AGAIN : EXIT_DATA;
@@ -124,12 +151,15 @@ enum status copy_checker_start(struct copy_checker *checker, uv_loop_t *loop, co
     char digest_text[DIGEST_HEX_BYTES];
     char path[PATH_BYTES_MAX];
     (void)snprintf(map_text, sizeof(map_text), "%llu", (unsigned long long)map_bytes);
-    (void)snprintf(seq_text, sizeof(seq_text), "%llu", (unsigned long long)own->seq);
     (void)snprintf(path, sizeof(path), "%s", dir);
-    digest_format(&own->digest, digest_text);
+    if (own != NULL) {
+        (void)snprintf(seq_text, sizeof(seq_text), "%llu", (unsigned long long)own->seq);
+        digest_format(&own->digest, digest_text);
+    }
     char name[] = "payledgerd";
     char verb[] = COPY_CHECK_VERB;
-    char *arguments[] = {name, verb, path, map_text, seq_text, digest_text, NULL};
+    char *arguments[] = {name,        verb, path, map_text, own != NULL ? seq_text : NULL,
+                         digest_text, NULL};
     uv_stdio_container_t files[] = {
         {.flags = UV_IGNORE}, {.flags = UV_IGNORE}, {.flags = UV_INHERIT_FD, .data.fd = 2}};
     const uv_process_options_t options = {.file = "/proc/self/exe",

@@ -14,6 +14,10 @@
 /* payledgerd's word for the process that looks; it is started by a node, not by people. */
 #define COPY_CHECK_VERB "check-copy"
 
+/* Further exit statuses of that process: the copy's conversion does not fit the disk or map_mb. */
+#define COPY_EXIT_DISK_FULL ((enum exit_status)73)
+#define COPY_EXIT_MAP_FULL  EXIT_CONFIG
+
 /* Its main function: EXIT_USAGE, or what copy_check gives. */
 int copy_check_main(int argc, char **argv);
 
@@ -32,7 +36,10 @@ struct copy_checker {
     enum exit_status found;
 };
 
-/* Starts the process; the loop runs until it is `closed`. STATUS_IO: it can not be started. */
+/*
+ * Starts the process; the loop runs until it is `closed`. STATUS_IO: it can not be started. If
+ * `own` is NULL, the process only tries to open the journal, and finds EXIT_DONE unless it crashes.
+ */
 enum status MUST_CHECK copy_checker_start(struct copy_checker *checker, uv_loop_t *loop,
                                           const char *dir, uint64_t map_bytes,
                                           const struct position *own);

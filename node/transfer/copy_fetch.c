@@ -9,6 +9,7 @@
  *
  * Where nobody gives a state, all may wait for one. A node that gave its ledger up for its damage
  * then checks it as it would a copy: a crash, or a flipped bit in memory, may have left it whole.
+ * Only if that check fails does it accept a copy that is older than its own ledger.
  *
  * Where the disk is full the rest of the copy is only counted: then it is known how much room is
  * missing, and no peer is asked again before there is as much.
@@ -16,8 +17,6 @@
 #include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
-#include "node/datadir/directory.h"
-#include "node/datadir/fault.h"
 #include "node/state/copy_form.h"
 #include "node/transfer/copy_file.h"
 
@@ -60,6 +59,7 @@ struct fetch {
     uint64_t paced_bytes;  /* as many had come */
     uint64_t paced_at_ms;  /* then */
     uint64_t needed_bytes; /* so much room a copy takes that did not fit; 0: it is not known */
+    bool needs_map;        /* map_mb is too small, and only a restart changes it */
     uint64_t heard_at_ms;
     uint64_t retry_at_ms;
     uint64_t given_at_ms; /* until then somebody gave it; or the start */
@@ -95,7 +95,7 @@ static void fetch_remove(struct fetch *fetch)
 {
     copy_file_close(fetch->copy);
     fetch->copy = NULL;
-    directory_remove_ledger(fetch->dir);
+    copy_left_remove(fetch->node);
 }
 
 /* Returns only where the disk is full: without the file. */
@@ -174,13 +174,19 @@ static void fetch_chunk(struct fetch *fetch, struct reader *from)
     }
 }
 
-/* All has come, and did not fit. */
-static void fetch_no_room(struct fetch *fetch)
+/* All has come, and it did not fit, or its conversion to this version's store format did not. */
+static void fetch_no_room(struct fetch *fetch, bool converts)
 {
     uint64_t free_bytes = 0;
+    const uint64_t bytes = fetch->came_bytes * (converts ? 2 : 1);
+    fetch_remove(fetch);
     /* The file system needs some to know where the bytes are. */
-    fetch->needed_bytes = fetch->came_bytes + fetch->came_bytes / 64 + 1024 * 1024;
-    if (fetch_has_room(fetch, &free_bytes)) {
+    fetch->needed_bytes = bytes + bytes / 64 + 1024 * 1024;
+    const bool has_room = fetch_has_room(fetch, &free_bytes);
+    if (has_room && converts) {
+        /* The converted ledger is larger than the copy, by an unknown amount. */
+        fetch->needed_bytes = free_bytes + fetch->came_bytes / 2 + 1024 * 1024;
+    } else if (has_room) {
         fail_stop(EXIT_DISK, PART, "%s: no space left, although %llu MB are free", fetch->file,
                   (unsigned long long)(free_bytes / 1000000));
     }
@@ -200,7 +206,7 @@ static void fetch_trailer(struct fetch *fetch)
         disk_failed(fetch);
     }
     if (fetch->copy == NULL) {
-        fetch_no_room(fetch);
+        fetch_no_room(fetch, false);
         return;
     }
     if (get_u64(fetch->head) != bytes || memcmp(fetch->head + 8, digest.bytes, DIGEST_BYTES) != 0) {
@@ -352,6 +358,8 @@ static void fetch_show(const struct fetch *fetch)
     if (fetch->state >= FETCH_CHUNK_SIZE) {
         client_port_waits(port, "copying the ledger from node %u: %llu bytes received", fetch->peer,
                           (unsigned long long)fetch->came_bytes);
+    } else if (fetch->needs_map) {
+        client_port_waits(port, "cannot copy the ledger: raise map_mb and restart this node");
     } else if (fetch->needed_bytes != 0 && !fetch_has_room(fetch, &free_bytes)) {
         client_port_waits(port,
                           "waiting for disk space to copy the ledger: %llu MB needed, %llu MB free",
@@ -375,7 +383,7 @@ static void fetch_round(struct fetch *fetch)
     uint64_t free_bytes = 0;
     if (fetch->state == FETCH_IDLE && fetch->stream == NULL && now_ms >= fetch->retry_at_ms) {
         fetch->retry_at_ms = now_ms + COPY_RETRY_MS;
-        if (fetch_has_room(fetch, &free_bytes)) {
+        if (!fetch->needs_map && fetch_has_room(fetch, &free_bytes)) {
             fetch_try(fetch, now_ms);
         }
     }
@@ -394,34 +402,42 @@ static bool fetch_judge(struct fetch *fetch, const struct position *own, uint64_
                                    .own = own};
     client_port_waits(&node->port, "copying the ledger from node %u: checking all %llu bytes",
                       fetch->peer, (unsigned long long)fetch->came_bytes);
-    const bool believed = copy_judge(node, &copy, index);
-    if (!believed) {
+    const enum status status = copy_judge(node, &copy, index);
+    if (status == STATUS_FULL) {
+        fetch_no_room(fetch, true);
+    } else if (status == STATUS_MAP_FULL) {
+        fetch_remove(fetch);
+        fetch->needs_map = true;
+        log_error(PART,
+                  "the transferred ledger of %llu MB does not fit into map_mb = %llu when it is "
+                  "converted: raise map_mb and restart this node",
+                  (unsigned long long)(fetch->came_bytes / 1000000 + 1),
+                  (unsigned long long)(node->config->map_bytes >> 20));
+    } else if (status != STATUS_OK) {
         node_peer(node, fetch->peer)->rests_until_ms =
             clock_monotonic_ms(node->clock) + COPY_REST_MS;
     }
     fetch_give_up(fetch, COPY_RETRY_MS);
-    return believed;
+    return status == STATUS_OK;
 }
 
-/* A ledger that is given up for its damage says nothing; one that crashes its reader is damaged. */
-static struct position own_position(struct node *node, bool readable)
+/* Leaves *own alone if the ledger cannot be read. False if trying to read it would crash. */
+static bool own_position(struct node *node, struct position *own)
 {
-    struct position own = {0};
-    if (readable) {
-        fault_mark_in(datadir_fd(node->dir));
-        fault_suspect(true);
-        if (!copy_position(node, datadir_ledger_path(node->dir), &own)) {
-            own = (struct position){0};
-        }
-        fault_suspect(false);
+    const enum exit_status found = copy_own_opens(node);
+    if (found != EXIT_DONE && found != EXIT_DATA && node->stop == STOP_NO) {
+        fail_stop(EXIT_DISK, PART, "cannot examine the local ledger before it is replaced");
     }
-    return own;
+    if (found == EXIT_DONE) {
+        (void)copy_position(node, datadir_ledger_path(node->dir), own);
+    }
+    return found == EXIT_DONE;
 }
 
 /* A state that only lacks room is there. */
 static bool fetch_in_vain(const struct fetch *fetch)
 {
-    return fetch->state == FETCH_IDLE && fetch->needed_bytes == 0 &&
+    return fetch->state == FETCH_IDLE && fetch->needed_bytes == 0 && !fetch->needs_map &&
            clock_monotonic_ms(fetch->node->clock) - fetch->given_at_ms > COPY_OFFER_MS;
 }
 
@@ -432,7 +448,9 @@ static bool own_is_whole(struct fetch *fetch)
         return false;
     }
     fetch->own_looked = true;
-    return copy_own_is_whole(fetch->node);
+    fetch->wanted_index = 0; /* from now on, an older copy is better than none */
+    /* A ledger that failed the audit may be intact and yet belong to another history. */
+    return !datadir_is_doubted(fetch->node->dir) && copy_own_is_whole(fetch->node);
 }
 
 enum status copy_fetch(struct node *node, const struct consensus_options *options,
@@ -447,7 +465,13 @@ enum status copy_fetch(struct node *node, const struct consensus_options *option
     (void)snprintf(fetch.file, sizeof(fetch.file), "%s/data.mdb", fetch.dir);
     log_info(PART, "this node needs a state transfer at raft index %llu or later",
              (unsigned long long)manifest->index);
-    const struct position own = own_position(node, manifest->index != 0);
+    struct position own = {0};
+    const bool readable = own_position(node, &own);
+    if (manifest->index == 0) {
+        /* A corrupt ledger only says how recent the copy should be, not what it must contain. */
+        fetch.wanted_index = own.index;
+        own = (struct position){0};
+    }
     uint64_t index = 0;
     bool sound = false;
     bool in_vain = false;
@@ -463,7 +487,7 @@ enum status copy_fetch(struct node *node, const struct consensus_options *option
     copy_file_close(fetch.copy);
     fetch.copy = NULL;
     if (sound) {
-        copy_exchange(node, fetch.dir, index, manifest->index != 0);
+        copy_exchange(node, fetch.dir, index, readable);
     } else if (own_whole) {
         fetch_remove(&fetch);
     }

@@ -13,7 +13,7 @@
 #include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
-#include "ledger/archive/chain.h"
+#include "node/datadir/directory.h"
 #include "node/transfer/copy_check.h"
 #include "node/transfer/copy_question.h"
 
@@ -35,20 +35,6 @@ enum voice {
     VOICE_BEHIND, /* not reached, and nobody but the giver leads there */
     VOICE_AHEAD   /* not reached, though the others work */
 };
-
-/* Does the copy go on from what another node has? */
-static bool copy_continues(struct node *node, const char *dir, uint64_t seq,
-                           const struct digest *digest)
-{
-    struct ledger *ledger = copy_open(node, dir);
-    bool continues = false;
-    if (ledger != NULL) {
-        const enum status status = ledger_continues(ledger, seq, digest, &continues);
-        continues = continues && status == STATUS_OK;
-        ledger_close(ledger);
-    }
-    return continues;
-}
 
 static enum voice voice_of(struct node *node, const struct copy_come *copy,
                            const struct copy_question *question)
@@ -183,6 +169,12 @@ static enum exit_status check_apart(struct node *node, const struct copy_come *c
     return goes_on(node) ? checker.found : EXIT_AGAIN;
 }
 
+enum exit_status copy_own_opens(struct node *node)
+{
+    const struct copy_come own = {.dir = datadir_ledger_path(node->dir)};
+    return check_apart(node, &own);
+}
+
 bool copy_own_is_whole(struct node *node)
 {
     const struct position none = {0};
@@ -194,7 +186,8 @@ bool copy_own_is_whole(struct node *node)
         return false;
     }
     if (found != EXIT_DONE) {
-        log_error(PART, "the local ledger is corrupt: waiting for a peer that can send its ledger");
+        log_error(PART, "the local ledger %s: waiting for a peer that can send its ledger",
+                  found == EXIT_DATA ? "is corrupt" : "cannot be checked");
         return false;
     }
     if (datadir_needs_state_clear(node->dir) != STATUS_OK) {
@@ -222,25 +215,33 @@ static void newer_found(struct node *node, uint32_t giver)
     log_warn(PART, "node %u has a ledger from a newer version: trying the other nodes", giver);
 }
 
-bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index)
+enum status copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index)
 {
     const enum exit_status found = check_apart(node, copy);
+    const bool is_whole = found == EXIT_DONE || found == EXIT_DIVERGED;
     struct position state;
     if (found == EXIT_AGAIN) {
-        return false;
+        return STATUS_CLOSED;
     }
     if (found == EXIT_NEWER) {
         newer_found(node, copy->giver);
-        return false;
+        return STATUS_NEWER;
     }
-    if ((found != EXIT_DONE && found != EXIT_DIVERGED) || !copy_position(node, copy->dir, &state)) {
-        log_error(PART, "the ledger transferred from node %u is corrupt or unreadable",
-                  copy->giver);
-        return false;
+    if (found == COPY_EXIT_MAP_FULL) {
+        return STATUS_MAP_FULL;
+    }
+    /* On a full disk, the check may also crash in the map of LMDB's lock file. */
+    if (found == COPY_EXIT_DISK_FULL || (!is_whole && directory_is_full(copy->dir, STATUS_IO))) {
+        return STATUS_FULL;
+    }
+    if (!is_whole || !copy_position(node, copy->dir, &state)) {
+        log_error(PART, "the ledger transferred from node %u %s", copy->giver,
+                  found == EXIT_DATA ? "is corrupt or unreadable" : "cannot be checked");
+        return STATUS_CORRUPT;
     }
     if (state.index < copy->wanted_index) {
         log_warn(PART, "the ledger transferred from node %u is not recent enough", copy->giver);
-        return false;
+        return STATUS_NOT_FOUND;
     }
     log_info(PART, "the transferred ledger is intact: seq=%llu raft index=%llu",
              (unsigned long long)state.seq, (unsigned long long)state.index);
@@ -249,5 +250,5 @@ bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index
         &node->port,
         "copying the ledger from node %u: waiting for the other nodes to confirm it at seq %llu",
         copy->giver, (unsigned long long)state.seq);
-    return voices_decide(node, copy, &state, found == EXIT_DONE);
+    return voices_decide(node, copy, &state, found == EXIT_DONE) ? STATUS_OK : STATUS_DIVERGED;
 }

@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -23,27 +24,26 @@ static const char *const PART = "fetch";
 
 enum { KEPT_PATH_BYTES = PATH_BYTES_MAX + 64 };
 
-/* Has the ledger what the copy lacks? What can not be read is damaged, and nobody can tell. */
+/*
+ * Does the ledger have records that the copy lacks? Only its seq and digest are read, so corrupt or
+ * stale rows do not matter. If the comparison fails, it may have some.
+ */
 static bool is_ahead(struct node *node, const char *dir, uint64_t *seq)
 {
-    bool follows = true;
-    struct ledger *copy = copy_open(node, dir);
-    struct ledger *ours = copy_open(node, datadir_ledger_path(node->dir));
-    if (copy != NULL && ours != NULL) {
-        *seq = ledger_written(ours).seq;
-        const enum status status = ledger_follows(copy, ours, &follows);
-        if (status != STATUS_OK) {
-            log_warn(PART, "cannot compare the local ledger with the transferred one: %s",
-                     status_text(status));
-        }
+    struct position own;
+    if (!copy_position(node, datadir_ledger_path(node->dir), &own) || own.seq == 0) {
+        return false;
     }
-    if (ours != NULL) {
-        ledger_close(ours);
-    }
-    if (copy != NULL) {
-        ledger_close(copy);
-    }
-    return !follows;
+    *seq = own.seq;
+    return !copy_continues(node, dir, own.seq, &own.digest);
+}
+
+/* Is this another file than the ledger's own? */
+static bool is_other_file(const char *path, const char *own_path)
+{
+    struct stat file;
+    struct stat own;
+    return stat(path, &file) == 0 && (stat(own_path, &own) != 0 || file.st_ino != own.st_ino);
 }
 
 static uint32_t kept_count(const struct node *node)
@@ -90,10 +90,15 @@ void kept_look(struct node *node, const char *dir)
     char kept[KEPT_PATH_BYTES];
     char from[KEPT_PATH_BYTES];
     char to[KEPT_PATH_BYTES + 16];
-    (void)snprintf(kept, sizeof(kept), "%s/" KEPT_PREFIX "%llu", datadir_path(node->dir),
-                   (unsigned long long)seq);
+    const int size = snprintf(kept, sizeof(kept), "%s/" KEPT_PREFIX "%llu", datadir_path(node->dir),
+                              (unsigned long long)seq);
     (void)snprintf(from, sizeof(from), "%s/data.mdb", datadir_ledger_path(node->dir));
     (void)snprintf(to, sizeof(to), "%s/data.mdb", kept);
+    /* Another history may have ended at the same seq. */
+    for (uint32_t number = 2; is_other_file(to, from); number++) {
+        (void)snprintf(kept + size, sizeof(kept) - (size_t)size, ".%u", number);
+        (void)snprintf(to, sizeof(to), "%s/data.mdb", kept);
+    }
     if (access(kept, F_OK) != 0) {
         room_check(node);
     }

@@ -16,16 +16,15 @@ void copy_end(struct node *node);
 /* ---- copy_accept.c */
 /* Where a copy grows, in the data directory. */
 #define COPY_DIR "ledger.new"
-/* At a start that needs no copy: takes away the old ledger that an exchange left which a crash cut
- * short. */
+/* Removes what a transfer has left: a copy, its conversion, or the ledger that it replaced. */
 void copy_left_remove(struct node *node);
-/* A ledger that nobody writes; NULL: it can not be read, as the log says. */
-struct ledger *copy_open(struct node *node, const char *dir);
-/* Where it stands; false: it can not be read. */
+/* Where a ledger stands that nobody writes; false: it can not be read. */
 bool copy_position(struct node *node, const char *dir, struct position *position);
+/* Does its journal continue from this seq and digest? False also if it cannot be read. */
+bool copy_continues(struct node *node, const char *dir, uint64_t seq, const struct digest *digest);
 /*
  * Puts it in place of the ledger, in one step, clears the note needs-state and takes the old ledger
- * away. readable: it is not given up for its damage; where it has what the copy lacks it is kept.
+ * away. readable: opening it does not crash. It is then preserved if it has what the copy lacks.
  */
 void copy_exchange(struct node *node, const char *dir, uint64_t index, bool readable);
 
@@ -38,9 +37,14 @@ struct copy_come {
     uint64_t wanted_index;
     const struct position *own; /* of this node's ledger; zeroed: it says nothing */
 };
-/* May it take the ledger's place? Gives the raft index at which it was taken. Runs the loop; false
- * also where the node shall stop. */
-bool copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index);
+/*
+ * STATUS_OK if it may replace the ledger, with the raft index at which it was taken. STATUS_FULL or
+ * STATUS_MAP_FULL if this node lacks the space to check or convert it. Runs the loop.
+ */
+enum status MUST_CHECK copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index);
+/* Tries to open this node's ledger in another process. EXIT_DONE if that does not crash, EXIT_DATA
+ * if it does, anything else if it is unknown. Runs the loop. */
+enum exit_status copy_own_opens(struct node *node);
 /* Is this node's own ledger whole after all, which was given up for its damage? Then the note
  * needs-state is gone. Nobody has opened it. Runs the loop. */
 bool copy_own_is_whole(struct node *node);

@@ -61,6 +61,7 @@ UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
 WITHOUT_TEST = {
     "base/text/args.c": "tests/unit/cli/test_args.c",
     "base/crypto/revoked.c": "tests/cluster/test_upkeep.py",
+    "consensus/log/leftover.c": "tests/cluster/test_interrupted_log.py",
     "consensus/log/owner.c": "tests/cluster/test_mixed_files.py",
     "node/datadir/audit.c": "tests/cluster/test_mixed_files.py",
     "node/datadir/file_system.c": "tests/cluster/test_file_systems.py",

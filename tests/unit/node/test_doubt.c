@@ -74,6 +74,21 @@ static void test_only_a_new_life_ends_a_doubt_that_was_noted(void **state)
     assert_true(node_log_is_whole(node));
 }
 
+static void test_the_logs_of_the_last_incarnations_are_preserved(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    const int dir = datadir_fd(node->dir);
+    static const char *const files[] = {"raft/a", "raft/b", "raft/c", "raft/d"};
+    for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
+        assert_int_equal(close(openat(dir, files[i], O_CREAT | O_WRONLY, 0600)), 0);
+        check_ok(datadir_new_life(node->dir, 0));
+    }
+    assert_int_equal(faccessat(dir, "raft.old/d", F_OK, 0), 0);
+    assert_int_equal(faccessat(dir, "raft.old.1/c", F_OK, 0), 0);
+    assert_int_equal(faccessat(dir, "raft.old.2/b", F_OK, 0), 0);
+    assert_int_equal(faccessat(dir, "raft.old.3", F_OK, 0), -1);
+}
+
 static void test_a_new_life_takes_a_leader_who_can_do_without_the_node(void **state)
 {
     struct node_rig *rig = *state;
@@ -96,6 +111,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_log_that_ends_before_the_ledger_is_refused,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(test_only_a_new_life_ends_a_doubt_that_was_noted,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(test_the_logs_of_the_last_incarnations_are_preserved,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(test_a_new_life_takes_a_leader_who_can_do_without_the_node,
                                         node_rig_set_up, node_rig_tear_down),

@@ -96,6 +96,33 @@ static void what_the_copy_lacks_is_kept(void **state)
     look(rig);                                        /* after a crash, once more */
 }
 
+static void another_ledger_with_the_same_seq_is_not_mistaken_for_it(void **state)
+{
+    struct node_rig *rig = *state;
+    char path[FILE_BYTES];
+    path_of(rig, "ledger.kept-2", path);
+    assert_int_equal(mkdir(path, 0700), 0);
+    path_of(rig, "ledger.kept-2/data.mdb", path);
+    assert_int_equal(close(open(path, O_CREAT | O_WRONLY, 0600)), 0);
+    copy_now(rig);
+    create(rig, "USD", 5);
+    look(rig);
+    look(rig);
+    path_of(rig, "ledger.kept-2.2/data.mdb", path);
+    assert_int_equal(access(path, F_OK), 0);
+    path_of(rig, "ledger.kept-2.3", path);
+    assert_int_equal(access(path, F_OK), -1);
+}
+
+static void a_ledger_that_cannot_be_compared_is_kept(void **state)
+{
+    struct node_rig *rig = *state;
+    look(rig);
+    char kept[FILE_BYTES];
+    path_of(rig, "ledger.kept-1/data.mdb", kept);
+    assert_int_equal(access(kept, F_OK), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, node_rig_tear_down)
 
 int main(void)
@@ -103,6 +130,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(what_the_copy_has_is_not_kept),
         TEST(what_the_copy_lacks_is_kept),
+        TEST(another_ledger_with_the_same_seq_is_not_mistaken_for_it),
+        TEST(a_ledger_that_cannot_be_compared_is_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,14 @@
+"""A node is killed after each file operation that shortens its log."""
+from harness import case
+from kill_procedures import PROCEDURES
+from kill_sweep import sweep
+
+
+@case(300, slow=True)
+async def snapshot(run):
+    await sweep(run, PROCEDURES["snapshot"])
+
+
+@case(300, slow=True)
+async def truncation(run):
+    await sweep(run, PROCEDURES["truncation"])

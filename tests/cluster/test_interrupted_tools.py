@@ -1,0 +1,29 @@
+"""A command is killed after each of its file operations, and is then repeated."""
+from harness import case
+from kill_procedures import PROCEDURES
+from kill_sweep import sweep
+
+
+@case(300, slow=True)
+async def moved(run):
+    await sweep(run, PROCEDURES["moved"])
+
+
+@case(300, slow=True)
+async def backup(run):
+    await sweep(run, PROCEDURES["backup"])
+
+
+@case(300, slow=True)
+async def restore(run):
+    await sweep(run, PROCEDURES["restore"])
+
+
+@case(300, slow=True)
+async def restore_with_loss(run):
+    await sweep(run, PROCEDURES["restore --accept-loss"])
+
+
+@case(300, slow=True)
+async def restore_of_a_standby(run):
+    await sweep(run, PROCEDURES["restore --continue"])
