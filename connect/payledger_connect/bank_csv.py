@@ -1,163 +1,285 @@
-"""Reads a bank statement in CSV, by the rules of `payledger batch`."""
+"""Reads the bookings and balances of a bank statement in CSV."""
 from __future__ import annotations
 
 import contextlib
-import itertools
 import re
 from argparse import Namespace
-from typing import Iterator, TextIO
+from datetime import date
+from typing import Callable
 
-from .bank_values import Line, read_amount, read_date
+from .bank_columns import MONEY, Columns
+from .bank_values import (DATE_ORDERS, SYMBOLS, TEXTS_MAX, AmbiguousDate, Line, Statement,
+                          read_amount, read_date, with_joined)
+from .csv_rows import SEPARATORS, TextFile, cells_or_none, split
 from .text import Failure, log, quoted
 
-FIELDS = ("date", "amount", "currency", "reference")
-REQUIRED = FIELDS[:3]
-SEPARATORS = ",;\t|"
-TITLE_LINES_MAX = 30
-ROW_LENGTH_MAX = 64 << 10
 ERRORS_MAX = 20
-IGNORED = "-"
-_CELLS = {one: re.compile(r'{0}(?:"([^"]*(?:""[^"]*)*)"{0}|([^"{1}]*))([{1}]|\Z)'.format(
-    " *" if one == "\t" else r"[ \t]*(?![ \t])", one)) for one in SEPARATORS}
+DIRECTIONS = {
+    **dict.fromkeys("in inflow + c cr crdt credit crédit h haben gutschrift bij".split(), 1),
+    **dict.fromkeys("out outflow - d dr db dbit debit débit debet s soll belastung af".split(),
+                    -1)}
+NOT_BOOKED = {"pending", "reverted", "declined", "failed", "denied", "cancelled", "canceled",
+              "vorgemerkt", "umsatz vorgemerkt"}
+_SUFFIX = re.compile(r"(.*[0-9]) ?(cr|dr|db|[cdsh])\.?", re.IGNORECASE)
+_LETTER = re.compile(r"[^\W\d_]")
 
 
-def split(text: str, separator: str) -> list[str]:
-    """The trimmed cells of a row. Python's csv module would accept stray quotes."""
-    cells, at = [], 0
-    while found := _CELLS[separator].match(text, at):
-        cells.append((found[2] if found[1] is None else found[1].replace('""', '"')).strip())
-        if not found[3]:
-            return cells
-        at = found.end()
-    raise ValueError(f"field {len(cells) + 1} has unbalanced quotes: put the whole cell in quotes, "
-                     "and double those inside it")
+class RunningBalance:
+    """Derives the opening balance from a balance column. The rows can be in either order."""
 
+    def __init__(self) -> None:
+        self.total = 0
+        self.oldest_first: int | None = None  # the opening balance in that order
+        self.newest_first: int | None = None  # the closing balance in that order
+        self.broken: dict[str, int] = {}  # for each order, the first line that contradicts it
 
-def folded(name: str) -> str:
-    return re.sub("[ -]", "_", name.strip().casefold())
+    def add(self, number: int, amount: int, balance: int | None) -> None:
+        before, self.total = self.total, self.total + amount
+        if balance is None:
+            return
+        if self.oldest_first is None:
+            self.oldest_first, self.newest_first = balance - self.total, balance + before
+        if self.oldest_first != balance - self.total:
+            self.broken.setdefault("oldest", number)
+        if self.newest_first != balance + before:
+            self.broken.setdefault("newest", number)
 
-
-def assignments(option: str, values: list[str]) -> dict[str, str]:
-    pairs = [value.partition("=") for value in values]
-    if not all(folded(field) in FIELDS and equals for field, equals, _ in pairs):
-        raise Failure(f"{option} takes FIELD=..., where FIELD is one of {', '.join(FIELDS)}")
-    return {folded(field): value.strip() for field, _, value in pairs}
+    def opening(self, first_row: date, last_row: date) -> int | None:
+        if self.oldest_first is None or self.newest_first is None:
+            return None
+        possible = {order: value for order, value in (
+            ("oldest", self.oldest_first), ("newest", self.newest_first - self.total))
+            if order not in self.broken}
+        if not possible:
+            raise ValueError(f"line {max(self.broken.values())}: the balance does not follow from "
+                             "the other lines. A line may be missing, or a fee needs --column "
+                             "fee=NAME")
+        if len(set(possible.values())) == 1:
+            return possible.popitem()[1]
+        if first_row == last_row:
+            raise ValueError("the balances fit both orders of the lines. Give --closing-balance")
+        return possible["oldest" if first_row < last_row else "newest"]
 
 
 class Reader:
-    def __init__(self, options: Namespace, currency: str, scale: int) -> None:
-        self.options, self.currency, self.scale = options, currency, scale
-        self.fixed = assignments("--set", options.set)
-        self.mapped = assignments("--column", options.column)
-        self.names = {**{field: field for field in FIELDS if field not in self.mapped},
-                      **{folded(name): IGNORED for name in options.ignore},
-                      **{folded(name): field for field, name in self.mapped.items()}}
-        self.separator, self.number = ",", 0
-        self.columns: list[str] = []
+    def __init__(self, name: str, path: str, options: Namespace, currency: str, scale: int) -> None:
+        self.name, self.options, self.currency, self.scale = name, options, currency, scale
+        self.file = TextFile(path, options.encoding)
+        self.columns = Columns(self.file, options, currency)
+        self.order: str | None = options.date_order
+        self.scanned = False  # whether the file was searched for its date order
+        self.usual_mark = {",": ".", ";": ","}.get(self.columns.separator)
+        self.directions = dict(DIRECTIONS)
+        for word, _, meaning in (one.rpartition("=") for one in options.direction):
+            if meaning not in ("in", "out"):
+                raise Failure("--direction takes WORD=in or WORD=out")
+            self.directions[word.strip().casefold()] = DIRECTIONS[meaning]
+        self.out_signs: dict[str, bool] = {}  # by field: whether money out is written negative
+        self.balance = RunningBalance()
+        self.has_negative, self.direction_hint = False, ""
+        self.skipped, self.first_skipped = 0, 0
 
-    def text_lines(self, file: TextIO) -> Iterator[tuple[int, str]]:
-        for number, text in enumerate(iter(lambda: file.readline(ROW_LENGTH_MAX), ""), 1):
-            if len(text) == ROW_LENGTH_MAX:
-                raise ValueError(f"line {number} is too long: at most {ROW_LENGTH_MAX} characters")
-            if re.search("[\0\udc80-\udcff]", text):
-                raise ValueError(f"line {number} is not UTF-8 text. Save the file as \"CSV UTF-8\"")
-            yield number, text.lstrip("\ufeff").removesuffix("\x1a")
-
-    def score(self, text: str, separator: str) -> tuple[int, int]:
-        """Greater for a better header: more known columns, and then more cells."""
+    def date(self, text: str) -> date:
         try:
-            cells = split(text.rstrip("\n"), separator)
-        except ValueError:
-            return 0, 0
-        known = {self.names.get(folded(cell)) for cell in cells}.intersection(FIELDS)
-        return len(known), sum(map(bool, cells))
+            return read_date(text, self.order)
+        except AmbiguousDate:
+            if not self.scanned:
+                self.scanned, self.order = True, self.date_order()
+            return read_date(text, self.order)
 
-    def read_header(self, lines: Iterator[tuple[int, str]]) -> list[tuple[int, str]]:
-        """Finds the header and the separator. Returns the lines that it read beyond them."""
-        top = list(itertools.islice((one for one in lines if one[1].strip()), 1))
-        top += itertools.islice(lines, TITLE_LINES_MAX)
-        if not top:
-            raise ValueError("the file is empty")
-        at, self.separator = max(itertools.product(range(len(top)), SEPARATORS),
-                                 key=lambda one: self.score(top[one[0]][1], one[1]))
-        cells = split(top[at][1].rstrip("\n"), self.separator)
-        self.columns = [self.names.get(folded(cell), "") for cell in cells]
-        given, problems = [*self.columns, *self.fixed], []
-        if unknown := [quoted(cell) for cell, field in zip(cells, self.columns)
-                       if cell and not field]:
-            problems.append(f"unknown columns: {', '.join(unknown[:ERRORS_MAX])}. Map a column "
-                            "with --column FIELD=NAME, or skip it with --ignore NAME")
-        if missing := [quoted(self.mapped.get(field, field)) for field in FIELDS
-                       if field not in given and (field in REQUIRED or field in self.mapped)]:
-            problems.append(f"missing in the header: {', '.join(missing)}. Map a column with "
-                            "--column FIELD=NAME, or use --set FIELD=VALUE")
-        problems += [f"column {field} is given twice" for field in FIELDS if given.count(field) > 1]
-        if problems:
-            raise ValueError(f"line {top[at][0]}: {'; '.join(problems)}")
-        for number, text in top[:at]:
-            if self.resembles_booking(text.rstrip("\n")):
-                raise ValueError(f"line {number} looks like a booking, but is above the header. "
-                                 "Move the header to the top, or delete the line")
-        return top[at + 1:]
+    def date_order(self) -> str | None:
+        """The only order in which all dates of the file are valid, if there is one."""
+        orders = set(DATE_ORDERS)
+        for _, text in self.file.rows(self.columns.separator, self.columns.line):
+            cell = self.columns.values(cells_or_none(text, self.columns.separator)).get("date", "")
+            valid = set()
+            for order in orders:
+                with contextlib.suppress(ValueError):
+                    read_date(cell, order)
+                    valid.add(order)
+            if len(orders := valid or orders) == 1:
+                log(f"{self.name}: dates are in the order {min(orders)}, as {quoted(cell)} shows")
+                return orders.pop()
+        return None
 
-    def resembles_booking(self, text: str) -> bool:
-        with contextlib.suppress(ValueError):
-            values = {**dict(zip(self.columns, split(text, self.separator))), **self.fixed}
-            return all(re.fullmatch(r"\W*[0-9].*|\w{3,9} [0-9].*", values.get(field, ""))
-                       for field in ("date", "amount"))
-        return False
-
-    def booking(self, text: str) -> Line | None:
-        cells = split(text.removesuffix("\n"), self.separator)
-        if not any(cells):
-            return None
-        for at, (cell, field) in enumerate(itertools.zip_longest(cells, self.columns), 1):
-            if cell and not field:
-                raise ValueError(f"field {at}, {quoted(cell)}, has no name in the header. A cell "
-                                 "that contains the separator needs quotes")
-            if cell is None and field in REQUIRED:
-                raise ValueError(f"{len(cells)} fields, but the header has {len(self.columns)}")
-        values = {"reference": "", **dict(zip(self.columns, cells)), **self.fixed}
-        if values["currency"].upper() != self.currency:
-            raise ValueError(f"currency {quoted(values['currency'])}: the account has "
-                             f"{self.currency}")
-        if "\n" in values["reference"]:  # a stray quote must not swallow the next bookings
-            raise ValueError("the reference must not contain a line break")
-        mark, usual = self.options.decimal_mark, {",": ".", ";": ","}.get(self.separator)
-        if not text.endswith("\n") and self.may_be_cut(text, cells, mark or usual):
-            raise ValueError("the last line has no newline, so the file may be truncated. If it "
-                             "is complete, add a newline at the end")
-        day = read_date(values["date"], self.options.date_order)
+    def number(self, field: str, text: str) -> int:
+        """An amount with its sign. A mark such as DR after it counts as one."""
+        marked = _SUFFIX.fullmatch(text) if field in ("amount", "balance") else None
         try:
-            amount = read_amount(values["amount"], self.currency, self.scale, mark=mark,
-                                 usual=usual, major_units=self.options.major_units)
+            amount = read_amount(marked[1] if marked else text, self.currency, self.scale,
+                                 mark=self.options.decimal_mark, usual=self.usual_mark,
+                                 major_units=self.options.major_units)
+            if marked and amount < 0:
+                raise ValueError("it has two signs")
         except ValueError as error:
-            raise ValueError(f"amount {quoted(values['amount'])}: {error}") from None
-        return Line(self.number, day, amount, values["reference"])
+            raise ValueError(f"{'balance' if field == 'balance' else 'amount'} {quoted(text)}: "
+                             f"{error}") from None
+        return amount * self.directions[marked[2].lower()] if marked else amount
 
-    def may_be_cut(self, text: str, cells: list[str], mark: str | None) -> bool:
-        field, *absent = self.columns[len(cells) - 1:] or [""]
+    def money_out(self, field: str, text: str) -> int:
+        """Banks write money out with or without a minus, but each file keeps to one way."""
+        amount = self.number(field, text) if text not in ("", "-") else 0
+        if self.options.out_sign:
+            return amount if self.options.out_sign == "-" else -amount
+        if amount and self.out_signs.setdefault(field, amount < 0) != (amount < 0):
+            raise ValueError(f"amount {quoted(text)}: money out has both signs in this file. Give "
+                             "the usual one with --out-sign, and the other marks a reversal")
+        return -abs(amount)
+
+    def amount(self, values: dict[str, str]) -> int:
+        if "amount" not in values:
+            money_in = self.number("in", values["in"]) if values["in"] not in ("", "-") else 0
+            money_out = self.money_out("out", values["out"])
+            if money_in and money_out:
+                raise ValueError("it has money both in and out. Check --column in= and out=")
+            return money_in + money_out
+        if "direction" not in values:
+            return self.number("amount", values["amount"])
+        if (sign := self.directions.get(values["direction"].casefold())) is None:
+            raise ValueError(f"direction {quoted(values['direction'])} is unknown. Give its "
+                             "meaning with --direction WORD=in or WORD=out")
+        if sign < 0:
+            return self.money_out("amount", values["amount"])
+        if (amount := self.number("amount", values["amount"])) < 0 and not self.options.out_sign:
+            raise ValueError(f"amount {quoted(values['amount'])}: money in is negative. If that "
+                             "marks a reversal, give the usual sign of money out with --out-sign")
+        return amount
+
+    def texts(self, cells: list[str]) -> list[str]:
+        """The reference columns, and then the other cells that have a letter, the longest first."""
+        columns = self.columns
+        if "reference" in columns.fixed:
+            return [columns.fixed["reference"]]
+        named = [cells[at] for at in columns.references if at < len(cells) and cells[at]]
+        others = [cells[at] for at in columns.others
+                  if at < len(cells) and _LETTER.search(cells[at])]
+        texts = named[:1] + with_joined(named) + sorted(others, key=len, reverse=True)
+        for text in texts:  # a stray quote must not swallow the next bookings
+            if "\n" in text and any(map(columns.resembles_booking,
+                                        text.replace('"', "").split("\n")[1:])):
+                raise ValueError("a cell has a line break, and then what looks like a booking. "
+                                 "Check its quotes")
+        return texts
+
+    def check_other_cells(self, cells: list[str]) -> None:
+        """An unused column can change the meaning of a row."""
+        columns = self.columns
+        for at, cell in enumerate(cells):
+            if cell and at not in columns.known:
+                raise ValueError(f"field {at + 1}, {quoted(cell)}, has no name in the header. A "
+                                 f"cell that contains the separator needs quotes. Otherwise pass "
+                                 f"--ignore {at + 1}")
+        for at in columns.others:
+            word = cells[at].casefold() if at < len(cells) else ""
+            if word in NOT_BOOKED and all(at != one[0] for one in columns.filters):
+                name = columns.name(at)
+                raise ValueError(f"it may not be booked. Skip such rows with --where "
+                                 f"'{name}!={cells[at]}', or read them with --ignore '{name}'")
+            if word != "-" and self.directions.get(word) == -1:
+                self.direction_hint = columns.name(at)
+
+    def may_be_cut(self, text: str, cells: list[str]) -> bool:
+        """Whether a row without a newline ends in a way that it cannot show to be complete."""
+        fields = {at: field for field, at in self.columns.at.items()}
+        fields.update(dict.fromkeys(self.columns.references, "reference"))
+        mark = self.options.decimal_mark or self.usual_mark
+        number = rf".*[{mark}]\d{{{self.scale}}}(?:[-)]| ?\D+)?" if mark else "(?!)"
         whole = {"reference": "(?!)", "date": r"\d{4}-\d\d-\d\d.*|.*\D\d{4}",
-                 "amount": rf".*[{mark}]\d{{{self.scale}}}[-)]?" if mark else "(?!)"
-                 }.get(field, ".*")
-        return bool(set(absent) & set(FIELDS)) or not (
+                 **dict.fromkeys((*MONEY, "fee", "balance"), number)
+                 }.get(fields.get(len(cells) - 1, ""), ".*")
+        return max(fields, default=0) >= len(cells) or not (
             text.rstrip().endswith('"') or re.fullmatch(whole, cells[-1]))
 
-    def read(self, file: TextIO) -> Iterator[Line]:
-        lines, errors = self.text_lines(file), []
-        lines = itertools.chain(self.read_header(lines), lines)
-        for self.number, text in lines:
-            quotes = text.count('"')
-            while quotes % 2 and len(text) < ROW_LENGTH_MAX and (more := next(lines, None)):
-                text, quotes = text + more[1], quotes + more[1].count('"')
+    def is_remark(self, text: str, values: dict[str, str]) -> bool:
+        """Whether a row without an amount is mere text, and not a damaged booking."""
+        columns = self.columns
+        return not (re.match(r"\W*[0-9]|\w{3,9} [0-9]", values.get("date", ""))
+                    or ("date" not in values and not text.endswith("\n"))
+                    or any(columns.resembles_booking(text.replace(one, columns.separator))
+                           for one in SEPARATORS))
+
+    def bookings(self, number: int, text: str, cells: list[str]) -> list[Line]:
+        """The booking of a row, and its fee. A row without a date and an amount has none."""
+        columns, values = self.columns, self.columns.values(cells)
+        has_money = any(values.get(field) for field in (*MONEY, "fee"))
+        if not has_money:
+            self.skipped, self.first_skipped = self.skipped + 1, self.first_skipped or number
+            if self.is_remark(text, values):
+                return []
+        self.check_other_cells(cells)
+        if any(at >= len(cells) for field, at in columns.at.items() if field != "balance"):
+            raise ValueError(f"{len(cells)} fields, but the header has {len(columns.names)}")
+        if values.get("currency", self.currency).upper() not in (
+                self.currency, SYMBOLS.get(self.currency, "").upper() or None):
+            raise ValueError(f"currency {quoted(values['currency'])}: the account has "
+                             f"{self.currency}. Select its rows with --where NAME={self.currency}")
+        texts = self.texts(cells)
+        if not text.endswith("\n") and self.may_be_cut(text, cells):
+            raise ValueError("the last line has no newline, so the file may be truncated. If it "
+                             "is complete, add a newline at the end")
+        if "date" in columns.at and not re.search("[0-9]", values["date"]):
+            raise ValueError(f"date {quoted(values['date'])} is not a date. Skip such rows with "
+                             f"--where '{columns.name(columns.at['date'])}!={values['date'][:40]}'")
+        day, sign = self.date(values["date"]), -1 if self.options.negate else 1
+        balance = sign * self.number("balance", values["balance"]) if values.get("balance") \
+            else None
+        amount = sign * self.amount(values) if has_money or balance is None else 0
+        fee = self.money_out("fee", values.get("fee", ""))
+        self.has_negative |= amount * sign < 0
+        self.balance.add(number, amount + fee, balance)
+        return [Line(number, day, fee, [])] * bool(fee) + [Line(number, day, amount, texts)]
+
+    def read_rows(self, add: Callable[[Line], None]) -> tuple[Line, Line] | None:
+        """Passes on each booking. Returns the first and the last."""
+        columns, errors = self.columns, []
+        first = last = None
+        for number, text in self.file.rows(columns.separator, columns.line):
             try:
-                if line := self.booking(text):
-                    yield line
+                cells = split(text, columns.separator)
+                if not any(cells) or cells == columns.names or not columns.selects(cells):
+                    continue
+                lines = self.bookings(number, text, cells)
+                if not lines and last and len(last.texts) < TEXTS_MAX:
+                    last.texts.extend(self.texts(cells))  # a remark can continue a booking's text
+                for line in lines:
+                    if last:
+                        add(last)
+                    first, last = first or line, line
             except ValueError as error:
-                errors.append(f"line {self.number}: {error}")
+                errors.append(f"line {number}: {error}")
                 if len(errors) == ERRORS_MAX:
                     break
         for message in errors[:-1]:
-            log(f"{self.options.file}: {message}")
+            log(f"{self.name}: {message}")
         if errors:
             raise ValueError(errors[-1])
+        if not (first and last):
+            return None
+        add(last)
+        return first, last
+
+    def read(self, add: Callable[[Line], None], finish: Callable[[Statement], None]) -> None:
+        """Passes each booking to `add`, and then the statement to `finish`, unless it is empty."""
+        columns = self.columns
+        if summary := columns.summary():
+            log(f"{self.name}: {summary}")
+        ends = self.read_rows(add)
+        if self.file.legacy:
+            log(f"{self.name}: read as Windows-1252. If that is wrong, pass --encoding")
+        if self.skipped:
+            log(f"{self.name}: {self.skipped} rows have no amount, the first in line "
+                f"{self.first_skipped}")
+        if self.direction_hint and not self.has_negative and "amount" in columns.at and \
+                "direction" not in {*columns.at, *columns.fixed}:
+            raise ValueError("no amount is negative, and a column seems to give the direction. "
+                             f"Pass --column 'direction={self.direction_hint}', or --ignore "
+                             f"'{self.direction_hint}'")
+        if ends:
+            days = ends[0].day, ends[1].day
+            try:
+                opening = self.balance.opening(*days)
+            except ValueError as error:
+                raise ValueError(f"{error}. To go on without these balances, pass --ignore "
+                                 f"'{columns.name(columns.at.get('balance', 0))}'") from None
+            closing = None if opening is None else opening + self.balance.total
+            finish(Statement(min(days), max(days), opening, closing, False))

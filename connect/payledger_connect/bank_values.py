@@ -2,24 +2,30 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import re
 from datetime import date
 from typing import NamedTuple
 
 from payledger import format_amount
 
-from .ledger import YEAR_MAX, YEAR_MIN
 from .text import quoted
+from .zones import YEAR_MAX, YEAR_MIN
 
 AMOUNT_LIMIT = 1 << 126
 AMOUNT_LENGTH_MAX = 127
-SYMBOLS = {"EUR": "€", "GBP": "£", "USD": "$"}
+SYMBOLS = {"EUR": "€", "GBP": "£", "JPY": "¥", "INR": "₹", "PLN": "zł", "CZK": "Kč", "BRL": "R$",
+           **dict.fromkeys(("USD", "CAD", "AUD", "NZD", "SGD", "HKD", "MXN"), "$"),
+           **dict.fromkeys(("SEK", "NOK", "DKK"), "kr")}
+TEXTS_MAX = 64  # of one booking; further ones are not tried
+CUT_LENGTHS = (35, 70, 140)  # at which banks cut or wrap a text
+DATE_ORDERS = ("dmy", "mdy", "ymd")
 MONTHS = ("january february march april may june july august september october november "
           "december").split()
 _WHOLE = re.compile(r"[0-9]+|[1-9][0-9]{0,2}([ \u00a0\u202f.,'’])[0-9]{3}(\1[0-9]{3})*")
 _SIGNED = re.compile(r"[-−](.*)|(.*)[-−]|\((.*)\)")
-_DATE = re.compile(r"(\w+)([-/.]|,? |\. )(\w+)(?:[-/.]|,? |\. )([0-9]+)"
-                   r"(?:(?:t|,? )[0-9]{1,2}:[0-9:.]+ ?(?:[ap]m|z|utc|[-+][0-9:]+)?)?")
+_DATE = re.compile(r"(\w+)([-/.]|,? |\. )(\w+)(?:[-/.]|,? |\. )([0-9]+)\.?"
+                   r"(?:(?:t|,? )[0-9]{1,2}:[0-9:.]+ ?(?:[a-z]{1,4}|[-+][0-9:]+)?)?")
 
 
 class Line(NamedTuple):
@@ -27,7 +33,29 @@ class Line(NamedTuple):
     number: int  # the line of the file
     day: date
     amount: int
-    reference: str
+    texts: list[str]  # its references and texts, the most specific first
+
+
+class Statement(NamedTuple):
+    """The days that a file or a part of it covers, and the balances before and after them."""
+    first: date
+    last: date
+    opening: int | None
+    closing: int | None
+    stated: bool  # the bank gave the period; otherwise it runs from the first line to the last
+    sequence: int = 0  # the bank's number for it
+
+
+class AmbiguousDate(ValueError):
+    pass
+
+
+def with_joined(parts: list[str]) -> list[str]:
+    """The parts of a text that a bank has wrapped, after the ways to put them together."""
+    if len(parts) < 2:
+        return parts
+    return [" ".join(parts),
+            "".join(one if len(one) in CUT_LENGTHS else one + " " for one in parts).strip(), *parts]
 
 
 def minor_units(whole: str, decimals: str, scale: int) -> int:
@@ -69,9 +97,12 @@ def read_amount(text: str, currency: str, scale: int, *, mark: str | None, usual
     return -amount if signed else amount
 
 
+@functools.lru_cache(maxsize=64)
 def read_date(text: str, order: str | None) -> date:
     """Accepts a date that has one reading. A time after it is ignored."""
-    plain = re.sub("^([0-9]{4})([0-9]{2})([0-9]{2})$", r"\1-\2-\3", " ".join(text.lower().split()))
+    plain = re.sub(r"^([0-9]{4})([0-9]{2})([0-9]{2})(?:[0-9]{6}(?:\[.*\])?)?$", r"\1-\2-\3",
+                   " ".join(text.lower().split()))
+    plain = re.sub("^([0-9]{1,2})([a-z]{3})([0-9]{2,4})$", r"\1 \2 \3", plain)
     readings = set()
     if found := _DATE.fullmatch(plain):
         parts = found.group(1, 3, 4)
@@ -79,7 +110,7 @@ def read_date(text: str, order: str | None) -> date:
             order = "mdy" if parts[0].isalpha() else "ymd"
         elif parts[1].isalpha() or (order is None and found[2].startswith(".")):
             order = "ymd" if order == "ymd" else "dmy"
-        for one in [order] if order else ["dmy", "mdy", "ymd"]:
+        for one in [order] if order else DATE_ORDERS:
             year, month, day = (parts[one.index(letter)] for letter in "ymd")
             named = [at for at, name in enumerate(MONTHS, 1) if name.startswith(month[:9])]
             with contextlib.suppress(ValueError, OverflowError):
@@ -87,8 +118,9 @@ def read_date(text: str, order: str | None) -> date:
                     readings.add(date(int(year if len(year) == 4 else "20" + year),
                                       named[0] if len(named) == 1 else int(month), int(day)))
     if len(readings) > 1:
-        raise ValueError(f"date {quoted(text)} could be {' or '.join(map(str, sorted(readings)))}: "
-                         "use --date-order dmy, mdy or ymd")
+        raise AmbiguousDate(
+            f"date {quoted(text)} could be {' or '.join(map(str, sorted(readings)))}: "
+            "use --date-order dmy, mdy or ymd")
     if not readings or not YEAR_MIN <= min(readings).year <= YEAR_MAX:
         raise ValueError(f"date {quoted(text)} is not a valid date"
                          + (f" in the order {order}" if order else " like 2026-12-31"))

@@ -15,6 +15,7 @@ from typing import Any, NoReturn
 from payledger import Client, LedgerError, Unavailable, __version__
 
 from .text import FAILED, INVALID, UNREACHABLE, Failure, log
+from .zones import parse_zone
 
 NODES_DEFAULT = "127.0.0.1:2346,127.0.0.1:2347,127.0.0.1:2348"
 TIMEOUT_MS_DEFAULT, TIMEOUT_MS_MAX = 15000, 3600000
@@ -49,6 +50,10 @@ def parser() -> Parser:
     top.add_argument("--version", action="version", version=f"payledger-connect {__version__}")
     commands = top.add_subparsers(required=True, metavar="COMMAND")
     many: dict[str, Any] = {"action": "append", "default": []}
+    zone: dict[str, Any] = {"type": parse_zone, "metavar": "ZONE",
+                            "help": "the zone of dates: Europe/Berlin or +01:00 (default: UTC)"}
+    original: dict[str, Any] = {"action": "store_true",
+                                "help": "add the original's reference to captures and refunds"}
 
     add = command(commands, "webhook", "webhook", "send each event to a URL, signed and in order")
     add("url", metavar="URL")
@@ -59,6 +64,8 @@ def parser() -> Parser:
     add("--type", **many, help="only events of this type; repeatable")
     add("--skip", **many, metavar="ID", help="pass over the event with this webhook-id")
     add("--allow-http", action="store_true", help="allow plain HTTP beyond this machine")
+    add("--proxy", metavar="URL|env",
+        help="send through this HTTP proxy, or follow https_proxy, http_proxy and no_proxy")
 
     add = command(commands, "postgres", "postgres", "keep a copy of the ledger in PostgreSQL")
     add("conninfo", metavar="CONNINFO", help="a libpq connection string or URI")
@@ -71,18 +78,42 @@ def parser() -> Parser:
         add = command(formats, name, "export", text)
         add("--from", dest="start", default="0", metavar="POINT", help="a seq, date or time")
         add("--to", dest="end", metavar="POINT", help="a seq, date or time (default: now)")
+        add("--tz", **zone)
+        add("--original-reference", **original)
     add = command(formats, "camt053", "camt_export", "write a monthly ISO 20022 statement")
     add("account", metavar="ACCOUNT")
-    add("--month", required=True, metavar="YYYY-MM", help="the month, in UTC")
+    add("--month", required=True, metavar="YYYY-MM", help="the month")
+    add("--tz", **zone)
+    add("--original-reference", **original)
     add("--iban", help="identify the account by this IBAN instead of its id")
 
     add = command(commands, "reconcile", "reconcile", "compare an account with a bank statement")
     add("account", metavar="ACCOUNT", help="the debit-normal account that mirrors the bank's")
-    add("file", metavar="FILE", help="camt.053, or CSV with date,amount,currency,reference")
+    add("files", nargs="+", metavar="FILE", help="statements in camt.053 or CSV; - is stdin")
+    add("--from", dest="start", metavar="DATE", help="the first day (default: that of the files)")
+    add("--to", dest="end", metavar="DATE", help="the last day (default: that of the files)")
+    add("--month", metavar="YYYY-MM", help="the period is this month")
+    add("--tz", **zone)
     add("--days", type=int, default=3, help="how far the two dates may differ (default: 3)")
-    add("--column", **many, metavar="FIELD=NAME", help="read a field from this CSV column")
+    add("--opening-balance", metavar="AMOUNT", help="the bank's balance before the first day")
+    add("--closing-balance", metavar="AMOUNT", help="the bank's balance after the last day")
+    add("--opening-difference", metavar="AMOUNT",
+        help="a known difference from before the period: the bank's balance minus the ledger's")
+    add("--allow-in-transit", action="store_true",
+        help="exit with 0 if the balances agree and only payments in transit are unmatched")
+    add("--bank-account", metavar="ID", help="the IBAN or id to read from camt.053 with several")
+    add("--column", **many, metavar="FIELD=NAME",
+        help="read date, amount, in, out, direction, fee, balance, currency or reference from the "
+             "CSV column with this name or number")
     add("--set", **many, metavar="FIELD=VALUE", help="give all lines this value")
     add("--ignore", **many, metavar="NAME", help="skip this column")
+    add("--where", **many, metavar="NAME=VALUE", help="read only these rows; != skips them")
+    add("--no-header", action="store_true", help="the columns have only numbers, from 1")
+    add("--encoding", help="such as cp1250 (default: UTF-8, UTF-16 or Windows-1252)")
+    add("--direction", **many, metavar="WORD=in|out", help="the meaning of a direction word")
+    add("--out-sign", choices=("+", "-"), metavar="+|-",
+        help="the sign of money out; the other sign marks a reversal")
+    add("--negate", action="store_true", help="money out is positive, as on a card's statement")
     add("--major-units", action="store_true", help="read 500 as 500.00")
     add("--decimal-mark", choices=(".", ","), metavar=".|,", help="the mark before the decimals")
     add("--date-order", choices=("dmy", "mdy", "ymd"), help="how to read 01/02/2026")
@@ -105,7 +136,13 @@ def connect(given: dict[str, Any]) -> Client:
 
 
 def run() -> int:
-    options = parser().parse_args()
+    # argparse would take a negative offset or amount for an option.
+    arguments: list[str] = []
+    for word in sys.argv[1:]:
+        if arguments and re.fullmatch("--(tz|[a-z]+-balance|opening-difference)", arguments[-1]):
+            word = f"{arguments.pop()}={word}"
+        arguments.append(word)
+    options = parser().parse_args(arguments)
     if options.module in FOLLOWERS:
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, lambda *_: sys.exit(0))

@@ -1,6 +1,7 @@
 """Writes the posted payments of a period as CSV or as an hledger journal."""
 from __future__ import annotations
 
+import re
 import sqlite3
 import sys
 from argparse import Namespace
@@ -11,30 +12,39 @@ from payledger.types import PaymentEvent
 
 from . import ledger
 from .text import Failure, masked, text_cell, write_row
+from .zones import UTC, local
 
 # In a description, `;` would start a comment and `|` would end the payee.
 DESCRIPTION = str.maketrans(";|", ",/")
+# hledger's reports select accounts by type. These are the names from which it infers one.
+TYPES = re.compile("(?i)(?:(?P<A>assets?)|(?P<L>debts?|liability|liabilities)|(?P<E>equity)|"
+                   "(?P<R>incomes?|revenues?)|(?P<X>expenses?))(?::|$)")
 
 
-def posted(client: Client, start: int, end: int) -> Iterator[PaymentEvent]:
+def posted(client: Client, start: int, end: int, options: Namespace) -> Iterator[PaymentEvent]:
     for event in client.event.list(types=["payment.posted"], from_=start, to=end):
         assert event["type"] == "payment.posted"
+        if options.original_reference and "original" in event:  # an event does not have it
+            event["original_reference"] = client.payment.get(id=event["id"]).get(
+                "original_reference", "")
         yield event
 
 
-def write_csv(client: Client, start: int, end: int) -> None:
-    print("seq,time,payment,kind,original,debit,credit,amount,currency,reference")
-    for payment in posted(client, start, end):
-        reference = text_cell(payment.get("reference", ""))
+def write_csv(client: Client, start: int, end: int, options: Namespace) -> None:
+    fields = ["reference", "original_reference"] if options.original_reference else ["reference"]
+    print("seq,time,payment,kind,original,debit,credit,amount,currency", *fields, sep=",")
+    for payment in posted(client, start, end, options):
+        references = [text_cell(str(payment.get(field, ""))) for field in fields]
+        moment = local(payment["time"], options.tz or UTC)
         for leg in payment["legs"]:
-            write_row((payment["seq"], payment["time"], payment["id"], payment.get("kind", ""),
+            write_row((payment["seq"], moment, payment["id"], payment.get("kind", ""),
                        payment.get("original", ""), text_cell(leg["debit"]),
                        text_cell(leg["credit"]),
                        format_amount(leg["amount"], client.scale(leg["currency"])),
-                       leg["currency"], reference))
+                       leg["currency"], *references))
 
 
-def write_hledger(client: Client, start: int, end: int) -> None:
+def write_hledger(client: Client, start: int, end: int, options: Namespace) -> None:
     def write_posting(account: str, currency: str, amount: int, balance: int) -> None:
         scale = client.scale(currency)
         sys.stdout.write(f'    {account}  {format_amount(amount, scale)} "{currency}" = '
@@ -47,20 +57,27 @@ def write_hledger(client: Client, start: int, end: int) -> None:
     ledger.require_full_visibility(client)
     spill = sqlite3.connect("")  # a temporary file, so that memory does not grow with accounts
     spill.execute("CREATE TABLE debit_normal (id PRIMARY KEY) WITHOUT ROWID")
-    spill.executemany("INSERT INTO debit_normal VALUES (?)", (
-        [account["id"]] for account in client.account.list() if account["normal"] == "debit"))
     print("decimal-mark .")
+    for account in client.account.list():
+        if account["normal"] == "debit":
+            spill.execute("INSERT INTO debit_normal VALUES (?)", [account["id"]])
+        if account["opened_seq"] <= end:
+            named = TYPES.match(account["id"])
+            type_ = named.lastgroup if named else "A" if account["normal"] == "debit" else "L"
+            print(f"account {account['id']}  ; type: {type_}")
+    zone = options.tz or UTC
     if start > 0:
         # The balances of each currency add up to zero, so they need no equity account.
         for number, page in enumerate(client.account.list(at=start).pages()):
             if number == 0:
-                print(f"\n{page['time'][:10]} opening balances")
+                print(f"\n{local(page['time'], zone)[:10]} opening balances")
             for account in page["accounts"]:
                 if balance := account["posted"] * sign(account["id"]):
                     write_posting(account["id"], account["currency"], balance, balance)
-    for payment in posted(client, start, end):
-        description = masked(payment.get("reference", "")).translate(DESCRIPTION)
-        print(f"\n{payment['time'][:10]} ({payment['id']}) {description}".rstrip())
+    for payment in posted(client, start, end, options):
+        reference = payment.get("reference", payment.get("original_reference", ""))
+        description = masked(reference).translate(DESCRIPTION)
+        print(f"\n{local(payment['time'], zone)[:10]} ({payment['id']}) {description}".rstrip())
         for leg in payment["legs"]:
             for side, name, amount, balance in ledger.entries(leg):
                 write_posting(name, leg["currency"], amount if side == "debit" else -amount,
@@ -69,10 +86,10 @@ def write_hledger(client: Client, start: int, end: int) -> None:
 
 
 def run(client: Client, options: Namespace) -> int:
-    start = ledger.seq_at(client, options.start, "--from")
+    start = ledger.seq_at(client, options.start, "--from", options.tz)
     end = ledger.now(client)[0] if options.end is None else \
-        ledger.seq_at(client, options.end, "--to")
+        ledger.seq_at(client, options.end, "--to", options.tz)
     if start > end:
         raise Failure("--from is after --to")
-    (write_csv if options.format == "csv" else write_hledger)(client, start, end)
+    (write_csv if options.format == "csv" else write_hledger)(client, start, end, options)
     return 0

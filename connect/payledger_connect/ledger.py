@@ -3,26 +3,20 @@ from __future__ import annotations
 
 import re
 import time
-from datetime import date
+from datetime import date, datetime, tzinfo
 from typing import Callable, Iterator, TypeVar
 
 from payledger import Client, Refused, Unavailable
 from payledger.types import EventListResult, LegResult
 
 from .text import FAILED, Failure, log, quoted
+from .zones import UTC, midnight
 
 PAGE_EVENTS = 1000
 POLL_SECONDS_MAX = 20  # a node ends a long poll much earlier
 OUTAGE_PAUSE_SECONDS = 1
-YEAR_MIN, YEAR_MAX = 1970, 2261  # the protocol's range of times
-_TIME = re.compile(r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[-+]\d\d:\d\d)")
+_TIME = re.compile(r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[-+]\d\d:\d\d)?")
 T = TypeVar("T")
-
-
-def midnight(day: date, days_later: int = 0) -> str:
-    """The start of a day in UTC, moved into the protocol's range."""
-    first, last = date(YEAR_MIN, 1, 1).toordinal(), date(YEAR_MAX, 12, 31).toordinal()
-    return f"{date.fromordinal(max(first, min(day.toordinal() + days_later, last)))}T00:00:00Z"
 
 
 def now(client: Client) -> tuple[int, str]:
@@ -31,7 +25,19 @@ def now(client: Client) -> tuple[int, str]:
     return page["seq"], page["time"]
 
 
-def seq_at(client: Client, point: str, option: str) -> int:
+def offset_at(moment: str, zone: tzinfo | None, option: str) -> str:
+    """The offset of a time that was given without one."""
+    if zone is None:
+        raise ValueError
+    naive = datetime.fromisoformat(moment[:19])
+    offsets = {naive.replace(tzinfo=zone, fold=fold).isoformat()[19:] for fold in (0, 1)}
+    if len(offsets) > 1:
+        raise Failure(f"{option} {moment}: the clocks change at that time. Add the offset "
+                      + " or ".join(sorted(offsets)))
+    return offsets.pop()
+
+
+def seq_at(client: Client, point: str, option: str, zone: tzinfo | None = None) -> int:
     """Resolves a seq, date or time as `payledger` does. A date in --to includes that day."""
     if re.fullmatch("[0-9]{1,15}", point):
         if int(point) > (last := now(client)[0]):
@@ -40,9 +46,10 @@ def seq_at(client: Client, point: str, option: str) -> int:
         return int(point)
     try:
         if found := _TIME.fullmatch(point.upper()):
-            moment = f"{found[1]}T{found[2]}{found[3] or ':00'}{found[4]}"
+            moment = f"{found[1]}T{found[2]}{found[3] or ':00'}"
+            moment += found[4] or offset_at(moment, zone, option)
         elif re.fullmatch(r"\d{4}-\d\d-\d\d", point):
-            moment = midnight(date.fromisoformat(point), option == "--to")
+            moment = midnight(date.fromisoformat(point), zone or UTC, option == "--to")
         else:
             raise ValueError
     except ValueError:

@@ -1,6 +1,7 @@
 """Keeps a copy of the ledger in PostgreSQL. Each event is applied exactly once."""
 from __future__ import annotations
 
+import re
 import time
 from argparse import Namespace
 from typing import Any, Sequence
@@ -16,6 +17,17 @@ from .text import FAILED, UNREACHABLE, Failure, log
 
 NAME_BYTES_MAX = 63  # PostgreSQL would truncate a longer name
 RECONNECT_SECONDS_MIN, RECONNECT_SECONDS_MAX = 0.25, 30.0
+FAILING_SECONDS_MAX = 15 * 60.0  # for a server that runs, but rejects every attempt
+# The version is the comment of `progress`: a new table or column would stop a logical replica.
+# Release 0.2.0 wrote version 1 without the comment.
+SCHEMA_VERSION, VERSION_PREFIX = 1, "payledger-connect schema version "
+# The SQLSTATEs that can pass: connection, transaction state, rollback, resources, locks,
+# shutdown or cancellation, and I/O.
+TRANSIENT = ("08", "25", "40", "53", "55006", "55P03", "57", "58030")
+READ_ONLY = "25006"
+# libpq gives no SQLSTATE for a rejected login.
+LOGIN_REJECTED = re.compile("authentication failed|no password supplied|pg_hba.conf|does not exist|"
+                            "not permitted to log in|permission denied for database")
 CONNECTION_DEFAULTS = {"application_name": "payledger-connect", "connect_timeout": "15",
                        "keepalives_idle": "30", "tcp_user_timeout": "60000"}
 # A stalled process must not keep the lock on `progress` from a second one. Without the
@@ -79,7 +91,7 @@ class Changes:
 
 class Copy:
     def __init__(self, connection: psycopg.Connection[Any], schema: str) -> None:
-        self.connection = connection
+        self.connection, self.advanced = connection, False
         self.schema = Identifier(schema).as_string(connection)
         self.escaped = self.schema.replace("%", "%%")  # for statements with parameters
         if (encoding := connection.info.parameter_status("server_encoding")) != "UTF8":
@@ -95,6 +107,29 @@ class Copy:
                 connection.execute(f"CREATE SCHEMA {self.schema}")
             if found != (1,):
                 connection.execute(TABLES.format(self.schema))
+            self.upgrade()
+
+    def check_version(self) -> tuple[str | None, bool, bool]:
+        """Returns the comment of `progress`, whether it lacks a replica identity, and whether this
+        user owns it."""
+        (comment, no_identity, owned), = self.connection.execute(
+            "SELECT obj_description(oid, 'pg_class'), relreplident = 'd', "
+            "pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = %s::regclass",
+            [f"{self.schema}.progress"]).fetchall()
+        found = re.match(VERSION_PREFIX + "([0-9]{1,9})", comment or "")
+        if found and int(found[1]) > SCHEMA_VERSION:
+            raise Failure(f"{self.schema} has schema version {found[1]}, and this program supports "
+                          f"up to version {SCHEMA_VERSION}. Upgrade payledger-connect", FAILED)
+        return comment, no_identity, owned
+
+    def upgrade(self) -> None:
+        """Adds what release 0.2.0 left out. A user who may only write rows goes on without it."""
+        comment, no_identity, owned = self.check_version()
+        if owned and no_identity:  # a published table cannot be updated without one
+            self.connection.execute(f"ALTER TABLE {self.schema}.progress REPLICA IDENTITY FULL")
+        if owned and comment is None:
+            self.connection.execute(f"COMMENT ON TABLE {self.schema}.progress IS "
+                                    f"'{VERSION_PREFIX}{SCHEMA_VERSION}'")
 
     def position(self) -> tuple[str | None, int]:
         """The stored cursor and seq. Within a transaction, the row stays locked."""
@@ -111,6 +146,7 @@ class Copy:
             sql.execute(BEGIN)
             if self.position() != position:
                 return False
+            self.check_version()  # a newer program may have upgraded the schema meanwhile
             for table, rows in changes.rows.items():
                 if rows:
                     with sql.copy(f"COPY {self.schema}.{table} ({COLUMNS[table]}) FROM STDIN") \
@@ -136,7 +172,14 @@ class Copy:
             changes = Changes(client, page["events"], position[1])
             if not self.apply(changes, position):
                 return
-            position = changes.progress[:2]
+            position, self.advanced = changes.progress[:2], True
+
+
+def can_pass(error: psycopg.Error, has_worked: bool) -> bool:
+    """Whether a retry can succeed. A server that becomes read-only may be in a failover."""
+    if error.sqlstate is None:
+        return isinstance(error, psycopg.OperationalError) and not LOGIN_REJECTED.search(str(error))
+    return has_worked if error.sqlstate == READ_ONLY else error.sqlstate.startswith(TRANSIENT)
 
 
 def run(client: Client, options: Namespace) -> int:
@@ -149,24 +192,31 @@ def run(client: Client, options: Namespace) -> int:
         raise Failure("CONNINFO must be like 'host=db dbname=reports' or "
                       "postgresql://db/reports") from None
     ledger.require_full_visibility(client)
-    connection, wait = None, RECONNECT_SECONDS_MIN
+    connection, has_worked, wait = None, False, RECONNECT_SECONDS_MIN
+    failing_since: float | None = None
     while True:
-        began = time.monotonic()
+        began, copy = time.monotonic(), None
         try:
             connection = psycopg.connect(conninfo, autocommit=True, prepare_threshold=None)
             with connection:
                 copy = Copy(connection, options.schema)
                 log(f"copying the events after seq {copy.position()[1]} to {copy.schema}")
+                has_worked = True
                 while True:
                     copy.follow(client)
         except psycopg.Error as error:
             message = "PostgreSQL: " + " ".join(str(error).split())
             if connection is None:
                 raise Failure(message, UNREACHABLE) from None
-            # Class 25 is a transaction that timed out, or a server that has become a standby.
-            if not isinstance(error, psycopg.OperationalError) and \
-                    not (error.sqlstate or "").startswith("25"):
+            if not can_pass(error, has_worked):
                 raise Failure(message, FAILED) from None
+            rejected = error.sqlstate is not None and not (copy and copy.advanced)
+        if not rejected:
+            failing_since = None
+        elif failing_since is None:
+            failing_since = time.monotonic()
+        elif time.monotonic() - failing_since >= FAILING_SECONDS_MAX:
+            raise Failure(f"{message}; giving up after {FAILING_SECONDS_MAX:g} s", FAILED)
         if time.monotonic() - began > RECONNECT_SECONDS_MAX:
             wait = RECONNECT_SECONDS_MIN
         log(f"{message}; reconnecting in {wait:g} s")

@@ -1,153 +1,220 @@
-"""Compares an account with a bank's statement. Both sides are held in a temporary SQLite file."""
+"""Compares an account with a bank's statements: line by line, and by the closing balance."""
 from __future__ import annotations
 
-import io
-import sqlite3
 import sys
-import unicodedata
 from argparse import Namespace
 from collections import Counter
-from datetime import date
+from datetime import date, timedelta
+from typing import Iterable
 
 from payledger import Client, format_amount
 
-from . import bank_csv, ledger
-from .bank_values import Line
-from .text import FAILED, Failure, encoding_of, log, text_cell, write_row
+from .bank_values import read_amount, read_date
+from .matching import Matcher
+from .statements import Statements
+from .text import FAILED, Failure, log, quoted, text_cell, write_row
+from .zones import UTC, local, midnight, parse_month
 
 DAYS_MAX = 366
+ITEMS_SHOWN_MAX = 20
 VERDICTS = ("matched", "amount_differs", "possible", "bank_only", "ledger_only")
-# Amounts are text, because SQLite's integers have only 64 bits. Days are ordinals.
-TABLES = """
-CREATE TABLE bank (n INTEGER PRIMARY KEY, source, day, amount, reference, key);
-CREATE TABLE book (n INTEGER PRIMARY KEY, source, day, amount, reference, key);
-CREATE TABLE pairs (bank INTEGER PRIMARY KEY, book INTEGER UNIQUE, verdict);
-CREATE VIEW open_bank AS SELECT * FROM bank WHERE n NOT IN (SELECT bank FROM pairs);
-CREATE VIEW open_book AS SELECT * FROM book WHERE n NOT IN (SELECT book FROM pairs);
-"""
-# Pairs the open lines that agree in some columns: the first with the first, and so on.
-PAIR = """
-WITH ranked AS (
-    SELECT *, row_number() OVER (PARTITION BY {0}, side ORDER BY day, n) AS rank FROM (
-        SELECT 0 AS side, n, day - :lag AS day, key, amount FROM open_bank WHERE {2} UNION ALL
-        SELECT 1, n, day, key, amount FROM open_book WHERE {2}))
-INSERT INTO pairs SELECT max(n * (1 - side)), max(n * side), '{1}' FROM ranked
-GROUP BY {0}, rank HAVING count(*) = 2
-"""
-# The captures and refunds of one payment share its reference.
-SHARED = """
-CREATE TABLE shared AS SELECT key FROM book WHERE key != '' GROUP BY key HAVING count(*) > 1
-"""
-# Pairs open lines that are each other's only candidate by amount and day.
-POSSIBLE = """
-CREATE TABLE a AS SELECT n, amount, day FROM open_bank;
-CREATE TABLE b AS SELECT n, amount, day FROM open_book;
-CREATE INDEX a_near ON a (amount, day);
-CREATE INDEX b_near ON b (amount, day);
-INSERT INTO pairs SELECT a.n, b.n, 'possible' FROM a JOIN b ON b.rowid = (
-    SELECT CASE count(*) WHEN 1 THEN max(id) END FROM (SELECT o.rowid AS id FROM b o
-        WHERE o.amount = a.amount AND o.day BETWEEN a.day - {0} AND a.day + {0} LIMIT 2))
-WHERE NOT EXISTS (SELECT 1 FROM a o
-    WHERE o.amount = b.amount AND o.day BETWEEN b.day - {0} AND b.day + {0} AND o.n != a.n);
-"""
 REPORT = """
 SELECT coalesce(verdict, 'bank_only'), a.source, a.day, a.amount, a.reference,
-    b.source, b.day, b.amount, b.reference
-FROM bank a LEFT JOIN pairs ON pairs.bank = a.n LEFT JOIN book b ON b.n = pairs.book ORDER BY a.n
+    b.source, b.day, b.amount, b.reference, a.statement
+FROM bank a LEFT JOIN pairs ON pairs.bank = a.n LEFT JOIN book b ON b.n = pairs.book
+WHERE a.day BETWEEN :first AND :last OR b.day BETWEEN :first AND :last ORDER BY a.n
 """, """
-SELECT 'ledger_only', NULL, NULL, NULL, NULL, source, day, amount, reference
+SELECT 'ledger_only', NULL, NULL, NULL, NULL, source, day, amount, reference, NULL
 FROM open_book WHERE day BETWEEN :first AND :last ORDER BY n
+"""
+# Payments that the bank booked after the period, or can still book after its last statement.
+NOT_YET_AT_BANK = """
+SELECT b.day, b.amount, b.reference
+FROM book b LEFT JOIN pairs ON pairs.book = b.n LEFT JOIN bank a ON a.n = pairs.bank
+WHERE b.day <= :last AND coalesce(a.day > :last, b.day >= :recent) ORDER BY b.n
+"""
+NOT_YET_IN_LEDGER = """
+SELECT b.day, b.amount, b.reference
+FROM pairs JOIN book b ON b.n = pairs.book JOIN bank a ON a.n = pairs.bank
+WHERE a.day <= :last AND b.day > :last
+"""
+# Payments from before the period that the bank booked within it or later, and the reverse.
+IN_TRANSIT_AT_START = """
+SELECT b.amount, (b.day < :first) - coalesce(a.day < :first, b.day < :recent)
+FROM book b LEFT JOIN pairs ON pairs.book = b.n LEFT JOIN bank a ON a.n = pairs.bank
+WHERE b.day < :first OR a.day < :first
 """
 
 
-def key_of(reference: str) -> str:
-    """Like the ledger, ignores invisible characters, kinds of space and Unicode normal forms."""
-    if not (reference.isascii() and reference.isprintable()):
-        reference = unicodedata.normalize("NFC", "".join(
-            " " if kind[0] == "Z" or kind == "Cc" else one for one in reference
-            if (kind := unicodedata.category(one)) != "Cf"))
-    return reference.strip()
+def total(rows: Iterable[tuple[str, int]]) -> int:
+    return sum(int(amount) * factor for amount, factor in rows)
 
 
-def store(spill: sqlite3.Connection, table: str, source: object, day: date, amount: int,
-          reference: str) -> None:
-    if amount:
-        spill.execute(f"INSERT INTO {table} VALUES (NULL, ?, ?, ?, ?, ?)",
-                      (source, day.toordinal(), str(amount), reference, key_of(reference)))
+def given_period(options: Namespace) -> tuple[date | None, date | None]:
+    def day(option: str, text: str | None) -> date | None:
+        try:
+            return None if text is None else read_date(text, options.date_order)
+        except ValueError as error:
+            raise Failure(f"{option}: {error}") from None
+
+    if options.month is None:
+        return day("--from", options.start), day("--to", options.end)
+    if options.start or options.end:
+        raise Failure("give either --month, or --from and --to")
+    return parse_month(options.month)
 
 
-def read_bank(spill: sqlite3.Connection, options: Namespace, currency: str, scale: int
-              ) -> tuple[date, date]:
-    """Stores the file's bookings, and returns the first and last day of its period."""
-    period: list[date] = []
-
-    def add(line: Line) -> None:
-        store(spill, "bank", *line)
-        period[:] = min([line.day, *period]), max([line.day, *period])
-
-    with open(sys.stdin.fileno() if options.file == "-" else options.file, "rb") as file:
-        assert isinstance(file, io.BufferedReader)
-        encoding = encoding_of(head := file.peek())
-        if head.decode(encoding, "replace").lstrip("\ufeff \t\r\n").startswith("<"):
-            from . import bank_camt  # only this format needs defusedxml
-            reader = bank_camt.Reader(currency, scale, add)
-            reader.read(file)
-            period += reader.period
-        else:
-            text = io.TextIOWrapper(file, encoding, "surrogateescape")
-            for line in bank_csv.Reader(options, currency, scale).read(text):
-                add(line)
-    if not period:
-        raise ValueError("the file has no bookings, so its period is unknown")
-    return min(period), max(period)
+def given_amount(options: Namespace, name: str, currency: str, scale: int) -> int | None:
+    if (text := getattr(options, name)) is None:
+        return None
+    try:
+        return read_amount(text.strip(), currency, scale, mark=None, usual=".", major_units=True)
+    except ValueError as error:
+        cause = str(error).replace("use --decimal-mark", "write it like 1500.00")
+        raise Failure(f"--{name.replace('_', '-')} {quoted(text)}: {cause}") from None
 
 
-def pair(spill: sqlite3.Connection, days: int) -> None:
-    spill.execute(SHARED)
-    if spill.execute("SELECT 1 FROM shared").fetchone():
-        # The nearest day first, or a line of the previous statement would be matched again.
-        for lag in sorted(range(days, -days - 1, -1), key=abs):
-            spill.execute(PAIR.format("key, amount, day", "matched", "key IN shared"), {"lag": lag})
-    for columns, verdict in (("key, amount", "matched"), ("key", "amount_differs")):
-        spill.execute(PAIR.format(columns, verdict, "key != ''"), {"lag": 0})
-    spill.executescript(POSSIBLE.format(days))
+class Reconciliation:
+    def __init__(self, options: Namespace, currency: str, scale: int) -> None:
+        self.options, self.currency, self.scale = options, currency, scale
+        first, last = given_period(options)
+        opening, closing, self.known_difference = (
+            given_amount(options, name, currency, scale)
+            for name in ("opening_balance", "closing_balance", "opening_difference"))
+        self.matcher = Matcher()
+        self.bank = Statements(self.matcher, options, currency, scale)
+        self.money = self.bank.money
+        days = [day for one in self.bank.all for day in (one.first, one.last)]
+        if not days and not (first and last):
+            raise Failure(f"{options.files[0]}: the file has no bookings, so its period is "
+                          "unknown. Give --month, or --from and --to")
+        self.first, self.last = first or min(days), last or max(days)
+        if self.first > self.last:
+            raise Failure(f"the period starts on {self.first}, after its end on {self.last}")
+        if not (first and last) and not all(one.stated for one in self.bank.all):
+            log("a CSV file does not state its period, so days without lines at its ends are not "
+                "checked. Give --month, or --from and --to")
+        self.covered = min([self.first, *days]), max([self.last, *days])
+        self.complete = self.bank.check_ends(self.first, self.last)
+        self.complete &= self.bank.check_sequence(self.first, self.last)
+        # The bank can still book a payment from `recent` on. It may have booked one from before
+        # the files on an earlier statement, so that one is never assumed to be in transit.
+        recent = max(self.covered[0], self.covered[1] - timedelta(options.days - 1))
+        self.bounds = {"first": self.first.toordinal(), "last": self.last.toordinal(),
+                       "recent": recent.toordinal()}
+        self.bank_change = total(self.matcher.sql.execute(
+            "SELECT amount, 1 FROM bank WHERE day BETWEEN :first AND :last", self.bounds))
+        self.bank_closing = self.closing_balance(opening, closing)
+        self.ledger_opening = self.ledger_closing = 0
+
+    def closing_balance(self, opening: int | None, closing: int | None) -> int | None:
+        """The bank's balance after the period. All sources of it must agree."""
+        sources = {source: value for source, value in (
+            ("the files give", self.bank.closing(self.last)),
+            ("--opening-balance and the lines give",
+             None if opening is None else opening + self.bank_change),
+            ("--closing-balance is", closing)) if value is not None}
+        if len(set(sources.values())) > 1:
+            raise Failure(f"the bank's balance on {self.last} is unclear: " + ", but ".join(
+                f"{source} {self.money(value)}" for source, value in sources.items()))
+        if not sources and self.known_difference is not None:
+            raise Failure("--opening-difference needs the bank's balances: pass --closing-balance")
+        return next(iter(sources.values()), None)
+
+    def read_ledger(self, client: Client) -> None:
+        zone, days = self.options.tz or UTC, self.options.days
+        pages = client.account.statement(
+            id=self.options.account, from_=midnight(self.covered[0], zone, -days),
+            to=midnight(self.covered[1], zone, days + 1)).pages()
+        for number, page in enumerate(pages):
+            if number == 0:
+                self.ledger_opening = self.ledger_closing = page["opening"]
+            for line in page["lines"]:
+                day = date.fromisoformat(local(line["time"], zone)[:10])
+                amount = line["debits"] - line["credits"]
+                self.ledger_opening += amount * (day < self.first)
+                self.ledger_closing += amount * (day <= self.last)
+                self.matcher.add_payment(line["payment"], day, amount,
+                                         line.get("reference", line.get("original_reference", "")))
+
+    def write_rows(self) -> bool:
+        """Returns whether no row needs attention."""
+        def cells(source: object, day: int, amount: str, reference: str) -> tuple[object, ...]:
+            return ("",) * 4 if source is None else (
+                source, date.fromordinal(day), format_amount(int(amount), self.scale),
+                text_cell(reference))
+
+        several = len(self.options.files) > 1
+        print("verdict,currency,bank_line,bank_date,bank_amount,bank_reference,"
+              "payment,ledger_date,ledger_amount,ledger_reference" + ",bank_file" * several)
+        counts: Counter[str] = Counter()
+        allowed = 0
+        for query in REPORT:
+            for row in self.matcher.sql.execute(query, self.bounds):
+                counts[row[0]] += 1
+                allowed += row[0] == "ledger_only" and row[6] >= self.bounds["recent"]
+                file = [text_cell("" if row[9] is None else self.bank.files[row[9]])
+                        ] if several else []
+                write_row((row[0], self.currency, *cells(*row[1:5]), *cells(*row[5:9]), *file))
+        sys.stdout.flush()
+        log(f"{self.first} to {self.last}: "
+            + ", ".join(f"{counts[one]} {one}" for one in VERDICTS))
+        if not self.options.allow_in_transit or self.bank_closing is None:
+            allowed = 0
+        return sum(counts.values()) == counts["matched"] + allowed
+
+    def in_transit(self, query: str, what: str) -> int:
+        """Lists the first items of one kind, and returns the sum of all."""
+        count = sum_ = 0
+        for day, amount, reference in self.matcher.sql.execute(query, self.bounds):
+            count, sum_ = count + 1, sum_ + int(amount)
+            if count <= ITEMS_SHOWN_MAX:
+                log(f"in transit, {what}: {self.money(int(amount))} {quoted(reference)}, in the "
+                    f"ledger on {date.fromordinal(day)}")
+        if count > ITEMS_SHOWN_MAX:
+            log(f"in transit, {what}: {count - ITEMS_SHOWN_MAX} more")
+        return sum_
+
+    def compare_balances(self) -> bool:
+        """Returns False if a difference is unexplained."""
+        if self.bank_closing is None:
+            log("the balances were not compared, so a payment that is on two statements can go "
+                f"unnoticed. The ledger closes with {self.money(self.ledger_closing)}. Give the "
+                "bank's balance with --column balance=NAME or --closing-balance")
+            return True
+        log(f"closing balance on {self.last}: bank {self.money(self.bank_closing)}, "
+            f"ledger {self.money(self.ledger_closing)}")
+        at_bank = self.in_transit(NOT_YET_AT_BANK, "not yet at the bank")
+        in_ledger = self.in_transit(NOT_YET_IN_LEDGER, "not yet in the ledger")
+        log(f"total in transit: {self.money(at_bank)} not yet at the bank, "
+            f"{self.money(in_ledger)} not yet in the ledger")
+        known = self.known_difference or 0
+        if known:
+            log(f"known opening difference: {self.money(known)}")
+        unexplained = self.bank_closing + at_bank - in_ledger - self.ledger_closing - known
+        log(f"unexplained difference: {self.money(unexplained)}")
+        earlier = (self.bank_closing - self.bank_change - self.ledger_opening - known
+                   + total(self.matcher.sql.execute(IN_TRANSIT_AT_START, self.bounds)))
+        if earlier and self.complete:
+            log(f"a difference of {self.money(earlier)} comes from before {self.first}. Add the "
+                "earlier statements to find a payment that was booked twice, or is in transit. "
+                "State a known difference with --opening-difference")
+        return unexplained == 0
 
 
 def run(client: Client, options: Namespace) -> int:
     if not 0 <= options.days <= DAYS_MAX:
         raise Failure(f"--days must be from 0 to {DAYS_MAX}")
+    try:
+        "".encode(options.encoding or "utf-8")
+    except LookupError:
+        raise Failure(f"--encoding {quoted(options.encoding)} is unknown") from None
     account = client.account.get(id=options.account)
-    currency, scale = account["currency"], account["scale"]
     if account["normal"] != "debit":
         raise Failure(f"{options.account} is credit-normal. Name the debit-normal account that "
                       "mirrors the bank account")
-    spill = sqlite3.connect("")
-    spill.executescript(TABLES)
-    try:
-        first, last = read_bank(spill, options, currency, scale)
-    except UnicodeError:
-        raise Failure(f"{options.file}: the file is damaged or truncated UTF-16") from None
-    except (OSError, ValueError) as error:
-        raise Failure(f"{options.file}: {getattr(error, 'strerror', error)}") from None
-    for line in client.account.statement(id=options.account,
-                                         from_=ledger.midnight(first, -options.days),
-                                         to=ledger.midnight(last, options.days + 1)):
-        store(spill, "book", line["payment"], date.fromisoformat(line["time"][:10]),
-              line["debits"] - line["credits"],
-              line.get("reference", line.get("original_reference", "")))
-    pair(spill, options.days)
-
-    def cells(source: object, day: int, amount: str, reference: str) -> tuple[object, ...]:
-        return ("",) * 4 if source is None else (
-            source, date.fromordinal(day), format_amount(int(amount), scale), text_cell(reference))
-
-    print("verdict,currency,bank_line,bank_date,bank_amount,bank_reference,"
-          "payment,ledger_date,ledger_amount,ledger_reference")
-    counts: Counter[str] = Counter()
-    for query in REPORT:
-        for row in spill.execute(query, {"first": first.toordinal(), "last": last.toordinal()}):
-            counts[row[0]] += 1
-            write_row((row[0], currency, *cells(*row[1:5]), *cells(*row[5:])))
-    sys.stdout.flush()
-    log(f"{first} to {last}: " + ", ".join(f"{counts[one]} {one}" for one in VERDICTS))
-    return 0 if set(counts) <= {"matched"} else FAILED
+    reconciliation = Reconciliation(options, account["currency"], account["scale"])
+    reconciliation.read_ledger(client)
+    reconciliation.matcher.pair(options.days)
+    clean = reconciliation.write_rows() & reconciliation.compare_balances()
+    return 0 if clean and reconciliation.complete else FAILED

@@ -2,27 +2,23 @@
 from __future__ import annotations
 
 import base64
-import contextlib
 import fcntl
 import hmac
-import http.client
-import ipaddress
 import json
 import os
 import random
 import re
-import signal
 import time
 from argparse import Namespace
 from datetime import datetime, timezone
 from email.utils import parsedate_to_datetime
 from pathlib import Path
-from urllib.parse import urlsplit
 
 from payledger import Client, Refused, __version__, encode, is_final_refusal
 from payledger.types import Event
 
 from . import ledger
+from .endpoint import ERRORS, Endpoint
 from .text import FAILED, Failure, encoding_of, log
 
 ATTEMPT_SECONDS_MAX = 15.0
@@ -30,7 +26,7 @@ BACKOFF_SECONDS_MIN, BACKOFF_SECONDS_MAX = 1.0, 300.0
 RETRY_AFTER_SECONDS_MAX = 3600.0
 FAILING_SECONDS_MAX = 72 * 3600.0
 SAVE_SECONDS = 1.0
-RESPONSE_BYTES_MAX = 64 << 10  # a longer response only ends the connection
+STATE_VERSION = 1  # release 0.2.0 wrote this format without the number
 SECRET_BYTES_MIN, SECRET_BYTES_MAX = 24, 64  # as Standard Webhooks specifies
 SMALL_FILE_BYTES_MAX = 16 << 10  # the secret file and the state file
 
@@ -102,6 +98,9 @@ class State:
         self.cursor = self.saved = ""
         try:
             stored = json.loads(read_small(self.path))
+            if (version := stored.get("version", 1)) > STATE_VERSION:
+                raise Failure(f"{path} has format version {version}, and this program reads up to "
+                              f"version {STATE_VERSION}. Upgrade payledger-connect")
             self.cursor = self.saved = stored["cursor"].strip()
             same = stored["filter"] == filters
             if not self.cursor:
@@ -119,68 +118,14 @@ class State:
         if self.cursor == self.saved:
             return
         with open(f"{self.path}.new", "w", encoding="utf-8") as file:
-            print(json.dumps({"cursor": self.cursor, "filter": self.filters}), file=file,
-                  flush=True)
+            stored = {"version": STATE_VERSION, "cursor": self.cursor, "filter": self.filters}
+            print(json.dumps(stored), file=file, flush=True)
             os.fsync(file.fileno())
         os.replace(file.name, self.path)
         directory = os.open(self.path.parent, os.O_RDONLY)
         os.fsync(directory)
         os.close(directory)
         self.saved, self.saved_at = self.cursor, time.monotonic()
-
-
-class Endpoint:
-    def __init__(self, url: str, allow_http: bool) -> None:
-        try:
-            parts = urlsplit(url)
-            host, tls = parts.hostname or "", parts.scheme == "https"
-            port = parts.port or (443 if tls else 80)
-            if not (re.fullmatch("(?i)https?://[!-~]+", url) and host.encode("idna")) \
-                    or "@" in parts.netloc:
-                raise ValueError
-        except ValueError:
-            raise Failure("the URL must be like https://example.com/hook, in ASCII and without "
-                          "a user name or password") from None
-        local = host == "localhost"
-        with contextlib.suppress(ValueError):
-            local = ipaddress.ip_address(host).is_loopback
-        if not (tls or local or allow_http):
-            raise Failure(f"plain HTTP would expose payments on the way to {host}. Use https, "
-                          "or pass --allow-http")
-        self.name = parts.netloc  # the rest of the URL may hold a token
-        self.target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
-        self.http = (http.client.HTTPSConnection if tls else http.client.HTTPConnection)(host, port)
-        # A socket's timeout would not end a response that arrives byte by byte.
-        signal.signal(signal.SIGALRM, self.time_out)
-
-    @staticmethod
-    def time_out(*_: object) -> None:
-        raise TimeoutError(f"no response within {ATTEMPT_SECONDS_MAX:g} s")
-
-    def post(self, body: bytes, headers: dict[str, str]) -> http.client.HTTPResponse:
-        reused = self.http.sock is not None
-        response: http.client.HTTPResponse | None = None
-        try:
-            try:
-                # It repeats, because a connect tries the host's next address after an error.
-                signal.setitimer(signal.ITIMER_REAL, ATTEMPT_SECONDS_MAX, ATTEMPT_SECONDS_MAX)
-                self.http.request("POST", self.target, body, headers)
-                response = answer = self.http.getresponse()
-                answer.read(RESPONSE_BYTES_MAX)
-            finally:
-                signal.setitimer(signal.ITIMER_REAL, 0)
-        except (OSError, ValueError, http.client.HTTPException) as error:
-            signal.setitimer(signal.ITIMER_REAL, 0)  # the alarm may have cut the call above short
-            self.http.close()
-            if response is None:
-                if reused and not isinstance(error, TimeoutError):  # it was closed while idle
-                    return self.post(body, headers)
-                raise
-        assert response is not None
-        if not response.isclosed():
-            response.close()
-            self.http.close()
-        return response
 
 
 def retry_after(value: str) -> float:
@@ -205,8 +150,8 @@ def deliver(event: Event, endpoint: Endpoint, secrets: Secrets, state: State) ->
                 return
             cause, gone = f"HTTP {response.status}", response.status == 410
             cause += " (redirects are not followed)" if 300 <= response.status < 400 else ""
-            wait = max(wait, retry_after(response.getheader("Retry-After", "")))
-        except (OSError, ValueError, http.client.HTTPException) as error:
+            wait = max(wait, retry_after(response.retry_after))
+        except ERRORS as error:
             cause = f"{type(error).__name__}: {error!s:.200}"
         state.save()
         born = datetime.fromisoformat(event["time"][:19]).replace(tzinfo=timezone.utc)
@@ -221,7 +166,8 @@ def deliver(event: Event, endpoint: Endpoint, secrets: Secrets, state: State) ->
 
 
 def run(client: Client, options: Namespace) -> int:
-    endpoint, secrets = Endpoint(options.url, options.allow_http), Secrets(options.secret_file)
+    endpoint = Endpoint(options.url, options.allow_http, options.proxy, ATTEMPT_SECONDS_MAX)
+    secrets = Secrets(options.secret_file)
     filters = {name: sorted(set(values)) for name, values in
                (("accounts", options.account), ("types", options.type)) if values}
     path = options.state.resolve()

@@ -108,12 +108,19 @@ def add_history(client, url):
     return add_user(client, "viewer", "read", ["ann"])
 
 
+def unpack_release(folder, commit):
+    """The path of the program of a release."""
+    archive = subprocess.check_output(["git", "archive", commit, "connect", "sdk/python"], cwd=TOP)
+    subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
+    return folder / "connect/payledger-connect"
+
+
 class Running:
     """The real program in the background. `patch` is Python code that shortens its limits."""
 
-    def __init__(self, folder, arguments, nodes, key, patch):
+    def __init__(self, folder, arguments, nodes, key, patch, program):
         handle, self.path = tempfile.mkstemp(dir=folder)
-        program = [PROGRAM] if not patch else [
+        program = [program] if not patch else [
             sys.executable, "-c", f"import sys; sys.path = {sys.path!r}\n"
             f"from payledger_connect import cli, webhook\n{patch}\nsys.exit(cli.main())"]
         self.process = subprocess.Popen(
@@ -186,8 +193,8 @@ class Case(unittest.TestCase):
             done.set()
             thread.join()
 
-    def start(self, *arguments, key="", patch=""):
-        running = Running(self.folder, arguments, self.nodes, key, patch)
+    def start(self, *arguments, key="", patch="", program=PROGRAM):
+        running = Running(self.folder, arguments, self.nodes, key, patch, program)
         self.addCleanup(running.kill)
         return running
 

@@ -63,6 +63,36 @@ class Quick(ExportCase):
             self.rejected(cause, "export", "csv", "--from", point)
         self.rejected("is after", "export", "csv", "--from", "9", "--to", "3")
 
+    def test_the_original_reference_is_added_by_option(self):
+        plain = self.connect("export", "csv").rows()
+        added = self.connect("export", "csv", "--original-reference").rows()
+        self.assertEqual({(row["kind"], row.pop("original_reference")) for row in added},
+                         {("", ""), ("capture", "order 1"), ("refund", "order 1"), ("refund", "")})
+        self.assertEqual(added, plain)
+        for command in (["hledger"], ["camt053", "ann", "--month", "2100-02"]):
+            self.assertEqual([self.connect("export", *command, *more).out.count("order 1")
+                              for more in ([], ["--original-reference"])], [0, 3])
+
+    def test_a_zone_moves_the_days_and_the_times(self):
+        def rows(*options):
+            return self.connect("export", "csv", *options).rows()
+
+        everything, first = rows(), rows("--from", "2100-02-01")[0]
+        for zone in ("America/New_York", "-05:00"):
+            january = rows("--to", "2100-01-31", "--tz", zone)
+            self.assertEqual(len(january), len(everything))
+            self.assertEqual(january[everything.index(first)]["time"],
+                             f"2100-01-31T19{first['time'][13:-1]}-05:00")
+        self.assertEqual(rows("--from", "2100-01-31 19:00", "--tz", "-05:00")[0]["seq"],
+                         first["seq"])
+        self.assertNotIn("2100-02-01", self.connect("export", "hledger", "--tz", "-05:00").out)
+        self.assertNotIn("<Ntry>", self.camt("ann", "2100-02", "--tz", "-05:00"))
+        self.assertIn("<ToDtTm>2100-01-31T23:59:59-05:00",
+                      self.camt("ann", "2100-01", "--tz", "-05:00"))
+        self.rejected("Europe/Berlin", "export", "csv", "--tz", "Mars/Olympus")
+        self.rejected("+01:00 or +02:00", "export", "csv", "--tz", "Europe/Berlin", "--from",
+                      "2026-10-25 02:30")
+
     def test_a_restricted_key_gets_its_own_payments_and_no_journal(self):
         own = self.connect("export", "csv", key=self.restricted).rows()
         self.assertEqual({row["payment"] for row in own},
@@ -156,6 +186,21 @@ class Full(ExportCase):
             self.assertEqual(self.hledger(journal.replace("  60.00", "  60.01"), "check")
                              .returncode, 1)
 
+    def test_hledger_reports_have_the_accounts_by_type(self):
+        self.new_ledger()
+        open_books(self.client)
+        for name, normal in (("Revenue:fees", "credit"), ("shop:float", "debit")):
+            self.client.account.open(id=name, currency="EUR", normal=normal)
+        pay(self.client, "bank", "shop", 700)
+        pay(self.client, "shop:float", "Revenue:fees", 50)
+        journal = self.connect("export", "hledger").out
+        for report, expected in (
+                ("bs", ["Assets", "bank", "shop:float", "Liabilities", "shop"]),
+                ("is", ["Revenues", "Revenue:fees", "Expenses"])):
+            rows = list(csv.reader(io.StringIO(self.hledger(journal, report, "-Ocsv").stdout)))
+            self.assertEqual([row[0] for row in rows[2:] if row[0] not in ("total", "Net:")],
+                             expected)
+
     def test_imported_history_keeps_its_dates(self):
         def restore(cluster):
             lines = [("1999-12-31T08:00:00Z", "currency.create", {"code": "EUR", "scale": 2})]
@@ -184,7 +229,8 @@ class Full(ExportCase):
                         "--no-deps", "--no-build-isolation", "--no-compile", "--target",
                         self.folder, TOP / "sdk/python", TOP / "connect"],
                        check=True, capture_output=True)
-        self.assertTrue((self.folder / f"payledger_connect-{__version__}.dist-info").is_dir())
+        self.assertIn(f"Requires-Dist: payledger=={__version__}\n", (
+            self.folder / f"payledger_connect-{__version__}.dist-info/METADATA").read_text())
         self.assertEqual(subprocess.check_output(
             [self.folder / "bin/payledger-connect", "export", "csv", "--node", self.nodes],
             env={"PYTHONPATH": self.folder}).decode(), self.connect("export", "csv").out)

@@ -6,7 +6,7 @@ from decimal import Decimal
 from unittest import mock
 
 from support import (AMOUNT_MAX, METADATA, ODD_TEXTS, Case, add_history, add_user, open_books, pay,
-                     wait_until)
+                     unpack_release, wait_until)
 
 
 class Quick(Case):
@@ -107,6 +107,72 @@ class Full(Case):
         self.assertEqual(self.query("SELECT max(seq) FROM payledger.events"), [(seq,)])
         self.copier()
         self.check()
+
+    def publish(self):
+        self.query("CREATE PUBLICATION everything FOR ALL TABLES")
+        self.addCleanup(self.query, "DROP PUBLICATION everything")
+
+    def test_the_database_can_publish_all_tables(self):
+        self.new_ledger()
+        add_history(self.client, self.nodes)
+        self.publish()
+        self.copier()
+        self.check()
+
+    def test_a_copy_of_release_0_2_0_continues_and_a_newer_one_is_rejected(self):
+        def run(conninfo=self.server.conninfo, **release):
+            copier = self.start("postgres", conninfo, **release)
+            copier.wait_log("copying")
+            pay(self.client)
+            self.check()
+            return copier
+
+        self.new_ledger()
+        open_books(self.client)
+        old = unpack_release(self.folder, "75058d70")
+        run(program=old).stop()
+        self.query("CREATE ROLE writer LOGIN; GRANT USAGE ON SCHEMA payledger TO writer; "
+                   "GRANT ALL ON ALL TABLES IN SCHEMA payledger TO writer")
+        writer = f"{self.server.conninfo} user=writer"
+        run(writer).stop()
+        self.publish()
+        pay(self.client)
+        self.rejected("REPLICA IDENTITY", "postgres", writer, status=1)  # only the owner can set it
+        copier = run()
+        self.assertEqual(self.query("SELECT obj_description('payledger.progress'::regclass)"),
+                         [("payledger-connect schema version 1",)])
+        self.query("COMMENT ON TABLE payledger.progress IS 'payledger-connect schema version 2'")
+        seq = pay(self.client)["seq"]
+        self.assertEqual((copier.wait(), self.seq()), (1, seq - 1))
+        self.rejected("has schema version 2", "postgres", self.server.conninfo, status=1)
+
+    def test_an_error_that_no_retry_cures_ends_the_program(self):
+        self.new_ledger()
+        open_books(self.client)
+        self.query("CREATE DATABASE doomed")
+        copier = self.start("postgres", f"{self.server.conninfo} dbname=doomed")
+        copier.wait_log("copying")
+        self.query("DROP DATABASE doomed WITH (FORCE)")
+        pay(self.client)
+        self.assertEqual(copier.wait(), 1)
+        self.assertIn('"doomed" does not exist', copier.log())
+        self.rejected("read-only", "postgres", self.server.conninfo
+                      + " options=-cdefault_transaction_read_only=on", status=1)
+        copier = self.copier()
+        self.catch_up()
+        copier.stop()
+        pay(self.client)
+        for code, retried in (("54000", False), ("57014", True)):
+            self.query(f"""
+                CREATE OR REPLACE FUNCTION payledger.fail() RETURNS trigger LANGUAGE plpgsql
+                    AS 'BEGIN RAISE ''planted'' USING ERRCODE = ''{code}''; END';
+                CREATE OR REPLACE TRIGGER fail BEFORE INSERT ON payledger.events
+                    EXECUTE FUNCTION payledger.fail()""")
+            copier = self.start("postgres", self.server.conninfo, patch=(
+                "from payledger_connect import postgres; postgres.FAILING_SECONDS_MAX = 0.1"))
+            self.assertEqual(copier.wait(), 1)
+            self.assertIn("planted", copier.log().splitlines()[-1])
+            self.assertEqual("reconnecting" in copier.log(), retried)
 
     def test_what_would_spoil_the_copy_is_fatal(self):
         self.new_ledger()

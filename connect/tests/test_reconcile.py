@@ -3,68 +3,32 @@ import os
 import subprocess
 from datetime import date
 
+from bank_files import HEAD, BankCase, add_books, camt, entry, statement
 from payledger import new_id
 from payledger_connect.bank_values import read_amount, read_date
-from support import BUILD, Case, open_books, pay
+from support import BUILD, PROGRAM, open_books
 
-HEAD = "date,amount,currency,reference\n"
 PLAIN = HEAD + "2100-01-13,1500.50,EUR,Müller 1\n2100-01-14,-20.00,EUR,payout\n"
 BOOKS = [  # day of January 2100, amount, reference
     (13, 150050, "Müller 1"), (14, -2000, "payout"), (17, 1100, "early"), (18, 1200, "too early"),
     (20, 1000, "differs"), (21, 333, "typo"), (21, 444, "twin 1"), (21, 444, "twin 2"),
     (22, 555, "=forgotten"), (22, 2 ** 100, "huge"), (22, 666, "wanted twice"), (27, 777, "late")]
-
-
-def entry(amount, side="CRDT", details=(), status="<Cd>BOOK</Cd>", day=13):
-    inner = "".join(f"<TxDtls>{one}</TxDtls>" for one in details)
-    return (f'<Ntry><Amt Ccy="EUR">{amount}</Amt><CdtDbtInd>{side}</CdtDbtInd><Sts>{status}</Sts>'
-            f"<BookgDt><Dt>2100-01-{day}</Dt></BookgDt><AcctSvcrRef>bank's own</AcctSvcrRef>"
-            f"<NtryDtls>{inner}</NtryDtls></Ntry>\n")
-
-
-def statement(closing, *entries, account="1", last=14):
-    balances = "".join(
-        f'<Bal><Tp><CdOrPrtry><Cd>{kind}</Cd></CdOrPrtry></Tp><Amt Ccy="EUR">{amount}</Amt>'
-        f"<CdtDbtInd>{side}</CdtDbtInd><Dt><Dt>2100-01-{day}</Dt></Dt></Bal>\n" for
-        kind, amount, side, day in (("PRCD", 1, "DBIT", 12), ("CLBD", closing, "CRDT", last)))
-    return (f"<Stmt><Acct><Id><Othr><Id>{account}</Id></Othr></Id></Acct>\n{balances}"
-            f"{''.join(entries)}</Stmt>")
-
-
-def camt(*statements, version="08"):
-    return (f'<Document xmlns="urn:iso:std:iso:20022:tech:xsd:camt.053.001.{version}">'
-            f"<BkToCstmrStmt>{''.join(statements)}</BkToCstmrStmt></Document>")
-
-
 FIRST = ("<Refs><EndToEndId>NOTPROVIDED</EndToEndId></Refs>{}"
          "<RmtInf><Ustrd>Müller</Ustrd><Ustrd>1</Ustrd></RmtInf>")
 SECOND = ("{}<RmtInf><Ustrd>thanks</Ustrd><Strd><CdtrRefInf><Ref>payout</Ref></CdtrRefInf></Strd>"
           "</RmtInf>")
-CAMT = camt(statement("1479.50", entry("1500.5", details=[FIRST.format("")]),
+CAMT = camt(statement("1480.50", entry("1500.5", details=[FIRST.format("")]),
                       entry("20", "DBIT", [SECOND.format("")]), entry(9, status="<Cd>PDNG</Cd>")))
 
 
-class Quick(Case):
+class Quick(BankCase):
     @classmethod
     def setUpClass(cls):
         cls.share_ledger()
-        open_books(cls.client)
-        for day, amount, reference in BOOKS:
-            cls.client.cluster.clock(advance_to=f"2100-01-{day}T10:00:00Z")
-            pay(cls.client, *("bank", "ann")[::1 if amount > 0 else -1], abs(amount),
-                reference=reference)
+        add_books(cls.client, BOOKS)
         hold = cls.client.payment.create(id=new_id(), debit="bank", credit="ann", amount=900,
                                          hold_seconds=60, reference="order 9")
         cls.client.payment.create(id=new_id(), capture=hold["id"], amount=888)
-
-    def command(self, content, *options):
-        path = self.folder / "statement"
-        path.write_bytes(content if isinstance(content, bytes) else content.encode())
-        return ["reconcile", "bank", path, *options]
-
-    def verdicts(self, content, *options, status=1):
-        return [(row["verdict"], row["bank_amount"], row["ledger_reference"])
-                for row in self.connect(*self.command(content, *options), status=status).rows()]
 
     def assert_matches(self, content, *options):
         with self.subTest(content=content):
@@ -120,14 +84,85 @@ class Quick(Case):
             "--column", "date=day", "--column", "amount=Net", "--column", "reference=Text",
             "--ignore", "note", "--set", "currency=EUR", "--major-units")
 
+    def test_csv_is_read_in_the_forms_that_banks_export(self):
+        for content, *options in (
+                ("Konto;1\n\nBuchungstag;Valuta;Verwendungszweck;Soll (€);Haben (€)\n"
+                 "13.01.2100;1.1.2100;Müller 1;0,00;1.500,50\n14.01.2100;;payout;20,00;\n"
+                 "\nKein Kontoauszug".encode("cp1252"),),
+                (PLAIN.encode("cp850"), "--encoding", "cp850"),
+                ('Date,Paid in,Paid out,Who,Memo\n13Jan2100,1500.50,,a,="Müller 1"\n'
+                 '14Jan2100,-,-20.00,5" disk,"for\npayout"\n',),
+                ("Datum;Af Bij;Bedrag (EUR);Naam\n21000113;Bij;1500,50;Müller 1\n"
+                 "21000114;Af;20,00;\n;;;payout\n",),
+                ("date,amount,way,x\n2100-01-13,1500.50,T,Müller 1\n2100-01-14,20.00,U,payout\n",
+                 "--column", "direction=way", "--direction", "T=in", "--direction", "u=out"),
+                (PLAIN.replace("1500.50", "1500.50 CR").replace("-20.00", "20.00DR"),),
+                (PLAIN.replace("1500", "-1500").replace("-20.00", "20.00"), "--negate"),
+                ("date,in,out,x\n2100-01-13,,-1500.50,Müller 1\n2100-01-14,,20.00,payout\n",
+                 "--out-sign", "+"),
+                ("Müller 1;2100.01.13.;1500,50\npayout;2100.01.14.;-20,00\n", "--no-header",
+                 "--column", "date=2", "--column", "amount=3"),
+                (PLAIN + "2100-01-14,5.00,USD,x\n" + HEAD + "Total,1480.50,EUR,\n", "--where",
+                 "currency=eur", "--where", "date!=Total")):
+            self.assert_matches(content, *options)
+        self.rejected("'USD'", *self.command(PLAIN.replace("EUR", "USD"), "--set", "currency=EUR"))
+        self.assertEqual(self.verdicts(
+            "date,amount,Fee,balance,x\n2100-01-13,1500.50,0.50,1500.00,Müller 1\n", "--column",
+            "fee=Fee"), [("bank_only", "-0.50", ""), ("matched", "1500.50", "Müller 1")])
+
+    def test_what_was_inferred_from_a_csv_file_is_reported(self):
+        content = "Posting Date,Net,Note\n01/02/2100,1.00,é\n01/13/2100,1.00,x\n,,y\n"
+        content = content.encode("cp1252")
+        self.assertEqual(self.connect(*self.command(content), status=1).rows()[0]["bank_date"],
+                         "2100-01-02")
+        self.verdicts(content)
+        for text in ("date is 'Posting Date', amount is 'Net'", "references: 'Note'",
+                     "Windows-1252", "order mdy, as '01/13/2100' shows",
+                     "1 rows have no amount, the first in line 4"):
+            self.assertIn(text, self.err)
+
+    def test_a_statement_can_come_from_a_pipe(self):
+        done = subprocess.run([PROGRAM, "reconcile", "bank", "-", "--node", self.nodes],
+                              input=PLAIN.encode("cp1252"), capture_output=True)
+        self.assertEqual((done.returncode, done.stdout.count(b"\nmatched")), (0, 2))
+
+    def test_camt_has_versions_envelopes_and_accounts(self):
+        self.assert_matches(CAMT.replace("001.08", "001.13"))
+        self.assert_matches(f"<Envelope><AppHdr/>{CAMT}</Envelope>")
+        self.assert_matches(CAMT.replace("PRCD", "ITBD").replace("CLBD", "ITBD"))
+        self.assert_matches(CAMT.replace("PRCD", "OPAV"))
+        other = statement(7, entry(1), account="DE 2")  # it does not even add up
+        both = CAMT.replace("<Stmt>", other + "<Stmt>")
+        self.assert_matches(both, "--bank-account", "1")
+        self.assert_matches(CAMT.replace("<Stmt>", other.replace("EUR", "USD") + "<Stmt>"))
+        self.rejected("add up", *self.command(both, "--bank-account", "de2"))
+        self.rejected("'DE 2' in 'EUR', '1' in 'EUR'", *self.command(both, "--bank-account", "3"))
+        self.rejected("--bank-account", *self.command([CAMT, camt(other)]))
+
     def test_a_bad_csv_file_names_its_cause(self):
         for content, cause in (
                 ("", "empty"), (HEAD, "no bookings"), (b"PK\3\4", "workbook"),
-                (PLAIN.encode("cp1252"), "line 2 is not UTF-8"), (PLAIN + "\0\n", "line 4 is not"),
+                (PLAIN.encode() + "é\n".encode("cp1252"), "line 4: the file mixes"),
+                (PLAIN.encode("cp850"), "--encoding"), (PLAIN + "\0\n", "line 4 is not"),
                 (PLAIN.encode("utf-16")[:-1], "truncated UTF-16"), (PLAIN[:-2], "no newline"),
                 (PLAIN + "x" * 70000, "line 4 is too long"),
-                (PLAIN.replace("reference", "refrence\x1b"), "unknown columns: 'refrence?'"),
-                (PLAIN.replace("currency", ""), "missing in the header: 'currency'"),
+                (PLAIN.replace("amount", "amuont\x1b"), "The columns are 'date', 'amuont?'"),
+                (PLAIN.replace("currency", ""), "--ignore 3"),
+                (PLAIN.removeprefix(HEAD), "--no-header"),
+                (PLAIN + "Total,1480.50,EUR,\n", "--where 'date!=Total'"),
+                (PLAIN + "2100-01-14;1.00;EUR;other separator\n", "1 fields"),
+                ("text,date,amount\na,2100-01-13,1.00\ncut her", "line 3: 1 fields"),
+                ("Date,Amount (USD)\n2100-01-13,1.00\n", "the account has EUR"),
+                ("date,amount,State\n2100-01-13,1.00,PENDING\n", "--where 'State!=PENDING'"),
+                ("date,amount,Kind\n2100-01-13,1.00,Debit\n", "--column 'direction=Kind'"),
+                ("date,amount,direction\n2100-01-13,1.00,U\n", "--direction WORD"),
+                ("date,amount,direction\n2100-01-13,-1.00,C\n", "--out-sign"),
+                ("date,in,out\n2100-01-13,,1.00\n2100-01-13,,-2.00\n", "--out-sign"),
+                ("date,in,out\n2100-01-13,1.00,2.00\n", "both in and out"),
+                ("date,amount,balance\n2100-01-13,1.00,1.00\n2100-01-14,2.00,9.00\n",
+                 "line 3: the balance does not follow"),
+                ("date,amount,balance\n2100-01-13,1.00,1.00\n2100-01-13,-1.00,0.00\n",
+                 "both orders"),
                 (PLAIN.replace("reference", "amount"), "given twice"),
                 ("2100-01-12,1.00,EUR,a\n" + PLAIN, "line 1 looks like a booking"),
                 (PLAIN.replace("1500.50", "1500,50"), "line 2: field 5"),
@@ -204,22 +239,24 @@ class Quick(Case):
         self.assert_matches(CAMT.replace("NOTPROVIDED", "Müller 1").replace(">1</U", ">2</U"))
         self.assert_matches(f'<?xml version="1.0" encoding="ISO-8859-1"?>{CAMT}'.encode("latin-1"))
         self.assert_matches(CAMT.encode("utf-16"))
-        self.assert_matches(camt(statement("1479.50", entry("1480.50", "CRDT", details, "BOOK")),
+        self.assert_matches(camt(statement("1480.50", entry("1480.50", "CRDT", details, "BOOK")),
                                  version="02"))
-        with_fee = camt(statement("1478.50", entry("1479.50", details=details), last=17))
+        with_fee = camt(statement("1479.50", entry("1479.50", details=details), last=17))
         self.assertEqual(self.verdicts(with_fee)[2:],
                          [("bank_only", "-1.00", ""), ("ledger_only", "", "early")])
 
     def test_a_bad_camt_file_names_its_cause(self):
         for content, cause in (
-                (CAMT.replace("1479.50", "1479.51"), "give 1479.50, but it closes with 1479.51"),
+                (CAMT.replace("1480.50", "1480.51"), "give 1480.50, but it closes with 1480.51"),
                 ('<!DOCTYPE Document [<!ENTITY a "b">]>' + CAMT, "DOCTYPE"),
                 (CAMT[:-20], "truncated"), (CAMT.replace("053", "052"), "camt.052"),
                 (CAMT.replace("EUR", "CHF"), "'CHF'"), (CAMT.replace("1500.5", "1500,5"), "line 4"),
                 (CAMT.replace("CLBD", "CLAV"), "lacks"), (camt(), "no statement"),
                 (CAMT.replace("thanks", "x" * 5000), "more than 4096"),
-                (camt("<a>" * 40), "nested"),
-                (camt(*(statement(0, entry(1), account=one) for one in "12")), "several accounts")):
+                (camt("<a>" * 40), "nested"), (CAMT.replace("001.08", "001.14"), "02 to 13"),
+                (CAMT.replace("<Stmt>", f'<Stmt a="{"x" * 2_000_000}">'), "a tag or comment"),
+                (CAMT.replace("<Stmt>", f'<!--{"x" * 2_000_000}--><Stmt>'), "a tag or comment"),
+                (camt(*(statement(1, entry(1), account=one) for one in "12")), "several accounts")):
             with self.subTest(cause=cause):
                 self.rejected(cause, *self.command(content))
 

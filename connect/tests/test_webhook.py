@@ -4,6 +4,8 @@ import base64
 import json
 import os
 import re
+import select
+import socket
 import ssl
 import subprocess
 import threading
@@ -17,7 +19,7 @@ from unittest import mock
 
 from cluster import free_ports, slow
 from payledger_connect.webhook import Secrets, retry_after
-from support import METADATA, TOP, Case, add_history, open_books, pay, wait_until
+from support import METADATA, TOP, Case, add_history, open_books, pay, unpack_release, wait_until
 
 OLD, NEW = ("whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 255))
 QUICK = "webhook.BACKOFF_SECONDS_MIN = 0.01"
@@ -37,7 +39,11 @@ class Handler(BaseHTTPRequestHandler):
         answer = self.server.answers.pop(0) if self.server.answers else self.server.usual
         self.close_connection = answer in ("drop", "drip", "204, then close")
         try:
-            if answer == "drip":
+            if isinstance(answer, list):  # raw parts, each in its own packet
+                for part in answer:
+                    self.wfile.write(part.encode())
+                    time.sleep(0.05)
+            elif answer == "drip":
                 self.wfile.write(b"HTTP/1.1 200 OK\r\nX: ")
                 for _ in range(600):
                     time.sleep(0.1)
@@ -49,15 +55,29 @@ class Handler(BaseHTTPRequestHandler):
         except OSError:
             pass
 
+    def do_CONNECT(self):
+        """Acts as a proxy whose every tunnel leads to `server.upstream`."""
+        self.server.seen.append({"headers": dict(self.headers), "path": self.path})
+        self.close_connection = True
+        with socket.create_connection(self.server.upstream) as upstream:
+            self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
+            other = {upstream: self.connection, self.connection: upstream}
+            while data := (ready := select.select(other, [], [])[0][0]).recv(65536):
+                other[ready].sendall(data)
+
 
 class WebhookCase(Case):
+    def new_server(self):
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        server.seen, server.answers, server.usual = [], [], "204"
+        server.handle_error = lambda *_: None
+        threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
+        self.addCleanup(server.shutdown)
+        return server
+
     def setUp(self):
         super().setUp()
-        self.server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Handler))
-        self.server.seen, self.server.answers, self.server.usual = [], [], "204"
-        self.server.handle_error = lambda *_: None
-        threading.Thread(target=self.server.serve_forever, args=[0.02], daemon=True).start()
-        self.addCleanup(self.server.shutdown)
+        self.server = self.new_server()
         self.url = f"http://127.0.0.1:{self.server.server_port}/hook?token=private"
         self.secret, self.state = self.folder / "secret", self.folder / "state"
         self.secret.write_text(OLD + "\n")
@@ -120,6 +140,40 @@ class Quick(WebhookCase):
         self.assertNotIn(ids[1], sender.log())
         self.assertNotIn("private", sender.log())
 
+    def test_only_the_final_response_to_a_request_counts(self):
+        def head(status):
+            return f"HTTP/1.1 {status} X\r\n" + "Content-Length: 0\r\n" * (status >= 200) + "\r\n"
+
+        open_books(self.client)
+        self.server.answers = [
+            [head(102), head(200)], [head(100), head(103), head(199), head(500)],
+            [head(103) + head(200) + head(200)], [head(500)], [head(101)], [head(102) + head(200)]]
+        sender = self.start(*self.command("--from", "0"), patch=QUICK)
+        self.wait_delivered()
+        ids = self.expected()
+        self.assertEqual(self.ids(), [ids[0], ids[1], ids[1], ids[2], ids[2], ids[2], ids[3]])
+        self.assertEqual(sender.log().count("HTTP 500"), 2)
+        self.assertNotIn("HTTP 1", sender.log())
+
+    def test_a_proxy_is_used_only_on_request(self):
+        open_books(self.client)
+        proxy = self.new_server()
+        address = f"http://a:b%40@127.0.0.1:{proxy.server_port}"
+        for number, (options, bypass, server) in enumerate((
+                ((), "", self.server), (("--proxy", address), "", proxy),
+                (("--proxy", "env"), "", proxy), (("--proxy", "env"), "127.0.0.1", self.server))):
+            self.state, server.seen = self.folder / f"state{number}", []
+            with mock.patch.dict(os.environ, http_proxy=address, no_proxy=bypass):
+                self.start(*self.command("--from", "0", *options))
+            self.wait_delivered()
+            self.assertEqual(len(server.seen), len(self.expected()))
+        self.assertEqual((proxy.seen[0]["path"], proxy.seen[0]["headers"]["Proxy-Authorization"]),
+                         (self.url, "Basic YTpiQA=="))
+        self.secret.unlink()  # so that these cannot send anything
+        self.assertNotIn("sesame", self.rejected(
+            "proxy must be", *self.command("--proxy", "socks5://a:sesame@127.0.0.1")))
+        self.rejected("--allow-http", *self.command("--proxy", "proxy.invalid:3128"))
+
     def test_giving_up_keeps_the_event_and_skip_passes_over_it(self):
         open_books(self.client)
         ids = self.expected()
@@ -158,6 +212,8 @@ class Quick(WebhookCase):
         for content in ("", "[" * 9000):
             self.state.write_text(content)
             self.rejected("not a state file", *self.command("--from", "now"))
+        self.state.write_text('{"version": 2}')
+        self.rejected("has format version 2", *self.command("--from", "now"))
 
     def test_secrets_rotate_without_a_restart(self):
         open_books(self.client)
@@ -255,6 +311,18 @@ class Full(WebhookCase):
         self.wait_delivered()
         self.assertEqual(len(set(self.ids())), lost + 1)  # the same seq has another webhook-id
 
+    def test_the_state_file_is_shared_with_release_0_2_0(self):
+        self.new_ledger()
+        open_books(self.client)
+        old = {"program": unpack_release(self.folder, "75058d70")}
+        for release, version in ((old, None), ({}, 1), (old, None)):
+            pay(self.client)
+            sender = self.start(*self.command("--from", "0", "--account", "ann"), **release)
+            self.wait_delivered()
+            sender.stop()
+            self.assertEqual(json.loads(self.state.read_text()).get("version"), version)
+        self.assertEqual(self.ids(), self.expected(accounts=["ann"]))
+
     def test_tls_is_verified_on_both_sides(self):
         cluster = self.new_cluster(nodes=1, tls=True)
         open_books(self.client)
@@ -270,6 +338,15 @@ class Full(WebhookCase):
         sender.stop()
         self.assertEqual(self.ids(), [])
         with mock.patch.dict(os.environ, SSL_CERT_FILE=ca, PAYLEDGER_CA=ca):
-            self.start(*self.command())
+            sender = self.start(*self.command())
+            self.wait_delivered()
+            sender.stop()
+            proxy = self.new_server()
+            proxy.upstream = self.server.server_address
+            pay(self.client)
+            self.start(*self.command("--proxy", f"a:b@127.0.0.1:{proxy.server_port}"))
         self.wait_delivered()
         self.assertEqual(self.ids(), self.expected())
+        self.assertEqual([(one["path"], one["headers"]["Proxy-Authorization"])
+                          for one in proxy.seen], [(self.url.split("/")[2], "Basic YTpi")])
+        self.assertNotIn("Proxy-Authorization", self.server.seen[-1]["headers"])

@@ -8,7 +8,7 @@ RUN /source/scripts/install-deps --package && /source/scripts/package --to /pack
 FROM debian:12-slim AS connect
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates python3-defusedxml \
-        python3-psycopg \
+        python3-h11 python3-psycopg tzdata \
     && rm -r /var/lib/apt/lists/* \
     && install -d -o 10001 -g 10001 /var/lib/payledger
 COPY sdk/python/payledger /usr/lib/python3/dist-packages/payledger

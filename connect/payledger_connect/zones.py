@@ -1,0 +1,48 @@
+"""Converts between ledger time, which is UTC, and the days and times of the zone in --tz."""
+from __future__ import annotations
+
+import re
+from datetime import date, datetime, time, timedelta, timezone, tzinfo
+from zoneinfo import ZoneInfo
+
+from .text import Failure, quoted
+
+YEAR_MIN, YEAR_MAX = 1970, 2261  # the protocol's range of times
+UTC = timezone.utc
+
+
+def parse_zone(text: str) -> tzinfo:
+    if text.upper() in ("UTC", "Z"):
+        return UTC
+    if found := re.fullmatch("([-+])([01][0-9]|2[0-3]):?([0-5][0-9])", text):
+        return timezone(int(found[1] + "1") * timedelta(hours=int(found[2]), minutes=int(found[3])))
+    try:
+        return ZoneInfo(text)
+    except (LookupError, OSError, ValueError):
+        raise Failure(f"--tz {quoted(text)}: give an offset like +01:00, or a zone like "
+                      "Europe/Berlin. Named zones need the package tzdata") from None
+
+
+def parse_month(text: str) -> tuple[date, date]:
+    """The first and last day of the month in --month."""
+    found = re.fullmatch("([0-9]{4})-(0?[1-9]|1[0-2])", text)
+    if not found or not YEAR_MIN <= int(found[1]) <= YEAR_MAX:
+        raise Failure(f"--month {quoted(text)}: give a month like 2026-12")
+    first = date(int(found[1]), int(found[2]), 1)
+    return first, (first + timedelta(31)).replace(day=1) - timedelta(1)
+
+
+def midnight(day: date, zone: tzinfo, days_later: int = 0) -> str:
+    """The ledger time at which a day starts, moved into the protocol's range."""
+    first, last = datetime(YEAR_MIN, 1, 1, tzinfo=UTC), datetime(YEAR_MAX, 12, 31, tzinfo=UTC)
+    ordinal = max(first.toordinal() - 1, min(day.toordinal() + days_later, last.toordinal()))
+    start = datetime.combine(date.fromordinal(ordinal), time(), zone).astimezone(UTC)
+    return f"{max(first, min(start, last)):%Y-%m-%dT%H:%M:%S}Z"
+
+
+def local(ledger_time: str, zone: tzinfo) -> str:
+    """A ledger time in RFC 3339, with the zone's offset and all its decimals."""
+    if zone is UTC:
+        return ledger_time
+    text = datetime.fromisoformat(ledger_time[:19] + "+00:00").astimezone(zone).isoformat()
+    return text[:19] + ledger_time[19:-1] + text[19:]

@@ -1,0 +1,121 @@
+"""Reconciliation of balances and periods, from one statement or several."""
+from bank_files import HEAD, BankCase, add_books, camt, entry, statement
+
+BOOKS = [(2, 100000, "top-up"), (10, -20000, "payout"), (15, -3000, "never made"),
+         (20, -500, "slow"), (26, 700, "recorded late")]
+# From the 15th, the bank has 30.00 more than the ledger.
+PAYOUT = entry(200, "DBIT", ["<Refs><EndToEndId>payout</EndToEndId></Refs>"], day=10)
+
+
+def daily(day, opening, closing, *entries, head=""):
+    return camt(statement(closing, *entries, opening=opening, first=day, last=day, head=head))
+
+
+def booked(day, amount, text):
+    return entry(abs(amount), "CRDT" if amount > 0 else "DBIT",
+                 [f"<RmtInf><Ustrd>{text}</Ustrd></RmtInf>"], day=day)
+
+
+def csv(*lines):
+    return HEAD + "".join(f"2100-01-{day:02},{amount}.00,EUR,{text}\n"
+                          for day, amount, text in lines)
+
+
+class Quick(BankCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.share_ledger()
+        add_books(cls.client, BOOKS)
+
+    def check(self, status, content, *options, says=()):
+        rows = self.verdicts(content, *options, status=status)
+        for text in says:
+            self.assertIn(text, self.err)
+        return [row[0] for row in rows]
+
+    def test_a_payout_on_two_statements_is_found(self):
+        for day in (8, 9, 10, 11):  # the first booking is before, on or after the ledger's day
+            first = daily(day, 1000, 800, booked(day, -200, "payout"))
+            second = daily(day + 1, 800, 600, booked(day + 1, -200, "payout"))
+            self.check(0, first, says=["unexplained difference: 0.00 EUR"])
+            self.assertEqual(self.check(1, second, says=[
+                "bank 600.00 EUR", "unexplained difference: -200.00 EUR",
+                "-200.00 EUR comes from before"]), ["matched"])
+            self.assertEqual(self.check(1, [second, first]), ["bank_only", "matched"])
+        self.assertIn("ledger 800.00 EUR", self.err)
+        self.check(0, second, "--opening-difference", "-200", says=["difference: 0.00 EUR"])
+        self.check(1, second, "--opening-difference", "-1,200.00")
+
+    def test_items_in_transit_explain_a_difference(self):
+        known = "--opening-difference", "30"
+        days = [daily(20, 800, 800), daily(21, 800, 800),
+                daily(22, 800, 795, booked(22, -5, "slow"))]
+        waiting = ["in transit, not yet at the bank: -5.00 EUR 'slow'", "difference: 0.00 EUR"]
+        self.assertEqual(self.check(1, days[0], *known, says=waiting), ["ledger_only"])
+        self.check(0, days[0], *known, "--allow-in-transit", says=waiting)
+        self.check(1, days[1], *known, says=["Add the earlier statements"])
+        self.check(0, days[:2], *known, "--from", "2100-01-21", says=waiting)
+        self.assertEqual(self.check(0, days, *known, "--to", "2100-01-20", says=[
+            *waiting, "bank 800.00 EUR, ledger 765.00 EUR"]), ["matched"])
+        self.check(0, days[2], *known)
+        overdue = camt(statement(800, opening=800, first=20, last=23))
+        self.check(1, overdue, *known, "--allow-in-transit", says=["difference: 5.00 EUR"])
+        self.check(0, daily(24, 795, 802, booked(24, 7, "recorded late")), *known,
+                   says=["in transit, not yet in the ledger: 7.00 EUR", "difference: 0.00 EUR"])
+        self.check(1, csv((20, 0, "")), "--allow-in-transit")  # no balance confirms it
+
+    def test_a_csv_file_gets_its_balances_from_a_column_or_an_option(self):
+        rows = ["2100-01-02,1000.00,top-up,1000.00\n", "2100-01-10,-200.00,payout,800.00\n"]
+        for order in (rows, rows[::-1], [rows[1], rows[0].replace("up,1000.00", "up,")]):
+            self.check(0, "date,amount,reference,balance\n" + "".join(order),
+                       says=["bank 800.00 EUR, ledger 800.00 EUR"])
+        again = csv((11, -200, "payout"))
+        self.check(0, again, says=["the balances were not compared", "does not state its period"])
+        for option in (["--opening-balance", "800"], ["--closing-balance", "600,00"]):
+            self.check(1, again, *option, says=["unexplained difference: -200.00 EUR"])
+        for cause, *options in (
+                ("unclear", "--opening-balance", "800", "--closing-balance", "800"),
+                ("needs the bank's balances", "--opening-difference", "5"),
+                ("--closing-balance '1.500'", "--closing-balance", "1.500")):
+            self.rejected(cause, *self.command(again, *options))
+
+    def test_a_period_includes_days_without_lines(self):
+        early, late = csv((2, 1000, "top-up"), (10, -200, "payout")), csv((21, -5, "slow"))
+        self.check(0, early)
+        self.check(0, late)
+        self.assertEqual(self.check(1, late, "--from", "2100-01-11"), ["matched", "ledger_only"])
+        self.assertEqual(self.check(1, early, "--month", "2100-01").count("ledger_only"), 3)
+        self.assertEqual(self.check(0, early, "--to", "2100-01-09"), ["matched"])
+        self.assertEqual(self.check(1, HEAD, "--from", "2100-01-15", "--to", "2100-01-15"),
+                         ["ledger_only"])
+        self.check(0, HEAD, "--from", "2100-01-15", "--to", "2100-01-15", "--tz", "+14:00")
+        rows = self.connect(*self.command([late, early]), status=1).rows()
+        self.assertEqual([(row["bank_file"][-5:], row["ledger_reference"]) for row in rows], [
+            ("file1", "slow"), ("file2", "top-up"), ("file2", "payout"), ("", "never made")])
+        self.check(1, [late, early], says=[
+            "gap between file2 and file1: no statement covers 2100-01-11 to 2100-01-20"])
+        for cause, *options in (("outside the period", "--month", "2100-02"),
+                                ("either", "--month", "2100-01", "--to", "2100-01-09"),
+                                ("after its end", "--from", "2100-01-11"),
+                                ("--to: date", "--to", "soon")):
+            self.rejected(cause, *self.command(early, *options))
+
+    def test_gaps_and_overlaps_between_statements_are_reported(self):
+        def numbered(day, number):
+            return daily(day, 1000, 1000, head=f"<ElctrncSeqNb>{number}</ElctrncSeqNb>")
+
+        first, payout = daily(2, 0, 1000, booked(2, 1000, "top-up")), daily(10, 1000, 800, PAYOUT)
+        self.check(0, [first, payout], says=["2100-01-03 to 2100-01-09, but the balance is unch"])
+        self.check(1, [daily(1, 5, 5).replace("01-00", "01-01"), first], says=["balance jumps"])
+        self.check(0, [numbered(4, 1), numbered(6, 2)])
+        self.check(1, [numbered(4, 1), numbered(6, 3)], says=["statement number 2 is missing"])
+        self.check(1, first, "--to", "2100-01-05", says=["nothing for 2100-01-03 to 2100-01-05"])
+        self.assertEqual(self.check(1, [payout, payout], says=[
+            "overlap: file1 and file2 both cover 2100-01-10. 1 repeated", "difference: 0.00"]),
+            ["matched"])
+        # Equal lines are real if the balances follow each other, or if one file has both.
+        self.assertEqual(self.check(1, [payout, daily(10, 800, 600, PAYOUT)]),
+                         ["matched", "bank_only"])
+        line = 10, -200, "payout"
+        self.assertEqual(self.check(1, [csv((2, 1000, "top-up"), line), csv(line, line)]),
+                         ["matched", "matched", "bank_only"])
