@@ -97,8 +97,11 @@ struct rpc_request {
     bool terse;                  /* payment.batch: results are shown in few words */
     bool waits;                  /* event.list: answered once there is an event */
     bool waited;                 /* and it was: how long that took says nothing of the node */
-    uint32_t subscription;       /* event.subscribe, event.unsubscribe: its number */
-    struct digest fingerprint;   /* session.login: of the key */
+    /* payment.create, atomic payment.batch: 1 + the index of the first payment whose reference is
+     * invalid at level 1; 0: none */
+    uint32_t odd_reference;
+    uint32_t subscription;     /* event.subscribe, event.unsubscribe: its number */
+    struct digest fingerprint; /* session.login: of the key */
     struct buffer refused; /* and their failures, in item order (private to method and render) */
     /* payment.batch: rendering lists the refusals.items errors here, in item order. Borrowed from
      * the worker, and valid until it renders another reply. NULL: they are not listed. */
@@ -123,6 +126,7 @@ enum read_mode { READ_LINEARIZABLE, READ_MIN_SEQ, READ_STALE };
 struct call {
     struct list node;              /* for whoever holds it */
     struct gateway_worker *worker; /* who gets the answer */
+    _Atomic bool *answered;        /* without a worker: set once the call is answered */
     enum call_kind kind;
     uint64_t deadline_ns;  /* monotonic */
     struct sender sender;  /* of its commands: who has logged in */

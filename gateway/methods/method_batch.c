@@ -83,6 +83,9 @@ static enum code items_parse(const struct value *items, bool atomic, struct call
         }
         if (code == CODE_OK) {
             command_write(out, &command);
+            if (atomic && request->odd_reference == 0 && command_has_odd_reference(&command)) {
+                request->odd_reference = (uint32_t)index + 1;
+            }
         } else if (atomic) {
             return code;
         } else {

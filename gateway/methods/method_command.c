@@ -166,6 +166,7 @@ static enum code command_parse(const struct value *params, struct call *call, bo
         return code;
     }
     about_command(&call->rpc.about, &command, 0);
+    call->rpc.odd_reference = command_has_odd_reference(&command) ? 1 : 0;
     call->kind = CALL_EXECUTE;
     request_write_head(&call->request, REQUEST_SINGLE, 1);
     command_write(&call->request, &command);

@@ -340,6 +340,23 @@ void render_immediate(const struct call *call, const struct gateway_backend *bac
     reply_end(&writer);
 }
 
+/*
+ * Programs written for level 1 expect a final error here. Only the leader's rejection proves that
+ * the ledger is at that level: this node may lag, and the payment may have been posted since.
+ */
+static void odd_reference_reply(const struct rpc_request *request, struct buffer *out)
+{
+    char param[FAILURE_PARAM_BYTES_MAX] = "reference";
+    if (request->method == METHOD_PAYMENT_BATCH) {
+        (void)snprintf(param, sizeof param, "items[%u].reference", request->odd_reference - 1);
+    }
+    struct failure failure;
+    failure_set(&failure, CODE_FIELD_INVALID, param,
+                "must be in NFC, without control or invisible characters or outer spaces, until "
+                "`payledger cluster upgrade` raises the feature level");
+    render_failure(request, &failure, out);
+}
+
 struct told render_told(const struct call *call, struct buffer *out)
 {
     assert(call->rpc.has_method);
@@ -352,6 +369,10 @@ struct told render_told(const struct call *call, struct buffer *out)
             .code = call->code, .message = text_of(text), .trace = text_of(call->rpc.trace)};
         error_reply(&call->rpc, &error, out);
         return (struct told){.code = call->code};
+    }
+    if (call->code == CODE_NOT_SUPPORTED_YET && call->rpc.odd_reference != 0) {
+        odd_reference_reply(&call->rpc, out);
+        return (struct told){.code = CODE_FIELD_INVALID};
     }
     if (call->code != CODE_OK) {
         render_code(&call->rpc, call->code, out);

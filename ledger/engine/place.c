@@ -5,6 +5,7 @@
 #include "ledger/engine/internal.h"
 
 #include "base/check.h"
+#include "ledger/model/level.h"
 
 static_assert(ENTRY_COMMANDS_MAX >= BATCH_ITEMS_MAX, "an atomic batch fits an empty entry");
 
@@ -78,6 +79,13 @@ static enum place place_command(struct ledger *ledger, struct pending *pending,
     classify_sender(&ledger->overlay.view, execution->time_ns, &command, item);
     if (ledger->overlay.view.error != STATUS_OK) {
         return PLACE_FAILED;
+    }
+    if (view_level(&ledger->overlay.view) < LEVEL_REFERENCE_FORMS &&
+        command_has_odd_reference(&command)) {
+        *item = (struct item){.request = request};
+        item_identify(item, &command);
+        item_refuse(item, &command, CODE_FIELD_INVALID, FIELD_NONE, 0);
+        item->field = FIELD_REFERENCE;
     }
     if (item->disposition == ITEM_IN_ENTRY && !wide_take(ledger, wide_legs(&command))) {
         item_refuse(item, &command, CODE_OVERLOADED, FIELD_NONE, 0);

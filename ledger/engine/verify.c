@@ -146,6 +146,10 @@ static enum code request_judge(struct ledger *ledger, struct ledger_request *req
         if (ledger->next_seq == 1) {
             first_level_take(ledger, request, &command);
         }
+        if (command.kind == COMMAND_PAYMENT && request->mode != REQUEST_SINGLE &&
+            !mode_is_atomic(request->mode)) {
+            command.payment.has_reference = false; /* place.c rejects only that item */
+        }
         code = command_judge(view_level(&ledger->overlay.view), &command);
     }
     return code != CODE_OK || reader_left(&reader) == 0 ? code : CODE_INVALID_REQUEST;

@@ -482,14 +482,16 @@ enum status command_read(struct reader *reader, struct command *command, struct 
     return STATUS_OK;
 }
 
+bool command_has_odd_reference(const struct command *command)
+{
+    return command->kind == COMMAND_PAYMENT && command->payment.has_reference &&
+           !reference_is_plain(command->payment.reference);
+}
+
 uint32_t command_level(const struct command *command)
 {
     const struct command_row *row = command_row(command->kind);
-    uint32_t level = row->level;
-    if (command->kind == COMMAND_PAYMENT && command->payment.has_reference &&
-        !reference_is_plain(command->payment.reference)) {
-        level = LEVEL_REFERENCE_FORMS;
-    }
+    uint32_t level = command_has_odd_reference(command) ? LEVEL_REFERENCE_FORMS : row->level;
     for (uint32_t i = 0; i < row->fields_count; i++) {
         const struct field_spec *field = &row->fields[i];
         level =

@@ -450,6 +450,8 @@ enum status MUST_CHECK command_read(struct reader *reader, struct command *comma
 
 /* The level that a ledger must have for it: the highest of its kind and of its fields. */
 uint32_t command_level(const struct command *command);
+/* Is it a payment whose reference needs LEVEL_REFERENCE_FORMS? */
+bool command_has_odd_reference(const struct command *command);
 
 /* What a command costs, in plain payments: as much as it has legs. */
 static inline uint32_t command_cost(const struct command *command)
