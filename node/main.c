@@ -397,7 +397,7 @@ static enum exit_status config_use(const struct verb *verb, struct invocation *i
     }
     log_set_level(config->log);
     log_set_format(config->log_format);
-    if (survivor_needs_import(config, verb->run == check)) {
+    if (survivor_needs_import(config, verb->run == check, args_has(&invocation->args, "--full"))) {
         return verb->run == test ? EXIT_CONFIG : EXIT_DATA;
     }
     if (!preflight_file_system(config, verb->name)) {

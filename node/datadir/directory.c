@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -64,6 +65,18 @@ bool directory_make_all(const char *path)
     return true;
 }
 
+bool directory_make_temporary(char path[PATH_BYTES_MAX], char *error, size_t error_size)
+{
+    const char *parent = getenv("TMPDIR");
+    (void)snprintf(path, PATH_BYTES_MAX, "%s/payledger-XXXXXX",
+                   parent != NULL && parent[0] != '\0' ? parent : "/tmp");
+    if (mkdtemp(path) == NULL) {
+        (void)snprintf(error, error_size, "%.256s: %s. Set TMPDIR", path, strerror(errno));
+        return false;
+    }
+    return true;
+}
+
 const char *directory_next(DIR *dir)
 {
     const struct dirent *entry = NULL;
@@ -97,8 +110,7 @@ enum status directory_empty_but(const char *path, const char *const *names, size
         return STATUS_IO;
     }
     const char *name = directory_next(dir);
-    /* A fresh ext4 file system has a folder for what its check finds. */
-    while (name != NULL && (strcmp(name, "lost+found") == 0 || is_among(name, names, count) ||
+    while (name != NULL && (strcmp(name, DIRECTORY_LOST) == 0 || is_among(name, names, count) ||
                             strncmp(name, DIRECTORY_PROBE, strlen(DIRECTORY_PROBE)) == 0)) {
         name = directory_next(dir);
     }
@@ -122,25 +134,36 @@ const char *directory_failure_text(const char *path, enum status status)
                : status_text(status);
 }
 
+/* Earlier releases accepted raft/ and ledger/ as links, and an exchange left the link behind. */
+static bool link_remove(const char *path)
+{
+    struct stat about;
+    return lstat(path, &about) == 0 && S_ISLNK(about.st_mode) && unlink(path) == 0;
+}
+
 void directory_remove_ledger(const char *path)
 {
-    static const char *const names[] = {"data.mdb", "lock.mdb"};
+    static const char *const names[] = {"data.mdb", "lock.mdb", DIRECTORY_LOST};
     char file[PATH_BYTES_MAX + 64];
+    if (link_remove(path)) {
+        return;
+    }
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         (void)snprintf(file, sizeof(file), "%s/%s", path, names[i]);
-        (void)unlink(file);
+        (void)remove(file);
     }
     (void)rmdir(path);
 }
 
 void directory_remove(const char *path)
 {
-    DIR *dir = opendir(path);
+    DIR *dir = link_remove(path) ? NULL : opendir(path);
     if (dir == NULL) {
         return;
     }
     for (struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
-        (void)unlinkat(dirfd(dir), entry->d_name, 0);
+        const bool is_lost = strcmp(entry->d_name, DIRECTORY_LOST) == 0;
+        (void)unlinkat(dirfd(dir), entry->d_name, is_lost ? AT_REMOVEDIR : 0);
     }
     (void)closedir(dir);
     (void)rmdir(path);

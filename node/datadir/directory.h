@@ -4,6 +4,7 @@
 #ifndef NODE_DIRECTORY_H
 #define NODE_DIRECTORY_H
 
+#include "base/limits.h"
 #include "base/status.h"
 
 #include <dirent.h>
@@ -11,6 +12,8 @@
 
 /* The names of the file system probe's scratch directories begin so. They count as nothing. */
 #define DIRECTORY_PROBE ".probe-"
+/* The root of an ext4 file system has this directory, and so has a copy of such a root. */
+#define DIRECTORY_LOST "lost+found"
 
 /* What was made, renamed or removed in it is so for good. False with errno. */
 bool directory_sync(const char *path);
@@ -20,6 +23,8 @@ bool directory_sync(const char *path);
 bool directory_make(const char *path);
 /* The same with all missing parents. */
 bool directory_make_all(const char *path);
+/* Makes a private directory in $TMPDIR or /tmp. False with a sentence in `error`. */
+bool directory_make_temporary(char path[PATH_BYTES_MAX], char *error, size_t error_size);
 
 /* The next name but "." and "..", until the next call. NULL with errno 0 at the end, and with
  * another one where the rest can not be read. */

@@ -25,10 +25,18 @@ enum {
 static _Atomic pid_t child;
 static _Atomic bool is_deferred;
 static _Atomic int pending;
+static const char *_Atomic temporary;
 
 /* The kernel ignores the signal in process 1, which then exits with the equivalent status. */
 static void end_by(int number)
 {
+    const char *path = atomic_load(&temporary);
+    const int fd = path != NULL ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (fd >= 0) {
+        (void)unlinkat(fd, "data.mdb", 0);
+        (void)unlinkat(fd, "lock.mdb", 0);
+        (void)rmdir(path);
+    }
     (void)signal(number, SIG_DFL);
     (void)raise(number);
     _exit(SIGNAL_STATUS + number);
@@ -66,6 +74,11 @@ void backup_signals_defer(bool deferred)
     if (!deferred && atomic_load(&pending) != 0) {
         end_by(atomic_load(&pending));
     }
+}
+
+void backup_signals_remove(const char *ledger_path)
+{
+    atomic_store(&temporary, ledger_path);
 }
 
 /* Each process that has the ledger open locks byte 0, and each reader the byte at its id. */

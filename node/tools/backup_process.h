@@ -24,4 +24,7 @@ bool backup_process_own_id(const char *ledger_path);
  */
 void backup_signals_defer(bool deferred);
 
+/* One of these signals first removes this temporary ledger. The path is borrowed; NULL: none. */
+void backup_signals_remove(const char *ledger_path);
+
 #endif

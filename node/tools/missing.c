@@ -5,11 +5,11 @@
 #include "node/tools/missing.h"
 
 #include "base/check.h"
+#include "node/datadir/directory.h"
 #include "node/tools/backup_process.h"
 #include "node/tools/missing_internal.h"
 #include "node/tools/survivor.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,18 +64,13 @@ static enum exit_status missing_write(struct missing *missing)
 static enum exit_status log_check(const struct missing *missing)
 {
     const struct position position = ledger_written(missing->ledger);
-    const char *temporary = getenv("TMPDIR");
     char room[PATH_BYTES_MAX];
     char error[512];
     bool ahead = false;
     enum status status = STATUS_IO;
-    (void)snprintf(room, sizeof(room), "%s/payledger-XXXXXX",
-                   temporary != NULL ? temporary : "/tmp");
-    if (mkdtemp(room) != NULL) {
+    if (directory_make_temporary(room, error, sizeof(error))) {
         status = survivor_log_ahead(missing->data, room, &position, &ahead, error, sizeof(error));
         (void)rmdir(room);
-    } else {
-        (void)snprintf(error, sizeof(error), "%.256s: %s", room, strerror(errno));
     }
     if (status != STATUS_OK) {
         (void)fprintf(stderr,
@@ -106,7 +101,7 @@ static bool options_take(struct missing *missing, const char *from, const char *
     return true;
 }
 
-static enum exit_status missing_open(struct missing *missing)
+static enum exit_status missing_open(struct missing *missing, bool *has_log)
 {
     static struct metrics metrics;
     char error[512];
@@ -120,13 +115,18 @@ static enum exit_status missing_open(struct missing *missing)
                                            .map_bytes = MAP_RESERVE_BYTES, /* or what it has */
                                            .metrics = &metrics,
                                            .read_only = true};
-    const enum status status = ledger_open(&missing->ledger, &options, error, sizeof(error));
+    enum status status = ledger_open(&missing->ledger, &options, error, sizeof(error));
+    if (status == STATUS_FOREIGN) {
+        status = survivor_open_old(missing->data, missing->from, &missing->ledger, has_log, error,
+                                   sizeof(error));
+        if (status == STATUS_IO || status == STATUS_FULL) {
+            (void)fprintf(stderr, "payledgerd: %s. TMPDIR needs space for a copy of the ledger\n",
+                          error);
+            return EXIT_DISK;
+        }
+    }
     if (status != STATUS_OK) {
-        (void)fprintf(stderr, "payledgerd: %s%s\n", error,
-                      status == STATUS_FOREIGN && missing->data != NULL
-                          ? ". Run `payledgerd restore --accept-loss` from it into a spare data "
-                            "directory, and run `missing` on that directory"
-                          : "");
+        (void)fprintf(stderr, "payledgerd: %s\n", error);
         return status == STATUS_NEWER       ? EXIT_NEWER
                : status == STATUS_NO_MEMORY ? EXIT_DISK
                                             : EXIT_DATA;
@@ -152,10 +152,11 @@ enum exit_status missing_run(const char *from, const char *node, const char *ca_
     buffer_init(&missing.request, MESSAGE_BYTES_MAX);
     buffer_init(&missing.answer, MESSAGE_BYTES_MAX);
     const bool is_stopped = missing.data != NULL && !backup_ledger_in_use(missing.from);
-    enum exit_status status = missing_open(&missing);
+    bool has_log = false;
+    enum exit_status status = missing_open(&missing, &has_log);
     if (status == EXIT_DONE) {
         status = missing_write(&missing);
-        if (is_stopped && (status == EXIT_DONE || status == EXIT_DATA) &&
+        if (is_stopped && !has_log && (status == EXIT_DONE || status == EXIT_DATA) &&
             log_check(&missing) != EXIT_DONE) {
             status = EXIT_DATA;
         }

@@ -17,18 +17,20 @@
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
 #include "node/legacy/legacy.h"
+#include "node/tools/backup_process.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { PART_PATH_BYTES = PATH_BYTES_MAX + 16 };
+enum { REBUILT_MAP_TIMES = 4 }; /* of the size of the old file; only address space */
 
 /* ---- its log ------------------------------------------------------------------------------- */
 
@@ -56,7 +58,8 @@ static bool files_copy(const char *from, const char *to)
     }
     const int to_dir = directory_make(to) ? open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     const char *name = to_dir >= 0 ? directory_next(dir) : NULL;
-    while (name != NULL && (name[0] == '.' || file_copy(dirfd(dir), to_dir, name))) {
+    while (name != NULL && (name[0] == '.' || strcmp(name, DIRECTORY_LOST) == 0 ||
+                            file_copy(dirfd(dir), to_dir, name))) {
         name = directory_next(dir);
     }
     const bool copied = name == NULL && errno == 0;
@@ -153,10 +156,7 @@ enum status survivor_end(const char *path, const struct position *ledger, struct
 static enum status legacy_end(const struct config *config, struct consensus_end *end, char *error,
                               size_t error_size)
 {
-    const char *temporary = getenv("TMPDIR");
     char room[PATH_BYTES_MAX];
-    (void)snprintf(room, sizeof(room), "%s/payledger-XXXXXX",
-                   temporary != NULL && temporary[0] != '\0' ? temporary : "/tmp");
     struct position position;
     int lock_fd = -1;
     enum status status = legacy_lock(config->data, &lock_fd, error, error_size);
@@ -167,8 +167,7 @@ static enum status legacy_end(const struct config *config, struct consensus_end 
     fault_suspect(true);
     status = legacy_position(config->data, config->map_bytes, &position, error, error_size);
     fault_suspect(false);
-    if (status == STATUS_OK && mkdtemp(room) == NULL) {
-        (void)snprintf(error, error_size, "%s: %s. Set TMPDIR", room, strerror(errno));
+    if (status == STATUS_OK && !directory_make_temporary(room, error, error_size)) {
         status = STATUS_IO;
     } else if (status == STATUS_OK) {
         status = end_find(config->data, room, &position, end, error, error_size);
@@ -178,7 +177,25 @@ static enum status legacy_end(const struct config *config, struct consensus_end 
     return status;
 }
 
-bool survivor_needs_import(const struct config *config, bool prints_end)
+/* The only complete check of such a directory is to import it. */
+static void legacy_check(const struct config *config)
+{
+    char from[PART_PATH_BYTES];
+    char error[DATADIR_ERROR_BYTES];
+    struct ledger *ledger = NULL;
+    bool has_log = false;
+    (void)snprintf(from, sizeof(from), "%s/ledger", config->data);
+    if (survivor_open_old(config->data, from, &ledger, &has_log, error, sizeof(error)) !=
+        STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s\n", error);
+        return;
+    }
+    (void)printf("%s can be imported: seq %llu\n", config->data,
+                 (unsigned long long)ledger_written(ledger).seq);
+    ledger_close(ledger);
+}
+
+bool survivor_needs_import(const struct config *config, bool prints_end, bool full)
 {
     if (!legacy_is(config->data)) {
         return false;
@@ -191,6 +208,9 @@ bool survivor_needs_import(const struct config *config, bool prints_end)
         (void)printf("log end: term %llu index %llu\n", (unsigned long long)end.term,
                      (unsigned long long)end.index);
     }
+    if (full) {
+        legacy_check(config);
+    }
     (void)fprintf(
         stderr,
         "payledgerd: %s: has store format 3, which this release imports but does not run on.\n"
@@ -198,7 +218,7 @@ bool survivor_needs_import(const struct config *config, bool prints_end)
         "term, and then the highest index, in the line `log end`. Move the data directories\n"
         "aside, copy the one with the longest log to every node as OLD_DIR, and run there:\n"
         "    payledgerd restore --config FILE --node N --from OLD_DIR --accept-loss\n"
-        "See docs/operations/upgrade.md.\n",
+        "See docs/operations/upgrade-format-3.md.\n",
         config->data);
     return true;
 }
@@ -361,5 +381,48 @@ enum status survivor_fill(void *data, const char *path, struct position *end, ch
     if (fd >= 0) {
         (void)close(fd);
     }
+    return status;
+}
+
+/* ---- a temporary ledger from an earlier format --------------------------------------------- */
+
+static enum status temporary_fill(const char *data, const char *from, const struct config *room,
+                                  bool *has_log, char *error, size_t error_size)
+{
+    *has_log = data != NULL && legacy_is(data);
+    if (*has_log) {
+        struct survivor survivor = {.path = data, .config = room};
+        struct position end;
+        return survivor_fill(&survivor, room->data, &end, error, error_size);
+    }
+    struct remade remade = {.ledger = NULL};
+    const enum status status =
+        convert_remake(from, room->data, room->map_bytes, &remade, error, error_size);
+    ledger_close(remade.ledger);
+    return status;
+}
+
+enum status survivor_open_old(const char *data, const char *from, struct ledger **ledger,
+                              bool *has_log, char *error, size_t error_size)
+{
+    static struct metrics metrics;
+    static struct config room;
+    char file[PART_PATH_BYTES + 16];
+    struct stat about = {0};
+    (void)snprintf(file, sizeof(file), "%s/data.mdb", from);
+    (void)stat(file, &about); /* the rebuild reports a failure */
+    room.map_bytes = REBUILT_MAP_TIMES * (uint64_t)about.st_size + MAP_RESERVE_BYTES;
+    if (!directory_make_temporary(room.data, error, error_size)) {
+        return STATUS_IO;
+    }
+    (void)fprintf(stderr, "payledgerd: %s has an earlier store format: rebuilding a copy in %s\n",
+                  from, room.data);
+    backup_signals_remove(room.data);
+    const struct ledger_options options = {
+        .path = room.data, .map_bytes = room.map_bytes, .metrics = &metrics, .read_only = true};
+    enum status status = temporary_fill(data, from, &room, has_log, error, error_size);
+    status = status == STATUS_OK ? ledger_open(ledger, &options, error, error_size) : status;
+    directory_remove_ledger(room.data);
+    backup_signals_remove(NULL);
     return status;
 }

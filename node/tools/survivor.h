@@ -6,7 +6,7 @@
 #define NODE_SURVIVOR_H
 
 #include "consensus/consensus.h"
-#include "ledger/storage/store.h"
+#include "ledger/ledger.h"
 #include "node/config/config.h"
 
 /*
@@ -27,9 +27,10 @@ enum status MUST_CHECK survivor_log_ahead(const char *path, const char *room,
 
 /*
  * Is the node's data directory one of the first release, which only a restore can read? If so,
- * prints how to proceed, and with `prints_end` where its log ends. The directory is not changed.
+ * prints how to proceed, and with `prints_end` where its log ends. `full` also imports it into a
+ * temporary directory, to see whether it is whole. The directory is not changed.
  */
-bool survivor_needs_import(const struct config *config, bool prints_end);
+bool survivor_needs_import(const struct config *config, bool prints_end, bool full);
 
 struct survivor {
     const char *path;
@@ -41,5 +42,13 @@ struct survivor {
 /* As `fill` of a datadir_origin, whose data is a struct survivor. STATUS_LOCKED: its node runs. */
 enum status MUST_CHECK survivor_fill(void *data, const char *path, struct position *end,
                                      char *error, size_t error_size);
+
+/*
+ * Opens, for reading, a temporary copy of the ledger in `from`, which has an earlier store format.
+ * Its files are already unlinked. `data` is the data directory around it, or NULL. *has_log: the
+ * copy also has the commands that were only in the Raft log, as for store format 3.
+ */
+enum status MUST_CHECK survivor_open_old(const char *data, const char *from, struct ledger **ledger,
+                                         bool *has_log, char *error, size_t error_size);
 
 #endif
