@@ -183,9 +183,47 @@ static enum file_system_result directory_probe(const char *path, bool with_raft,
     return FILE_SYSTEM_VOLATILE;
 }
 
+/* NULL if the part is an ordinary member of its directory, or is missing. */
+static const char *part_oddity(const char *path, const struct stat *top)
+{
+    struct stat about;
+    struct statx more;
+    if (access(path, F_OK) != 0 || lstat(path, &about) != 0) {
+        return NULL;
+    }
+    if (S_ISLNK(about.st_mode)) {
+        return "a symbolic link";
+    }
+    const bool is_mount = statx(AT_FDCWD, path, 0, 0, &more) == 0 &&
+                          (more.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+    return is_mount || (S_ISDIR(about.st_mode) && about.st_dev != top->st_dev)
+               ? "a mount point or subvolume"
+               : NULL;
+}
+
+/* A conversion, a state transfer and a rejoin replace these parts by renaming them. */
+static bool layout_fits(const char *data, const struct stat *top, char *text, size_t size)
+{
+    static const char *const parts[] = {"raft", "ledger", "ledger/data.mdb"};
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        char path[PART_PATH_BYTES];
+        (void)snprintf(path, sizeof(path), "%s/%s", data, parts[i]);
+        const char *oddity = part_oddity(path, top);
+        if (oddity != NULL) {
+            (void)snprintf(text, size,
+                           "%s: is %s, but only the whole data directory may be one. Nothing was "
+                           "changed. If the node has data, stop it, copy the data directory with "
+                           "`cp -aL DATA NEW`, put NEW in its place, and run `payledgerd moved` "
+                           "(docs/operations/members.md)",
+                           path, oddity);
+            return false;
+        }
+    }
+    return true;
+}
+
 enum file_system_result file_system_probe(const char *data, bool with_raft, char *text, size_t size)
 {
-    static const char *const parts[] = {"raft", "ledger"};
     char copy[PATH_BYTES_MAX];
     (void)snprintf(copy, sizeof(copy), "%s", data);
     char *path = copy;
@@ -193,15 +231,6 @@ enum file_system_result file_system_probe(const char *data, bool with_raft, char
     while (stat(path, &top) != 0 && errno == ENOENT && strlen(path) > 1) {
         path = dirname(path);
     }
-    enum file_system_result result = directory_probe(path, with_raft, text, size);
-    for (size_t i = 0; i < ARRAY_COUNT(parts) && result != FILE_SYSTEM_LACKING; i++) {
-        char part[PART_PATH_BYTES];
-        struct stat about;
-        (void)snprintf(part, sizeof(part), "%s/%s", data, parts[i]);
-        if (stat(part, &about) == 0 && about.st_dev != top.st_dev) {
-            const enum file_system_result own = directory_probe(part, with_raft, text, size);
-            result = own > result ? own : result;
-        }
-    }
-    return result;
+    return layout_fits(data, &top, text, size) ? directory_probe(path, with_raft, text, size)
+                                               : FILE_SYSTEM_LACKING;
 }

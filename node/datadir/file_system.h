@@ -13,13 +13,13 @@ enum file_system_result {
     FILE_SYSTEM_FINE, /* also where a full or failing disk prevents the probe: its users will say so
                        */
     FILE_SYSTEM_VOLATILE, /* it works, but its files are in memory */
-    FILE_SYSTEM_LACKING   /* a feature is missing */
+    FILE_SYSTEM_LACKING   /* a feature is missing, or raft/ or ledger/ is a mount or a link */
 };
 
 /*
- * Probes the data directory, or the nearest directory above it that exists, and raft/ and ledger/
- * if they are on other file systems. `with_raft` adds raft's own probe, which each start of raft
- * runs anyway. `text` gets a sentence unless the result is FILE_SYSTEM_FINE.
+ * Probes the data directory, or the nearest directory above it that exists. `with_raft` adds raft's
+ * own probe, which each start of raft runs anyway. `text` gets a sentence unless the result is
+ * FILE_SYSTEM_FINE.
  */
 enum file_system_result file_system_probe(const char *data, bool with_raft, char *text,
                                           size_t size);
