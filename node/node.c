@@ -16,6 +16,7 @@
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
 #include "node/start.h"
+#include "node/start_guard.h"
 #include "node/transfer/transfer.h"
 #include "node/wiring.h"
 
@@ -351,9 +352,15 @@ static void node_finish(struct node *node)
 
 static enum exit_status node_start_and_run(struct node *node)
 {
+    struct start_guard guard = {0};
+    if (node->config->dev == NULL) { /* a development node must remove its directory */
+        start_guard_open(&guard);
+    }
+    loop_start(node);
     struct consensus_options options;
     node_consensus_options(node, node->config, node->addresses, &options);
     enum exit_status status = start_state(node, &options);
+    start_guard_close(&guard);
     if (status != EXIT_DONE || node->stop != STOP_NO) {
         return status;
     }
@@ -411,7 +418,6 @@ enum exit_status node_run(struct config *config, char **argv)
         fail_stop(EXIT_DISK, PART, "cannot remove the marker file standby");
     }
     expiry_set(&node.expiry, &ends, &node.metrics);
-    loop_start(&node);
     enum exit_status exit_status = node_start_and_run(&node);
     if (exit_status != EXIT_DONE || !node.closed) {
         /* A half-started node: raft may have begun; nothing more is written. */
