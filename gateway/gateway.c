@@ -198,7 +198,11 @@ enum status gateway_open(struct gateway **gateway, const struct gateway_options 
 
 void gateway_answer(struct call *call)
 {
-    assert(call != NULL && call->worker != NULL);
+    assert(call != NULL);
+    if (call->worker == NULL) {
+        atomic_store(call->answered, true);
+        return;
+    }
     worker_answer(call->worker, call);
 }
 

@@ -8,6 +8,7 @@
 #include "node/node.h"
 
 #include "ledger/model/level.h"
+#include "node/backup_service.h"
 #include "node/cluster/cluster.h"
 #include "node/config/credentials.h"
 #include "node/config/descriptors.h"
@@ -148,6 +149,7 @@ static void on_tick(uv_timer_t *handle)
     }
     expiry_tick(&node->expiry, now_ns, clock_wall_ns(node->clock));
     footprint_tick(node, now_ns);
+    backup_service_tick(node, now_ns);
     fault_log_index(ledger_thread_logged(node->ledger_thread));
 }
 

@@ -16,6 +16,7 @@
 #include "node/apply/scrubber.h"
 #include "node/config/config.h"
 #include "node/config/expiry.h"
+#include "node/datadir/barrier_lock.h"
 #include "node/datadir/datadir.h"
 #include "node/policy/lag.h"
 #include "node/policy/log_clock.h"
@@ -108,6 +109,15 @@ struct footprint {
     uint64_t limit_bytes;
     uint32_t open_files;
     uint64_t read_at_ns;
+};
+
+/* Read barriers for backups (backup_service.c). */
+struct backup_service {
+    struct call call;
+    bool in_flight;
+    _Atomic bool answered; /* any thread */
+    struct barriers_passed passed;
+    uint64_t look_at_ns; /* 0: nothing is published yet */
 };
 
 struct copy_job;
@@ -222,6 +232,7 @@ struct node {
     /* reads (submit.c) */
     struct list barrier_reads; /* reads that wait for a barrier not yet issued */
     bool barrier_out;          /* one is under way */
+    struct backup_service backup_service;
 
     struct forwards forwards;
     struct peer_state peers[NODES_MAX];

@@ -83,6 +83,42 @@ async def a_payment_is_in_the_next_backup_of_any_node(run):
     assert where(backup.check().stdout)[0] == seq
 
 
+@case(60)
+async def a_backup_needs_only_the_data_directory(run):
+    """No network, no key, a read-only mount, and a path that is too long for a socket's name."""
+    require_root()
+    cluster = run.cluster()
+    cluster.format()
+    deep = pathlib.Path(cluster.dir, "d" * 150)
+    deep.symlink_to("data")
+    cluster.write_config(cluster.config_text().replace('"data/', f'"{deep}/'))
+    cluster.start()
+    await cluster.wait_leader()
+    client = await require_keys(run, cluster)
+    book = await Book.make(client)
+    rejected = [cluster.log_text(number).count("key_unknown") for number in cluster.nodes]
+    isolated = ["unshare", "--net", "--mount", "--propagation", "private"]
+    read_only = ["sh", "-ec", 'mount --bind -o ro data data; exec "$@"', "sh"]
+    for prefix in (isolated, isolated + read_only):
+        await book.customer(client, 5)
+        seq = (await client.call("ledger.digest"))["seq"]
+        for done in await asyncio.gather(*(  # two of them at one node
+                asyncio.to_thread(execute, cluster, [*prefix, *command(cluster, f"to{i}", number)])
+                for i, number in enumerate((1, 1, 2, 3)))):
+            assert done.returncode == 0 and where(done.stdout)[0] == seq, done
+    assert rejected == [cluster.log_text(number).count("key_unknown") for number in cluster.nodes]
+
+    # The node vouches only for its own directory, and has no special file in it.
+    copy = pathlib.Path(cluster.dir, "copy")
+    cluster.pause(1)
+    shutil.copytree(cluster.data_dir(1), copy / "node1")
+    cluster.resume(1)
+    cluster.config = cluster.write_config(cluster.config_text().replace('"data/', f'"{copy}/'),
+                                          os.path.join(cluster.dir, "copy.conf"))
+    done = execute(cluster, command(cluster, "of-copy"))
+    assert done.returncode == AGAIN_STATUS and "not running" in done.stderr, done
+
+
 @case(90, slow=True)
 async def a_node_without_a_quorum_vouches_for_nothing(run):
     for closed in (False, True):

@@ -197,8 +197,7 @@ async def kubernetes_pays_moves_and_replaces_a_volume(run):
                            env={"HOME": kube.dir, "PATH": os.environ["PATH"]})
         forwarded("access", "close")
         first_payment(forwarded)
-        key = KEY.search(forwarded("user", "create", "backup", "--role", "read", "--accounts", "*"))
-        assert "has all up to" in kube.job("backup.yaml.in", 1, PAYLEDGER_KEY=key[0])
+        assert "has all up to" in kube.job("backup.yaml.in", 1)
 
         # Pod 2 gets a new address, and pod 3 the one that pod 2 had.
         former = kube.networks[2]

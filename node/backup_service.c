@@ -1,0 +1,48 @@
+/* The barrier is that of a linearizable `ledger.digest`, submitted without a client. */
+#include "node/backup_service.h"
+
+#include "gateway/methods/method.h"
+#include "node/request/request.h"
+
+static void barrier_begin(struct node *node, struct backup_service *service, uint64_t now_ns)
+{
+    struct call *call = &service->call;
+    call_init(call);
+    call->answered = &service->answered;
+    call->kind = CALL_READ;
+    call->read_mode = READ_LINEARIZABLE;
+    call->query.kind = QUERY_DIGEST;
+    call->deadline_ns = now_ns + node->config->request_timeout_ms * UINT64_C(1000000);
+    service->in_flight = node_submit(node, call) == STATUS_OK;
+}
+
+static void barrier_end(struct node *node, struct backup_service *service)
+{
+    struct call *call = &service->call;
+    struct reader reader = reader_of(call->answer.data, call->answer.size);
+    struct answer_head head;
+    if (call->code == CODE_OK && answer_head_read(&reader, &head) == STATUS_OK &&
+        head.code == CODE_OK) {
+        service->passed = (struct barriers_passed){service->passed.count + 1, head.seq};
+        barrier_lock_publish(datadir_fd(node->dir), &service->passed);
+    }
+    call_deinit(call);
+    service->in_flight = false;
+}
+
+void backup_service_tick(struct node *node, uint64_t now_ns)
+{
+    struct backup_service *service = &node->backup_service;
+    if (service->look_at_ns == 0) {
+        barrier_lock_publish(datadir_fd(node->dir), &service->passed);
+    }
+    if (atomic_exchange(&service->answered, false)) {
+        barrier_end(node, service);
+    }
+    if (!service->in_flight && now_ns >= service->look_at_ns) {
+        service->look_at_ns = now_ns + BACKUP_LOOK_MS * UINT64_C(1000000);
+        if (barrier_lock_is_asked(datadir_fd(node->dir))) {
+            barrier_begin(node, service, now_ns);
+        }
+    }
+}
