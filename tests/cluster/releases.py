@@ -1,14 +1,20 @@
 """What the tests of earlier releases share: their programs, a history that uses every command and
 refusal of a release, and the answers that a ledger with this history must give for ever."""
 import asyncio
+import json
 import os
 import pathlib
+import subprocess
+import sys
+import tarfile
 
 from client import leg, legs_payment, payment
 from harness import TREE, Skip
 
-FIRST, SECOND = "ce315c18", "beb403e3"
+FIRST, SECOND, THIRD = "ce315c18", "beb403e3", "75058d70"
+DATA, TRY_AGAIN, CONFIG = 65, 75, 78  # exit statuses
 ARCHIVES = pathlib.Path(TREE, "tests", "releases", "data")
+LIBRARIES = pathlib.Path(TREE, "tests", "releases", "libraries")
 # The first release accepted amounts below 2^126. Later ones accept new amounts below 2^112.
 HUGE = 2 ** 124
 # A decomposed letter, the same letter composed, an emoji selector, a tab, and a trailing space.
@@ -20,6 +26,27 @@ def release_build(commit):
     if not os.access(os.path.join(build, "payledgerd"), os.X_OK):
         raise Skip(f"there is no build/releases/{commit}: scripts/build-release {commit}")
     return build
+
+
+def unpacked(run, commit, nodes):
+    """A cluster without data directories, the directory with the archive's files, its answers."""
+    cluster = run.cluster(nodes=nodes)
+    cluster.make_pki()
+    cluster.write_config()
+    old = pathlib.Path(cluster.dir, "old")
+    with tarfile.open(ARCHIVES / f"{commit}.tar.xz") as tar:
+        tar.extractall(old)
+    return cluster, old, json.loads((old / "answers.json").read_text())
+
+
+def daemon(cluster, verb, *more, node=1, status=0):
+    done = cluster.daemon(verb, "--config", cluster.config, "--node", str(node), *map(str, more))
+    assert done.returncode == status, f"{verb}: {done.returncode}: {done.stdout}{done.stderr}"
+    return done.stdout + done.stderr
+
+
+def take_over(cluster, source, **options):
+    return daemon(cluster, "restore", "--from", source, "--accept-loss", **options)
 
 
 def pay(*arguments, **more):
@@ -157,3 +184,37 @@ async def check_answers(client, answers):
         if found := difference(new, old):
             wrong.append(f"{method} {params!r:.200}: {found}: {new!r:.300}")
     assert not wrong, f"{len(wrong)} of {len(answers)} answers differ:\n" + "\n".join(wrong[:5])
+
+
+async def check_odd_references(client, items_too):
+    """What the second release answered at level 1. items_too: also in an independent batch."""
+    final = {"number": -32602, "retryable": False, "recorded": False}
+    for text in set(ODD_REFERENCES) - {"caf\u00e9"}:
+        odd, plain = payment("bank:A", "shop:A", 1, reference=text), payment("bank:A", "shop:A", 1)
+        await client.refused("payment.create", odd, "field_invalid", param="reference", **final)
+        await client.refused(*batch("atomic", plain, odd), "field_invalid",
+                             param="items[1].reference", **final)
+        if items_too:
+            rejected, posted = (await client.call(*batch("independent", odd, plain)))["results"]
+            assert rejected["error"]["data"] == {
+                "code": "field_invalid", "param": "items[0].reference", "retryable": False,
+                "recorded": False}, rejected
+            assert posted["result"]["replayed"] is False, posted
+            method, params = batch("independent", plain, odd)
+            brief = await client.call(method, {**params, "results": "refused"})
+            assert [row["index"] for row in brief["refused"]] == [1] and brief["posted"] == 1, brief
+        await client.refused("payment.get", {"id": odd["id"]}, "not_found")
+
+
+def library_interfaces(checkout):
+    """{name: {"has": [...], "needs": [...]}} of both libraries: see tests/releases/libraries/."""
+    subprocess.run([os.path.join(TREE, "sdk", "prepare")], check=True)
+    found = {}
+    for language, program, script in (("python", sys.executable, "describe.py"),
+                                      ("typescript", "node", "describe.mjs")):
+        done = subprocess.run(
+            [program, LIBRARIES / script, os.path.join(checkout, "sdk", language)],
+            stdout=subprocess.PIPE, check=True)
+        found.update({f"{language} {name}": facts
+                      for name, facts in json.loads(done.stdout).items()})
+    return found

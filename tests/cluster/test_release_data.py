@@ -7,36 +7,15 @@ import pathlib
 import re
 import shutil
 import signal
-import tarfile
+import subprocess
 
 from book import check_cluster
 from client import new_id, payment
+from cluster import slow, wait_until
 from harness import case
 from preload import preloaded
-from releases import ARCHIVES, FIRST, HUGE, ODD_REFERENCES, SECOND, check_answers
-
-DATA, TRY_AGAIN, CONFIG = 65, 75, 78
-
-
-def unpacked(run, commit, nodes):
-    """A cluster without data directories, the directory with the archive's files, its answers."""
-    cluster = run.cluster(nodes=nodes)
-    cluster.make_pki()
-    cluster.write_config()
-    old = pathlib.Path(cluster.dir, "old")
-    with tarfile.open(ARCHIVES / f"{commit}.tar.xz") as tar:
-        tar.extractall(old)
-    return cluster, old, json.loads((old / "answers.json").read_text())
-
-
-def daemon(cluster, verb, *more, node=1, status=0):
-    done = cluster.daemon(verb, "--config", cluster.config, "--node", str(node), *map(str, more))
-    assert done.returncode == status, f"{verb}: {done.returncode}: {done.stdout}{done.stderr}"
-    return done.stdout + done.stderr
-
-
-def take_over(cluster, source, **options):
-    return daemon(cluster, "restore", "--from", source, "--accept-loss", **options)
+from releases import (CONFIG, DATA, FIRST, HUGE, ODD_REFERENCES, SECOND, THIRD, TRY_AGAIN,
+                      check_answers, check_odd_references, daemon, take_over, unpacked)
 
 
 def files_of(directory):
@@ -52,9 +31,8 @@ async def started(run, cluster):
     return await run.client(cluster, await cluster.follower() if len(cluster.nodes) > 1 else 1)
 
 
-@case(60)
-async def the_directories_of_the_second_release_start(run):
-    cluster, old, answers = unpacked(run, SECOND, 3)
+async def directories_start(run, commit):
+    cluster, old, answers = unpacked(run, commit, 3)
     shutil.move(old / "data", cluster.dir)
     for number in cluster.nodes:
         cluster.vouch(number, check=True)
@@ -64,15 +42,139 @@ async def the_directories_of_the_second_release_start(run):
     await check_cluster(cluster)
 
 
-@case(60)
-async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
-    cluster, old, answers = unpacked(run, SECOND, 1)
+async def backup_and_survivor_are_restored(run, commit):
+    cluster, old, answers = unpacked(run, commit, 1)
     cluster.daemon("check", "--from", str(old / "backup"), "--full", check=True)
     ends = [re.search(r"seq \d+", take_over(cluster, old / "data" / "node1")).group()]
     shutil.rmtree(cluster.data_dir(1))
     ends.append(re.search(r"seq \d+", daemon(cluster, "restore", "--from", old / "backup")).group())
     await check_answers(await started(run, cluster), answers)
     assert ends[0] == ends[1]
+
+
+@case(60)
+async def the_directories_of_the_second_release_start(run):
+    await directories_start(run, SECOND)
+
+
+@case(60)
+async def the_directories_of_the_third_release_start(run):
+    await directories_start(run, THIRD)
+
+
+@case(60)
+async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
+    await backup_and_survivor_are_restored(run, SECOND)
+
+
+@case(60)
+async def the_backup_and_a_survivor_of_the_third_release_are_restored(run):
+    await backup_and_survivor_are_restored(run, THIRD)
+
+
+def missing(cluster, source, **env):
+    return cluster.daemon("missing", "--from", str(source), "--node",
+                          f"127.0.0.1:{cluster.nodes[1].client_port}", env=env)
+
+
+def ids_of(done):
+    return [json.loads(line)["params"].get("id") for line in done.stdout.splitlines()]
+
+
+@case(90)
+async def missing_reads_the_ledger_of_every_release(run):
+    """The cluster has the beginning of the old history. The requests from the old ledger are
+    compared with those from a ledger that this build has restored from it."""
+    for commit, name, common in ((FIRST, "killed", 40), (SECOND, "data/node1", 81),
+                                 (THIRD, "data/node1", 81)):
+        cluster, old, _ = unpacked(run, commit, 1)
+        source, temporary = old / name, pathlib.Path(cluster.dir, "tmp")
+        temporary.mkdir()
+        take_over(cluster, source)
+        daemon(cluster, "backup", "--to", old / "again")
+        shutil.move(cluster.data_dir(1), old / "restored")
+        daemon(cluster, "restore", "--from", old / "again", "--until-seq", common)
+        await started(run, cluster)
+        wanted = missing(cluster, old / "restored")
+        assert wanted.stdout.count('"payment.create"') > 5, wanted
+        before = (source / "ledger" / "data.mdb").read_bytes()
+        found = missing(cluster, source, TMPDIR=str(temporary))
+        if commit == FIRST:
+            assert (found.returncode, found.stdout) == (wanted.returncode, wanted.stdout), found
+        else:
+            # As ledger.kept-SEQ. The node was killed, so its last commands are only in its log.
+            (old / "kept").mkdir()
+            os.link(source / "ledger" / "data.mdb", old / "kept" / "data.mdb")
+            kept = missing(cluster, old / "kept", TMPDIR=str(temporary))
+            assert kept.stdout == found.stdout and '"payment.create"' in kept.stdout, kept
+            assert set(ids_of(kept)) <= set(ids_of(wanted)), kept
+            assert "log has commands" in found.stderr and found.returncode == DATA, found
+        assert (source / "ledger" / "data.mdb").read_bytes() == before
+        assert not os.listdir(temporary)
+
+
+@case(60)
+async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
+    cluster, old, _ = unpacked(run, SECOND, 1)
+    temporary = pathlib.Path(cluster.dir, "tmp")
+    words = ["missing", "--from", str(old / "data" / "node1"), "--node",
+             f"127.0.0.1:{cluster.nodes[1].client_port}"]
+    done = cluster.daemon(*words, env={"TMPDIR": str(temporary)})
+    assert done.returncode == 74 and "Set TMPDIR" in done.stderr, done
+    temporary.mkdir()
+    env = {**os.environ, "TMPDIR": str(temporary), "PAYLEDGER_TEST_STALL": "/tmp/payledger-",
+           "LD_PRELOAD": preloaded(run, cluster, "tests/cluster/stalled_sync.c")}
+    with subprocess.Popen([run.binary("payledgerd"), *words], env=env,
+                          stderr=subprocess.DEVNULL) as process:
+        try:
+            async def copying():
+                return list(temporary.glob("*/data.mdb"))
+            await wait_until("the temporary ledger", 10, copying)
+        finally:
+            process.terminate()
+        assert process.wait(slow(10)) == -signal.SIGTERM
+    assert not os.listdir(temporary)
+
+
+@case(60)
+async def the_stopped_nodes_of_later_releases_are_checked_and_backed_up(run):
+    for commit in (SECOND, THIRD):
+        cluster, old, _ = unpacked(run, commit, 3)
+        shutil.move(old / "data", cluster.dir)
+        seq = re.search(r"is whole: seq (\d+)", daemon(cluster, "check", "--full")).group(1)
+        said = daemon(cluster, "backup", "--to", old / "again", status=TRY_AGAIN)
+        assert f"ends at seq {seq}," in said, said
+        cluster.daemon("check", "--from", str(old / "again"), "--full", check=True)
+
+
+@case(60)
+async def cursors_of_the_first_release_go_on(run):
+    """Its cursor of payment.list was the seq of the page's last payment."""
+    cluster, old, _ = unpacked(run, FIRST, 1)
+    take_over(cluster, old / "stopped")
+    client = await started(run, cluster)
+    account = {"account": "shop:A", "limit": 5}
+    first = await client.call("payment.list", account)
+    second = await client.call("payment.list", {**account, "cursor": first["cursor"]})
+    bare = str(first["payments"][-1]["seq"])
+    page = await client.call("payment.list", {**account, "cursor": bare})
+    assert (page["payments"], page["cursor"]) == (second["payments"], second["cursor"]), page
+    assert len(page["payments"]) == 5
+    for wrong in ({"cursor": bare, "order": "oldest"}, {"cursor": "1"}, {"cursor": "999999"}):
+        await client.refused("payment.list", {**account, **wrong}, "cursor_invalid")
+
+
+@case(60)
+async def level_one_rejects_other_spellings_of_references_for_good(run):
+    cluster, old, _ = unpacked(run, SECOND, 3)
+    shutil.move(old / "data", cluster.dir)
+    for number in cluster.nodes:
+        cluster.vouch(number, check=True)
+    follower = await started(run, cluster)
+    for client in (follower, await run.client(cluster, await cluster.leader())):
+        await check_odd_references(client, items_too=True)
+    await follower.settled("cluster.upgrade", {})
+    await follower.call("payment.create", payment("bank:A", "shop:A", 1, reference="a\tb"))
 
 
 @case(60)
@@ -178,12 +280,10 @@ async def every_command_says_how_to_take_over_the_first_release(run):
             assert "--from OLD_DIR --accept-loss" in said and "is corrupt" not in said, said
         ends.append([int(part) for part in
                      re.search(r"log end: term (\d+) index (\d+)", said).groups()])
+        assert "can be imported: seq 150" in daemon(cluster, "check", "--full", status=DATA)
         assert "Move the data directories" in take_over(cluster, data, status=DATA)
         assert files_of(data) == before
     assert ends[0] < ends[1]
-    done = cluster.daemon("missing", "--from", str(data), "--node",
-                          f"127.0.0.1:{cluster.nodes[1].client_port}")
-    assert done.returncode == DATA and "--accept-loss" in done.stderr, done
 
 
 @case()
@@ -195,6 +295,10 @@ async def a_directory_of_the_first_release_that_is_not_whole_is_rejected(run):
     file = old / "killed" / "ledger" / "data.mdb"
     file.write_bytes(file.read_bytes().replace(b"invoice A", b"invoice a"))
     assert "cannot import the records after seq" in take_over(cluster, old / "killed", status=DATA)
+    shutil.copytree(old / "killed", cluster.data_dir(1), dirs_exist_ok=True)
+    said = daemon(cluster, "check", "--full", status=DATA)
+    assert "cannot import the records" in said and "can be imported" not in said, said
+    shutil.rmtree(cluster.data_dir(1))
     shutil.move(old / "stopped" / "raft", old / "raft")
     (old / "stopped" / "raft").mkdir()
     assert "lost its tail" in take_over(cluster, old / "stopped", status=DATA)

@@ -1,6 +1,7 @@
 """Upgrades from the real programs of each release (scripts/build-release), under load."""
 import asyncio
 import os
+import pathlib
 import re
 import shutil
 
@@ -8,9 +9,9 @@ from book import Book, Stream, check_stream
 from client import new_id, payment
 from cluster import wait_until
 from harness import case
-from releases import (FIRST, SECOND, answers_to, check_answers, common_history, first_history,
-                      questions_about, release_build, send_all)
-from test_release_data import DATA, daemon, take_over
+from releases import (DATA, FIRST, SECOND, THIRD, TRY_AGAIN, answers_to, check_answers,
+                      check_odd_references, common_history, daemon, first_history,
+                      questions_about, release_build, send_all, take_over)
 
 SMALL_LOG = "snapshot_mb = 1  snapshot_trailing = 64"
 
@@ -55,9 +56,9 @@ async def lead(cluster, stream, number):
     await stream.flowing(30)
 
 
-@case(120, slow=True)
-async def the_second_release_is_upgraded_node_by_node(run):
-    cluster, client, stream = await old_cluster(run, SECOND)
+async def upgraded_node_by_node(run, commit, level):
+    """level: the newest feature level of that release."""
+    cluster, client, stream = await old_cluster(run, commit)
     old = cluster.build
     answers = await outcomes(client, common_history("A"))
     hold = payment("bank:A", "shop:A", 100, hold_seconds=3600)
@@ -67,14 +68,17 @@ async def the_second_release_is_upgraded_node_by_node(run):
         await stream.flowing(30)
         await lead(cluster, stream, 3)
         await restart(cluster, stream, 1, run.build)  # a new follower of an old leader
+        if level == 1:
+            await check_odd_references(await run.client(cluster, 1), items_too=False)
         await lead(cluster, stream, 1)  # a new leader of old followers
         await restart(cluster, stream, 1, old)  # and back
         for number in cluster.nodes:
             await restart(cluster, stream, number, run.build)
         cluster.build = run.build
         client = await run.client(cluster, 2)
-        before = (await cluster.status(2))["level"]
-        assert (await client.settled("cluster.upgrade", {}))["level"] > before == 1
+        before = await cluster.status(2)
+        assert before["level"] == level
+        assert (await client.settled("cluster.upgrade", {}))["level"] == before["level_known"] > 1
         await stream.flowing(30)
     finally:
         stream.stopping = True
@@ -83,6 +87,42 @@ async def the_second_release_is_upgraded_node_by_node(run):
     await check_answers(client, answers)
     await client.call("payment.create", {"id": new_id(), "capture": hold["id"]})
     run.note(f"{len(stream.done)} payments, {stream.retries} retries")
+
+
+@case(120, slow=True)
+async def the_second_release_is_upgraded_node_by_node(run):
+    await upgraded_node_by_node(run, SECOND, 1)
+
+
+@case(120, slow=True)
+async def the_third_release_is_upgraded_node_by_node(run):
+    await upgraded_node_by_node(run, THIRD, 2)
+
+
+@case(90, slow=True)
+async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
+    """The package is installed, and cron runs the new program, before the node is restarted."""
+    for commit in (SECOND, THIRD):
+        cluster = run.cluster(nodes=1)
+        cluster.build = release_build(commit)
+        cluster.format()
+        cluster.start()
+        client = await run.client(cluster, await cluster.wait_leader())
+        cluster.build = run.build
+        book = await Book.make(client)
+        seq = (await client.call("ledger.digest"))["seq"]
+        assert f"has all up to seq {seq}," in daemon(cluster, "backup", "--to", "backup")
+        address = f"127.0.0.1:{cluster.nodes[1].client_port}"
+        cluster.tool("access", "close", "--node", address)
+        key = pathlib.Path(cluster.dir, ".config/payledger/key").read_text("ascii").strip()
+        await client.call("session.login", {"key": key})
+        await book.customer(client, 5)
+        seq = (await client.call("ledger.digest"))["seq"]
+        done = cluster.daemon("backup", "--config", cluster.config, "--node", "1", "--to", "backup",
+                              env={"PAYLEDGER_KEY": key}, check=True)
+        assert f"has all up to seq {seq}," in done.stdout, done
+    said = daemon(cluster, "backup", "--to", "backup", status=TRY_AGAIN)
+    assert f"ends at seq {seq}," in said and "restarted with this release" in said, said
 
 
 async def outrun(cluster, client, book, number):
@@ -108,7 +148,7 @@ async def outrun(cluster, client, book, number):
 
 @case(180, slow=True)
 async def the_first_release_is_taken_over_after_kill_9_under_load(run):
-    """As docs/operations/upgrade.md says, with the release's own cluster.conf and certificates."""
+    """As docs/operations/upgrade-format-3.md says, with the release's own configuration."""
     cluster, client, stream = await old_cluster(run, FIRST, raft=SMALL_LOG)
     answers = await outcomes(client, first_history("A"))
     copied = await cluster.follower()

@@ -9,7 +9,7 @@ TRANSCRIPTS = os.path.join(TREE, "tests", "releases", "transcripts")
 sys.path.append(TRANSCRIPTS)
 transcript = importlib.import_module("transcript")
 
-# Where beb403e3 contradicts ce315c18. docs/operations/upgrade.md lists each of these differences.
+# Where beb403e3 contradicts ce315c18. docs/operations/upgrade-format-3.md lists each difference.
 # An entry covers the paths that begin with it. Add none for a difference of a later build.
 SUPERSEDED = (
     "example 19 payment.batch: .result.results[].error.data.recorded",
@@ -43,6 +43,11 @@ async def ce315c18(run):
 @case(120, slow=True)
 async def beb403e3(run):
     await check(run, "beb403e3")
+
+
+@case(120, slow=True)
+async def release_75058d70(run):
+    await check(run, "75058d70")
 
 
 @case()

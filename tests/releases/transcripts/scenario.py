@@ -1,6 +1,7 @@
 """The steps that are recorded of a release. A transcript keeps its own copy of them."""
 import json
 import os
+import pathlib
 import re
 import shlex
 import subprocess
@@ -129,6 +130,26 @@ payledgerd backup --config cluster.conf --node 1 --to backup
 payledgerd check --from backup
 {BENCH} --to leader --verify 10
 """
+SINCE_75058D70 = f"""
+payledger pay alice shop 1.00 EUR --dry-run --json
+payledger pay alice shop 1.00 EUR --up-to --if-min alice=1.00 {ID}d1 --json
+payledger pay alice shop 1.00 EUR --if-min alice=1000.00 {ID}d2 --json
+payledger pay alice shop 2.00 EUR --split bank=10% {ID}d3 --json
+payledger refund 00000000-0000-4000-8000-0000000000d3 1.00 EUR {ID}d4 --json
+payledger hold alice shop 5.00 EUR --for 1h {ID}d5 --json
+payledger raise 00000000-0000-4000-8000-0000000000d5 1.00 EUR {ID}d6 --json
+payledger capture 00000000-0000-4000-8000-0000000000d5 1.00 EUR --keep {ID}d7 --json
+payledger release 00000000-0000-4000-8000-0000000000d5 {ID}d8 --json
+payledger account update shop --metadata '{{"tier":1}}' --json
+payledger account list --prefix s --csv
+payledger totals --prefix a --json
+payledger batch a.csv --name july --dry-run --json
+payledger cluster upgrade --json
+payledger completion bash
+payledgerd check --from backup --full
+payledgerd restore --config most.conf --node 1 --from backup
+payledgerd import --from missing.jsonl --to imported
+"""
 
 
 def uuid(number):
@@ -153,10 +174,17 @@ def commands(text):
 
 def documented(checkout):
     """The requests of the release's protocol page, which build on one another."""
-    with open(os.path.join(checkout, "docs", "protocol.md"), encoding="utf-8") as file:
-        texts = re.findall(r"```json request\n(.*?)\n```", file.read(), re.S)
+    docs = pathlib.Path(checkout, "docs")
+    pages = [docs / "protocol.md"]
+    if not pages[0].exists():
+        methods = docs / "reference" / "methods"
+        index = (methods / "README.md").read_text("utf-8")
+        names = re.findall(r"^\d+\. \[.*\]\((.+)\)$", index, re.M)
+        pages = [docs / "reference" / "protocol.md", *(methods / name for name in names)]
+    texts = re.findall(r"```json request\n(.*?)\n```",
+                       "".join(page.read_text("utf-8") for page in pages), re.S)
     for number, text in enumerate(texts, 1):
-        method = re.search(r'"method":"([^"]*)"', text)
+        method = re.search(r'"method": ?"([^"]*)"', text)
         name = method.group(1) if method else ""
         # Subscriptions and logins need a WebSocket, changes of members need more nodes.
         if not re.search(r"subscribe|session\.|discover|cluster\.(add|remove|lead)", name):
@@ -164,11 +192,11 @@ def documented(checkout):
                    "measures": name in ("cluster.status", "cluster.clock")}
 
 
-def requests(first_release):
+def requests(takes_any_reference):
     yield from ({"rpc": text, "name": name} for name, text in TEXTS.items())
     yield from (call(f"{method} {json.dumps(params)}", method, params) for method, params in CALLS)
     changes = {**PAYMENTS, **{f"reference with {name}": {"reference": text}
-                              for name, text in REFERENCES.items() if first_release}}
+                              for name, text in REFERENCES.items() if takes_any_reference}}
     for number, (name, change) in enumerate(changes.items(), 1000):
         step = call(f"pay: {name}", "payment.create", {"id": uuid(number), **PAY, **change})
         yield step
@@ -207,7 +235,8 @@ def flags(build):
 
 
 def steps(checkout, build):
-    first = not os.path.exists(os.path.join(checkout, "docs", "batch.md"))
+    third = os.path.exists(os.path.join(checkout, "sdk"))
+    first = not third and not os.path.exists(os.path.join(checkout, "docs", "batch.md"))
     yield {"cluster": "new", "name": "cluster for the examples"}
     yield from documented(checkout)
     yield {"cluster": "new", "name": "cluster for the commands"}
@@ -218,8 +247,9 @@ def steps(checkout, build):
         yield {"write": name, "name": name, "text": text}
     yield from commands(COMMANDS)
     yield from routes(first)
-    yield from requests(first)
+    yield from requests(first or third)
     yield from commands(ONLY_CE315C18 if first else SINCE_BEB403E3)
+    yield from commands(SINCE_75058D70 if third else "")
     yield {"metrics": "all", "name": "metrics"}
     yield {"methods": "all", "name": "methods"}
     yield from flags(build)
