@@ -36,7 +36,7 @@ install_files(payledger ${top}/monitoring/grafana.json)
 file(GLOB manifests ${top}/deploy/kubernetes/*.yaml.in)
 install_files(payledger/deploy ${top}/deploy/compose.yaml ${top}/deploy/compose.conf)
 install_files(payledger/deploy/kubernetes ${manifests} ${top}/deploy/kubernetes/cluster.yaml
-    ${top}/deploy/kubernetes/secret USE_SOURCE_PERMISSIONS)
+    ${top}/deploy/kubernetes/secret ${top}/deploy/kubernetes/restart USE_SOURCE_PERMISSIONS)
 file(READ ${top}/cluster.conf sample)
 string(REGEX REPLACE "\"var/node{id}\" *" "\"/var/lib/payledger/node{id}\" " sample "${sample}")
 install_text(payledger/cluster.conf "${sample}")

@@ -49,7 +49,8 @@ spec:
   replicas: 3
   ordinals: {start: 1}           # the ordinal is the node number
   podManagementPolicy: Parallel  # no node is ready before a quorum runs
-  minReadySeconds: 10
+  # A rolling update would ignore the disruption budget, and stop a node while another is down.
+  updateStrategy: {type: OnDelete}  # ./restart replaces the pods
   selector: {matchLabels: {app.kubernetes.io/name: payledger}}
   template:
     metadata: {labels: {app.kubernetes.io/name: payledger}}
@@ -92,6 +93,7 @@ spec:
           capabilities: {drop: [ALL]}
         volumeMounts:
         - {name: data, mountPath: /var/lib/payledger}
+        - {name: backup, mountPath: /backup}
         - {name: config, mountPath: /etc/payledger, readOnly: true}
       volumes:
       - name: config
@@ -102,4 +104,9 @@ spec:
   - metadata: {name: data}
     spec:
       accessModes: [ReadWriteOnce]  # not ReadWriteOncePod: Jobs mount the volume beside its pod
+      resources: {requests: {storage: 20Gi}}
+  - metadata: {name: backup}
+    spec:
+      # storageClassName: choose storage that survives the loss of the machines and data volumes
+      accessModes: [ReadWriteOnce]
       resources: {requests: {storage: 20Gi}}

@@ -102,6 +102,12 @@ async def compose_pays_and_replaces_a_volume(run):
         assert "20.00" in payledger("pay", "bank", "shop", "0.01 EUR", node=3)
 
 
+def backup_pod(number):
+    text = (DEPLOY / "kubernetes/backup.yaml.in").read_text().replace("NUMBER", str(number))
+    cron, = (one for one in yaml.safe_load_all(text) if one["kind"] == "CronJob")
+    return cron["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+
+
 class Kubernetes(Engine):
     objects = {(one["kind"], one["metadata"]["name"]): one for one in
                yaml.safe_load_all((DEPLOY / "kubernetes/cluster.yaml").read_text())}
@@ -150,16 +156,25 @@ class Kubernetes(Engine):
                            for mount in one["volumeMounts"]]}
 
     def pod(self, number):
-        name = self.stateful["volumeClaimTemplates"][0]["metadata"]["name"]
-        claim = {"name": name, "persistentVolumeClaim": {"claimName": f"{name}-payledger-{number}"}}
-        return self.container({**self.spec, "volumes": [*self.spec["volumes"], claim]},
+        names = [claim["metadata"]["name"] for claim in self.stateful["volumeClaimTemplates"]]
+        claims = [{"name": name,
+                   "persistentVolumeClaim": {"claimName": f"{name}-payledger-{number}"}}
+                  for name in names]
+        return self.container({**self.spec, "volumes": [*self.spec["volumes"], *claims]},
                               {"NODE": str(number)})
 
-    def job(self, file, number, command="", **env):
-        text = (DEPLOY / "kubernetes" / file).read_text()
-        job = yaml.safe_load(text.replace("COMMAND", command).replace("NUMBER", str(number)))
-        spec = job["spec"].get("jobTemplate", job)["spec"]["template"]["spec"]
-        return self.run(self.container(spec, env))
+    def job(self, number, command, options=""):
+        assert not self.cluster.nodes[number].alive(), "a second pod mounts a live node's volume"
+        text = (DEPLOY / "kubernetes/job.yaml.in").read_text()
+        text = text.replace("COMMAND", command).replace("--config", f"{options}--config")
+        job = yaml.safe_load(text.replace("NUMBER", str(number)))
+        return self.run(self.container(job["spec"]["template"]["spec"], {}))
+
+    def backup(self, number):
+        one, = backup_pod(number)["containers"]
+        assert one["command"] == ["kubectl", "exec", f"payledger-{number}", "--container",
+                                  self.spec["containers"][0]["name"], "--"]
+        return self.exec(number, self.pod(number), *one["args"])
 
     def name_pods(self):
         self.publish({f"payledger-{number}.{self.stateful['serviceName']}": address
@@ -183,7 +198,7 @@ async def kubernetes_pays_moves_and_replaces_a_volume(run):
         kube.run(kube.pod(1), DATA_STATUS)
         assert os.listdir(kube.dir / "data-payledger-1") == ["lost+found"]
         for number in NODES:
-            kube.job("job.yaml.in", number, "format")
+            kube.job(number, "format")
             kube.start(number, kube.pod(number))
         await kube.passes("livenessProbe", *NODES)
         assert not kube.probe(1, "readinessProbe"), "ready although no peer's name resolves"
@@ -197,7 +212,7 @@ async def kubernetes_pays_moves_and_replaces_a_volume(run):
                            env={"HOME": kube.dir, "PATH": os.environ["PATH"]})
         forwarded("access", "close")
         first_payment(forwarded)
-        assert "has all up to" in kube.job("backup.yaml.in", 1)
+        backups = [re.search(r"has all up to seq (\d+)", kube.backup(number)) for number in NODES]
 
         # Pod 2 gets a new address, and pod 3 the one that pod 2 had.
         former = kube.networks[2]
@@ -216,7 +231,7 @@ async def kubernetes_pays_moves_and_replaces_a_volume(run):
         await kube.stop(3)
         shutil.rmtree(kube.dir / "data-payledger-3")
         kube.run(kube.pod(3), DATA_STATUS)
-        kube.job("job.yaml.in", 3, "join")
+        kube.job(3, "join")
         kube.start(3, kube.pod(3))
         kube.name_pods()
         await kube.passes("readinessProbe", 3)
@@ -230,3 +245,41 @@ async def kubernetes_pays_moves_and_replaces_a_volume(run):
                            "pay", "bank", "shop", "0.01 EUR"], "env": {"PAYLEDGER_KEY": key}}
         assert "40.00" in kube.run({**kube.pod(3), **client})
         assert not any("private key" in kube.cluster.log_text(number) for number in NODES)
+
+        seq = min(int(found[1]) for found in backups)
+        for number in (2, 3):
+            await kube.stop(number)
+        for number in NODES:
+            shutil.rmtree(kube.dir / f"data-payledger-{number}")
+            kube.job(number, "restore", f'--from, /backup/ledger, --until-seq, "{seq}", ')
+            kube.start(number, kube.pod(number))
+        kube.name_pods()
+        await whole(forwarded)
+        assert "20.00" in forwarded("pay", "bank", "shop", "0.01 EUR")
+
+
+@case()
+async def kubernetes_stops_no_second_node_and_shares_no_volume(run):
+    assert Kubernetes.stateful["updateStrategy"] == {"type": "OnDelete"}
+    budget = Kubernetes.objects["PodDisruptionBudget", "payledger"]["spec"]
+    assert budget == {"maxUnavailable": 1, "selector": Kubernetes.stateful["selector"]}
+    assert "volumes" not in backup_pod(1)
+    page = Path(TREE, "docs/operations/containers.md").read_text()
+    assert not re.search(r"kubectl (rollout|delete .*pod/)", page)
+
+    pods = Path(run.cluster().dir)
+    (pods / "kubectl").symlink_to(Path(TREE, "tests/cluster/fake_kubectl"))
+
+    def restart(states, *args, status=0):
+        """Returns the pods that were evicted, in order."""
+        (pods / "evicted").write_text("")
+        for number, state in zip(NODES, states):
+            (pods / f"payledger-{number}").write_text(state)
+        execute([DEPLOY / "kubernetes/restart", *args], status, cwd=pods,
+                env={"PATH": f"{pods}:{os.environ['PATH']}", "EVICTION_S": "0", "READY_S": "0"})
+        return [int(name[-1]) for name in (pods / "evicted").read_text().split()]
+    assert restart(("ready", "ready", "ready")) == [1, 2, 3]
+    assert restart(("ready", "ready", "down")) == [3, 1, 2]
+    assert restart(("ready", "broken", "ready"), status=1) == [2]
+    assert restart(("down", "ready", "ready"), "--no-wait", "3", status=1) == []
+    assert restart(("ready", "ready", "ready"), "1", "--force", status=2) == []
