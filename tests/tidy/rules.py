@@ -124,7 +124,6 @@ WITHOUT_TEST = {
     "node/state/peers.c": "tests/unit/node/test_membership.c",
     "node/state/restart.c": "tests/cluster/test_lagging.py",
     "node/transfer/copy_asked.c": "tests/cluster/test_lagging.py",
-    "node/cluster/levels.c": "tests/cluster/test_standby.py",
     "node/cluster/overload.c": "tests/unit/node/test_handover.c",
     "node/policy/pace.c": "tests/unit/node/test_handover.c",
 }
