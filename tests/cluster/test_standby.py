@@ -6,9 +6,7 @@ from book import Book, check_cluster, posted
 from client import payment
 from cluster import DATA_STATUS, wait_until
 from harness import case
-from releases import SECOND, release_build
-
-THIRD = "75058d70"
+from releases import SECOND, THIRD, release_build
 
 
 def program(run, commit):
