@@ -160,8 +160,8 @@ class Matcher:
             return
         sql.executescript("DELETE FROM names; DELETE FROM chosen")
         sql.execute(NAMES_BY_AMOUNT if by_amount else NAMES_OF_ANY_AMOUNT)
-        lines = sql.execute("SELECT n, day, iif(?, amount, ''), texts FROM open_bank "
-                            "WHERE texts != ''", [by_amount])
+        lines = sql.execute("SELECT n, day, CASE WHEN ? THEN amount ELSE '' END, texts "
+                            "FROM open_bank WHERE texts != ''", [by_amount])
         sql.executemany("INSERT INTO chosen VALUES (?, ?, ?, ?)", (
             (n, day, amount, key) for n, day, amount, texts in lines
             if (key := choose(amount, texts.split("\n")))))

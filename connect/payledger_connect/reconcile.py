@@ -121,11 +121,17 @@ class Reconciliation:
             raise Failure("--opening-difference needs the bank's balances: pass --closing-balance")
         return next(iter(sources.values()), None)
 
-    def read_ledger(self, client: Client) -> None:
+    def read_ledger(self, client: Client, seq: int, now: str) -> None:
+        def point(day: date, days_later: int) -> int | str:
+            moment = midnight(day, zone, days_later)
+            return moment if moment[:19] <= now[:19] else seq
+
         zone, days = self.options.tz or UTC, self.options.days
-        pages = client.account.statement(
-            id=self.options.account, from_=midnight(self.covered[0], zone, -days),
-            to=midnight(self.covered[1], zone, days + 1)).pages()
+        if point(self.last, 1) == seq:
+            log(f"warning: {self.last} has not ended in the ledger, so the result can change")
+        pages = client.account.statement(id=self.options.account,
+                                         from_=point(self.covered[0], -days),
+                                         to=point(self.covered[1], days + 1)).pages()
         for number, page in enumerate(pages):
             if number == 0:
                 self.ledger_opening = self.ledger_closing = page["opening"]
@@ -214,7 +220,7 @@ def run(client: Client, options: Namespace) -> int:
         raise Failure(f"{options.account} is credit-normal. Name the debit-normal account that "
                       "mirrors the bank account")
     reconciliation = Reconciliation(options, account["currency"], account["scale"])
-    reconciliation.read_ledger(client)
+    reconciliation.read_ledger(client, account["seq"], account["time"])
     reconciliation.matcher.pair(options.days)
     clean = reconciliation.write_rows() & reconciliation.compare_balances()
     return 0 if clean and reconciliation.complete else FAILED

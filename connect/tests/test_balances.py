@@ -100,6 +100,13 @@ class Quick(BankCase):
                                 ("--to: date", "--to", "soon")):
             self.rejected(cause, *self.command(early, *options))
 
+    def test_only_an_unfinished_period_gets_a_warning(self):
+        for day, count in ((25, 0), (26, 1), (31, 1)):  # the ledger time is on the 26th
+            with self.assertNoLogs():
+                self.connect(*self.command(csv((day, 1, "x"))), status=1)
+            self.check(1, csv((day, 1, "x")))
+            self.assertEqual(self.err.count("has not ended"), count)
+
     def test_gaps_and_overlaps_between_statements_are_reported(self):
         def numbered(day, number):
             return daily(day, 1000, 1000, head=f"<ElctrncSeqNb>{number}</ElctrncSeqNb>")

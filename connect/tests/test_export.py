@@ -143,6 +143,7 @@ class Quick(ExportCase):
         if not SCHEMA.exists():
             self.skipTest(f"{SCHEMA} is missing")
         for arguments in (("ann", "2100-02"), ("ann", "2099-12"), ("ann:JPY", "2100-01"),
+                          ("ann", "2100-01", "--tz", "-05:00", "--original-reference"),
                           ("bank:KWD", "2100-03", "--iban", "de89 3704 0044 0532 0130 00")):
             done = subprocess.run(["xmllint", "--noout", "--nonet", "--schema", SCHEMA, "-"],
                                   input=self.camt(*arguments).encode(), capture_output=True)
