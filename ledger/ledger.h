@@ -23,9 +23,10 @@ struct ledger_options {
     uint64_t map_bytes;
     struct metrics *metrics;  /* borrowed */
     bool abort_on_difference; /* test builds: an unexpected outcome is an assertion */
-    bool read_only;           /* only scans, scrubs and copies may follow */
-    bool records_only;        /* with read_only: of any store format, for archives and replays */
-    bool temporary;           /* no node will open it: it keeps one digest, and is not durable */
+    bool logs_checks;  /* as leader: lets the other nodes check responses that log no command */
+    bool read_only;    /* only scans, scrubs and copies may follow */
+    bool records_only; /* with read_only: of any store format, for archives and replays */
+    bool temporary;    /* no node will open it: it keeps one digest, and is not durable */
     void (*on_replay)(void *data, uint64_t seq); /* after each record of a rebuild; may be NULL */
     void *data;
 };
@@ -154,11 +155,13 @@ struct ledger_backlog ledger_backlog(const struct ledger *ledger);
 /* ---- the log (every node) ----------------------------------------------------------------- */
 
 struct applied {
-    bool skipped;   /* at or below the stored index: a replay after a restart */
-    bool was_void;  /* its first seq did not fit: no effect */
-    bool different; /* an outcome was not the expected one: the leader must resign */
-    bool own;       /* it was this node's own entry of the present epoch */
-    bool diverged;  /* the digest it carries is not ours: quarantine */
+    bool skipped;        /* at or below the stored index: a replay after a restart */
+    bool was_void;       /* its first seq did not fit: no effect */
+    bool different;      /* an outcome was not the expected one, or a command was void */
+    bool disputed;       /* this state gives another response than one of the entry's checks */
+    bool own;            /* it was this node's own entry of the present epoch */
+    bool diverged;       /* the digest it carries is not ours: quarantine */
+    uint64_t digest_seq; /* of the digest that it carries */
     uint64_t first_seq;
     uint32_t count;
 };

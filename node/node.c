@@ -15,6 +15,7 @@
 #include "node/datadir/fault.h"
 #include "node/dev.h"
 #include "node/recovery/recovery.h"
+#include "node/request/confirm.h"
 #include "node/request/request.h"
 #include "node/start.h"
 #include "node/start_guard.h"
@@ -297,6 +298,9 @@ static void leftovers_end(struct node *node)
     (void)queue_pop_all(&node->events, &items);
     for (struct list *item = list_pop(&items); item != NULL; item = list_pop(&items)) {
         struct job *job = ledger_event_job(item);
+        if (job != NULL && job->queued.kind == LEDGER_EVENT_ANSWER) {
+            job_refuse(job, CODE_UNKNOWN); /* it was executed, but is not confirmed */
+        }
         if (job != NULL) {
             list_push(&node->epoch_jobs, &job->node);
         } else {
@@ -326,6 +330,7 @@ static void node_finish(struct node *node)
 {
     ledger_thread_stop(node->ledger_thread);
     leftovers_end(node);
+    confirm_tick(node, UINT64_MAX);
     /* Its workers ask the ledger thread for its position to the end: /readyz, cluster.status. */
     if (node->gateway != NULL) {
         gateway_close(node->gateway);
@@ -342,6 +347,7 @@ static void node_finish(struct node *node)
     }
     (void)uv_loop_close(&node->loop);
     forward_close(node);
+    confirm_close(node);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         buffer_deinit(&node->peers[i].out);
     }

@@ -39,7 +39,8 @@ static enum exit_status ledger_start(struct node *node)
     char error[512];
     struct ledger_options options = {.path = datadir_ledger_path(node->dir),
                                      .map_bytes = node->config->map_bytes,
-                                     .metrics = &node->metrics};
+                                     .metrics = &node->metrics,
+                                     .logs_checks = node->config->confirm_results};
     probe_tell(node->port.probe, "the node is starting: checking the ledger");
     fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
     fault_suspect(true);
@@ -60,6 +61,7 @@ static enum exit_status ledger_start(struct node *node)
                                                    .clock = node->clock,
                                                    .events = &node->events,
                                                    .entries_window = ENTRIES_WINDOW,
+                                                   .confirms = node->config->confirm_results,
                                                    .path = datadir_ledger_path(node->dir),
                                                    .damaged = node_damaged,
                                                    .data = node};

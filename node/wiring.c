@@ -5,6 +5,7 @@
 #include "node/wiring.h"
 #include "node/cluster/cluster.h"
 #include "node/recovery/recovery.h"
+#include "node/request/confirm.h"
 #include "node/request/request.h"
 #include "node/transfer/transfer.h"
 
@@ -45,6 +46,7 @@ enum status node_prepare(struct node *node, const struct config *config, const s
     if (status == STATUS_OK) {
         status = queue_init(&node->events, NODE_REQUESTS_MAX, wake, node);
     }
+    status = status == STATUS_OK ? confirm_open(node) : status;
     return status == STATUS_OK ? forward_open(node) : status;
 }
 
@@ -65,6 +67,7 @@ void node_tick(struct node *node, uint64_t now_ns)
     node_work(node);
     core_tick(node, now_ns);
     forward_tick(node, now_ns);
+    confirm_tick(node, now_ns);
     told_tick(node);
     membership_tick(node, now_ns);
     gossip_tick(node, now_ns);
@@ -96,6 +99,14 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
             break;
         case LINK_STATUS:
             gossip_on_status(node, peer, &item.status);
+            confirm_on_status(node, peer, &item.status);
+            diverge_on_status(node, peer, &item.status);
+            break;
+        case LINK_APPLIED:
+            confirm_on_applied(node, peer, &item.applied);
+            if (confirm_leader_disputed(node)) {
+                diverge_outvoted(node, "a response of this node");
+            }
             break;
         case LINK_LOG:
             told_on_log(node, peer, &item.log);

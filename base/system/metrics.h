@@ -117,7 +117,9 @@
     METRIC(FEEDS, "payledger_feeds", GAUGE,                                                        \
            "Subscriptions, streams and calls that wait for events")                                \
     METRIC(EVENTS_SENT, "payledger_events_sent_total", COUNTER,                                    \
-           "Events pushed to subscriptions and streams")
+           "Events pushed to subscriptions and streams")                                           \
+    METRIC(WRONG_RESULT_TIME, "payledger_wrong_result_timestamp_seconds", GAUGE,                   \
+           "When a quorum with this node last overruled a leader's result; 0 if never")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -33,6 +33,8 @@ def parser():
     made.add_argument("--payments", type=int, help="stored in a large ledger")
     made.add_argument("--build", default=os.path.join(payledger.ROOT, "build", "release"))
     made.add_argument("--against", type=os.path.abspath, help="another build, for loads")
+    made.add_argument("--confirm", action="store_true",
+                      help="set confirm_results for --build, but not for --against")
     made.add_argument("--dir", default="/tmp", help="on the disk that is to be measured")
     made.add_argument("--store", default=STORE, help="where results are kept as JSON")
     group = made.add_argument_group("options of operations")
@@ -88,7 +90,8 @@ def paired(options, command):
     beside = options.what == "postgres"
     wanted = loads.chosen(loads.BESIDE_POSTGRES if beside else loads.LOADS, options.names)
     with contextlib.closing(workspace.Workspace(options.dir)) as space:
-        makers = {pairs.OURS: lambda: payledger.Payledger(space, options.build)}
+        top = "confirm_results = true" if options.confirm else ""
+        makers = {pairs.OURS: lambda: payledger.Payledger(space, options.build, top=top)}
         if beside:
             makers[pairs.OTHER] = lambda: postgres.Postgres(space)
         elif options.against:

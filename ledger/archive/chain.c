@@ -114,3 +114,26 @@ enum status ledger_continues(struct ledger *ledger, uint64_t seq, const struct d
     hasher_close(chain.hasher);
     return status;
 }
+
+void ledger_differences(struct ledger *ledger, struct ledger *other, uint64_t count,
+                        bool (*visit)(void *data, uint64_t seq, const struct uuid *id), void *data)
+{
+    const uint64_t last = ledger->written.seq;
+    struct store_txn *ours = NULL;
+    struct store_txn *theirs = NULL;
+    bool more = store_read_begin(ledger->store, &ours) == STATUS_OK &&
+                store_read_begin(other->store, &theirs) == STATUS_OK;
+    for (uint64_t seq = last > count ? last - count + 1 : 1; more && seq <= last; seq++) {
+        struct text own = {0};
+        struct text their = {0};
+        struct record record;
+        if (store_record_bytes(ours, seq, &own) == STATUS_OK &&
+            (store_record_bytes(theirs, seq, &their) != STATUS_OK || !text_equal(own, their)) &&
+            record_read(own, seq, &record) == STATUS_OK &&
+            record.decision.kind == COMMAND_PAYMENT) {
+            more = visit(data, seq, &record.id);
+        }
+    }
+    store_read_end(theirs);
+    store_read_end(ours);
+}

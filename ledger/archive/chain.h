@@ -27,4 +27,11 @@ void chain_end(struct chain *chain);
 enum status MUST_CHECK ledger_continues(struct ledger *ledger, uint64_t seq,
                                         const struct digest *digest, bool *continues);
 
+/*
+ * Visits the payments in the newest `count` records of `ledger` whose record `other` lacks or has
+ * otherwise, oldest first, until the visitor returns false. It skips what it cannot read.
+ */
+void ledger_differences(struct ledger *ledger, struct ledger *other, uint64_t count,
+                        bool (*visit)(void *data, uint64_t seq, const struct uuid *id), void *data);
+
 #endif

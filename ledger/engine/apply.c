@@ -1,6 +1,6 @@
 /*
- * Every node's half: a committed entry is executed on the store, in the same way on each. What
- * apply decides stands; that it was expected otherwise is reported, and means a bug.
+ * Every node's half: a committed entry is executed on the store, in the same way on each. A node
+ * trusts nothing that the leader read from its own ledger (ledger/rules/void.h).
  */
 #include "ledger/engine/internal.h"
 
@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "base/system/log.h"
 #include "ledger/rules/group.h"
+#include "ledger/rules/void.h"
 #include "ledger/storage/store_parties.h"
 
 /* An entry on its way into the store. */
@@ -15,6 +16,7 @@ struct application {
     struct ledger *ledger;
     struct entry_header header;
     struct execution execution;
+    struct claim claim;
     struct applied *applied;
     struct pending *own; /* NULL: not an entry of this node's present epoch */
     uint32_t own_next;   /* item that is answered next */
@@ -35,7 +37,11 @@ static void answer_others(struct application *application)
         if (item->disposition == ITEM_IN_ENTRY) {
             return;
         }
-        application->status = answer_looked_up(application->ledger, item);
+        if (application->ledger->mispredicted) {
+            answer_lost(item, CODE_UNKNOWN);
+        } else {
+            application->status = answer_looked_up(application->ledger, item);
+        }
         application->own_next++;
     }
 }
@@ -56,10 +62,7 @@ void records_add(struct ledger *ledger, const struct command *command,
                  const struct decision *decision)
 {
     struct view *view = &ledger->store_view.view;
-    if (!code_stored(decision->code)) {
-        view_fail(view, STATUS_CORRUPT); /* the state is not the one that put it into the log */
-        return;
-    }
+    assert(code_stored(decision->code));
     account_events_put(view, command, decision);
     hasher_add(ledger->hasher, view->record.data, view->record.size);
     const bool one_leg = decision->sides_count == 2;
@@ -118,7 +121,43 @@ static bool changes_access(const struct decision *decision)
     return decision->code == CODE_OK && (shown == SHOWN_USER || shown == SHOWN_ACCESS);
 }
 
-/* After each command that was executed, in the order of the entry. */
+static const char *result_name(enum code code)
+{
+    return code == CODE_OK ? "accepted" : code_stored(code) ? code_info(code)->name : "void";
+}
+
+/* Either the leader's ledger or this one is wrong. The digests will tell which. */
+static void difference_report(struct application *application, enum code expected,
+                              const struct command *command, const struct decision *decision)
+{
+    struct ledger *ledger = application->ledger;
+    char id[UUID_TEXT_BYTES] = "-";
+    if (command->kind == COMMAND_PAYMENT) {
+        uuid_format(&command->payment.id, id);
+    }
+    log_error("ledger", "outcome differs from the leader's: seq=%llu %s id=%s leader=%s here=%s",
+              (unsigned long long)decision->seq, command_row(command->kind)->method, id,
+              result_name(expected), result_name(decision->code));
+    metric_add(ledger->metrics, METRIC_OUTCOME_DIFFERENCES, 1);
+    application->applied->different = true;
+    ledger->mispredicted = true;
+    assert(!ledger->abort_on_difference);
+}
+
+static void command_void(struct application *application, uint64_t seq,
+                         const struct command *command)
+{
+    struct ledger *ledger = application->ledger;
+    struct command recorded;
+    struct decision decision;
+    void_record(&ledger->store_view.view, &application->execution, seq, command, &recorded,
+                &decision);
+    records_add(ledger, &recorded, &decision);
+    ledger->void_seq = seq;
+    application->claim.suspect = true;
+}
+
+/* After each command of the entry, in order. */
 static void command_executed(void *data, uint32_t number, const struct entry_item *item,
                              const struct command *command, const struct decision *decision)
 {
@@ -126,29 +165,46 @@ static void command_executed(void *data, uint32_t number, const struct entry_ite
     struct application *application = data;
     struct ledger *ledger = application->ledger;
     application->executed++;
-    records_add(ledger, command, decision);
-    count_outcome(application, decision);
+    if (ledger->store_view.view.error != STATUS_OK) {
+        return; /* the node stops */
+    }
+    if (code_stored(decision->code)) {
+        records_add(ledger, command, decision);
+        count_outcome(application, decision);
+    } else {
+        command_void(application, decision->seq, command);
+    }
     if (changes_access(decision)) {
         application->access_seq = decision->seq;
     }
     if (decision->code != item->expected) {
-        log_error("ledger", "outcome differs seq=%llu expected=%d actual=%d",
-                  (unsigned long long)decision->seq, (int)item->expected, (int)decision->code);
-        metric_add(ledger->metrics, METRIC_OUTCOME_DIFFERENCES, 1);
-        application->applied->different = true;
-        assert(!ledger->abort_on_difference);
+        difference_report(application, item->expected, command, decision);
     }
-    if (application->own == NULL) {
-        return;
-    }
-    if (application->status != STATUS_OK) {
+    if (application->own == NULL || application->status != STATUS_OK) {
         return;
     }
     assert(application->own_next < application->own->items_count);
-    application->status =
-        answer_executed(ledger, &application->own->items[application->own_next], decision);
-    application->own_next++;
+    const struct item *own = &application->own->items[application->own_next++];
+    if (ledger->mispredicted) {
+        answer_lost(own, CODE_UNKNOWN);
+    } else {
+        application->status = answer_executed(ledger, own, decision);
+    }
     answer_others(application);
+}
+
+static enum status execute_check(struct application *application, const struct entry_item *check)
+{
+    const struct execution execution = {.term = application->execution.term,
+                                        .time_ns = application->execution.time_ns};
+    uint32_t verdict = 0;
+    const enum status status =
+        simulate_check(application->ledger, &execution, check->request, &verdict);
+    if (verdict != check->verdict) {
+        application->applied->disputed = true;
+        assert(status != STATUS_OK || !application->ledger->abort_on_difference);
+    }
+    return status;
 }
 
 static enum status execute_item(struct application *application, struct reader *items)
@@ -158,30 +214,34 @@ static enum status execute_item(struct application *application, struct reader *
     if (entry_item_read(items, &item) != STATUS_OK) {
         return STATUS_INVALID;
     }
-    const uint64_t seq = application->header.first_seq + application->executed;
-    const uint32_t left = application->header.count - application->executed;
-    if (item.kind == ENTRY_ITEM_GROUP) {
-        if (item.group_count > left) {
-            return STATUS_INVALID;
-        }
-        const struct group group = {.view = &ledger->store_view.view,
-                                    .trial = &ledger->trial,
-                                    .execution = application->execution,
-                                    .first_seq = seq,
-                                    .count = item.group_count};
-        return group_execute(&group, items, command_executed, application);
+    if (item.kind == ENTRY_ITEM_CHECK) {
+        return execute_check(application, &item);
     }
-    struct command command;
-    struct text form;
-    const enum status status = left > 0 ? command_read(items, &command, &form) : STATUS_INVALID;
-    if (status != STATUS_OK) {
-        return status;
+    const uint32_t count = item.kind == ENTRY_ITEM_GROUP ? item.group_count : 1;
+    if (count > application->header.count - application->executed) {
+        return STATUS_INVALID;
     }
-    struct decision decision;
-    ledger_execute(&ledger->store_view.view, &application->execution, seq, &command, form,
-                   &decision);
-    command_executed(application, 0, &item, &command, &decision);
-    return STATUS_OK;
+    application->claim.expected = item.expected;
+    const struct group group = {.view = &ledger->store_view.view,
+                                .trial = &ledger->trial,
+                                .execution = application->execution,
+                                .first_seq = application->header.first_seq + application->executed};
+    return item_execute(&group, &item, items, command_executed, application);
+}
+
+/*
+ * The leader is suspect if its digest is not this ledger's, or if a command became void after that
+ * digest. Both follow from the journal, so a node that has restarted comes to the same answer.
+ */
+static bool leader_is_suspect(struct application *application)
+{
+    struct ledger *ledger = application->ledger;
+    const uint64_t digest_seq = application->header.digest_seq;
+    if (!ledger->void_seq_known) {
+        ledger->void_seq = void_newest(&ledger->store_view.view, digest_seq, ledger->position.seq);
+        ledger->void_seq_known = true;
+    }
+    return application->applied->diverged || ledger->void_seq > digest_seq;
 }
 
 /* Executes the commands; the digest and the position then contain them. */
@@ -189,6 +249,8 @@ static enum status execute_entry(struct application *application, struct reader 
 {
     struct ledger *ledger = application->ledger;
     const struct view *view = &ledger->store_view.view;
+    application->claim.suspect = leader_is_suspect(application);
+    application->execution.claim = &application->claim;
     records_begin(ledger);
     enum status status = STATUS_OK;
     uint32_t warmed = 0;
@@ -200,18 +262,18 @@ static enum status execute_entry(struct application *application, struct reader 
     }
     metric_add(ledger->metrics, METRIC_PAYMENTS_POSTED, application->posted);
     metric_add(ledger->metrics, METRIC_PAYMENTS_REFUSED, application->refused);
-    if (view->error != STATUS_OK) {
-        return view->error;
+    if (view->error != STATUS_OK || status == STATUS_NO_MEMORY) {
+        return view->error != STATUS_OK ? view->error : status;
     }
     if (status != STATUS_OK || application->executed != application->header.count ||
-        application->header.level != view_level(view)) {
+        (application->header.level != view_level(view) && !application->claim.suspect)) {
         return STATUS_INVALID; /* also a command that is newer than its entry says */
     }
     if (application->access_seq != 0) {
         ledger->position.closed = view->closed;
         access_note(ledger, application->access_seq); /* before anybody is told or answered */
     }
-    return records_end(ledger);
+    return application->executed > 0 ? records_end(ledger) : STATUS_OK;
 }
 
 /* Is the digest that the leader sent the one that we have at its seq, if it is still kept? */
@@ -285,7 +347,7 @@ static enum status apply_entry(struct application *application, struct reader it
     level_follow(ledger, &application->header, items);
     ledger->applying_ns = application->header.time_ns;
     answer_others(application);
-    if (application->header.count > 0) {
+    if (reader_left(&items) > 0) {
         status = execute_entry(application, items);
     }
     if (status != STATUS_OK) {
@@ -323,6 +385,7 @@ enum status ledger_apply(struct ledger *ledger, uint64_t index, const void *data
     }
     application.own = own_entry(ledger, &application.header.id);
     applied->own = application.own != NULL;
+    applied->digest_seq = application.header.digest_seq;
     applied->first_seq = application.header.first_seq;
     applied->count = application.header.count;
     status = apply_entry(&application, items);

@@ -64,6 +64,7 @@ struct ledger {
     struct tail *tail; /* for readers on other threads */
     struct metrics *metrics;
     bool abort_on_difference;
+    bool logs_checks;
     bool temporary;
     void (*on_replay)(void *data, uint64_t seq);
     void *data;
@@ -73,10 +74,14 @@ struct ledger {
     struct position written;
     _Atomic uint64_t access; /* for other threads (login.c) */
     uint64_t uncommitted_bytes;
+    /* The newest void record that an entry in flight may not know of; 0: none. */
+    uint64_t void_seq;
+    bool void_seq_known;
 
     /* the epoch */
     bool in_epoch;
     bool overlay_full; /* verification waits for an apply */
+    bool mispredicted; /* a result was not the expected one: all further ones are `unknown` */
     uint64_t epoch;
     uint64_t term;
     uint64_t next_seq;    /* after everything in flight */
@@ -116,6 +121,25 @@ void ledger_deinit(struct ledger *ledger);
 enum status MUST_CHECK simulate(struct ledger *ledger, const struct query *query,
                                 struct buffer *answer, enum code *code);
 void simulator_close(struct simulator *simulator);
+/* Decides the request of a check on the applied state, and returns check_verdict of its items. */
+enum status MUST_CHECK simulate_check(struct ledger *ledger, const struct execution *execution,
+                                      struct text request, uint32_t *verdict);
+
+/* ---- check.c ------------------------------------------------------------------------------- */
+
+/* A checksum of how these items are answered, and of the changeable state that they show. */
+uint32_t check_verdict(struct view *view, const struct item *items, uint32_t count);
+/*
+ * After the leader has decided the items from `first` on without logging a command: appends a check
+ * of their commands to the entry, if the ledger logs checks. False: the entry has no room.
+ */
+bool check_append(struct ledger *ledger, struct pending *pending, uint32_t first,
+                  enum request_mode mode, struct text commands);
+
+/* ---- verify.c ------------------------------------------------------------------------------ */
+
+/* Reads and validates request->bytes, before any part of it is executed. */
+enum code request_judge(struct ledger *ledger, struct ledger_request *request);
 
 /* ---- apply.c ------------------------------------------------------------------------------- */
 

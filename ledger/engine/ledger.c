@@ -19,6 +19,7 @@ void ledger_init(struct ledger *ledger, const struct ledger_options *options)
     ledger->metrics = options->metrics;
     ledger->shown = &ledger->store_view.view;
     ledger->abort_on_difference = options->abort_on_difference;
+    ledger->logs_checks = options->logs_checks;
     ledger->temporary = options->temporary;
     ledger->on_replay = options->on_replay;
     ledger->data = options->data;

@@ -45,6 +45,10 @@ static enum place append(struct ledger *ledger, struct pending *pending,
                               .size = ledger->scratch.size - head_bytes};
     struct decision decision;
     ledger_execute(&ledger->overlay.view, execution, ledger->next_seq, command, form, &decision);
+    if (item->request == NULL && !decision_has_effect(&decision)) {
+        view_fail(&ledger->overlay.view, STATUS_CORRUPT); /* table `due` has an outdated row */
+        return PLACE_FAILED;
+    }
     if (!code_stored(decision.code)) {
         buffer_truncate(bytes, offset);
         item_refuse(item, command, decision.code, decision.field, decision.leg);
@@ -73,7 +77,8 @@ static enum place place_command(struct ledger *ledger, struct pending *pending,
     }
     struct reader rest = request->rest;
     struct command command;
-    const enum status status = command_read(&rest, &command, NULL);
+    struct text asked;
+    const enum status status = command_read(&rest, &command, &asked);
     assert(status == STATUS_OK); /* ledger_submit has read it before */
     classify(&ledger->overlay.view, &command, item);
     classify_sender(&ledger->overlay.view, execution->time_ns, &command, item);
@@ -90,14 +95,18 @@ static enum place place_command(struct ledger *ledger, struct pending *pending,
     if (item->disposition == ITEM_IN_ENTRY && !wide_take(ledger, wide_legs(&command))) {
         item_refuse(item, &command, CODE_OVERLOADED, FIELD_NONE, 0);
     }
+    enum place place = PLACE_DONE;
     if (item->disposition == ITEM_IN_ENTRY) {
-        const enum place place = encode(ledger, &command)
-                                     ? append(ledger, pending, execution, &command, item)
-                                     : PLACE_FAILED;
-        if (place != PLACE_DONE) {
-            pending->items_count--;
-            return place;
-        }
+        place = encode(ledger, &command) ? append(ledger, pending, execution, &command, item)
+                                         : PLACE_FAILED;
+    }
+    if (item->disposition != ITEM_IN_ENTRY &&
+        !check_append(ledger, pending, pending->items_count - 1, REQUEST_SINGLE, asked)) {
+        place = PLACE_FULL;
+    }
+    if (place != PLACE_DONE) {
+        pending->items_count--;
+        return place;
     }
     pending->cost += command_cost(&command);
     request->rest = rest;

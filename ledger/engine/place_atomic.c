@@ -221,8 +221,8 @@ static void bar_show(struct view *view, struct ledger_request *request, struct i
     }
 }
 
-enum place place_atomic(struct ledger *ledger, struct pending *pending,
-                        const struct execution *execution, struct ledger_request *request)
+static enum place place_batch(struct ledger *ledger, struct pending *pending,
+                              const struct execution *execution, struct ledger_request *request)
 {
     enum { HEAD_BYTES_MAX = 4 };
     assert(request->next == 0 && request->count <= BATCH_ITEMS_MAX);
@@ -268,4 +268,25 @@ enum place place_atomic(struct ledger *ledger, struct pending *pending,
         give_up(ledger, &pending->items[items_before], request->count);
     }
     return place;
+}
+
+enum place place_atomic(struct ledger *ledger, struct pending *pending,
+                        const struct execution *execution, struct ledger_request *request)
+{
+    const uint32_t items_before = pending->items_count;
+    const uint32_t count_before = pending->count;
+    const enum place place = place_batch(ledger, pending, execution, request);
+    struct reader rest = request->rest;
+    const size_t size = reader_left(&rest);
+    if (place != PLACE_DONE || pending->count != count_before ||
+        check_append(ledger, pending, items_before, REQUEST_ATOMIC,
+                     (struct text){(const char *)read_bytes(&rest, size), size})) {
+        return place;
+    }
+    if (pending->entry.bytes.size == ENTRY_HEADER_BYTES) {
+        return PLACE_DONE; /* no entry holds it; a retry must still get its recorded outcomes */
+    }
+    pending->items_count = items_before;
+    request->next = 0;
+    return PLACE_FULL;
 }

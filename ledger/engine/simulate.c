@@ -71,23 +71,12 @@ static void entry_answer(struct simulator *simulator, const struct execution *ex
         struct entry_item head;
         enum status status = entry_item_read(&items, &head);
         assert(status == STATUS_OK);
-        if (head.kind == ENTRY_ITEM_GROUP) {
-            const struct group group = {.view = scratch->shown,
-                                        .trial = &scratch->trial,
-                                        .execution = *execution,
-                                        .first_seq = scratch->next_seq,
-                                        .count = head.group_count};
-            status = group_execute(&group, &items, command_answer, simulator);
-            simulator->status = simulator->status == STATUS_OK ? status : simulator->status;
-            continue;
-        }
-        struct command command;
-        struct text form;
-        struct decision decision;
-        status = command_read(&items, &command, &form);
-        assert(status == STATUS_OK);
-        ledger_execute(scratch->shown, execution, scratch->next_seq, &command, form, &decision);
-        command_answer(simulator, 0, &head, &command, &decision);
+        const struct group group = {.view = scratch->shown,
+                                    .trial = &scratch->trial,
+                                    .execution = *execution,
+                                    .first_seq = scratch->next_seq};
+        status = item_execute(&group, &head, &items, command_answer, simulator);
+        simulator->status = simulator->status == STATUS_OK ? status : simulator->status;
     }
 }
 
@@ -128,15 +117,44 @@ static enum status request_simulate(struct simulator *simulator, const struct le
     return scratch->shown->error != STATUS_OK ? scratch->shown->error : simulator->status;
 }
 
-static struct simulator *simulator_open(struct ledger *ledger)
+/* The ledger's simulator with an empty entry; NULL: no memory. */
+static struct simulator *simulator_take(struct ledger *ledger)
 {
-    struct simulator *simulator = calloc(1, sizeof(*simulator));
-    if (simulator != NULL) {
+    struct simulator *simulator = ledger->simulator;
+    if (simulator == NULL) {
+        simulator = calloc(1, sizeof(*simulator));
+        if (simulator == NULL) {
+            return NULL;
+        }
         ledger_init(&simulator->ledger, &(struct ledger_options){.metrics = &simulator->metrics});
         simulator->ledger.shown = &simulator->ledger.overlay.view;
         simulator->applied = &ledger->store_view.view;
+        ledger->simulator = simulator;
     }
-    return simulator;
+    simulator->pending = pending_take(&simulator->ledger);
+    return simulator->pending != NULL ? simulator : NULL;
+}
+
+enum status simulate_check(struct ledger *ledger, const struct execution *execution,
+                           struct text request, uint32_t *verdict)
+{
+    struct simulator *simulator = simulator_take(ledger);
+    if (simulator == NULL) {
+        return STATUS_NO_MEMORY;
+    }
+    struct ledger *scratch = &simulator->ledger;
+    struct pending *pending = simulator->pending;
+    struct ledger_request asked = {.bytes = request};
+    enum place place = PLACE_REFUSED;
+    state_reset(simulator, ledger);
+    if (request_judge(scratch, &asked) == CODE_OK && asked.count > 0) {
+        place = place_request(scratch, pending, execution, &asked);
+    }
+    *verdict = check_verdict(scratch->shown, pending->items, pending->items_count);
+    pending_give_back(scratch, pending);
+    return scratch->shown->error != STATUS_OK ? scratch->shown->error
+           : place == PLACE_FAILED            ? STATUS_NO_MEMORY
+                                              : STATUS_OK;
 }
 
 enum status simulate(struct ledger *ledger, const struct query *query, struct buffer *answer,
@@ -152,13 +170,10 @@ enum status simulate(struct ledger *ledger, const struct query *query, struct bu
         *code = CODE_NOT_SUPPORTED_YET;
         return STATUS_OK;
     }
-    ledger->simulator = ledger->simulator != NULL ? ledger->simulator : simulator_open(ledger);
-    struct simulator *simulator = ledger->simulator;
-    struct pending *pending = simulator != NULL ? pending_take(&simulator->ledger) : NULL;
-    if (pending == NULL) {
+    struct simulator *simulator = simulator_take(ledger);
+    if (simulator == NULL) {
         return STATUS_NO_MEMORY;
     }
-    simulator->pending = pending;
     buffer_init(&request.outcomes, ANSWER_BYTES_MAX);
     enum status status = request_simulate(simulator, ledger, query->now_ns, &request);
     *code = request.code;
@@ -167,6 +182,6 @@ enum status simulate(struct ledger *ledger, const struct query *query, struct bu
         status = request.outcomes.failed || answer->failed ? STATUS_NO_MEMORY : STATUS_OK;
     }
     buffer_deinit(&request.outcomes);
-    pending_give_back(&simulator->ledger, pending);
+    pending_give_back(&simulator->ledger, simulator->pending);
     return status;
 }

@@ -26,6 +26,7 @@ void ledger_epoch_begin(struct ledger *ledger, uint64_t epoch, uint64_t term)
     ledger->overlay.view.count[TABLE_PAYMENTS] = ledger->position.seq;
     ledger->overlay.view.count[TABLE_USERS] = ledger->position.users_count;
     ledger->in_epoch = true;
+    ledger->mispredicted = false;
     ledger->overlay_full = false;
     ends_begin(ledger);
     ledger->epoch = epoch;
@@ -119,9 +120,7 @@ static enum code command_judge(uint32_t level, const struct command *command)
                : CODE_OK;
 }
 
-/* Reads the whole request once, so that what speaks against it is found before any part of it is
- * executed. */
-static enum code request_judge(struct ledger *ledger, struct ledger_request *request)
+enum code request_judge(struct ledger *ledger, struct ledger_request *request)
 {
     struct reader reader = reader_of(request->bytes.data, request->bytes.size);
     if (request_read_head(&reader, &request->mode, &request->count) != STATUS_OK ||

@@ -31,9 +31,9 @@ static_assert(ENTRY_HEADER_BYTES % ENTRY_ALIGN_BYTES == 0, "an entry without com
 
 /*
  * The head of an item is one byte: the expected code of a command (below ITEM_GROUP), or a group's,
- * then followed by its count. What is above is not given out.
+ * then followed by its count, or a check's. What is above is not given out.
  */
-enum { ITEM_GROUP = 0x80 };
+enum { ITEM_GROUP = 0x80, ITEM_CHECK = 0x81 };
 static_assert((int)CODE_VALUE_MAX < (int)ITEM_GROUP, "codes and group heads are told apart");
 
 static size_t entry_aligned(size_t size)
@@ -57,6 +57,12 @@ void entry_item_write(struct buffer *out, const struct entry_item *item)
         write_varint(out, item->group_count);
         return;
     }
+    if (item->kind == ENTRY_ITEM_CHECK) {
+        write_u8(out, ITEM_CHECK);
+        write_u32(out, item->verdict);
+        write_text(out, item->request);
+        return;
+    }
     assert(code_stored(item->expected));
     write_u8(out, (uint8_t)item->expected);
 }
@@ -74,6 +80,11 @@ enum status entry_item_read(struct reader *items, struct entry_item *item)
         }
         *item = (struct entry_item){.kind = ENTRY_ITEM_COMMAND, .expected = (enum code)head};
         return STATUS_OK;
+    }
+    if (head == ITEM_CHECK) {
+        *item = (struct entry_item){.kind = ENTRY_ITEM_CHECK, .verdict = read_u32(items)};
+        item->request = read_text(items, ENTRY_BYTES_MAX);
+        return items->failed ? STATUS_INVALID : STATUS_OK;
     }
     uint64_t count;
     if (head > ITEM_GROUP || !read_number(items, BATCH_ITEMS_MAX, &count) || count < 1) {
@@ -99,7 +110,8 @@ static bool header_valid(const struct entry_header *header)
         header->time_ns < 0) {
         return false;
     }
-    if ((header->count == 0) != (header->commands_bytes == 0)) {
+    const bool only_checks = header->count == 0 && header->level >= LEVEL_LEADER_CHECKED;
+    if ((header->count == 0) != (header->commands_bytes == 0) && !only_checks) {
         return false;
     }
     if (header->first_seq > SEQ_MAX - header->count || header->digest_seq > SEQ_MAX) {

@@ -32,13 +32,21 @@ struct entry_header {
     uint32_t commands_bytes;
 };
 
-enum entry_item_kind { ENTRY_ITEM_COMMAND = 0, ENTRY_ITEM_GROUP = 1 };
+enum entry_item_kind { ENTRY_ITEM_COMMAND = 0, ENTRY_ITEM_GROUP = 1, ENTRY_ITEM_CHECK = 2 };
 
-/* The head of an item: a single command, or a group whose commands follow as items. */
+/* The bytes that a check needs besides the commands of its request. */
+enum { ENTRY_CHECK_BYTES_MAX = 16 };
+
+/*
+ * The head of an item: a single command, or a group whose commands follow as items. A check is a
+ * whole item. It holds a request that the leader answered without logging a command.
+ */
 struct entry_item {
     enum entry_item_kind kind;
     enum code expected;   /* command */
     uint32_t group_count; /* group: how many commands follow it */
+    uint32_t verdict;     /* check: a checksum of the leader's decisions */
+    struct text request;  /* check: borrowed */
 };
 
 /* Starts an entry in an empty buffer (the header is filled in by entry_finish). */

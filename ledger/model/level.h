@@ -21,7 +21,8 @@ enum {
     LEVEL_REFERENCE_FORMS = 2, /* references that are not their own key (reference.h) */
     LEVEL_PAYMENT_EXTRAS = 2,  /* up_to, total, conditions, keep, raise, division of a total */
     LEVEL_ACCOUNT_METADATA = 2,
-    LEVEL_NEWEST = 2 + NEXT_LEVELS
+    LEVEL_LEADER_CHECKED = 3, /* a command that a node decides unlike the leader is void */
+    LEVEL_NEWEST = 3 + NEXT_LEVELS
 };
 
 #endif

@@ -48,8 +48,7 @@ bool state_currency(struct view *view, uint32_t number, struct currency *currenc
     return number != 0 && view_get(view, TABLE_CURRENCIES, key_of_number(&wide), currency);
 }
 
-/* What was recorded of the command that took seq, which must be there. */
-static bool record_at(struct view *view, uint64_t seq, struct decision *decision, struct text *form)
+bool state_record(struct view *view, uint64_t seq, struct decision *decision, struct text *form)
 {
     struct text bytes = {0};
     struct reader reader = {0};
@@ -67,7 +66,7 @@ bool state_counted(struct view *view, uint64_t seq, struct covers *counted)
 {
     struct decision decision;
     struct text form;
-    if (!record_at(view, seq, &decision, &form)) {
+    if (!state_record(view, seq, &decision, &form)) {
         return false;
     }
     *counted = decision.counted;
@@ -80,7 +79,7 @@ static bool newest_step(struct view *view, uint64_t seq, const struct followed *
 {
     struct text form;
     if (!payment_waited(followed->status) ||
-        !record_at(view, followed->newest_seq, decision, &form) ||
+        !state_record(view, followed->newest_seq, decision, &form) ||
         decision->wait.status != followed->status || decision->wait.first_seq != seq) {
         view_fail(view, STATUS_CORRUPT);
         return false;
@@ -114,14 +113,14 @@ static bool waited_at(struct view *view, struct payment_seen *seen)
         seen->now_seq = decision.seq;
         seen->code = decision.code;
     }
-    return record_at(view, seen->seq, &decision, &seen->command);
+    return state_record(view, seen->seq, &decision, &seen->command);
 }
 
 static bool payment_at(struct view *view, uint64_t seq, struct payment_seen *seen)
 {
     struct decision decision;
     struct text form;
-    if (!record_at(view, seq, &decision, &form) || decision.kind != COMMAND_PAYMENT) {
+    if (!state_record(view, seq, &decision, &form) || decision.kind != COMMAND_PAYMENT) {
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
@@ -201,7 +200,7 @@ bool state_command(struct view *view, uint64_t seq, struct command *command)
 {
     struct decision decision;
     struct text form;
-    if (!record_at(view, seq, &decision, &form)) {
+    if (!state_record(view, seq, &decision, &form)) {
         return false;
     }
     struct reader reader = reader_of(form.data, form.size);

@@ -112,6 +112,9 @@ static inline bool decision_recorded(const struct decision *decision)
     return code_recorded(decision->code) || decision->keeps_id;
 }
 
+/* The head of the record at seq, which must exist. The command's form is borrowed. */
+bool state_record(struct view *view, uint64_t seq, struct decision *decision, struct text *form);
+
 /* Each gives false where there is none, or after an operating error of the view. */
 bool state_account_number(struct view *view, struct text id, uint64_t *number);
 bool state_account(struct view *view, uint64_t number, struct account *account);

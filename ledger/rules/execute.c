@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "ledger/model/commands.h"
 #include "ledger/rules/rights.h"
+#include "ledger/rules/void.h"
 
 #include <string.h>
 
@@ -198,7 +199,9 @@ void ledger_execute(struct view *view, const struct execution *execution, uint64
     plan_begin(&plan);
     plan.atomic = execution->atomic;
     decision_begin(decision, execution, seq, command);
-    if (rights_matter(view, command)) {
+    if (execution->claim != NULL && !void_command_fits(view, execution->claim, command)) {
+        decision->code = CODE_INTERNAL;
+    } else if (rights_matter(view, command)) {
         decision->code =
             rights_judge(view, command, execution->time_ns, &view->sender, &plan.payer);
     }
@@ -208,12 +211,15 @@ void ledger_execute(struct view *view, const struct execution *execution, uint64
     /* Events and the scrub take each record of another command for something that was done. */
     assert(row->shown == SHOWN_PAYMENT || decision->code == CODE_OK ||
            !code_stored(decision->code));
-    if (decision_has_effect(decision)) {
-        row->effect(view, command, decision, &plan);
+    if (execution->claim != NULL && !execution->atomic) {
+        decision->code = void_code(view, execution->claim->expected, decision->code);
     }
     if (!code_stored(decision->code)) {
         buffer_clear(&view->record);
         return;
+    }
+    if (decision_has_effect(decision)) {
+        row->effect(view, command, decision, &plan);
     }
     ledger_record(view, command, form, decision);
 }

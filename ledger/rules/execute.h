@@ -14,19 +14,27 @@
 #include "ledger/model/entry.h"
 #include "ledger/model/state.h"
 
+/* What the leader says about a command in the log. */
+struct claim {
+    enum code expected;
+    bool suspect; /* the leader's state is known to differ from this one */
+};
+
 /* What a command does not decide itself. */
 struct execution {
     uint64_t term; /* of the entry */
     int64_t time_ns;
     bool together; /* it came with the command before it, in one atomic batch */
     bool atomic;   /* it is an item of one */
+    /* It comes from a committed entry, and the leader's state may have been wrong (void.h). */
+    const struct claim *claim;
 };
 
 /*
  * Decides about a command that takes `seq` and changes the view accordingly, recording it. `form`
- * is the command's entry form. The command must be new: its id was not seen (callers check first).
+ * is the command's entry form. Without a claim the command must be new: its id was not seen.
  * A refusal whose code is not `stored` (base/errors.def) leaves nothing on the view, and
- * view->record empty: its command is not for the log.
+ * view->record empty: its command is not for the log, or is void if it came from there.
  */
 void ledger_execute(struct view *view, const struct execution *execution, uint64_t seq,
                     const struct command *command, struct text form, struct decision *decision);

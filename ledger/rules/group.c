@@ -5,6 +5,7 @@
 #include "ledger/rules/group.h"
 
 #include "base/check.h"
+#include "ledger/rules/void.h"
 
 /* The next payment of a group. Groups do not nest, and hold nothing but payments. */
 static enum status read_payment(struct reader *items, struct entry_item *item,
@@ -25,6 +26,7 @@ static struct execution execution_of(const struct group *group, uint32_t number)
     struct execution execution = group->execution;
     execution.together = number > 0;
     execution.atomic = true;
+    execution.claim = NULL; /* only the trial checks it */
     return execution;
 }
 
@@ -45,9 +47,14 @@ static enum status run_trial(const struct group *group, struct reader items, uin
         if (status != STATUS_OK) {
             break;
         }
-        const struct execution execution = execution_of(group, number);
+        struct execution execution = execution_of(group, number);
+        execution.claim = group->execution.claim;
         ledger_execute(&trial->view, &execution, group->first_seq + number, &command, form,
                        decision);
+        /* The expected code of the first refused payment, or of the last one, fixes all others. */
+        if (execution.claim != NULL && (decision->code != CODE_OK || number + 1 == group->count)) {
+            decision->code = void_code(&trial->view, item.expected, decision->code);
+        }
         if (decision->code != CODE_OK) {
             break;
         }
@@ -56,16 +63,6 @@ static enum status run_trial(const struct group *group, struct reader items, uin
     overlay_clear(trial, group->view);
     *culprit = number;
     return status;
-}
-
-static void bar_tell(const struct group *group, uint32_t culprit, const struct decision *refusal)
-{
-    if (group->bar == NULL) {
-        view_fail(group->view, STATUS_CORRUPT); /* the state is not the one that put it there */
-        return;
-    }
-    *group->bar = (struct group_bar){
-        .code = refusal->code, .field = refusal->field, .leg = refusal->leg, .number = culprit};
 }
 
 enum status group_execute(const struct group *group, struct reader *items, group_visit visit,
@@ -81,7 +78,8 @@ enum status group_execute(const struct group *group, struct reader *items, group
     }
     const bool all_fine = culprit == group->count;
     if (!all_fine && !code_stored(refusal.code)) {
-        bar_tell(group, culprit, &refusal);
+        *group->bar = (struct group_bar){
+            .code = refusal.code, .field = refusal.field, .leg = refusal.leg, .number = culprit};
         return STATUS_OK;
     }
     for (uint32_t number = 0; number < group->count; number++) {
@@ -111,4 +109,36 @@ enum status group_execute(const struct group *group, struct reader *items, group
         visit(visit_data, number, &item, &command, &decision);
     }
     return STATUS_OK;
+}
+
+enum status item_execute(const struct group *group, const struct entry_item *head,
+                         struct reader *items, group_visit visit, void *visit_data)
+{
+    struct command command;
+    struct text form;
+    struct decision decision;
+    if (head->kind == ENTRY_ITEM_COMMAND) {
+        const enum status status = command_read(items, &command, &form);
+        if (status == STATUS_OK) {
+            ledger_execute(group->view, &group->execution, group->first_seq, &command, form,
+                           &decision);
+            visit(visit_data, 0, head, &command, &decision);
+        }
+        return status;
+    }
+    struct group_bar bar = {.code = CODE_OK};
+    struct group whole = *group;
+    whole.count = head->group_count;
+    whole.bar = &bar;
+    enum status status = group_execute(&whole, items, visit, visit_data);
+    for (uint32_t number = 0; bar.code != CODE_OK && number < whole.count; number++) {
+        struct entry_item item;
+        status = read_payment(items, &item, &command, &form);
+        if (status != STATUS_OK) {
+            break;
+        }
+        decision = (struct decision){.code = bar.code, .seq = whole.first_seq + number};
+        visit(visit_data, number, &item, &command, &decision);
+    }
+    return status;
 }

@@ -8,7 +8,7 @@
 #include "ledger/rules/execute.h"
 #include "ledger/storage/overlay.h"
 
-/* A payment that is refused for a reason that is never recorded: its sender may not pay it. */
+/* A payment that is refused for a reason that is never recorded, such as a missing permission. */
 struct group_bar {
     enum code code; /* CODE_OK: there is none */
     enum field field;
@@ -22,8 +22,8 @@ struct group {
     struct execution execution;
     uint64_t first_seq; /* of its first payment */
     uint32_t count;
-    /* Of the leader, who then leaves the whole group out of the entry: nothing was executed. NULL
-     * at apply, where such a payment is damage. */
+    /* If it is set, nothing was executed. The leader then leaves the whole group out of the entry.
+     * A group that is in the log already is void. */
     struct group_bar *bar;
 };
 
@@ -40,5 +40,13 @@ typedef void (*group_visit)(void *data, uint32_t number, const struct entry_item
  */
 enum status MUST_CHECK group_execute(const struct group *group, struct reader *items,
                                      group_visit visit, void *visit_data);
+
+/*
+ * Executes the commands of the entry's item with this head: a group, or one command. group->count
+ * and group->bar are not used. The visitor also gets each command that the state did not take, with
+ * a code that is not `stored`.
+ */
+enum status MUST_CHECK item_execute(const struct group *group, const struct entry_item *head,
+                                    struct reader *items, group_visit visit, void *visit_data);
 
 #endif

@@ -60,7 +60,8 @@ static struct change change_of_wait(enum payment_status status, u128 amount)
                            .given_back = status == PAYMENT_PENDING ? 0 : amount};
 }
 
-void hold_add_up(const struct payment *payment, struct plan *plan, struct decision *decision)
+void hold_add_up(struct view *view, const struct payment *payment, struct plan *plan,
+                 struct decision *decision)
 {
     for (uint32_t i = 0; i < plan->accounts_count; i++) {
         plan->held_before[i] = account_held(&plan->accounts[i]);
@@ -73,8 +74,10 @@ void hold_add_up(const struct payment *payment, struct plan *plan, struct decisi
         struct account *debit = &plan->accounts[plan->side_account[2 * leg]];
         struct account *credit = &plan->accounts[plan->side_account[2 * leg + 1]];
         struct currency *totals = &plan->currencies[plan->leg_currency[leg]];
-        assert(debit->debits_held + change.held >= change.given_back &&
-               credit->credits_held + change.held >= change.given_back);
+        if (debit->debits_held + change.held < change.given_back ||
+            credit->credits_held + change.held < change.given_back) {
+            view_fail(view, STATUS_CORRUPT); /* the account's row or the hold's is outdated */
+        }
         debit->debits_held += change.held - change.given_back;
         if (!(payment->kind == KIND_END && MUTANT("end-forgets-credits"))) {
             credit->credits_held += change.held - change.given_back;

@@ -26,7 +26,8 @@ int64_t due_ns(const struct payment *payment, const struct decision *decision);
 
 /* Moves what is held, and posts what is captured, in the plan's copies, which makes the sides.
  * plan->held has what is left of the hold that a capture or release follows. */
-void hold_add_up(const struct payment *payment, struct plan *plan, struct decision *decision);
+void hold_add_up(struct view *view, const struct payment *payment, struct plan *plan,
+                 struct decision *decision);
 
 /* Whether the accounts of a hold can promise so much; else the decision says who can not. */
 bool hold_allows(const struct payment *payment, const struct plan *plan, struct decision *decision);

@@ -168,6 +168,16 @@ static bool legs_are_its_own(const struct payment *payment, const struct payment
     return same;
 }
 
+/* A leader with an outdated row of table `followed` fills in other amounts than these. */
+static bool amounts_are_implied(const struct payment *payment, const struct original *original)
+{
+    bool same = true;
+    for (uint32_t i = 0; same && i < payment->legs_count; i++) {
+        same = payment->legs[i].amount == amount_implied(payment, original, i);
+    }
+    return same;
+}
+
 static bool total_is_left(struct view *view, const struct payment *payment,
                           const struct original *original, struct decision *decision)
 {
@@ -266,6 +276,10 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
     }
     if (!legs_are_its_own(payment, first)) {
         return refuse(decision, CODE_ORIGINAL_DIFFERS, FIELD_AMOUNTS);
+    }
+    if (!payment->has_amounts && view_level(view) >= LEVEL_LEADER_CHECKED &&
+        !amounts_are_implied(payment, &original)) {
+        return refuse(decision, CODE_INTERNAL, FIELD_NONE);
     }
     if (payment->kind != KIND_REFUND && !is_still_held(view, payment, &original, decision)) {
         return false;

@@ -336,7 +336,7 @@ static bool add_up_recorded(struct view *view, const struct payment *payment, st
     }
     if (view->error == STATUS_OK &&
         (payment_holds(payment) || payment_waited(decision->wait.status))) {
-        hold_add_up(payment, plan, decision);
+        hold_add_up(view, payment, plan, decision);
     } else {
         add_up(payment, plan, decision);
     }
@@ -397,7 +397,7 @@ static enum code decide_held(struct view *view, const struct command *command, s
                              struct decision *decision)
 {
     const struct payment *payment = &command->payment;
-    hold_add_up(payment, plan, decision);
+    hold_add_up(view, payment, plan, decision);
     if (payment_reserves(payment)) {
         return hold_allows(payment, plan, decision) ? decide_limits(view, command, plan, decision)
                                                     : decision->code;

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "ledger/model/commands.h"
+#include "ledger/model/level.h"
 
 static void resolve_account(struct view *view, struct ref *ref)
 {
@@ -58,6 +59,32 @@ void resolve(struct view *view, struct command *command)
             resolve_currency(view, field_at(field, command_body(command)));
         }
     }
+}
+
+static bool ref_holds(struct view *view, const struct ref *ref, enum table table,
+                      void (*resolve_one)(struct view *view, struct ref *ref))
+{
+    if (ref->number != 0 || ref->text.size == 0 || view_level(view) < LEVEL_LEADER_CHECKED) {
+        return ref->number <= view->count[table];
+    }
+    struct ref found = *ref;
+    resolve_one(view, &found);
+    return found.number == 0;
+}
+
+/* Only a payment is recorded with a name that was not found; other commands are then refused. */
+bool resolve_holds(struct view *view, const struct command *command)
+{
+    const struct payment *payment = &command->payment;
+    bool holds = true;
+    for (uint32_t i = 0; holds && command->kind == COMMAND_PAYMENT && i < payment->legs_count;
+         i++) {
+        const struct leg *leg = &payment->legs[i];
+        holds = ref_holds(view, &leg->debit, TABLE_ACCOUNTS, resolve_account) &&
+                ref_holds(view, &leg->credit, TABLE_ACCOUNTS, resolve_account) &&
+                ref_holds(view, &leg->currency, TABLE_CURRENCIES, resolve_currency);
+    }
+    return holds;
 }
 
 uint32_t resolve_own_currency(struct view *view, const struct leg *leg)

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "ledger/model/level.h"
 
 struct sweep {
     u128 amounts[LEGS_MAX]; /* of an up_to leg: 0 until it is decided */
@@ -94,10 +95,13 @@ void sweep_resolve(struct view *view, struct payment *payment)
 bool sweep_allows(struct view *view, const struct payment *payment, struct decision *decision)
 {
     struct sweep sweep;
-    /* Other amounts in the log are a leader's bug: the refusal shows as an unexpected result. */
     bool same = sweep_decide(view, payment, &sweep) && payment->decided;
     for (uint32_t i = 0; same && i < payment->legs_count; i++) {
         same = payment->legs[i].amount == sweep.amounts[i];
+    }
+    if (!same && view_level(view) >= LEVEL_LEADER_CHECKED) {
+        decision->code = CODE_INTERNAL; /* the leader had other balances: the payment is void */
+        return false;
     }
     const bool with_fixed = payment->has_total || MUTANT("fee-on-empty-sweep");
     const u128 reached = sweep.swept + (with_fixed ? sweep.fixed : 0);

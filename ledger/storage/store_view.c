@@ -132,8 +132,10 @@ static void store_view_delete(struct view *view, enum table table, struct text k
 {
     assert(table_kinds[table].ordered && key_valid(table, key));
     if (view->error == STATUS_OK) {
-        const enum status status = store_delete(txn_of(view), table, store_text_value(key));
-        assert(status != STATUS_NOT_FOUND);
+        enum status status = store_delete(txn_of(view), table, store_text_value(key));
+        if (status == STATUS_NOT_FOUND) {
+            status = store_found_damage(txn_of(view), table, key, "the row is missing");
+        }
         view->count[table] -= succeeded(view, status) ? 1 : 0;
         (void)succeeded(view, status == STATUS_OK ? parties_row_deleted(txn_of(view), table, key)
                                                   : status);

@@ -6,6 +6,12 @@
 
 #include "base/check.h"
 
+static bool is_paused(const struct admission *admission)
+{
+    return atomic_load(&admission->full) || atomic_load(&admission->comparing) ||
+           atomic_load(&admission->doubted);
+}
+
 /* Who needs no key is the machine's owner, and is not told from others of his kind. */
 static bool is_shared(enum read_mode mode, uint64_t user)
 {
@@ -17,7 +23,7 @@ bool admission_reads(const struct admission *admission, enum read_mode mode, uin
     assert(mode <= READ_STALE);
     const bool has_many = is_shared(mode, user) &&
                           atomic_load(&admission->shares[user % USER_SHARES]) >= USER_READS_MAX;
-    return !atomic_load(&admission->full) && !atomic_load(&admission->doubted) &&
+    return !is_paused(admission) &&
            atomic_load(&admission->reads[mode]) < (has_many ? NODE_READS_MAX / 2 : NODE_READS_MAX);
 }
 
@@ -29,8 +35,7 @@ _Atomic uint32_t *admission_share(struct admission *admission, enum read_mode mo
 bool admission_has_room(const struct admission *admission, size_t bytes)
 {
     uint32_t jobs_max = atomic_load(&admission->slow) ? SLOW_REQUESTS_MAX : NODE_REQUESTS_MAX;
-    return !atomic_load(&admission->full) && !atomic_load(&admission->doubted) &&
-           atomic_load(&admission->jobs) < jobs_max &&
+    return !is_paused(admission) && atomic_load(&admission->jobs) < jobs_max &&
            atomic_load(&admission->bytes) + bytes <= NODE_REQUEST_BYTES_MAX;
 }
 

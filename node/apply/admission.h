@@ -16,12 +16,14 @@ struct admission {
     _Atomic uint32_t reads[READ_MODES];   /* each enum read_mode has places of its own */
     _Atomic uint32_t shares[USER_SHARES]; /* of reads[READ_MIN_SEQ]: admission_share */
     _Atomic uint64_t bytes;
-    _Atomic bool closed;     /* stopping: nothing new */
-    _Atomic bool full;       /* the apply queue is over its mark */
-    _Atomic bool doubted;    /* the ledger may be damaged: nobody is answered from it */
-    _Atomic bool slow;       /* a peer copies the state: few requests at a time */
-    _Atomic bool disk_short; /* the disk's reserve is touched: payments are refused */
-    _Atomic bool alone;      /* no leader for so long that keys may have been ended unheard */
+    /* Reasons to reject requests. Only the named file sets and clears each. */
+    _Atomic bool closed;     /* node.c: the node is stopping */
+    _Atomic bool full;       /* core.c: the apply queue is over its mark */
+    _Atomic bool comparing;  /* diverge.c: the ledger may differ from the quorum's */
+    _Atomic bool doubted;    /* contradiction.c: the ledger may be corrupt */
+    _Atomic bool slow;       /* gossip.c: a peer copies the state, so few requests at a time */
+    _Atomic bool disk_short; /* handover.c: payments are rejected with storage_full */
+    _Atomic bool alone;      /* gossip.c: no leader for so long that keys may have been revoked */
     _Atomic uint32_t levels_behind; /* by how many levels the oldest peer's program is older */
     /* The window: how many of this node's clients' requests may be with the leader, in parts of
      * WINDOW_GROWTH, and how many are. */

@@ -42,6 +42,11 @@ struct job {
     struct list reads;   /* barrier: the jobs that wait for it */
     uint64_t min_seq;    /* read, scan */
     uint64_t ticket_out; /* while forwarded to the leader */
+    /* For confirm_results: the request's entries lie between these two indexes. */
+    struct {
+        uint64_t index_before, last_index;
+        uint32_t source; /* the node that made the outcomes */
+    } confirm;
     struct admission *admission;
     _Atomic uint32_t *counter; /* where it is counted until it is freed; NULL: nowhere */
     _Atomic uint32_t *share;   /* and a read once more, for its user */

@@ -40,6 +40,38 @@ void ledger_event_send_job(struct ledger_thread *thread, enum ledger_event_kind 
     list_push(&thread->events, &job->queued.node);
 }
 
+static void position_send(struct ledger_thread *thread, enum ledger_event_kind kind, bool disputed)
+{
+    struct ledger_event *event = ledger_event_make(kind);
+    event->position = ledger_position(thread->options.ledger);
+    event->disputed = disputed;
+    ledger_event_send(thread, event);
+}
+
+void ledger_applied_report(struct ledger_thread *thread, const struct applied *applied)
+{
+    if (applied->diverged) {
+        struct ledger_event *event = ledger_event_make(LEDGER_EVENT_DIVERGED);
+        event->seq = applied->digest_seq;
+        /* Where this state has not come so far, its digest there is none: zeros, like nobody's. */
+        enum status status = ledger_digest_at(thread->options.ledger, event->seq, &event->ours);
+        if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+            ledger_thread_fail(thread, status, "reading a digest");
+        }
+        ledger_event_send(thread, event);
+    }
+    if (applied->different) {
+        position_send(thread, LEDGER_EVENT_DIFFERENT, false);
+    }
+    if (applied->disputed) {
+        log_error(PART, "the leader decided a request at raft index %llu unlike this node",
+                  (unsigned long long)ledger_position(thread->options.ledger).index);
+    }
+    if (thread->options.confirms && !applied->skipped) {
+        position_send(thread, LEDGER_EVENT_APPLIED, applied->disputed);
+    }
+}
+
 static struct job *job_of_request(struct list *node)
 {
     struct ledger_request *request = CONTAINER_OF(node, struct ledger_request, node);
@@ -52,7 +84,7 @@ void ledger_answer_all(struct ledger_thread *thread, struct list *answered)
         struct job *job = job_of_request(node);
         if (job->kind == JOB_BARRIER && job->peer == 0) {
             ledger_event_send_job(thread, LEDGER_EVENT_BARRIER, job);
-        } else if (job->peer != 0) {
+        } else if (job->peer != 0 || thread->options.confirms) {
             ledger_event_send_job(thread, LEDGER_EVENT_ANSWER, job);
         } else {
             job_answer(job);

@@ -74,6 +74,9 @@ void ledger_events_flush(struct ledger_thread *thread);
 void ledger_event_send_job(struct ledger_thread *thread, enum ledger_event_kind kind,
                            struct job *job);
 
+/* Tells the core what it must know about the entry that was just applied. */
+void ledger_applied_report(struct ledger_thread *thread, const struct applied *applied);
+
 /* Requests that the ledger gave back: to the gateway, or to the core for others. */
 void ledger_answer_all(struct ledger_thread *thread, struct list *answered);
 

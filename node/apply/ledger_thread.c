@@ -70,36 +70,6 @@ static void work_submit(struct ledger_thread *thread, struct job *job, struct li
     ledger_submit(thread->options.ledger, &job->request, answered);
 }
 
-/* The pair of an entry that is not ours: what we have there goes to the core. */
-static void report_diverged(struct ledger_thread *thread, const struct work *work)
-{
-    struct entry_header header;
-    struct reader items;
-    if (entry_read(work->bytes, work->size, &header, &items) != STATUS_OK) {
-        ledger_entry_fail(thread, STATUS_INVALID, work->index, 0);
-    }
-    struct ledger_event *event = ledger_event_make(LEDGER_EVENT_DIVERGED);
-    event->seq = header.digest_seq;
-    event->theirs = header.digest;
-    /* Where this state has not come so far, its digest there is none: zeros, like nobody's. */
-    enum status status = ledger_digest_at(thread->options.ledger, event->seq, &event->ours);
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-        ledger_thread_fail(thread, status, "reading a digest");
-    }
-    ledger_event_send(thread, event);
-}
-
-static void report_applied(struct ledger_thread *thread, const struct work *work,
-                           const struct applied *applied)
-{
-    if (applied->different) {
-        ledger_event_send(thread, ledger_event_make(LEDGER_EVENT_DIFFERENT));
-    }
-    if (applied->diverged) {
-        report_diverged(thread, work);
-    }
-}
-
 static void work_apply(struct ledger_thread *thread, const struct work *work, struct list *answered)
 {
     struct applied applied = {0};
@@ -114,7 +84,7 @@ static void work_apply(struct ledger_thread *thread, const struct work *work, st
         assert(thread->in_flight > 0);
         thread->in_flight--;
     }
-    report_applied(thread, work, &applied);
+    ledger_applied_report(thread, &applied);
 }
 
 static void work_epoch_end(struct ledger_thread *thread, struct list *answered)
@@ -406,7 +376,8 @@ static int64_t wait_ms(const struct ledger_thread *thread, enum ledger_step step
  */
 static void ledger_thread_wait(struct ledger_thread *thread, int64_t timeout_ms)
 {
-    const bool naps = thread->has_applied && !thread->in_epoch && list_empty(&thread->deadlines);
+    const bool naps = thread->has_applied && !thread->in_epoch && list_empty(&thread->deadlines) &&
+                      !thread->options.confirms;
     thread->has_applied = false;
     if (thread->gathering) {
         thread->gathering = false;
@@ -536,7 +507,7 @@ void ledger_thread_apply(struct ledger_thread *thread, uint64_t index, const uin
     work->index = index;
     memcpy(work->bytes, bytes, size);
     atomic_fetch_add(&thread->apply_bytes, size);
-    if (ledger_thread_leading(thread)) {
+    if (ledger_thread_leading(thread) || thread->options.confirms) {
         work_send(thread, work);
     } else {
         queue_push_quietly(&thread->queue, &work->queued.node, size);

@@ -19,7 +19,8 @@ struct ledger_thread;
 
 enum ledger_event_kind {
     LEDGER_EVENT_ENTRY,     /* a verified entry: propose it, if the epoch still runs */
-    LEDGER_EVENT_ANSWER,    /* a forwarded job is done: send its answer, then free it */
+    LEDGER_EVENT_APPLIED,   /* with `confirms`: an entry was applied */
+    LEDGER_EVENT_ANSWER,    /* a job is done that was forwarded, or must be confirmed */
     LEDGER_EVENT_ROUTE,     /* a job came while this node does not lead: route it */
     LEDGER_EVENT_BARRIER,   /* a barrier job is done; its reads wait for request.seq */
     LEDGER_EVENT_DURABLE,   /* the state is on disk up to `position` (snapshot, copy) */
@@ -35,7 +36,8 @@ struct ledger_event {
     uint64_t epoch;             /* ENTRY */
     struct ledger_entry *entry; /* ENTRY: owned by the ledger; not to be touched in another epoch */
     uint64_t ticket;            /* DURABLE, DIGEST: which request */
-    struct position position;   /* DURABLE */
+    struct position position;   /* DURABLE, DIFFERENT, APPLIED */
+    bool disputed;              /* APPLIED */
     uint64_t seq;               /* DIVERGED, DIGEST: of the pair */
     bool known;                 /* DIGEST: ours is still kept */
     struct digest ours, theirs; /* DIVERGED, DIGEST */
@@ -57,7 +59,8 @@ struct ledger_thread_options {
     const struct clock *clock;
     struct queue *events;    /* to the core */
     uint32_t entries_window; /* entries in flight, at most ENTRIES_IN_FLIGHT_MAX */
-    bool manual;             /* no thread: the caller steps it (simulation) */
+    bool confirms; /* confirm_results: the core hears of each entry, and responds to writes */
+    bool manual;   /* no thread: the caller steps it (simulation) */
     /* The ledger's file is damaged; does not return. On the ledger's thread. */
     void (*damaged)(void *data, const char *what);
     void *data;

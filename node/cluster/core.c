@@ -12,6 +12,7 @@
  */
 #include "node/cluster/cluster.h"
 #include "node/recovery/recovery.h"
+#include "node/request/confirm.h"
 #include "node/request/request.h"
 #include "node/transfer/transfer.h"
 
@@ -192,16 +193,15 @@ static void propose_entry(struct node *node, const struct ledger_event *event)
     barrier_plan(node);
 }
 
-/* Where nobody takes the leadership, this node goes on: standing still would help nobody. */
-static void outcome_differs(struct node *node)
+/* A leader's write set is no longer valid. If no other node takes over, it starts a new epoch. */
+static void outcome_differs(struct node *node, const struct position *position)
 {
-    log_error(PART, "a command's applied result differs from the leader's prediction: resigning "
-                    "if this node leads. This is a bug; please report it");
     if (node->role == ROLE_LEADER) {
         epoch_end(node);
         consensus_resign(node->consensus, "outcome difference");
         barrier_plan(node);
     }
+    diverge_begin(node, position->seq, &position->digest);
 }
 
 void core_entries_release(struct node *node)
@@ -239,7 +239,11 @@ static void event_handle(struct node *node, struct list *item)
         }
         return;
     case LEDGER_EVENT_ANSWER:
-        forward_answer(node, job, job->request.code);
+        if (job->peer != 0) {
+            forward_answer(node, job, job->request.code);
+        } else {
+            confirm_answer(node, job, node->id);
+        }
         return;
     case LEDGER_EVENT_ROUTE:
         node_route(node, job);
@@ -255,7 +259,10 @@ static void event_handle(struct node *node, struct list *item)
         }
         break;
     case LEDGER_EVENT_DIFFERENT:
-        outcome_differs(node);
+        outcome_differs(node, &event->position);
+        break;
+    case LEDGER_EVENT_APPLIED:
+        confirm_on_entry(node, &event->position, event->disputed);
         break;
     case LEDGER_EVENT_DIVERGED:
         diverge_begin(node, event->seq, &event->ours);

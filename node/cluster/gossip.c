@@ -50,6 +50,7 @@ static void status_send(struct node *node, uint64_t now_ns)
     status->room = handover_room(node);
     status->flags = (uint8_t)(PEER_ADOPTS_LEVEL | (node->low_storage ? PEER_LOW_STORAGE : 0) |
                               (node->stop != STOP_NO ? PEER_STOPPING : 0));
+    status->flags |= node->confirm != NULL ? PEER_CONFIRMS : 0;
     status->leader = node->leader;
     status->term = node->term;
     status->seq = position.seq;
@@ -253,6 +254,9 @@ static uint32_t leader_heard(const struct node *node, uint64_t now_ns)
 /* What this node sees of it: a leader that is cut off may still think that it leads. */
 static bool payments_accepted(struct node *node, uint64_t now_ns)
 {
+    if (node->divergence.rounds > 1 && atomic_load(&node->admission.comparing)) {
+        return false; /* no quorum agrees on a digest */
+    }
     if (node->leader == node->id) {
         return node->role == ROLE_LEADER && node->epoch_runs && node->room != ROOM_REFUSES;
     }

@@ -18,6 +18,8 @@ static void reason_write(const struct node *node, char *text, size_t size)
         (void)snprintf(text, size, "this node lacks CPU time or memory");
     } else if (atomic_load(&admission->full)) {
         (void)snprintf(text, size, "this node is behind in applying the log");
+    } else if (atomic_load(&admission->comparing)) {
+        (void)snprintf(text, size, "this node is comparing its ledger with its peers");
     } else if (atomic_load(&admission->slow)) {
         (void)snprintf(text, size, "a node is catching up after a state transfer");
     } else if (node->role != ROLE_LEADER && node->leader != 0) {

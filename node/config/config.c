@@ -344,6 +344,7 @@ static enum status top_read(struct judge *judge)
     config->workers = value_number(judge, SECTION_TOP, "workers");
     config->session_requests_max = value_number(judge, SECTION_TOP, "session_requests");
     config->request_timeout_ms = value_number(judge, SECTION_TOP, "request_timeout_ms");
+    config->confirm_results = value_switch(judge, SECTION_TOP, "confirm_results");
     config->insecure_open = value_switch(judge, SECTION_TOP, "insecure_open");
     return status;
 }

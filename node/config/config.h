@@ -50,6 +50,7 @@ struct config {
     char origin_texts[ORIGINS_MAX][ORIGIN_BYTES_MAX + 1];
     uint32_t origins_count;
     bool insecure_open;
+    bool confirm_results;
     bool has_admin;
     struct digest admin; /* fingerprint of a key whose owner may do everything at this node */
 

@@ -76,6 +76,7 @@ void config_pending(const struct config *now, const struct config *fresh,
     add(text, "workers", now->workers == fresh->workers);
     add(text, "session_requests", now->session_requests_max == fresh->session_requests_max);
     add(text, "request_timeout_ms", now->request_timeout_ms == fresh->request_timeout_ms);
+    add(text, "confirm_results", now->confirm_results == fresh->confirm_results);
     add(text, "insecure_open", now->insecure_open == fresh->insecure_open);
     add(text, "tls.clients", now->tls_clients == fresh->tls_clients);
     add(text, "raft.heartbeat_ms", now->heartbeat_ms == fresh->heartbeat_ms);

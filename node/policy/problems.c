@@ -177,6 +177,20 @@ static int64_t digest_differs(const struct seen *seen, const struct cluster_node
     return problems_ledger_differs(seen->status, node) ? 1 : 0;
 }
 
+static int64_t wrong_result(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)node;
+    int64_t last_s = 0;
+    for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
+        const int64_t time_s = (int64_t)seen->status->nodes[i].counters[METRIC_WRONG_RESULT_TIME];
+        last_s = time_s > last_s && time_s < INT64_MAX / NS_PER_SECOND ? time_s : last_s;
+    }
+    append(text, PROBLEM_TEXT_BYTES, "a quorum overruled the leader at ");
+    moment_append(text, PROBLEM_TEXT_BYTES, seen, last_s * NS_PER_SECOND);
+    append(text, PROBLEM_TEXT_BYTES, ": responses may have been wrong; the logs have the ids");
+    return last_s != 0 && seen->now->wall_ns / NS_PER_SECOND - last_s < WRONG_RESULT_S ? 1 : 0;
+}
+
 static int64_t runs_twice(const struct seen *seen, const struct cluster_node *node, char *text)
 {
     (void)seen;
@@ -199,6 +213,7 @@ static int64_t not_closed(const struct seen *seen, const struct cluster_node *no
 
 #define HELP_OUTAGE   "docs/operations/troubleshooting.md#payments-have-stopped-or-a-node-is-down"
 #define HELP_PROBLEMS "docs/operations/troubleshooting.md#health-problems"
+#define HELP_OUTVOTED "docs/operations/recovery.md#a-node-was-outvoted"
 #define HELP_CLOCKS   "docs/operations/deploy.md#clocks"
 #define HELP_RENEW    "docs/operations/certificates.md#renew-certificates"
 
@@ -225,6 +240,7 @@ static const struct problem_row {
     {"certificate_ends", HELP_RENEW, ABOUT_HEARD, PROBLEM_BEGIN_MS, -CERTIFICATE_WARN_DAYS *DAY_S,
      -CERTIFICATE_ERROR_DAYS *DAY_S, certificate_ends},
     {"digest_differs", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, digest_differs},
+    {"wrong_result", HELP_OUTVOTED, ABOUT_CLUSTER, 0, NEVER, 1, wrong_result},
     {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},
     {"not_closed", HELP_PROBLEMS, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
 };

@@ -10,10 +10,11 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 13, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 14, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     PROBLEM_BEGIN_MS = 2000,
     PROBLEM_END_MS = 10000,
+    WRONG_RESULT_S = 3600,  /* how long the problem wrong_result is shown */
     PROBLEM_START_MS = 5000 /* a node that has just started has not heard all there is */
 };
 

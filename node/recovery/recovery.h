@@ -22,7 +22,11 @@ void told_on_cut(void *data, const struct consensus_end *end);
 void node_pause_peers(struct node *node);
 
 /* ---- diverge.c */
+/* The log contradicts this ledger, whose digest at seq is `ours`: zeros if it has none. */
 void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours);
+/* A quorum contradicts `what`. The process restarts to fetch the state, now or at a later tick. */
+void diverge_outvoted(struct node *node, const char *what);
+void diverge_on_status(struct node *node, uint32_t peer, const struct link_status *status);
 void diverge_on_digest(struct node *node, uint32_t peer, uint64_t seq, bool known,
                        const struct digest *ours, const struct digest *theirs);
 void diverge_on_ask(struct node *node, uint32_t peer, const struct link_item *item);

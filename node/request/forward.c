@@ -11,6 +11,7 @@
 #include "node/request/request.h"
 
 #include "base/system/log.h"
+#include "node/request/confirm.h"
 
 #include <stdlib.h>
 
@@ -98,11 +99,7 @@ static void forward_end(struct node *node, struct job *job, enum code code)
         node_barrier_done(node, job, code);
         return;
     }
-    if (code == CODE_OK) {
-        job_answer(job);
-    } else {
-        job_refuse(job, code);
-    }
+    job_refuse(job, code);
     job_free(job);
 }
 
@@ -235,12 +232,18 @@ void forward_on_answer(struct node *node, uint32_t peer, const struct link_item 
     buffer_init(&request->outcomes, ANSWER_BYTES_MAX);
     write_bytes(&request->outcomes, item->bytes.data, item->bytes.size);
     enum code code = request->outcomes.failed ? CODE_UNKNOWN : item->code;
+    if (code == CODE_OK && job->kind == JOB_EXECUTE) {
+        list_remove(&job->deadline_node);
+        confirm_answer(node, job, peer);
+        return;
+    }
     forward_end(node, job, code);
 }
 
 void forward_link_down(struct node *node, uint32_t peer)
 {
     peer_drop(node, node_peer(node, peer), CODE_NO_LEADER);
+    confirm_link_down(node, peer);
     struct list *item = node->forwards.deadlines.next;
     while (item != &node->forwards.deadlines) {
         struct list *next = item->next;

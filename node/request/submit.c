@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "ledger/model/level.h"
+#include "node/request/confirm.h"
 
 static enum job_kind job_kind_of(const struct call *call)
 {
@@ -32,7 +33,7 @@ bool node_busy(void *data)
 bool node_doubted(void *data)
 {
     const struct node *node = data;
-    return atomic_load(&node->admission.doubted);
+    return atomic_load(&node->admission.doubted) || atomic_load(&node->admission.comparing);
 }
 
 /* Whether a request to execute may enter; a leader that is behind makes its own clients' window
@@ -119,6 +120,7 @@ enum status node_submit(void *data, struct call *call)
     if (job->kind == JOB_EXECUTE) {
         job->cost = cost;
         job_count_window(job);
+        confirm_begin(node, job);
     } else {
         job_count_read(job, places, call->principal);
     }

@@ -125,9 +125,13 @@ struct copy_job;
 /* A question to the peers about the digest at a seq. */
 struct divergence {
     bool asking;
-    bool doubted; /* only by a peer: the log says that this state is right */
+    bool against_leader;  /* if a quorum agrees with this node, the leader's results were wrong */
+    bool outvoted;        /* the node restarts as soon as its ledger is flushed */
+    uint32_t rounds;      /* questions so far */
+    uint64_t settled_seq; /* a quorum has confirmed this ledger up to here */
     uint64_t seq;
     struct digest ours;
+    uint64_t asked_ns;
     uint64_t deadline_ns;
     uint32_t same, other; /* answers, this node included in `same` */
     struct digest theirs; /* the first other one, and how many have it */
@@ -235,6 +239,7 @@ struct node {
     struct backup_service backup_service;
 
     struct forwards forwards;
+    struct confirm *confirm; /* NULL without confirm_results */
     struct peer_state peers[NODES_MAX];
     uint32_t peers_count; /* without this node */
     bool votes;           /* this node, in its present life, */

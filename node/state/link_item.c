@@ -308,6 +308,13 @@ static void body_write(struct buffer *out, const struct link_item *item)
     case LINK_MEMBERS:
         members_write(out, &item->members);
         break;
+    case LINK_APPLIED:
+        write_u64(out, item->applied.index);
+        write_u64(out, item->applied.seq);
+        digest_write(out, &item->applied.digest);
+        write_u64(out, item->applied.disputed_index);
+        write_u64(out, item->applied.disputed_term);
+        break;
     case LINK_UNKNOWN:
         assert(false); /* nobody makes one */
     }
@@ -363,6 +370,13 @@ static void body_read(struct reader *reader, struct link_item *item)
     case LINK_MEMBERS:
         members_read(reader, &item->members);
         break;
+    case LINK_APPLIED:
+        item->applied.index = read_u64(reader);
+        item->applied.seq = read_u64(reader);
+        digest_read(reader, &item->applied.digest);
+        item->applied.disputed_index = read_u64(reader);
+        item->applied.disputed_term = read_u64(reader);
+        break;
     case LINK_UNKNOWN:
         break;
     }
@@ -377,7 +391,7 @@ enum status link_item_read(struct reader *reader, struct link_item *item)
         return STATUS_PROTOCOL;
     }
     struct link_item read = {.kind =
-                                 kind <= LINK_MEMBERS ? (enum link_item_kind)kind : LINK_UNKNOWN};
+                                 kind <= LINK_APPLIED ? (enum link_item_kind)kind : LINK_UNKNOWN};
     struct reader body = reader_of(bytes, size);
     body_read(&body, &read);
     if (body.failed) {

@@ -25,7 +25,18 @@ enum link_item_kind {
     LINK_LOG = 6, /* after each status: how far the sender's log reaches, and the receiver's did */
     LINK_FINDING_ASK = 7, /* my scrub found this: does it come out with you, too? */
     LINK_FINDING_TELL = 8,
-    LINK_MEMBERS = 9 /* to the leader: somebody wants other members, or another leader */
+    LINK_MEMBERS = 9, /* to the leader: somebody wants other members, or another leader */
+    LINK_APPLIED = 10 /* after each entry, from a node with confirm_results */
+};
+
+/* How far a node has applied the log (node/request/confirm.h). */
+struct link_applied {
+    uint64_t index;
+    uint64_t seq;
+    struct digest digest;
+    /* The newest entry whose checks the node does not vouch for. Term 0: it did not run them. */
+    uint64_t disputed_index;
+    uint64_t disputed_term;
 };
 
 /* What tells a disk that went back in time (node/recovery/told.c). */
@@ -51,7 +62,8 @@ enum node_room {
 enum peer_flag {
     PEER_ADOPTS_LEVEL = 1, /* its ledger takes the feature level that log entries state */
     PEER_LOW_STORAGE = 2,  /* its disk or map is below the reserve */
-    PEER_STOPPING = 4
+    PEER_STOPPING = 4,
+    PEER_CONFIRMS = 8 /* it sends LINK_APPLIED */
 };
 
 struct link_status {
@@ -96,6 +108,7 @@ struct link_item {
     struct digest digest;
     struct link_status status;
     struct link_log log;
+    struct link_applied applied;
     struct scrub_finding finding; /* FINDING_ASK */
     enum scrub_verdict verdict;   /* FINDING_TELL */
     struct members_wish members;  /* MEMBERS */

@@ -16,8 +16,7 @@ static const char *const PART = "fetch";
 
 enum { FILE_BYTES_MAX = PATH_BYTES_MAX + 32 };
 
-/* Opens only the journal, in any store format. NULL if it cannot be read, as the log says. */
-static struct ledger *copy_open(struct node *node, const char *dir)
+struct ledger *copy_open(struct node *node, const char *dir)
 {
     char error[512];
     struct ledger *ledger = NULL;

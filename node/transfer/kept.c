@@ -6,6 +6,7 @@
 #include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
+#include "ledger/archive/chain.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
 
@@ -22,7 +23,11 @@ static const char *const PART = "fetch";
 
 #define KEPT_PREFIX "ledger.kept-"
 
-enum { KEPT_PATH_BYTES = PATH_BYTES_MAX + 64 };
+enum {
+    KEPT_PATH_BYTES = PATH_BYTES_MAX + 64,
+    COMPARED_RECORDS_MAX = 1000000, /* the newest ones; nodes notice a difference within seconds */
+    LOGGED_IDS_MAX = 200            /* `missing` lists all that the cluster lacks */
+};
 
 /*
  * Does the ledger have records that the copy lacks? Only its seq and digest are read, so corrupt or
@@ -77,6 +82,30 @@ static void room_check(const struct node *node)
     }
 }
 
+static bool difference_log(void *data, uint64_t seq, const struct uuid *id)
+{
+    uint32_t *count = data;
+    char text[UUID_TEXT_BYTES];
+    uuid_format(id, text);
+    log_error(PART, "outcome differs from the quorum's: seq=%llu id=%s%s", (unsigned long long)seq,
+              text, ++*count == LOGGED_IDS_MAX ? "; further ones are not listed" : "");
+    return *count < LOGGED_IDS_MAX;
+}
+
+static void differences_log(struct node *node, const char *dir)
+{
+    uint32_t count = 0;
+    fault_suspect(true);
+    struct ledger *own = copy_open(node, datadir_ledger_path(node->dir));
+    struct ledger *copy = copy_open(node, dir);
+    if (own != NULL && copy != NULL) {
+        ledger_differences(own, copy, COMPARED_RECORDS_MAX, difference_log, &count);
+    }
+    ledger_close(copy);
+    ledger_close(own);
+    fault_suspect(false);
+}
+
 void kept_look(struct node *node, const char *dir)
 {
     uint64_t seq = 0;
@@ -99,7 +128,8 @@ void kept_look(struct node *node, const char *dir)
         (void)snprintf(kept + size, sizeof(kept) - (size_t)size, ".%u", number);
         (void)snprintf(to, sizeof(to), "%s/data.mdb", kept);
     }
-    if (access(kept, F_OK) != 0) {
+    const bool is_new = access(kept, F_OK) != 0;
+    if (is_new) {
         room_check(node);
     }
     const bool made = directory_make(kept) && (link(from, to) == 0 || errno == EEXIST);
@@ -112,4 +142,7 @@ void kept_look(struct node *node, const char *dir)
               "this ledger had payments up to seq %llu that the other nodes lack: it is preserved "
               "in %s (docs/operations/recovery.md)",
               (unsigned long long)seq, kept);
+    if (is_new) { /* once, because a corrupt page can crash its reader */
+        differences_log(node, dir);
+    }
 }

@@ -18,6 +18,8 @@ void copy_end(struct node *node);
 #define COPY_DIR "ledger.new"
 /* Removes what a transfer has left: a copy, its conversion, or the ledger that it replaced. */
 void copy_left_remove(struct node *node);
+/* Opens only the journal, in any store format. NULL if it cannot be read, as the log says. */
+struct ledger *copy_open(struct node *node, const char *dir);
 /* Where a ledger stands that nobody writes; false: it can not be read. */
 bool copy_position(struct node *node, const char *dir, struct position *position);
 /* Does its journal continue from this seq and digest? False also if it cannot be read. */

@@ -25,7 +25,7 @@ foreach(symbol open close pwrite writev fdatasync fsync statvfs fail_stop random
 endforeach()
 set_target_properties(payledger-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-foreach(check seeds scenarios same-trace regressions corner old-disks joins mandates)
+foreach(check seeds scenarios same-trace regressions corner old-disks joins mandates stale-rows)
     set(name simulation/${check})
     if(check STREQUAL "same-trace")
         set(name simulation/same-seed-same-trace)

@@ -6,6 +6,7 @@
 #include "tests/simulation/door.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/payments.h"
+#include "tests/simulation/stale.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -420,7 +421,10 @@ void clients_receive(const char *text)
     world_note("reply", id, disk_hash(text, strlen(text)));
     world_say("  %s", text);
     struct attempt *attempt = &attempts[id];
-    verdict_take(attempt, answers_judge(attempt, &reply, &figures));
+    const bool writes = !attempt->asks && attempt->operation->kind <= OPERATION_MISMATCH;
+    verdict_take(attempt, stale_excuses(&processes[attempt->place], writes)
+                              ? VERDICT_UNSURE
+                              : answers_judge(attempt, &reply, &figures));
 }
 
 void clients_lost(uint32_t place, uint32_t life)
@@ -470,6 +474,18 @@ static struct operation *make_any(void)
     return next_number > 1 && dice_chance(&dice, 4) ? make_mismatch() : make_payment();
 }
 
+/* A late retry of a recent write, which a ledger that has lost a row may take for a new one. */
+static void resend(void)
+{
+    const uint64_t back = dice_below(&dice, operations_count < 60 ? operations_count : 60);
+    struct operation *operation = operations[operations_count - 1 - back];
+    if (operation->done && !operation->once && operation->sender.user == 0 &&
+        operation->kind <= OPERATION_UPDATE) {
+        operation->done = false;
+        attempt_send(operation, choose_process());
+    }
+}
+
 static void new_run(void *data)
 {
     (void)data;
@@ -477,6 +493,9 @@ static void new_run(void *data)
         return;
     }
     if (prepared && open_count() < options.open_max && has_room()) {
+        if (stale_begun()) {
+            resend();
+        }
         struct operation *operation = make_any();
         struct process *process = choose_process();
         if (dice_chance(&dice, options.doubles)) {

@@ -5,6 +5,7 @@
 #include "node/transfer/copy_check.h"
 #include "node/transfer/transfer.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/stale.h"
 #include "tests/simulation/wire.h"
 
 #include <errno.h>
@@ -189,7 +190,8 @@ static void arrives(void *data)
         transfer_end(transfer);
         return;
     }
-    bool broken = dice_chance(&world.dice, copies_broken) || !connected(transfer);
+    bool broken =
+        dice_chance(&world.dice, copies_broken) || !connected(transfer) || stale_is(transfer->from);
     transfer_end(transfer);
     if (broken) {
         world_note("copy-broken", transfer->from->id, transfer->to->id);
@@ -235,7 +237,8 @@ static void fetch_try(void *data)
                                   .wanted_index = fetching->wanted_index,
                                   .wanted_term = fetching->wanted_term,
                                   .from_follower = fetching->attempt < processes_count};
-    if (!process_serves(from) || !connected(transfer)) {
+    /* The real receiver would reject a wrong copy by its scrub, or by its peers' digests. */
+    if (!process_serves(from) || !connected(transfer) || stale_is(from)) {
         free(transfer);
         retry(process);
         return;

@@ -4,6 +4,7 @@
 #include "ledger/ledger.h"
 #include "tests/simulation/copies.h"
 #include "tests/simulation/joins.h"
+#include "tests/simulation/stale.h"
 #include "tests/simulation/times.h"
 #include "tests/simulation/wire.h"
 
@@ -189,7 +190,7 @@ static void power_all(struct dice *dice)
 static void rot(struct dice *dice)
 {
     struct process *process = any(dice);
-    if (!joins_are_done()) {
+    if (!joins_are_done() || stale_begun()) {
         return;
     }
     uint32_t rotten = 0;

@@ -1,6 +1,7 @@
 #include "tests/simulation/health.h"
 
 #include "base/check.h"
+#include "tests/simulation/stale.h"
 
 enum { TERMS_MAX = 1 << 16 };
 
@@ -23,6 +24,9 @@ void health_watch(struct process *process, struct oracle_figures *figures)
             world_fail("nodes %u and %u lead in term %llu", leaders[term], process->id,
                        (unsigned long long)term);
         }
+    }
+    if (stale_begun()) {
+        return;
     }
     if (metric_get(metrics, METRIC_OUTCOME_DIFFERENCES) != 0) {
         world_fail("node %u: an outcome was not the expected one", process->id);

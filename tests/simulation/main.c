@@ -114,6 +114,9 @@ static void print_command(const struct run_options *run)
     if (run->mandates) {
         (void)printf(" --mandates");
     }
+    if (run->stale_rows) {
+        (void)printf(" --stale-rows");
+    }
     if (run->joins) {
         (void)printf(" --joins");
     }
@@ -206,6 +209,7 @@ static const char *const HELP =
     "                   old-and-away, new-disk, approvals\n"
     "  --joins          disks are lost as well, and their nodes join anew\n"
     "  --mandates       an agent pays as well, while mandates and rules come and go\n"
+    "  --stale-rows     one node at a time gets back an older version of a row\n"
     "  --trace          each event\n"
     "  --quiet          no line for seeds that hold\n"
     "  --stop           ends at the first failure\n"
@@ -234,14 +238,21 @@ static uint64_t number_of(const char *text)
 
 static void parse(int argc, char **argv, struct options *options)
 {
-    static const struct option known[] = {
-        {"seed", required_argument, NULL, 's'},     {"seeds", required_argument, NULL, 'c'},
-        {"nodes", required_argument, NULL, 'n'},    {"steps", required_argument, NULL, 'x'},
-        {"trace", no_argument, NULL, 't'},          {"shrink", no_argument, NULL, 'k'},
-        {"joins", no_argument, NULL, 'j'},          {"mandates", no_argument, NULL, 'M'},
-        {"scenario", required_argument, NULL, 'o'}, {"without", required_argument, NULL, 'w'},
-        {"quiet", no_argument, NULL, 'q'},          {"stop", no_argument, NULL, 'f'},
-        {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0}};
+    static const struct option known[] = {{"seed", required_argument, NULL, 's'},
+                                          {"seeds", required_argument, NULL, 'c'},
+                                          {"nodes", required_argument, NULL, 'n'},
+                                          {"steps", required_argument, NULL, 'x'},
+                                          {"trace", no_argument, NULL, 't'},
+                                          {"shrink", no_argument, NULL, 'k'},
+                                          {"joins", no_argument, NULL, 'j'},
+                                          {"mandates", no_argument, NULL, 'M'},
+                                          {"scenario", required_argument, NULL, 'o'},
+                                          {"without", required_argument, NULL, 'w'},
+                                          {"quiet", no_argument, NULL, 'q'},
+                                          {"stop", no_argument, NULL, 'f'},
+                                          {"stale-rows", no_argument, NULL, 'r'},
+                                          {"help", no_argument, NULL, 'h'},
+                                          {NULL, 0, NULL, 0}};
     for (int option; (option = getopt_long(argc, argv, "", known, NULL)) != -1;) {
         switch (option) {
         case 's':
@@ -258,6 +269,9 @@ static void parse(int argc, char **argv, struct options *options)
             break;
         case 'M':
             options->run.mandates = true;
+            break;
+        case 'r':
+            options->run.stale_rows = true;
             break;
         case 'j':
             options->run.joins = true;

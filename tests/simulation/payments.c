@@ -5,6 +5,7 @@
 #include "gateway/methods/method_table.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/stale.h"
 
 #include <stdlib.h>
 
@@ -105,6 +106,10 @@ void payments_write(struct dice *dice, struct buffer *out, uint64_t number)
         const uint64_t seconds = dice_between(dice, 1, 4);
         oracle_expect_hold(number, seconds);
         write_format(out, ",\"hold_seconds\":%llu", (unsigned long long)seconds);
+    }
+    if (stale_begun() && dice_chance(dice, 30)) { /* often one of the last few again */
+        const uint64_t reference = (number / 8 + dice_below(dice, 4)) % MODEL_REFERENCES;
+        write_format(out, ",\"reference\":\"%s\"", model_reference_name((int)reference));
     }
     if (dice_chance(dice, 10)) {
         char time[TIME_TEXT_BYTES];

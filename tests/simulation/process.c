@@ -15,6 +15,7 @@
 #include "tests/simulation/door.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/stale.h"
 #include "tests/simulation/wire.h"
 
 #include <stdarg.h>
@@ -94,10 +95,10 @@ static int64_t clock_wall(void *data)
 
 void __wrap_random_bytes(void *data, size_t size)
 {
-    assert(process_current != NULL);
+    struct dice *dice = process_current != NULL ? &process_current->dice : &world.dice;
     uint8_t *at = data;
     for (size_t i = 0; i < size; i++) {
-        at[i] = (uint8_t)dice_next(&process_current->dice);
+        at[i] = (uint8_t)dice_next(dice);
     }
 }
 
@@ -159,7 +160,9 @@ void __wrap_fail_stop(enum exit_status status, const char *part, const char *for
 
 void node_restart(struct node *node)
 {
-    (void)node;
+    if (node->divergence.outvoted && !stale_is(process_current)) {
+        world_fail("node %u is outvoted without a fault", node->id);
+    }
     process_current->restart = true;
     process_die(DEATH_STOP, "restart");
 }
@@ -199,6 +202,7 @@ static void step_run(void *data)
     process->step_planned = false;
     enum ledger_step step = ledger_thread_step(process->node->ledger_thread);
     oracle_look(process);
+    stale_step(process);
     if (step != LEDGER_STEP_IDLE) {
         loop_plan(process);
     }
@@ -377,28 +381,44 @@ static void refuse(struct process *process, const char *why)
     process_die(DEATH_STOP, why);
 }
 
+static void damaged(void *data, const char *what)
+{
+    if (!stale_was(process_current)) {
+        world_fail("node %u has a damaged ledger: %s", process_current->id, what);
+    }
+    node_damaged(data, what);
+}
+
 static void ledger_begin_life(struct process *process)
 {
     struct node *node = process->node;
     char error[512];
     struct ledger_options options = {.path = datadir_ledger_path(node->dir),
                                      .map_bytes = process->config.map_bytes,
-                                     .metrics = &node->metrics};
+                                     .metrics = &node->metrics,
+                                     .logs_checks = process->config.confirm_results};
     enum status status = ledger_open(&node->ledger, &options, error, sizeof(error));
+    if (status == STATUS_CORRUPT) {
+        damaged(node, error);
+    }
     if (status != STATUS_OK) {
         fail_stop(EXIT_DISK, "sim", "%s", error);
     }
     node->opened_index = ledger_written(node->ledger).index;
     struct position checked;
     if (scrub_all(node->ledger, &checked) != STATUS_OK) {
-        world_fail("node %u has a damaged ledger: %s", process->id, ledger_damage(node->ledger));
+        damaged(node, ledger_damage(node->ledger));
     }
+    stale_scrubbed(process);
     struct ledger_thread_options thread = {.ledger = node->ledger,
                                            .metrics = &node->metrics,
                                            .clock = &process->clock,
                                            .events = &node->events,
                                            .entries_window = ENTRIES_WINDOW,
-                                           .manual = true};
+                                           .confirms = process->config.confirm_results,
+                                           .manual = true,
+                                           .damaged = damaged,
+                                           .data = node};
     status = ledger_thread_open(&node->ledger_thread, &thread);
     assert(status == STATUS_OK);
     oracle_begin_life(process);

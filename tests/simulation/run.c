@@ -8,6 +8,7 @@
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/scenarios.h"
+#include "tests/simulation/stale.h"
 #include "tests/simulation/times.h"
 #include "tests/simulation/wire.h"
 
@@ -127,6 +128,7 @@ void run_heal(struct dice *dice)
 {
     faults_end();
     joins_end();
+    stale_end();
     clients_finish();
     const uint32_t all = (1U << processes_count) - 1;
     /* Who does not vote yet counts for nothing. */
@@ -155,16 +157,18 @@ void run_heal(struct dice *dice)
 static void run_faults(const struct run_options *options, struct dice *dice)
 {
     uint64_t duration_ns = dice_between(dice, 6, 20) * SECONDS;
-    faults_plan(duration_ns, options->without);
+    /* Other faults often restart a node, and so scrub it, before a stale row is read. */
+    faults_plan(stale_begun() && dice_chance(dice, 70) ? 0 : duration_ns, options->without);
     if (options->explain) {
         faults_print();
     }
-    const struct clients_options clients = {.pause_us = dice_between(dice, 8000, 60000),
-                                            .open_max = (uint32_t)dice_between(dice, 2, 24),
-                                            .batches = (uint32_t)dice_below(dice, 25),
-                                            .reads = (uint32_t)dice_below(dice, 40),
-                                            .doubles = (uint32_t)dice_below(dice, 30),
-                                            .mandates = options->mandates};
+    const struct clients_options clients = {
+        .pause_us = dice_between(dice, 8000, stale_begun() ? 20000 : 60000),
+        .open_max = (uint32_t)dice_between(dice, 2, 24),
+        .batches = (uint32_t)dice_below(dice, 25),
+        .reads = (uint32_t)dice_below(dice, 40),
+        .doubles = (uint32_t)dice_below(dice, 30),
+        .mandates = options->mandates};
     clients_begin(&clients);
     if (options->joins) {
         joins_begin(options->seed);
@@ -190,11 +194,19 @@ void run_seed(const struct run_options *options, const char *root)
     nodes = options->nodes != 0 ? options->nodes : nodes;
     nodes = options->scenario != NULL && options->nodes == 0 ? scenario_nodes(options->scenario)
                                                              : nodes;
-    tune_store(options->seed);
+    if (!options->stale_rows || options->seed % 3 == 0) { /* else most rows are in plain tables */
+        tune_store(options->seed);
+    }
     processes_make(root, nodes);
     oracle_open();
     times_begin();
     tune(&dice);
+    for (uint32_t i = 0; i < nodes; i++) {
+        processes[i].config.confirm_results = options->seed % 8 == 7;
+    }
+    if (options->stale_rows) {
+        stale_begin(root);
+    }
     for (uint32_t i = 0; i < nodes; i++) {
         process_start_after(&processes[i], dice_below(&dice, 200) * MILLISECONDS);
     }

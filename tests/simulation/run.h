@@ -12,10 +12,11 @@ enum { RUN_FAULTS_MAX = 256 };
 
 struct run_options {
     uint64_t seed;
-    uint32_t nodes; /* 0: the seed chooses */
-    uint64_t steps; /* 0: the seed's time */
-    bool joins;     /* disks are lost, too */
-    bool mandates;  /* an agent pays, too */
+    uint32_t nodes;  /* 0: the seed chooses */
+    uint64_t steps;  /* 0: the seed's time */
+    bool joins;      /* disks are lost, too */
+    bool mandates;   /* an agent pays, too */
+    bool stale_rows; /* ledgers lose writes */
     bool trace;
     bool quiet;   /* only failures */
     bool explain; /* print the faults that take part */

@@ -69,6 +69,16 @@ const struct payment *sent_as_asked(const struct payment *logged)
     return &asked;
 }
 
+int sent_reference(const struct payment *payment)
+{
+    for (int i = 0; payment->has_reference && i < MODEL_REFERENCES; i++) {
+        if (text_equal(payment->reference, text_of(model_reference_name(i)))) {
+            return i;
+        }
+    }
+    return MODEL_NONE;
+}
+
 void sent_extras_take(const struct payment *from, struct model_payment *payment)
 {
     payment->keep = from->keep;

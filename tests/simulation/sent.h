@@ -11,5 +11,7 @@ void sent_compare(const struct model_payment *payment);
 const struct payment *sent_as_asked(const struct payment *logged);
 /* Copies the fields of level 2 that belong to no leg. */
 void sent_extras_take(const struct payment *from, struct model_payment *payment);
+/* The model's number of its reference, or MODEL_NONE. */
+int sent_reference(const struct payment *payment);
 
 #endif

@@ -195,8 +195,8 @@ void model_deinit(struct model *model);
 void model_run(struct model *model, const struct model_command *commands, uint32_t count,
                bool atomic, uint64_t term, int64_t time_ns, struct model_outcome *outcomes);
 void model_outcome_free(struct model_outcome *outcome);
-/* The hold that ends next has run out by this time, and ends: gives its id. */
-uint64_t model_end_next(struct model *model, int64_t time_ns);
+/* The hold with this id has run out by this time, and ends. 0: the next one. Gives its id. */
+uint64_t model_end(struct model *model, int64_t time_ns, uint64_t id);
 
 /* The names of the tables' rows; they live for ever. */
 const char *model_account_name(int account);

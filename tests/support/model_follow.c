@@ -284,7 +284,7 @@ void model_hold(struct model_books *books, const struct model_leg *legs, uint32_
     }
 }
 
-uint64_t model_end_next(struct model *model, int64_t time_ns)
+uint64_t model_end(struct model *model, int64_t time_ns, uint64_t id)
 {
     struct model_posted *next = NULL;
     uint64_t open = 0;
@@ -295,7 +295,8 @@ uint64_t model_end_next(struct model *model, int64_t time_ns)
         }
         model->holds[open] = model->holds[i];
         open++;
-        next = next == NULL || hold->ends_ns < next->ends_ns ? hold : next;
+        const bool first = next == NULL || hold->ends_ns < next->ends_ns;
+        next = (id != 0 ? hold->id == id : first) ? hold : next;
     }
     model->holds_count = open;
     assert_non_null(next);

@@ -77,6 +77,7 @@ WITHOUT_TEST = {
     "node/tools/preflight.c": "tests/cluster/test_upkeep.py",
     "ledger/rules/payment.c": "tests/unit/ledger/test_execute.c",
     "ledger/rules/condition.c": "tests/unit/ledger/test_extras.c",
+    "ledger/engine/check.c": "tests/unit/ledger/test_void.c",
     "ledger/rules/divide.c": "tests/unit/ledger/test_extras.c",
     "ledger/rules/sweep.c": "tests/unit/ledger/test_extras.c",
     "gateway/methods/payment_conditions.c": "tests/cluster/test_payment_extras.py",

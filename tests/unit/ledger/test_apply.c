@@ -180,17 +180,18 @@ static void another_digest_is_noticed(void **state)
     (void)state;
     (void)follow(0);
     (void)follow(1);
+    (void)follow(2);
     struct entry_header header;
     struct reader items;
-    check_ok(entry_read(entries[2].data, entries[2].size, &header, &items));
-    assert_true(header.digest_seq == 2);
-    struct copy copy = entries[2];
+    check_ok(entry_read(entries[3].data, entries[3].size, &header, &items));
+    assert_true(header.digest_seq == 3);
+    struct copy copy = entries[3];
     const size_t digest_at = 56; /* docs/internals/formats.md */
     copy.data[digest_at] ^= 1;
     const struct applied applied = driver_apply(&follower, copy.data, copy.size);
     assert_true(applied.diverged && !applied.was_void);
     copy.data[digest_at] ^= 1;
-    assert_false(follow(3).diverged); /* digests are made of records, not of each other's copies */
+    assert_false(follow(4).diverged); /* digests are made of records, not of each other's copies */
 }
 
 /* Those of one entry, and only they, have the same log time. */

@@ -7,6 +7,7 @@
 #include "tests/support/node_rig.h"
 
 #include <string.h>
+#include <unistd.h>
 
 enum { SEQ = 40, LONG_NS = 10 };
 
@@ -116,32 +117,28 @@ static void a_peer_alone_ends_nobody(void **state)
 static void outvoted_body(void *data)
 {
     struct node_rig *rig = data;
+    atomic_store(&rig->node.admission.closed, true); /* it ends in place of its restart */
     diverge_begin(&rig->node, SEQ, &ours);
     tell(rig, 2, true, &other);
     tell(rig, 3, true, &other);
+    diverge_tick(&rig->node, past_the_deadline(rig));
+    _exit(EXIT_AGAIN);
 }
 
-static void alone_body(void *data)
+static void lacking_body(void *data)
 {
     struct node_rig *rig = data;
-    diverge_begin(&rig->node, SEQ, &ours);
+    diverge_begin(&rig->node, SEQ, &(struct digest){0});
     tell(rig, 2, true, &other);
     diverge_tick(&rig->node, past_the_deadline(rig));
 }
 
-static void unanswered_body(void *data)
-{
-    struct node_rig *rig = data;
-    diverge_begin(&rig->node, SEQ, &ours);
-    diverge_tick(&rig->node, past_the_deadline(rig));
-}
-
-static void against_a_majority_the_node_stops_and_notes_why(void **state)
+static void against_a_majority_the_node_restarts_and_notes_why(void **state)
 {
     struct node_rig *rig = *state;
     char output[4096];
     struct consensus_manifest manifest;
-    assert_int_equal(child_run(outvoted_body, rig, output, sizeof(output)), EXIT_DIVERGED);
+    assert_int_equal(child_run(outvoted_body, rig, output, sizeof(output)), EXIT_DONE);
     assert_non_null(strstr(output, "differs from the majority's"));
     check_ok(datadir_needs_state_read(rig->node.dir, &manifest));
 }
@@ -152,7 +149,7 @@ static void the_note_keeps_what_the_log_must_have(void **state)
     struct node_rig *rig = *state;
     char output[4096];
     rig->node.opened_index = 6;
-    assert_int_equal(child_run(outvoted_body, rig, output, sizeof(output)), EXIT_DIVERGED);
+    assert_int_equal(child_run(outvoted_body, rig, output, sizeof(output)), EXIT_DONE);
     uint64_t log_index = 0;
     check_ok(datadir_log_index_read(rig->node.dir, &log_index));
     assert_int_equal(log_index, 6);
@@ -176,7 +173,7 @@ static void a_term_is_only_told_of_what_raft_applied(void **state)
     assert_int_equal(consensus_term_at(rig->node.consensus, 4), 7);
     for (uint64_t applied = 3; applied <= 4; applied++) {
         raft->last_applied = applied;
-        assert_int_equal(child_run(outvoted_body, rig, output, sizeof(output)), EXIT_DIVERGED);
+        assert_int_equal(child_run(outvoted_body, rig, output, sizeof(output)), EXIT_DONE);
         check_ok(datadir_needs_state_read(rig->node.dir, &manifest));
         assert_int_equal(manifest.index, 4);
         assert_int_equal(manifest.term, applied == 4 ? 7 : 0);
@@ -185,18 +182,55 @@ static void a_term_is_only_told_of_what_raft_applied(void **state)
     raft->last_applied = 0;
 }
 
-/* Its own state may be the good one: it must not be exchanged for a damaged one. */
-static void where_no_majority_agrees_the_node_stops_and_keeps_its_state(void **state)
+/* Its own state may be the good one, and the third node needs a quorum to catch up and decide. */
+static void where_no_majority_agrees_the_node_waits(void **state)
 {
     struct node_rig *rig = *state;
-    void (*const bodies[])(void *data) = {alone_body, unanswered_body};
-    for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
-        char output[4096];
-        struct consensus_manifest manifest;
-        assert_int_equal(child_run(bodies[i], rig, output, sizeof(output)), EXIT_DIVERGED);
-        assert_non_null(strstr(output, "no majority agrees"));
-        check_status(datadir_needs_state_read(rig->node.dir, &manifest), STATUS_NOT_FOUND);
-    }
+    struct node *node = &rig->node;
+    diverge_begin(node, SEQ, &ours);
+    tell(rig, 2, true, &other);
+    diverge_tick(node, past_the_deadline(rig));
+    assert_true(node->divergence.asking);
+    assert_true(metric_get(&node->metrics, METRIC_WRONG_RESULT_TIME) == 0);
+    /* The end of another reason to reject requests does not end this one. */
+    atomic_store(&node->admission.full, false);
+    assert_false(admission_has_room(&node->admission, 1));
+    assert_false(admission_reads(&node->admission, READ_STALE, 0));
+}
+
+static void a_node_that_lacks_entries_stops_without_a_majority(void **state)
+{
+    struct node_rig *rig = *state;
+    char output[4096];
+    struct consensus_manifest manifest;
+    assert_int_equal(child_run(lacking_body, rig, output, sizeof(output)), EXIT_DIVERGED);
+    assert_non_null(strstr(output, "no majority"));
+    check_status(datadir_needs_state_read(rig->node.dir, &manifest), STATUS_NOT_FOUND);
+}
+
+static void a_peer_that_was_behind_is_asked_again(void **state)
+{
+    struct node_rig *rig = *state;
+    struct link_item item;
+    diverge_begin(&rig->node, SEQ, &ours);
+    assert_true(node_rig_sent(rig, 2, &item) && node_rig_sent(rig, 3, &item));
+    tell(rig, 2, true, &other);
+    tell(rig, 3, false, &ours);
+    diverge_tick(&rig->node, rig->node.divergence.deadline_ns - LONG_NS);
+    assert_true(!node_rig_sent(rig, 2, &item) && node_rig_sent(rig, 3, &item) && item.seq == SEQ);
+    tell(rig, 3, true, &ours);
+    assert_true(metric_get(&rig->node.metrics, METRIC_WRONG_RESULT_TIME) > 0);
+}
+
+static void a_status_with_another_digest_starts_a_comparison(void **state)
+{
+    struct node_rig *rig = *state;
+    struct link_status status = {.seq = 1, .digest = other};
+    diverge_on_status(&rig->node, 2, &status);
+    assert_false(rig->node.divergence.asking);
+    status.seq = 0;
+    diverge_on_status(&rig->node, 2, &status);
+    assert_true(rig->node.divergence.asking);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
@@ -209,10 +243,13 @@ int main(void)
         TEST(answers_to_another_question_do_not_count),
         TEST(an_own_digest_is_told_and_a_difference_looked_into),
         TEST(a_peer_alone_ends_nobody),
-        TEST(against_a_majority_the_node_stops_and_notes_why),
+        TEST(against_a_majority_the_node_restarts_and_notes_why),
         TEST(the_note_keeps_what_the_log_must_have),
         TEST(a_term_is_only_told_of_what_raft_applied),
-        TEST(where_no_majority_agrees_the_node_stops_and_keeps_its_state),
+        TEST(where_no_majority_agrees_the_node_waits),
+        TEST(a_node_that_lacks_entries_stops_without_a_majority),
+        TEST(a_peer_that_was_behind_is_asked_again),
+        TEST(a_status_with_another_digest_starts_a_comparison),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

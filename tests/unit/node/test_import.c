@@ -19,7 +19,7 @@ static void holds_expire(int64_t time_ns)
     for (uint64_t i = 0; i < model->holds_count;) {
         const struct model_posted *hold = &model->list[model->holds[i++]];
         if (hold->ends_ns <= time_ns && model_status(model, hold->id) == PAYMENT_HELD) {
-            (void)model_end_next(model, time_ns);
+            (void)model_end(model, time_ns, 0);
             world.ended++;
             i = 0;
         }

@@ -1,0 +1,33 @@
+/*
+ * Lost writes in a ledger (--stale-rows). One node at a time gets back an older version of one row
+ * or one page of any table. No other node may be harmed, and with confirm_results no response to a
+ * write may be wrong. Three seeds in four have that setting.
+ */
+#ifndef TESTS_SIMULATION_STALE_H
+#define TESTS_SIMULATION_STALE_H
+
+#include "tests/simulation/process.h"
+
+/* Before the nodes start. */
+void stale_begin(const char *root);
+bool stale_begun(void);
+/* Injects no more rows, and runs until the last one is repaired. */
+void stale_end(void);
+
+/* Whether this node's ledger may be wrong now. */
+bool stale_is(const struct process *process);
+/* Whether it may still have a stale row that neither a scrub nor a result has shown. */
+bool stale_was(const struct process *process);
+/* Whether a response of this node may be wrong now. */
+bool stale_excuses(const struct process *process, bool to_write);
+
+/* After each step of a node's ledger thread. */
+void stale_step(struct process *process);
+/* The node's ledger has passed a whole scrub at its start. */
+void stale_scrubbed(const struct process *process);
+
+/* Applies a new entry to a ledger that has no faults, which says what is void. */
+void stale_apply(uint64_t index, const uint8_t *bytes, size_t size);
+bool stale_is_void(uint64_t seq);
+
+#endif
