@@ -63,11 +63,18 @@ static enum status kept_count(const struct segment_list *list, int dir_fd,
         return STATUS_OK;
     }
     /* A run that does not continue the snapshot has only entries that were never committed. */
-    const bool overlaps = names[run].first <= snapshot->index;
-    if (snapshot->index > 0) {
-        status = term_read(list, dir_fd, snapshot->index + (overlaps ? 0 : 1), &term);
-        const bool differs = overlaps ? term != 0 && term != snapshot->term : term < snapshot->term;
-        *kept = differs ? 0 : *kept;
+    const uint64_t first = names[run].first;
+    if (snapshot->index == 0) {
+        return STATUS_OK;
+    }
+    if (first > snapshot->index + 1) {
+        *kept = 0;
+        return STATUS_OK;
+    }
+    const bool overlaps = first <= snapshot->index;
+    status = term_read(list, dir_fd, overlaps ? snapshot->index : first, &term);
+    if (term != 0 && (overlaps ? term != snapshot->term : term < snapshot->term)) {
+        *kept = 0;
     }
     return status;
 }

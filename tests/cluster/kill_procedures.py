@@ -12,11 +12,12 @@ from book import Book
 from client import payment
 from cluster import Cluster, wait_until
 from harness import Run
-from kill_sweep import DOWN, PEER, RAFT, SMALL_LOG, VICTIM, Procedure, Scene, Trial
+from kill_sweep import DOWN, PEER, RAFT, SMALL_LOG, VICTIM, Procedure, Scene, Trial, run_daemon
 from releases import ARCHIVES, SECOND
 
 SNAPSHOT_PAYMENTS = 280  # with PAD, their entries exceed snapshot_mb = 1
 PAD = {"pad": "x" * 3900}
+BACKUP = ("backup", "--to", "backup")
 RESTORE = ("restore", "--from", "backup")
 ACCEPT_LOSS = ("restore", "--from", "survivor", "--accept-loss")
 
@@ -186,8 +187,8 @@ async def back_up(run: Run, scene: Scene) -> None:
     cluster = scene.cluster
     cluster.start()
     await pay(run, scene, 5)
-    cluster.daemon("backup", "--config", cluster.config, "--node", str(VICTIM), "--to", "backup",
-                   check=True)
+    done = await run_daemon(cluster, BACKUP, VICTIM, {})
+    assert done.returncode == 0, done
     await stop(cluster)
 
 
@@ -266,8 +267,8 @@ PROCEDURES = {
     "join": Procedure(emptied, "rename identity", ("join",), needs=(PEER, DOWN), joins=True,
                       runs_once=True),
     "moved": Procedure(copied, "rename identity", ("moved",)),
-    "backup": Procedure(partly_backed_up, "link #-#.ledger", ("backup", "--to", "backup"),
-                        under="backup", needs=(PEER, VICTIM), then=restore_backup),
+    "backup": Procedure(partly_backed_up, "link #-#.ledger", BACKUP, under="backup",
+                        needs=(PEER, VICTIM), then=restore_backup),
     "restore": Procedure(backed_up, "rename identity", RESTORE),
     "restore --continue": Procedure(standing_by, "rename identity", (*RESTORE, "--continue"),
                                     covers="^(unlink|rmdir)|ledger|identity$"),

@@ -30,7 +30,7 @@ RAFT = f"heartbeat_ms = 25  election_timeout_ms = {int(slow(200))}  snapshot_tra
 SMALL_LOG = RAFT + "  snapshot_mb = 1"
 LANES = 8  # trials that run at the same time; they mostly wait
 WAIT_S = 30
-DATA_STATUS = 65
+DATA_STATUS, AGAIN_STATUS = 65, 75
 LOOKUPS_MAX = 64  # in one JSON-RPC array
 JSON = {"Content-Type": "application/json"}
 # Only a --long run kills after further repeats of an operation, and after these operations, whose
@@ -83,6 +83,22 @@ def copy_file(source: str, target: str) -> None:
         shutil.copy(source, target)
 
 
+async def run_daemon(cluster: Cluster, arguments: tuple[str, ...], node: int,
+                     env: dict[str, str]) -> subprocess.CompletedProcess[str]:
+    """Runs a command in a session of its own, and again if it fails only for the moment, as during
+    an election."""
+    async def attempt() -> subprocess.CompletedProcess[str]:
+        done = await asyncio.to_thread(
+            subprocess.run,
+            [os.path.join(cluster.build, "payledgerd"), *arguments, "--config", cluster.config,
+             "--node", str(node)],
+            env={**os.environ, **env}, cwd=cluster.dir, start_new_session=True,
+            capture_output=True, text=True, timeout=slow(WAIT_S), check=False)
+        assert done.returncode != AGAIN_STATUS, done.stderr
+        return done
+    return await wait_until(f"payledgerd {arguments[0]}", WAIT_S, attempt, 0.5)
+
+
 class Trial:
     """One run of a procedure, on the files of the scene and the ports of `cluster`."""
 
@@ -110,12 +126,7 @@ class Trial:
 
     async def daemon(self, *arguments: str, node: int = VICTIM,
                      env: dict[str, str] | None = None) -> subprocess.CompletedProcess[str]:
-        return await asyncio.to_thread(
-            subprocess.run,
-            [os.path.join(self.cluster.build, "payledgerd"), *arguments, "--config",
-             self.cluster.config, "--node", str(node)],
-            env={**os.environ, **(env or {})}, cwd=self.cluster.dir, start_new_session=True,
-            capture_output=True, text=True, timeout=slow(WAIT_S), check=False)
+        return await run_daemon(self.cluster, arguments, node, env or {})
 
     async def must(self, *arguments: str, node: int = VICTIM) -> None:
         done = await self.daemon(*arguments, node=node)
