@@ -63,6 +63,7 @@ enum client_exit sums_run(struct console *console)
     struct buffer json;
     int64_t seq = -1;
     int64_t accounts = 0;
+    bool provisional = false; /* only the first currency is asked for at the given point */
     table_init(&table, "currency|normal|>accounts|>posted|>held");
     buffer_init(&json, CLIENT_TABLE_BYTES_MAX);
     struct json_writer writer = json_writer_of(&json);
@@ -76,6 +77,7 @@ enum client_exit sums_run(struct console *console)
         end = sum_ask(console, currency.code, seq, &reply);
         if (end == CLIENT_DONE) {
             seq = member_integer(reply.result, "seq");
+            provisional = provisional || member_boolean(reply.result, "provisional");
             json_raw(&writer, value_source(reply.result));
             accounts += side_add(&table, reply.result, false);
             accounts += side_add(&table, reply.result, true);
@@ -83,7 +85,8 @@ enum client_exit sums_run(struct console *console)
     }
     json_array_close(&writer);
     if (end == CLIENT_DONE && console->json) {
-        (void)fprintf(console->out, "{\"sums\":%.*s}\n", (int)json.size, (const char *)json.data);
+        (void)fprintf(console->out, "{\"sums\":%.*s%s}\n", (int)json.size, (const char *)json.data,
+                      provisional ? ",\"provisional\":true" : "");
     } else if (end == CLIENT_DONE) {
         table_print(&table, console->out);
         (void)fprintf(console->out, "at seq %lld\n", (long long)(seq < 0 ? 0 : seq));

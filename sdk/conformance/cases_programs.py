@@ -1,7 +1,7 @@
 """Whole programs: exit, fork, threads, module loading, the test helpers, and the READMEs."""
 import re
 
-from world import SDK, Ledger, case, failed, once_a_language, run
+from world import SDK, Ledger, call, case, failed, once_a_language, run
 
 
 def readme(target):
@@ -162,6 +162,26 @@ await client.account.statement({ id, to: '2200-01-01T00:00:00Z', final: true }).
     warning, code = output.splitlines()
     assert "account.get" in warning and "2027-01-01T00:00:00Z" in warning, output
     assert code == "point_not_reached"
+    proxy, client = await t.behind()
+    await client.one(call("account.get", {"id": t.shop, "final": False}))
+    assert proxy.requests[0]["params"] == {"id": t.shop}
+
+
+@case(once_a_language, ci=True)
+async def follow_from_a_unix_time_gets_a_warning(t):
+    output = await t.script("""
+import logging, os
+from payledger import Client
+handler = logging.Handler(logging.WARNING)
+handler.emit = lambda record: (print(record.getMessage(), flush=True), os._exit(0))
+logging.getLogger("payledger").addHandler(handler)
+list(Client().follow(from_=1798761600))
+""" if t.target.python else """
+import { Client } from 'payledger'
+console.warn = (text) => { console.log(text); process.exit() }
+await new Client().follow({ from: 1798761600 }).pages().next()
+""", seconds=40)
+    assert "2027-01-01T00:00:00Z" in output, output
 
 
 @case(once_a_language)

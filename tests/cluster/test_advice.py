@@ -33,7 +33,8 @@ async def mistyped_methods_and_fields(run):
         assert "rpc.discover lists" in error_of(cluster, typed, {})[1]
     assert error_of(cluster, "payment.create", {"id": new_id(), "amuont": "1"}) == \
         ("unknown_field", "amuont: unknown field; did you mean 'amount'?")
-    assert error_of(cluster, "payment.create", {"colour": 1})[1] == "colour: unknown field"
+    assert error_of(cluster, "payment.create", {"colour": 1})[1] == \
+        "colour: unknown field; put your own data in `metadata`"
     assert "did you mean 'params'?" in error_of(cluster, "account.get", {}, member="param")[1]
     assert "go in `params`" in error_of(cluster, "account.get", "shop", member="account")[1]
 

@@ -86,7 +86,8 @@ async def the_command_line_warns_once_or_fails(run):
         assert tool(*words, last, "--final").stderr == ""
     done = tool("statement", account, "--month", "2200-01", "--final", check=False)
     assert done.returncode == 1, done
-    done = tool("statement", account, "--to", "2200-01-01", "--json")
-    assert json.loads(done.stdout)["provisional"] is True, done
+    for words in (("statement", account, "--to"), ("totals", "--at")):
+        done = tool(*words, "2200-01-01", "--json")
+        assert json.loads(done.stdout)["provisional"] is True, done
     done = tool("call", "account.get", json.dumps({"id": account, "at": UNIX}))
     assert UNIX_TEXT in done.stderr and json.loads(done.stdout)["provisional"], done

@@ -40,7 +40,10 @@ class Call:
         if method in BOUND_TO_A_CONNECTION:
             raise ValueError(f"{method} cannot be called directly; use the option key or follow()")
         self.method = method
-        self.params = encode(fields)
+        # final=False only turns off the warning about a provisional result. Older nodes reject it.
+        self.warns = not isinstance(fields, Mapping) or fields.get("final") is not False
+        self.params = encode(fields if self.warns else {
+            name: value for name, value in fields.items() if name != "final"})
         if len(self.params) > PARAMS_BYTES_MAX:
             raise ValueError(f"{method} has {len(self.params)} bytes of parameters; "
                              "the limit is 4 MiB")
@@ -53,7 +56,6 @@ class Call:
         if any(map(fields.get, ("refund", "capture", "release", "raise"))):
             self.legs = FOLLOW_UP_LEGS
         self.write = method not in READS
-        self.warns = fields.get("final") is not False  # about a provisional result
         self.poll = method == "event.list" and fields.get("wait") is True
         self.timeout = check_timeout(timeout)
         self.deadline = time.monotonic() + timeout

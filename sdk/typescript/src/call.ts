@@ -39,7 +39,9 @@ export class Call {
       throw new (typeof id === 'string' ? RangeError : TypeError)(
         'id must be a UUID: create one with newId() and store it before paying')
     }
-    this.params = JSON.stringify(fields)
+    // `final: false` only turns the warning off. Older nodes reject it.
+    this.warns = fields.final !== false
+    this.params = JSON.stringify(this.warns ? fields : { ...fields, final: undefined })
     this.bytes = byteLength(this.params)
     if (this.bytes > PARAMS_BYTES_MAX) {
       throw new RangeError(`${method} has ${this.bytes} bytes of parameters; the limit is 4 MiB`)
@@ -49,7 +51,6 @@ export class Call {
     this.id = typeof id === 'string' && ABOUT_A_PAYMENT.test(method) ? id : undefined
     this.write = !READS.has(method)
     this.poll = method === 'event.list' && fields.wait === true
-    this.warns = fields.final !== false
     this.deadline = performance.now() + timeoutMs
   }
 

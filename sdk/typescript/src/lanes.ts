@@ -79,7 +79,8 @@ export class PaymentLane extends Lane {
 }
 
 function appliesToEveryItem(error: RpcError): boolean {
-  return error.data.recorded !== false || error.code === ACCESS_CLASS || isGeneralDelay(error)
+  const { code, data } = error
+  return data.recorded !== false || code === ACCESS_CLASS || isGeneralDelay(error)
 }
 
 /** What a lone payment gets from the rate limit that rejected this batch. */
