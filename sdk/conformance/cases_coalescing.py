@@ -1,4 +1,5 @@
 """Concurrent payments travel together, and each caller gets what it would have got alone."""
+import asyncio
 import random
 import uuid
 
@@ -135,15 +136,25 @@ async def a_rate_limit_shrinks_the_batches(t):
 
 @case(coalescing)
 async def queued_calls_get_the_code_that_holds_them_up(t):
+    async def all_fail_with(code, client, count, seconds):
+        for _ in range(10):  # on a busy machine an attempt may really time out
+            outcomes = await client.all(t.payments(count, timeout=slow(seconds)))
+            errors = [one for one in outcomes if "error" in one]
+            if {one["code"] for one in errors} == {code}:
+                break
+        assert {one["code"] for one in errors} == {code}, errors[-1]
+        assert not [one for one in errors if "param" in one["data"]]
+
     _, key = await t.user(rate=1)
-    client = await t.client(key=key)
-    outcomes = await client.all(t.payments(300, timeout=slow(1.5)))
-    errors = [one for one in outcomes if "error" in one]
-    assert {one["code"] for one in errors} == {"overloaded"}
-    assert not [one for one in errors if "param" in one["data"]]
-    _, client = await t.behind(instead(error("no_leader")), coalesce=False)
-    outcomes = await client.all(t.payments(70, timeout=slow(1)))
-    assert {one["code"] for one in outcomes} == {"no_leader"}
+    await all_fail_with("overloaded", await t.client(key=key), 150, 0.5)
+    proxy, client = await t.behind(instead(error("no_leader")))
+    stuck = []
+    for count in range(1, 5):  # these take all slots
+        stuck.append(client.all([t.pay(tag="stuck")]))
+        await until("a payment request", lambda: len(distinct(proxy)) == count)
+    await all_fail_with("no_leader", client, 3, 1)
+    await t.cancel("stuck")
+    await asyncio.gather(*stuck)
 
 
 @case(coalescing)

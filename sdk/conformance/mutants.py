@@ -162,6 +162,9 @@ MUTANTS = {
     "a_rate_limit_shrinks_the_batches": [
         ("a rate limit shrinks batches", "node-http | lanes.js | === 'items' | === ''",
          'python-http | _lanes.py | == "items" | == ""')],
+    "queued_calls_get_the_code_that_holds_them_up": [
+        ("a queued call gets the cause", "node-http | flight.js | if (delay && | if (false &&",
+         "python-http | _flight.py | if call.last is None and | if False and")],
     "only_unsettled_items_are_resent": [
         ("results must match the items",
          "node-http | lanes.js | items.length !== calls.length | false",

@@ -122,6 +122,8 @@ class Proxy:
         if request.method == "GET":
             return await self._socket(request)
         text = await request.content.read()
+        if not text:  # the client gave up between the headers and the body
+            return web.Response(status=400)
         headers = {name: request.headers[name] for name in ("Authorization", "Content-Type")
                    if name in request.headers}
 
