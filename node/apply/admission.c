@@ -39,6 +39,19 @@ bool admission_has_room(const struct admission *admission, size_t bytes)
            atomic_load(&admission->bytes) + bytes <= NODE_REQUEST_BYTES_MAX;
 }
 
+void admission_storage_use(struct admission *admission, size_t bytes, uint32_t cost)
+{
+    enum { ROW_BYTES = 128 }; /* what a simple command adds to the ledger beyond its own bytes */
+    atomic_fetch_add(&admission->storage_used, bytes + (uint64_t)cost * ROW_BYTES);
+}
+
+bool admission_storage_paced(const struct admission *admission)
+{
+    const uint64_t limit = atomic_load(&admission->storage_limit);
+    return limit != 0 && atomic_load(&admission->storage_used) > limit &&
+           atomic_load(&admission->jobs) > 0;
+}
+
 void admission_init(struct admission *admission)
 {
     *admission = (struct admission){.window_parts = NODE_REQUESTS_MAX * WINDOW_GROWTH};

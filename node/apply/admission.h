@@ -30,6 +30,10 @@ struct admission {
     _Atomic uint32_t window_parts;
     _Atomic uint32_t window_used;
     _Atomic uint64_t window_cut_ns; /* when it was last made smaller */
+    /* Estimated bytes of recent writes, which the nodes' reports of free space may not include
+     * yet, and how many there may be (0: any number). The core lowers the first and sets both. */
+    _Atomic uint64_t storage_used;
+    _Atomic uint64_t storage_limit;
 };
 
 /* Nothing is admitted yet, and the window is open. */
@@ -47,6 +51,12 @@ bool admission_has_room(const struct admission *admission, size_t bytes);
 bool admission_reads(const struct admission *admission, enum read_mode mode, uint64_t user);
 /* Where such a read is counted besides; NULL: nowhere. */
 _Atomic uint32_t *admission_share(struct admission *admission, enum read_mode mode, uint64_t user);
+
+/* The leader takes a request of so many bytes and this cost. */
+void admission_storage_use(struct admission *admission, size_t bytes, uint32_t cost);
+/* More writes now could fill a node before the leader hears of it: reject them as overloaded.
+ * A request that comes alone is admitted, and the core delays it. */
+bool admission_storage_paced(const struct admission *admission);
 
 /* Room in the window for one more request of a client. */
 bool admission_window_open(const struct admission *admission);

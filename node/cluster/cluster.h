@@ -33,6 +33,8 @@ void handover_look(struct node *node, uint64_t now_ns);
 uint32_t handover_heir(const struct node *node, uint64_t now_ns);
 /* Is the peer's disk or map below its reserve? */
 bool handover_peer_is_low(const struct node *node, const struct peer_state *peer);
+/* How long a new entry must wait, so that writes do not outrun the reports of free space. */
+uint64_t handover_write_delay_ms(const struct node *node);
 /* Each tick of a stop: transfers leadership. True: a successor leads, or none is needed. */
 bool handover_before_stop(struct node *node, uint64_t now_ns);
 /* What the others are told: may this node lead? */

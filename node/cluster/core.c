@@ -214,6 +214,20 @@ void core_entries_release(struct node *node)
     }
 }
 
+/* membership_tick ends the hold. */
+static void entries_pace(struct node *node)
+{
+    if (node->hold_until_ns != 0) {
+        return;
+    }
+    const uint64_t delay_ms = handover_write_delay_ms(node);
+    if (delay_ms > 0) {
+        node->hold_until_ns = now_of(node) + delay_ms * 1000000;
+        return;
+    }
+    core_entries_release(node);
+}
+
 static void snapshot_durable(struct node *node, const struct position *position)
 {
     if (node->snapshot_index == 0) {
@@ -234,9 +248,7 @@ static void event_handle(struct node *node, struct list *item)
     switch ((enum ledger_event_kind)queued->kind) {
     case LEDGER_EVENT_ENTRY:
         list_push(&node->entries_held, &event->queued.node);
-        if (node->hold_until_ns == 0) {
-            core_entries_release(node);
-        }
+        entries_pace(node);
         return;
     case LEDGER_EVENT_ANSWER:
         if (job->peer != 0) {

@@ -15,8 +15,11 @@ static const char *const PART = "handover";
 
 enum {
     DISK_PERIOD_MS = 250,
-    HANDOVER_PERIOD_MS = 10000, /* between two tries */
-    HANDOVER_MS_MAX = 2000,     /* who still leads then refuses until the next one */
+    HANDOVER_PERIOD_MS = 10000,  /* between two tries */
+    HANDOVER_MS_MAX = 2000,      /* who still leads then refuses until the next one */
+    STORAGE_BURST_PARTS = 8,     /* writes may take one such part of the free space at once, */
+    STORAGE_RATE_PARTS = 48,     /* and one such part in each STATUS_PERIOD_MS */
+    STORAGE_DELAY_MS_MAX = 2000, /* of one entry: less than a request's time limit */
     STUCK_MS = 3000,
     STUCK_GAP_MS_MAX = 500, /* between two looks: a process that was stopped was not stuck */
     HEIR_ENTRIES_MAX = RAFT_SNAPSHOT_TRAILING /* an heir is at most so far behind */
@@ -73,6 +76,63 @@ static bool quorum_is_low(const struct node *node, uint64_t now_ns)
         }
     }
     return low > 0 && heard - low <= node_voters(node) / 2;
+}
+
+/* A write takes disk space twice, in the log and in the ledger. */
+static uint64_t space_of(uint64_t map_bytes, uint64_t used_bytes, uint64_t disk_bytes)
+{
+    return map_bytes - used_bytes < disk_bytes / 2 ? map_bytes - used_bytes : disk_bytes / 2;
+}
+
+/* The most that both this node and a quorum can still store. */
+static uint64_t quorum_space(const struct node *node, uint64_t now_ns)
+{
+    uint64_t spaces[NODES_MAX];
+    uint32_t count = 1;
+    spaces[0] = space_of(node->config->map_bytes, metric_get(&node->metrics, METRIC_LEDGER_BYTES),
+                         metric_get(&node->metrics, METRIC_DISK_FREE));
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        const uint64_t *told = peer->status.counters;
+        if (!peer_reachable(peer, now_ns) || peer->is_guest || told[METRIC_LEDGER_MAP_BYTES] == 0) {
+            continue;
+        }
+        const uint64_t space = space_of(told[METRIC_LEDGER_MAP_BYTES], told[METRIC_LEDGER_BYTES],
+                                        told[METRIC_DISK_FREE]);
+        uint32_t at = count++;
+        for (; at > 1 && spaces[at - 1] < space; at--) {
+            spaces[at] = spaces[at - 1];
+        }
+        spaces[at] = space < spaces[0] ? space : spaces[0];
+    }
+    const uint32_t needed = node_voters(node) / 2 + 1;
+    return spaces[(needed < count ? needed : count) - 1];
+}
+
+/*
+ * A write shows in a node's free space only after a commit and a status message. A small reserve
+ * would be used up by then, so writes slow down in proportion to the space that is left.
+ */
+static void writes_pace(struct node *node, uint64_t now_ns, bool takes_writes)
+{
+    const uint64_t space = quorum_space(node, now_ns);
+    const uint64_t used = atomic_load(&node->admission.storage_used);
+    const uint64_t allowed = space / STORAGE_RATE_PARTS;
+    atomic_fetch_sub(&node->admission.storage_used,
+                     takes_writes && allowed < used ? allowed : used);
+    atomic_store(&node->admission.storage_limit, takes_writes ? space / STORAGE_BURST_PARTS : 0);
+}
+
+uint64_t handover_write_delay_ms(const struct node *node)
+{
+    const uint64_t limit = atomic_load(&node->admission.storage_limit);
+    const uint64_t used = atomic_load(&node->admission.storage_used);
+    if (limit == 0 || used <= limit) {
+        return 0;
+    }
+    const uint64_t delay_ms =
+        (used - limit) * STATUS_PERIOD_MS * STORAGE_RATE_PARTS / (limit * STORAGE_BURST_PARTS);
+    return delay_ms < STORAGE_DELAY_MS_MAX ? delay_ms : STORAGE_DELAY_MS_MAX;
 }
 
 /* A node that has just started ignores a transfer until it has heard this leader. */
@@ -162,6 +222,7 @@ static void room_look(struct node *node, uint64_t now_ns)
     const bool keeps_lead =
         heir == 0 || now_ns - node->handed_over_ns >= (uint64_t)HANDOVER_MS_MAX * 1000000;
     const bool refuses = leads && ((is_short && keeps_lead) || quorum_is_low(node, now_ns));
+    writes_pace(node, now_ns, leads && !refuses);
     node->room = refuses ? ROOM_REFUSES : is_short ? ROOM_SHORT : ROOM_ENOUGH;
     atomic_store(&node->admission.disk_short, refuses);
     if (refuses && before != ROOM_REFUSES && is_short) {

@@ -22,6 +22,8 @@ static void reason_write(const struct node *node, char *text, size_t size)
         (void)snprintf(text, size, "this node is comparing its ledger with its peers");
     } else if (atomic_load(&admission->slow)) {
         (void)snprintf(text, size, "a node is catching up after a state transfer");
+    } else if (admission_storage_paced(admission)) {
+        (void)snprintf(text, size, "little storage is left: free disk space or raise map_mb");
     } else if (node->role != ROLE_LEADER && node->leader != 0) {
         (void)snprintf(text, size, "the leader, node %u, is at capacity", node->leader);
     } else {

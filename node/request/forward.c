@@ -302,7 +302,8 @@ static enum code request_refusal(struct node *node, enum request_mode mode, uint
     }
     const bool full =
         atomic_load(&node->admission.closed) || !admission_has_room(&node->admission, 0);
-    const bool behind = executes && ledger_thread_behind(node->ledger_thread, cost, now_ns);
+    const bool behind = executes && (ledger_thread_behind(node->ledger_thread, cost, now_ns) ||
+                                     admission_storage_paced(&node->admission));
     return full || behind ? CODE_OVERLOADED : CODE_OK;
 }
 

@@ -45,7 +45,7 @@ static bool window_admits(struct node *node, uint32_t cost)
         admission_window_cut(&node->admission, cost, now_ns);
         return false;
     }
-    return admission_window_open(&node->admission);
+    return admission_window_open(&node->admission) && !admission_storage_paced(&node->admission);
 }
 
 /* A seq that is reached is no reason to wait: such a read takes no place of those that do. */
@@ -144,6 +144,7 @@ enum status node_submit(void *data, struct call *call)
         return STATUS_OK;
     }
     if (job->kind == JOB_EXECUTE && leading) {
+        admission_storage_use(admission, job->bytes.size, job->cost);
         ledger_thread_submit(node->ledger_thread, job);
         return STATUS_OK;
     }
@@ -186,6 +187,7 @@ void node_route(struct node *node, struct job *job)
     }
     if (node->role == ROLE_LEADER) {
         if (node->epoch_runs) {
+            admission_storage_use(&node->admission, job->bytes.size, job->cost);
             ledger_thread_submit(node->ledger_thread, job);
         } else {
             list_push(&node->epoch_jobs, &job->node);

@@ -162,7 +162,7 @@ async def followers_with_a_small_map_do_not_fill_up(run):
     cluster.format()
     cluster.start(1)
     for number in (2, 3):
-        cluster.start(number, config=configure(cluster, number, "map_mb = 2048", "map_mb = 24"))
+        cluster.start(number, config=configure(cluster, number, "map_mb = 2048", "map_mb = 32"))
 
     async def leads():
         await asyncio.to_thread(cluster.post, 1, "cluster.lead", {"node": 1})
@@ -171,6 +171,13 @@ async def followers_with_a_small_map_do_not_fill_up(run):
     client = await run.client(cluster, await cluster.wait_leader())
     book = await Book.make(client)
     account = await book.customer(client)
-    while "result" in await pay_heavily(client, book, account):
-        await cluster.wait_equal()
-    await check_only_reads_work(run, cluster, book, account, ["Node 2 is low on storage (raise"])
+
+    async def flood():
+        code = None
+        while code != "storage_full":
+            reply = await pay_heavily(client, book, account)
+            code = reply["error"]["data"]["code"] if "error" in reply else None
+            assert code in (None, "overloaded", "storage_full"), reply
+            await asyncio.sleep(0.05 if code else 0)
+    await asyncio.gather(*[flood() for _ in range(4)])
+    await check_only_reads_work(run, cluster, book, account, ["is low on storage (raise map_mb"])

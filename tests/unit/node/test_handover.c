@@ -111,6 +111,32 @@ static void followers_without_room_make_the_leader_refuse(void **state)
     assert_true(refuses(rig) && transfers == 0);
 }
 
+static void writes_slow_down_with_the_space_of_the_quorum(void **state)
+{
+    struct node_rig *rig = *state;
+    struct admission *admission = &rig->node.admission;
+    const uint64_t part = 100000;
+    node_rig_lead(rig);
+    look_after(rig, SECOND, ROOM_ENOUGH);
+    for (uint32_t id = 2; id <= 3; id++) {
+        uint64_t *counters = node_peer(&rig->node, id)->status.counters;
+        counters[METRIC_DISK_FREE] = UINT32_MAX;
+        counters[METRIC_LEDGER_MAP_BYTES] = id == 2 ? part : 48 * part;
+    }
+    handover_look(&rig->node, rig->now_ns);
+    admission_storage_use(admission, 6 * part, 0);
+    assert_int_equal(handover_write_delay_ms(&rig->node), 0);
+    admission_storage_use(admission, 2 * part, 0);
+    assert_int_equal(handover_write_delay_ms(&rig->node), 2 * STATUS_PERIOD_MS);
+    assert_false(admission_storage_paced(admission));
+    atomic_store(&admission->jobs, 1);
+    handover_look(&rig->node, rig->now_ns);
+    assert_true(admission_storage_paced(admission));
+    handover_look(&rig->node, rig->now_ns);
+    assert_false(admission_storage_paced(admission));
+    atomic_store(&admission->jobs, 0);
+}
+
 static void a_stopping_leader_tries_until_its_successor_leads(void **state)
 {
     struct node_rig *rig = *state;
@@ -228,6 +254,7 @@ int main(void)
         TEST(a_leader_without_room_hands_over_to_one_that_has_it),
         TEST(where_nobody_has_room_payments_are_refused),
         TEST(followers_without_room_make_the_leader_refuse),
+        TEST(writes_slow_down_with_the_space_of_the_quorum),
         TEST(a_stopping_leader_tries_until_its_successor_leads),
         TEST(an_heir_is_reachable_and_not_far_behind),
         TEST(a_leader_that_applies_nothing_hands_over),
