@@ -193,18 +193,18 @@ static void command_executed(void *data, uint32_t number, const struct entry_ite
     answer_others(application);
 }
 
-static enum status execute_check(struct application *application, const struct entry_item *check)
+static void execute_check(struct application *application, const struct entry_item *check)
 {
+    struct ledger *ledger = application->ledger;
     const struct execution execution = {.term = application->execution.term,
                                         .time_ns = application->execution.time_ns};
     uint32_t verdict = 0;
-    const enum status status =
-        simulate_check(application->ledger, &execution, check->request, &verdict);
-    if (verdict != check->verdict) {
+    const enum status status = simulate_check(ledger, &execution, check->request, &verdict);
+    view_fail(&ledger->store_view.view, status);
+    if (status == STATUS_OK && verdict != check->verdict) {
         application->applied->disputed = true;
-        assert(status != STATUS_OK || !application->ledger->abort_on_difference);
+        assert(!ledger->abort_on_difference);
     }
-    return status;
 }
 
 static enum status execute_item(struct application *application, struct reader *items)
@@ -215,7 +215,8 @@ static enum status execute_item(struct application *application, struct reader *
         return STATUS_INVALID;
     }
     if (item.kind == ENTRY_ITEM_CHECK) {
-        return execute_check(application, &item);
+        execute_check(application, &item);
+        return STATUS_OK;
     }
     const uint32_t count = item.kind == ENTRY_ITEM_GROUP ? item.group_count : 1;
     if (count > application->header.count - application->executed) {
@@ -262,8 +263,8 @@ static enum status execute_entry(struct application *application, struct reader 
     }
     metric_add(ledger->metrics, METRIC_PAYMENTS_POSTED, application->posted);
     metric_add(ledger->metrics, METRIC_PAYMENTS_REFUSED, application->refused);
-    if (view->error != STATUS_OK || status == STATUS_NO_MEMORY) {
-        return view->error != STATUS_OK ? view->error : status;
+    if (view->error != STATUS_OK) {
+        return view->error;
     }
     if (status != STATUS_OK || application->executed != application->header.count ||
         (application->header.level != view_level(view) && !application->claim.suspect)) {

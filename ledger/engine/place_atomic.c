@@ -129,6 +129,7 @@ static bool survey_run(struct ledger *ledger, struct pending *pending,
         overlay_clear(&ledger->trial, &ledger->overlay.view);
         surveyed = survey_batch(ledger, pending, execution, request, survey);
     } while (surveyed && survey->wants_effects);
+    view_fail(&ledger->overlay.view, ledger->trial.view.error);
     overlay_clear(&ledger->trial, &ledger->overlay.view);
     return surveyed;
 }

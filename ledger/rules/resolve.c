@@ -72,13 +72,10 @@ static bool ref_holds(struct view *view, const struct ref *ref, enum table table
     return found.number == 0;
 }
 
-/* Only a payment is recorded with a name that was not found; other commands are then refused. */
-bool resolve_holds(struct view *view, const struct command *command)
+bool resolve_holds(struct view *view, const struct payment *payment)
 {
-    const struct payment *payment = &command->payment;
     bool holds = true;
-    for (uint32_t i = 0; holds && command->kind == COMMAND_PAYMENT && i < payment->legs_count;
-         i++) {
+    for (uint32_t i = 0; holds && i < payment->legs_count; i++) {
         const struct leg *leg = &payment->legs[i];
         holds = ref_holds(view, &leg->debit, TABLE_ACCOUNTS, resolve_account) &&
                 ref_holds(view, &leg->credit, TABLE_ACCOUNTS, resolve_account) &&

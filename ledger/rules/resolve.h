@@ -15,7 +15,7 @@ void resolve(struct view *view, struct command *command);
  * Whether another node's resolution holds on this view: every number exists, and no name that was
  * left unresolved does.
  */
-bool resolve_holds(struct view *view, const struct command *command);
+bool resolve_holds(struct view *view, const struct payment *payment);
 
 /* The currency that both accounts of a resolved leg have; 0 where there is no such one. */
 uint32_t resolve_own_currency(struct view *view, const struct leg *leg);

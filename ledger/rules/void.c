@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/record.h"
+#include "ledger/rules/compare.h"
 #include "ledger/rules/resolve.h"
 
 #include <stdio.h>
@@ -24,18 +25,31 @@ static bool takes_number(const struct command *command)
                                         row->shown == SHOWN_CURRENCY || row->shown == SHOWN_USER);
 }
 
+/* A sound leader answers such a change as a replay. A restored node may have any level. */
+static bool changes_nothing(struct view *view, const struct command *command)
+{
+    const struct command_row *row = command_row(command->kind);
+    struct seen seen;
+    if (row->does != DOES_CHANGE || row->shown == SHOWN_LEVEL || !row->seen(view, command, &seen)) {
+        return false;
+    }
+    seen.command.kind = command->kind;
+    return compare_command(view, command, &seen.command).field == FIELD_NONE;
+}
+
 bool void_command_fits(struct view *view, const struct claim *claim, const struct command *command)
 {
     /* A suspect leader may have given the next number to an object that is void here. */
     if (claim->suspect && (takes_number(command) || command_level(command) > view_level(view))) {
         return false;
     }
-    uint64_t seq = 0;
-    if (command->kind == COMMAND_PAYMENT && !payment_shares_id(&command->payment) &&
-        !MUTANT("leader-trusted") && state_payment_seq(view, &command->payment.id, &seq)) {
-        return false;
+    if (command->kind != COMMAND_PAYMENT) {
+        return view_level(view) < LEVEL_LEADER_CHECKED || !changes_nothing(view, command);
     }
-    return resolve_holds(view, command);
+    uint64_t seq = 0;
+    const bool is_used = !payment_shares_id(&command->payment) && !MUTANT("leader-trusted") &&
+                         state_payment_seq(view, &command->payment.id, &seq);
+    return !is_used && resolve_holds(view, &command->payment);
 }
 
 void void_record(struct view *view, const struct execution *execution, uint64_t seq,

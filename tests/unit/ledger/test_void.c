@@ -252,6 +252,16 @@ static void a_wrong_response_without_a_command_is_disputed(void **state)
     assert_true(followed.disputed && followed.count == 0 && !followed.diverged);
 }
 
+static void a_change_that_changes_nothing_is_void(void **state)
+{
+    (void)state;
+    alice_remember();
+    assert_int_equal(run(make_update("alice", ACCOUNT_FROZEN)), CODE_OK);
+    lose(TABLE_ACCOUNTS, NULL, 0);
+    assert_int_equal(run(make_update("alice", ACCOUNT_FROZEN)), CODE_OK);
+    assert_true(is_void(6));
+}
+
 /* An older release in the same cluster records this refusal. */
 static void below_level_3_the_own_refusal_stands(void **state)
 {
@@ -278,6 +288,7 @@ int main(void)
         TEST(numbers_after_a_void_account_reach_no_other_account),
         TEST(a_leader_that_surprises_itself_responds_unknown),
         TEST(a_wrong_response_without_a_command_is_disputed),
+        TEST(a_change_that_changes_nothing_is_void),
         TEST_LEVEL_2(a_used_id_is_void_and_the_other_payments_stand),
         TEST_LEVEL_2(numbers_after_a_void_account_reach_no_other_account),
         TEST_LEVEL_2(below_level_3_the_own_refusal_stands),
