@@ -253,6 +253,16 @@ void stale_scrubbed(const struct process *process)
     }
 }
 
+/* Until then, a healed majority might include a node that lost what only a third one has. */
+static bool is_repaired(void)
+{
+    bool repaired = stale.phase != PHASE_STALE;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        repaired = repaired && process_serves(&processes[i]);
+    }
+    return repaired || !stale.begun;
+}
+
 void stale_end(void)
 {
     stale.ended = true;
@@ -260,10 +270,10 @@ void stale_end(void)
         process_start_after(&processes[i], 0);
     }
     const uint64_t end_ns = world.now_ns + REPAIR_S * SECONDS;
-    while (stale.phase == PHASE_STALE && world.now_ns < end_ns && world_step()) {
+    while (!is_repaired() && world.now_ns < end_ns && world_step()) {
     }
-    if (stale.phase == PHASE_STALE) {
-        world_fail("node %u is not repaired after %d s", stale.victim->id, REPAIR_S);
+    if (!is_repaired()) {
+        world_fail("a node is not repaired after %d s", REPAIR_S);
     }
 }
 
