@@ -230,7 +230,7 @@ static enum status fill(struct ledger *ledger, struct pending *pending,
            pending->cost < ENTRY_COMMANDS_ENOUGH) {
         struct ledger_request *request =
             CONTAINER_OF(ledger->waiting.next, struct ledger_request, node);
-        if (request->raises_level && pending->count > 0) {
+        if (request->raises_level && pending->items_count > 0) {
             break; /* an entry states one level, so a raise begins a new entry */
         }
         warmed = (warmed > 0 ? warmed : warm_requests(ledger)) - 1;

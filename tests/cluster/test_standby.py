@@ -94,14 +94,14 @@ async def directories_of_three_releases_form_one_cluster(run):
 async def the_first_command_may_raise_the_level(run):
     standby = await Standby.restored_by(run, SECOND, THIRD, SECOND)
     await standby.start(dict.fromkeys((1, 2, 3)), 1)
-    await standby.client.call("cluster.upgrade", {})
+    await standby.client.call("cluster.upgrade", {"to": 2})
     await standby.check_works_at(2)
 
 
 @case(60, slow=True)
 async def the_leader_takes_the_level_of_an_older_program(run):
     """Node 3 cannot change its level. It starts after the election."""
-    for restorer, older, level in ((None, SECOND, 1), (SECOND, THIRD, 2)):
+    for restorer, older, level in ((None, SECOND, 1), (None, THIRD, 2), (SECOND, THIRD, 2)):
         standby = await Standby.restored_by(run, restorer, restorer, older)
         await standby.start({1: None, 2: None}, 1)
         standby.cluster.start(3, build=program(run, older))
