@@ -19,6 +19,11 @@
 
 struct consensus;
 
+/* Follows a file's name in the message with which the node stops. */
+#define FILE_GONE_TEXT                                                                             \
+    "was deleted, moved or replaced while the node ran. Put it back, or see "                      \
+    "docs/operations/disk-faults.md#deleted-files"
+
 enum consensus_role { ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADER };
 
 struct consensus_peer {
@@ -210,6 +215,11 @@ struct consensus_end consensus_committed_end(const struct consensus *consensus);
  * (RAFT_HEED_TIMEOUTS). Holds until the next call.
  */
 void consensus_heed_committed(struct consensus *consensus, uint32_t peer, struct consensus_end end);
+/*
+ * This node votes only for a candidate whose log reaches `end`, and does not become leader itself.
+ * {0} lifts the restriction.
+ */
+void consensus_restrict_vote(struct consensus *consensus, struct consensus_end end);
 bool consensus_end_before(const struct consensus_end *a, const struct consensus_end *b);
 
 /* The term of the entry at index, if this node's log still has it or its snapshot ends there; 0. */

@@ -144,6 +144,7 @@ static void on_tick(uv_timer_t *handle)
     if (node->stop == STOP_CLOSE) {
         return;
     }
+    files_tick(node, now_ns);
     node_tick(node, now_ns);
     if (node->removed && node->stop == STOP_NO) {
         stop_begin(node);

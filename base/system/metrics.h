@@ -119,7 +119,9 @@
     METRIC(EVENTS_SENT, "payledger_events_sent_total", COUNTER,                                    \
            "Events pushed to subscriptions and streams")                                           \
     METRIC(WRONG_RESULT_TIME, "payledger_wrong_result_timestamp_seconds", GAUGE,                   \
-           "When a quorum with this node last overruled a leader's result; 0 if never")
+           "When a quorum with this node last overruled a leader's result; 0 if never")            \
+    METRIC(AWAITED_NODE, "payledger_awaited_node", GAUGE,                                          \
+           "Node that must return before this node votes again after a torn log write, or 0")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -22,8 +22,8 @@
 #include <unistd.h>
 
 enum {
-    FORM = 1,
-    FORM_BYTES = 8,
+    FORM = SEGMENT_FORMAT,
+    FORM_BYTES = SEGMENT_FORMAT_BYTES,
     BATCH_DATA_SUM_AT = 4,
     BATCH_COUNT_AT = 8,
     BATCH_HEADS_AT = 16,
@@ -38,7 +38,8 @@ enum {
 struct scan {
     const uint8_t *bytes;
     size_t size;
-    size_t at; /* where the next batch begins */
+    size_t at;  /* where the next batch begins */
+    size_t end; /* of the batch that was judged last; 0 unless its header is whole */
     uint32_t sums[UINT8_MAX + 1];
 };
 
@@ -61,6 +62,13 @@ static uint32_t sum_of(const struct scan *scan, size_t from, size_t to)
         sum = (sum << 8) ^ scan->sums[(sum >> 24) ^ scan->bytes[i]];
     }
     return sum;
+}
+
+uint32_t segment_checksum(const uint8_t *bytes, size_t size)
+{
+    struct scan scan = {.bytes = bytes, .size = size};
+    sums_init(&scan);
+    return sum_of(&scan, 0, size);
 }
 
 static bool is_blank(const struct scan *scan, size_t from, size_t to)
@@ -86,6 +94,7 @@ static enum segment_state fault_judge(const struct scan *scan, size_t to)
 /* Moves on where the batch is whole. */
 static enum segment_state batch_judge(struct scan *scan)
 {
+    scan->end = 0;
     if (scan->size - scan->at < BATCH_HEADS_AT) {
         return SEGMENT_CUT;
     }
@@ -110,6 +119,7 @@ static enum segment_state batch_judge(struct scan *scan)
         /* A batch that no segment has room for gets its own, which grows by that write. */
         return scan->at == FORM_BYTES && scan->size >= SEGMENT_BYTES ? SEGMENT_TORN : SEGMENT_CUT;
     }
+    scan->end = end + data_size;
     if (sum_of(scan, end, end + data_size) != get_u32(batch + BATCH_DATA_SUM_AT)) {
         return fault_judge(scan, end + data_size);
     }
@@ -145,10 +155,11 @@ struct segment_verdict segment_judge(const uint8_t *bytes, size_t size)
     return (struct segment_verdict){state, scan.at > FORM_BYTES ? scan.at : 0};
 }
 
-/* The batches up to `size` are whole. */
-static void entries_visit(const uint8_t *bytes, size_t size, const struct segment_visitor *visitor)
+/* The batches from `at` up to `size` are whole. */
+static void entries_visit(const uint8_t *bytes, size_t at, size_t size,
+                          const struct segment_visitor *visitor)
 {
-    for (size_t at = FORM_BYTES; at < size;) {
+    while (at < size) {
         const uint64_t count = get_u64(bytes + at + BATCH_COUNT_AT);
         const uint8_t *head = bytes + at + BATCH_HEADS_AT;
         at += BATCH_HEADS_AT + count * HEAD_BYTES;
@@ -165,6 +176,55 @@ static void entries_visit(const uint8_t *bytes, size_t size, const struct segmen
     }
 }
 
+/* Describes the bad batch at scan->at, and moves on to the next batch. */
+static struct segment_gap gap_pass(struct scan *scan, enum segment_state state)
+{
+    struct segment_gap gap = {.state = state, .is_counted = scan->end != 0, .end = scan->end};
+    const uint8_t *batch = scan->bytes + scan->at;
+    gap.count = gap.is_counted ? get_u64(batch + BATCH_COUNT_AT) : 0;
+    gap.has_only_commands = gap.is_counted;
+    for (uint64_t i = 0; i < gap.count; i++) {
+        const uint8_t type = batch[BATCH_HEADS_AT + i * HEAD_BYTES + HEAD_TYPE_AT];
+        gap.has_only_commands = gap.has_only_commands && type != RAFT_CHANGE;
+    }
+    /* Every entry's size is a multiple of 8, and so is every batch's offset. */
+    for (size_t at = scan->at + 8; gap.end == 0; at += 8) {
+        scan->at = at < scan->size ? at : scan->size;
+        gap.end = at >= scan->size ? scan->size : batch_judge(scan) == SEGMENT_WHOLE ? at : 0;
+    }
+    scan->at = gap.end;
+    gap.is_last = is_at_end(scan);
+    return gap;
+}
+
+size_t segment_salvage(const uint8_t *bytes, size_t size, const struct segment_visitor *visitor)
+{
+    struct scan scan = {.bytes = bytes, .size = size};
+    if (size < FORM_BYTES || is_at_end(&scan)) {
+        return 0;
+    }
+    sums_init(&scan);
+    scan.at = FORM_BYTES;
+    const struct segment_gap format = {
+        .state = SEGMENT_DAMAGED, .is_counted = true, .has_only_commands = true, .end = FORM_BYTES};
+    if (get_u64(bytes) != FORM && !visitor->on_gap(visitor->data, &format)) {
+        return 0;
+    }
+    while (!is_at_end(&scan)) {
+        const size_t at = scan.at;
+        const enum segment_state state = batch_judge(&scan);
+        if (state == SEGMENT_WHOLE) {
+            entries_visit(bytes, at, scan.at, visitor);
+            continue;
+        }
+        const struct segment_gap gap = gap_pass(&scan, state);
+        if (!visitor->on_gap(visitor->data, &gap)) {
+            return at;
+        }
+    }
+    return scan.at;
+}
+
 /* ---- the files ------------------------------------------------------------------------------ */
 
 struct segment_file {
@@ -173,41 +233,69 @@ struct segment_file {
     struct segment_verdict verdict;
 };
 
-/* Fails with errno. `visitor` may be NULL. */
-static enum status file_read(int fd, struct segment_file *file,
-                             const struct segment_visitor *visitor)
+uint8_t *segment_load(int dir_fd, const char *name, size_t *size)
 {
+    const int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return NULL;
+    }
     struct stat about;
-    if (fstat(fd, &about) != 0) {
-        return STATUS_IO;
-    }
-    uint8_t *bytes = malloc((size_t)about.st_size + 1);
-    if (bytes == NULL) {
-        return STATUS_NO_MEMORY;
-    }
+    uint8_t *bytes = fstat(fd, &about) == 0 ? malloc((size_t)about.st_size + 1) : NULL;
+    size_t done = 0;
     ssize_t count = 0;
     do {
-        file->size += (size_t)count;
-        count = read(fd, bytes + file->size, (size_t)about.st_size - file->size);
+        done += (size_t)count;
+        count = bytes == NULL ? -1 : read(fd, bytes + done, (size_t)about.st_size - done);
     } while (count > 0);
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* the next scrub must read the disk */
+    (void)close(fd);
+    if (count < 0) {
+        free(bytes);
+        return NULL;
+    }
+    *size = done;
+    return bytes;
+}
+
+bool segment_store(int dir_fd, const char *name, const void *bytes, size_t size)
+{
+    static const char temporary[] = "tmp-store"; /* libraft deletes it at a start */
+    const int fd = openat(dir_fd, temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return false;
+    }
+    errno = ENOSPC; /* of a short write */
+    const bool done = write(fd, bytes, size) == (ssize_t)size && fsync(fd) == 0;
+    (void)close(fd);
+    return done && renameat(dir_fd, temporary, dir_fd, name) == 0 && fsync(dir_fd) == 0;
+}
+
+bool segment_torn_mark(int dir_fd)
+{
+    return segment_store(dir_fd, SEGMENT_TORN_MARKER, "", 0);
+}
+
+/* Fails with errno. `visitor` may be NULL. */
+static enum status file_read(int dir_fd, struct segment_file *file,
+                             const struct segment_visitor *visitor)
+{
+    uint8_t *bytes = segment_load(dir_fd, file->name, &file->size);
+    if (bytes == NULL) {
+        return errno == ENOMEM ? STATUS_NO_MEMORY : STATUS_IO;
+    }
     file->verdict = segment_judge(bytes, file->size);
-    if (count == 0 && visitor != NULL) {
-        entries_visit(bytes, file->verdict.whole_size, visitor);
+    if (visitor != NULL) {
+        entries_visit(bytes, FORM_BYTES, file->verdict.whole_size, visitor);
     }
     free(bytes);
-    return count == 0 ? STATUS_OK : STATUS_IO;
+    return STATUS_OK;
 }
 
 enum status segment_read(int dir_fd, const char *name, const struct segment_visitor *visitor,
                          struct segment_verdict *verdict)
 {
-    const int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return STATUS_IO;
-    }
     struct segment_file file = {.name = name};
-    const enum status status = file_read(fd, &file, visitor);
-    (void)close(fd);
+    const enum status status = file_read(dir_fd, &file, visitor);
     *verdict = file.verdict;
     return status;
 }
@@ -219,7 +307,7 @@ static enum status file_prepare(int dir_fd, struct segment_file *file)
     if (fd < 0) {
         return STATUS_IO;
     }
-    enum status status = file_read(fd, file, NULL);
+    enum status status = file_read(dir_fd, file, NULL);
     const size_t left = file->size - file->verdict.whole_size;
     if (status == STATUS_OK && file->verdict.state == SEGMENT_WHOLE && left > 0 &&
         left < BATCH_HEADS_AT && ftruncate(fd, (off_t)file->verdict.whole_size) != 0) {
@@ -248,6 +336,10 @@ static enum status files_prepare(int dir_fd, struct dirent **names, int count,
         if (state == SEGMENT_TORN) {
             *bad = file;
         }
+    }
+    /* Loading the log erases the evidence. */
+    if (bad->verdict.state == SEGMENT_TORN && !segment_torn_mark(dir_fd)) {
+        return STATUS_IO;
     }
     /* raft refuses a segment that lacks its first sector. It passes over this name. */
     const bool is_void = bad->verdict.state == SEGMENT_TORN && bad->verdict.whole_size == 0;

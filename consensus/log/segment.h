@@ -12,7 +12,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Exists from a torn tail until the log is known to lack no committed entry. */
+#define SEGMENT_TORN_MARKER "torn-tail"
+
 enum {
+    SEGMENT_FORMAT = 1, /* the u64 with which a segment begins */
+    SEGMENT_FORMAT_BYTES = 8,
     SEGMENT_BYTES = 8 * 1024 * 1024, /* of zeros, before raft first writes to it */
     SEGMENT_SECTOR_BYTES = 512,      /* what a disk writes whole or not at all */
 };
@@ -43,8 +48,19 @@ struct segment_entry {
     struct text bytes; /* borrowed for the call */
 };
 
+/* Damaged bytes between whole batches. */
+struct segment_gap {
+    enum segment_state state;
+    bool is_counted; /* the batch's header is whole, so `count` entries are lost */
+    uint64_t count;
+    bool has_only_commands;
+    size_t end;   /* where the next batch begins */
+    bool is_last; /* no batch follows */
+};
+
 struct segment_visitor {
     void (*on_entry)(void *data, const struct segment_entry *entry);
+    bool (*on_gap)(void *data, const struct segment_gap *gap); /* false ends segment_salvage */
     void *data;
 };
 
@@ -54,8 +70,20 @@ enum status MUST_CHECK segment_read(int dir_fd, const char *name,
                                     const struct segment_visitor *visitor,
                                     struct segment_verdict *verdict);
 
+/* Visits whole batches and gaps, also after damage. Returns the end of the last one accepted. */
+size_t segment_salvage(const uint8_t *bytes, size_t size, const struct segment_visitor *visitor);
+
+/* libraft's CRC. */
+uint32_t segment_checksum(const uint8_t *bytes, size_t size);
+/* The content of a file in raft's directory, for the caller to free. NULL with errno. */
+uint8_t *segment_load(int dir_fd, const char *name, size_t *size);
+/* Creates or replaces a file there, atomically and durably. False with errno. */
+bool segment_store(int dir_fd, const char *name, const void *bytes, size_t size);
+/* Creates SEGMENT_TORN_MARKER durably. False with errno. */
+bool segment_torn_mark(int dir_fd);
+
 /*
- * Judges all open segments in raft's directory, warns of a torn one, and mends what a crash may
+ * Judges all open segments in raft's directory, marks a torn one, and mends what a crash may
  * leave but raft can not load. Failures leave a sentence. STATUS_CORRUPT: entries may be lost that
  * were acknowledged, and none has been erased; STATUS_IO, STATUS_NO_MEMORY. A directory that is not
  * there is left to raft.

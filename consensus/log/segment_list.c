@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,8 +28,9 @@ static bool name_parse(const char *name, const char *prefix, uint64_t *numbers, 
     return true;
 }
 
-static void name_take(struct segment_list *list, int dir_fd, const char *text)
+static void name_take(struct segment_list *list, int dir_fd, const struct dirent *file)
 {
+    const char *text = file->d_name;
     const size_t size = strlen(text) + 1;
     if (size > SEGMENT_NAME_BYTES) {
         return;
@@ -38,6 +40,7 @@ static void name_take(struct segment_list *list, int dir_fd, const char *text)
     if (is_open || name_parse(text, "", numbers, 2)) {
         struct segment_name *name = &list->names[list->count++];
         *name = (struct segment_name){.is_open = is_open, .first = numbers[0], .last = numbers[1]};
+        name->inode = file->d_ino;
         memcpy(name->text, text, size);
         list->closed_count += is_open ? 0 : 1;
         return;
@@ -73,7 +76,7 @@ enum status segment_list_open(struct segment_list *list, int dir_fd)
     struct segment_list made = {.names = calloc((size_t)count + 1, sizeof(*made.names))};
     for (int i = 0; i < count; i++) {
         if (made.names != NULL) {
-            name_take(&made, dir_fd, found[i]->d_name);
+            name_take(&made, dir_fd, found[i]);
         }
         free(found[i]);
     }
@@ -90,4 +93,16 @@ void segment_list_close(struct segment_list *list)
 {
     free(list->names);
     *list = (struct segment_list){0};
+}
+
+bool segment_list_delete(const struct segment_list *list, int dir_fd, uint64_t index)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct segment_name *name = &list->names[i];
+        if (!name->is_open && name->first <= index &&
+            ((unlinkat(dir_fd, name->text, 0) != 0 && errno != ENOENT) || fsync(dir_fd) != 0)) {
+            return false;
+        }
+    }
+    return true;
 }

@@ -11,6 +11,7 @@ struct segment_name {
     bool is_open;
     bool is_stale;        /* for the caller to set */
     uint64_t first, last; /* indexes; of an open segment only `first`, which is a mere counter */
+    uint64_t inode;
 };
 
 struct segment_list {
@@ -24,5 +25,8 @@ struct segment_list {
 /* STATUS_IO with errno, STATUS_NO_MEMORY. */
 enum status MUST_CHECK segment_list_open(struct segment_list *list, int dir_fd);
 void segment_list_close(struct segment_list *list);
+/* Durably deletes the closed segments that begin at or before `index`, oldest first. False with
+ * errno. */
+bool segment_list_delete(const struct segment_list *list, int dir_fd, uint64_t index);
 
 #endif

@@ -94,6 +94,23 @@ bool committed_forbids(struct consensus *consensus, const struct raft_message *m
     return true;
 }
 
+void consensus_restrict_vote(struct consensus *consensus, struct consensus_end end)
+{
+    consensus->vote_floor = end;
+}
+
+/* Without the results of its pre-vote, this node neither raises its term nor wins. */
+bool vote_is_restricted(const struct consensus *consensus, const struct raft_message *message)
+{
+    if (message->type == RAFT_REQUEST_VOTE) {
+        const struct consensus_end asks = {message->request_vote.last_log_term,
+                                           message->request_vote.last_log_index};
+        return consensus_end_before(&asks, &consensus->vote_floor);
+    }
+    return consensus->vote_floor.term != 0 &&
+           (message->type == RAFT_REQUEST_VOTE_RESULT || message->type == RAFT_TIMEOUT_NOW);
+}
+
 /* Who truly knows more is elected after a few tries: a peer that is not is broken, or lies. */
 static void heed_look(struct consensus *consensus)
 {

@@ -12,6 +12,7 @@
 #include "consensus/log/segment.h"
 #include "consensus/raft/internal.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,7 @@ static void consensus_on_check(uv_check_t *check)
 {
     struct consensus *consensus = check->data;
     transport_pull(&consensus->transport);
+    log_watch_run(consensus);
     consensus_watch(consensus);
 }
 
@@ -88,6 +90,7 @@ static void consensus_gone(void *data)
     void *done_data = consensus->close_data;
     endpoint_close(&consensus->endpoint);
     log_owner_close(&consensus->owner);
+    log_watch_close(&consensus->watch);
     free(consensus->raft);
     free(consensus);
     if (done != NULL) {
@@ -197,6 +200,10 @@ static enum status consensus_start(struct consensus *consensus,
     status = consensus_start_raft(consensus, options, error, error_size);
     if (status != STATUS_OK) {
         return status;
+    }
+    if (!log_watch_open(consensus, options->dir)) {
+        (void)snprintf(error, error_size, "Raft log in %s: %s", options->dir, strerror(errno));
+        return STATUS_IO;
     }
     guard_watch(&consensus->guard, &consensus->endpoint);
     links_open(&consensus->links, &consensus->endpoint, options->callbacks.on_message,

@@ -198,6 +198,10 @@ static void guard_release(struct guard *guard, raft_index index)
         append->held = append->held < index ? append->held : index - 1;
     }
     guard_loaded_cut(guard, index);
+    struct snapshots *snapshots = &consensus_of(guard->io)->snapshots;
+    if (index <= snapshots->damaged_index) {
+        snapshots->damaged_index = 0; /* new segments will have other bounds */
+    }
 }
 
 static int guard_truncate(struct raft_io *io, raft_index index)
@@ -217,6 +221,8 @@ static int guard_truncate(struct raft_io *io, raft_index index)
         log_info("raft", "truncating the log index=%llu entries=%llu", (unsigned long long)index,
                  (unsigned long long)(guard->append_next - index));
         guard->append_next = index;
+        guard->cut_index = index;
+        guard->files_changes++;
     }
     return guard_check(guard, guard->original.truncate(io, index), "truncating the log");
 }
@@ -244,6 +250,7 @@ static int guard_put(struct raft_io *io, unsigned trailing, struct raft_io_snaps
         return guard_check(guard, RAFT_BUSY, "storing two snapshots at once");
     }
     guard->put.active = true;
+    guard->files_changes++;
     guard->put.age_ms = 0;
     guard->put.inner.data = guard;
     guard->put.outer = request;
@@ -335,8 +342,9 @@ void guard_recv(struct raft_io *io, struct raft_message *message)
         return;
     }
     if ((message->type == RAFT_REQUEST_VOTE_RESULT && raft->state != RAFT_CANDIDATE) ||
+        vote_is_restricted(consensus_of(io), message) ||
         committed_forbids(consensus_of(io), message)) {
-        return; /* neither owns memory */
+        return; /* none of them owns memory */
     }
     if (message->type == RAFT_APPEND_ENTRIES) {
         guard_loaded_compare(guard, &message->append_entries);

@@ -36,6 +36,8 @@ struct guard {
     struct consensus_end stored;   /* where the log ends on the disk */
     struct consensus_end appended; /* the furthest end that was given to it */
     raft_index held;               /* the disk has the present log up to here */
+    raft_index cut_index;          /* the last truncation is complete once `held` reaches it */
+    uint64_t files_changes;        /* counts the operations that delete segments */
     struct guard_loaded loaded;
     struct log_owner *owner; /* records each vote; may be NULL */
     raft_io_recv_cb recv;    /* raft's */
@@ -62,6 +64,12 @@ struct guard {
     bool watching;
     struct endpoint *endpoint; /* held while the watchdog's handle is open */
 };
+
+/* Changes whenever segments may be deleted on purpose, and is 0 while that is under way. */
+static inline uint64_t guard_files_version(const struct guard *guard)
+{
+    return guard->put.active || guard->held < guard->cut_index ? 0 : guard->files_changes + 1;
+}
 
 /* The tracer alone, so that raft_init is watched too. */
 void guard_init(struct guard *guard, struct metrics *metrics);

@@ -6,6 +6,7 @@
 
 #include "consensus/raft/flow.h"
 #include "consensus/raft/guard.h"
+#include "consensus/raft/log_watch.h"
 #include "consensus/raft/message.h"
 #include "consensus/raft/snapshot.h"
 #include "consensus/transport/link.h"
@@ -41,6 +42,7 @@ struct consensus {
     struct links links;
     struct guard guard;
     struct log_owner owner;
+    struct log_watch watch;
     struct snapshots snapshots;
     struct flow flow;
     struct raft_io io;
@@ -66,6 +68,7 @@ struct consensus {
     uint64_t resign_tried_ms;
     uint32_t election_timeout_ms;
 
+    struct consensus_end vote_floor; /* of consensus_restrict_vote */
     struct heed heed;
     struct contradicted contradicted;
 
@@ -100,6 +103,8 @@ const char *consensus_hint(const char *message);
 /* ---- committed.c */
 /* Does it ask for a vote without having what a peer knows to be committed? */
 bool committed_forbids(struct consensus *consensus, const struct raft_message *message);
+/* Would it help to elect a leader against consensus_restrict_vote? */
+bool vote_is_restricted(const struct consensus *consensus, const struct raft_message *message);
 /* Do its entries, or the one before them, differ from what is committed here? */
 bool committed_contradicts(struct consensus *consensus, const struct raft_message *message);
 /* Each GUARD_PERIOD_MS. */

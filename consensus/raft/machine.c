@@ -66,6 +66,7 @@ static int machine_restore(struct raft_fsm *machine, struct raft_buffer *buffer)
         fail_stop(EXIT_DATA, "raft", "the ledger is behind the Raft snapshot index=%llu",
                   (unsigned long long)manifest.index);
     }
+    consensus->snapshots.manifest = manifest;
     snapshots_restored(&consensus->snapshots);
     return 0;
 }

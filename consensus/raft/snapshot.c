@@ -77,8 +77,10 @@ bool consensus_manifest_read(int dir_fd, const char *name, struct consensus_mani
  */
 static void snapshots_update_threshold(struct snapshots *snapshots)
 {
-    bool due =
-        snapshots->bytes >= snapshots->bytes_max || snapshots->entries >= RAFT_SNAPSHOT_ENTRIES_MAX;
+    bool due = snapshots->bytes >= snapshots->bytes_max ||
+               snapshots->entries >= RAFT_SNAPSHOT_ENTRIES_MAX ||
+               (snapshots->required_index > snapshots->manifest.index &&
+                raft_last_applied(snapshots->raft) >= snapshots->required_index);
     bool now = due && !snapshots->held && snapshots->state == SNAPSHOT_IDLE;
     raft_set_snapshot_threshold(snapshots->raft, now ? 1 : UINT_MAX);
 }
@@ -87,6 +89,13 @@ void snapshots_count(struct snapshots *snapshots, size_t size)
 {
     snapshots->bytes += size;
     snapshots->entries++;
+    snapshots_update_threshold(snapshots);
+}
+
+void snapshots_require(struct snapshots *snapshots, uint64_t index)
+{
+    snapshots->required_index =
+        index > snapshots->required_index ? index : snapshots->required_index;
     snapshots_update_threshold(snapshots);
 }
 
@@ -228,6 +237,10 @@ bool snapshot_waits(struct consensus *consensus, const struct raft_message *mess
     }
     const struct raft_install_snapshot *offer = &message->install_snapshot;
     const struct consensus_end end = {offer->last_term, offer->last_index};
+    struct consensus_manifest manifest;
+    if (manifest_decode(offer->data.base, offer->data.len, &manifest) == STATUS_CORRUPT) {
+        return true; /* the leader repairs its file, and offers it again */
+    }
     return offer->term >= raft_current_term(consensus->raft) &&
            consensus_term_at(consensus, end.index) != end.term &&
            !consensus->callbacks.on_offer(consensus->data, (uint32_t)message->server_id, &end);

@@ -41,7 +41,9 @@ struct snapshots {
     uint32_t trailing_max;              /* entries kept behind one */
     bool held;                          /* by consensus_hold_snapshots */
     bool ready;                         /* the owner answered */
-    struct consensus_manifest manifest; /* what it answered */
+    struct consensus_manifest manifest; /* what it answered, or what raft restored */
+    uint64_t required_index;            /* one is due until a snapshot covers this index */
+    uint64_t damaged_index; /* the last index of a bad segment that is still to be deleted */
     struct {
         unsigned trailing;
         struct raft_io_snapshot_put *request;
@@ -55,6 +57,8 @@ void snapshots_install(struct snapshots *snapshots, struct raft *raft, uint64_t 
                        uint32_t trailing_max);
 /* An entry was applied: is a snapshot due? */
 void snapshots_count(struct snapshots *snapshots, size_t size);
+/* Makes snapshots due until one covers `index`. */
+void snapshots_require(struct snapshots *snapshots, uint64_t index);
 void snapshots_hold(struct snapshots *snapshots, bool hold);
 /* raft begins one, which covers index. Allocates raft's buffers. RAFT_BUSY, RAFT_NOMEM. */
 int snapshots_begin(struct snapshots *snapshots, uint64_t index, struct raft_buffer *buffers[],

@@ -200,6 +200,28 @@ static int64_t runs_twice(const struct seen *seen, const struct cluster_node *no
     return node->runs_twice ? 1 : 0;
 }
 
+static uint32_t awaited_by(const struct cluster_node *node)
+{
+    const bool tells = node->reachable && node->counters_count > METRIC_AWAITED_NODE;
+    return tells ? (uint32_t)node->counters[METRIC_AWAITED_NODE] : 0;
+}
+
+static void awaited_append(char *text, size_t size, const struct cluster_node *node)
+{
+    append(text, size,
+           "%u has a torn log and cannot vote until node %u returns: start node %u, or delete "
+           "raft/torn-tail on node %u and risk losing the last payments",
+           node->id, awaited_by(node), awaited_by(node), node->id);
+}
+
+static int64_t vote_withheld(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    append(text, PROBLEM_TEXT_BYTES, "node ");
+    awaited_append(text, PROBLEM_TEXT_BYTES, node);
+    return awaited_by(node) != 0 ? 1 : 0;
+}
+
 static int64_t not_closed(const struct seen *seen, const struct cluster_node *node, char *text)
 {
     (void)node;
@@ -215,6 +237,7 @@ static int64_t not_closed(const struct seen *seen, const struct cluster_node *no
 #define HELP_PROBLEMS "docs/operations/troubleshooting.md#health-problems"
 #define HELP_OUTVOTED "docs/operations/recovery.md#a-node-was-outvoted"
 #define HELP_CLOCKS   "docs/operations/deploy.md#clocks"
+#define HELP_TORN     "docs/operations/recovery.md#torn-log"
 #define HELP_RENEW    "docs/operations/certificates.md#renew-certificates"
 
 enum about { ABOUT_CLUSTER, ABOUT_HEARD, ABOUT_ANY }; /* nodes that are heard, or any */
@@ -243,6 +266,7 @@ static const struct problem_row {
     {"wrong_result", HELP_OUTVOTED, ABOUT_CLUSTER, 0, NEVER, 1, wrong_result},
     {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},
     {"not_closed", HELP_PROBLEMS, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
+    {"vote_withheld", HELP_TORN, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, vote_withheld},
 };
 
 /* ---- the sentence -------------------------------------------------------------------------- */
@@ -334,6 +358,19 @@ static void missing_write(const struct seen *seen, char *text)
     }
 }
 
+static void election_write(const struct cluster_status *status, char *text)
+{
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        if (awaited_by(&status->nodes[i]) != 0) {
+            append(text, SUMMARY_BYTES, "Node ");
+            awaited_append(text, SUMMARY_BYTES, &status->nodes[i]);
+            append(text, SUMMARY_BYTES, ".");
+            return;
+        }
+    }
+    append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
+}
+
 static void stopped_write(const struct seen *seen, char *text)
 {
     const struct cluster_status *status = seen->status;
@@ -352,7 +389,7 @@ static void stopped_write(const struct seen *seen, char *text)
                    " Or node %u is cut off and the others still run: query them.", status->node);
         }
     } else if (leader == NULL || !leader->reachable || !leader->refuses) {
-        append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
+        election_write(status, text);
     } else {
         append(text, SUMMARY_BYTES, "Storage is full; reads still work.");
         missing_write(seen, text);

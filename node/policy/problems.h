@@ -10,7 +10,7 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 14, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 15, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     PROBLEM_BEGIN_MS = 2000,
     PROBLEM_END_MS = 10000,

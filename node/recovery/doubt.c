@@ -10,6 +10,7 @@
 
 #include "base/system/log.h"
 #include "node/datadir/audit.h"
+#include "node/datadir/log_repair.h"
 
 #include <errno.h>
 #include <string.h>
@@ -53,6 +54,11 @@ bool doubt_look(struct node *node)
 
 enum status doubt_audit(struct node *node, char *error, size_t error_size)
 {
+    const struct position position = ledger_written(node->ledger);
+    if (!datadir_is_doubted(node->dir) &&
+        !log_repair(datadir_raft_path(node->dir), &position, damage_opened_index(node) != 0)) {
+        fail_stop(EXIT_DISK, PART, "cannot repair the Raft log: %s", strerror(errno));
+    }
     const enum status status = audit_run(node->dir, node->ledger, AUDIT_REPAIR, error, error_size);
     if (status != STATUS_DIVERGED) {
         return status;

@@ -21,6 +21,14 @@ void told_on_cut(void *data, const struct consensus_end *end);
 /* Raft's streams are read unless one of the reasons against it holds. */
 void node_pause_peers(struct node *node);
 
+/* ---- torn.c: called by told.c */
+void torn_begin(struct node *node);
+void torn_tick(struct node *node);
+
+/* ---- files.c */
+/* Does not return if a file of the data directory is gone or replaced. */
+void files_tick(struct node *node, uint64_t now_ns);
+
 /* ---- diverge.c */
 /* The log contradicts this ledger, whose digest at seq is `ours`: zeros if it has none. */
 void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours);

@@ -100,6 +100,7 @@ void told_begin(struct node *node)
 {
     membership_learn(node);
     peers_noted_read(node);
+    torn_begin(node);
     node->loaded = consensus_stored_end(node->consensus);
     node->unheard = node->peers_count > 0 && !MUTANT("votes-unheard");
     node->unheard_ticks = 0;
@@ -277,6 +278,7 @@ void told_tick(struct node *node)
         farther(&log->present, consensus_acknowledged_end(node->consensus, log->raft_id));
     }
     heed(node);
+    torn_tick(node);
     if (node->accused) {
         accused_tick(node);
     }
@@ -307,7 +309,8 @@ void told_send(struct node *node, const struct peer_state *peer)
                 .told = peer->log.before,
                 .committed = consensus_committed_end(node->consensus),
                 .members_index = members.settled ? members.index : 0,
-                .is_member = consensus_is_member(&members, peer->log.raft_id)}};
+                .is_member = consensus_is_member(&members, peer->log.raft_id),
+                .led = node->torn.led}};
     peer_item(node, peer->id, &item);
 }
 
@@ -372,6 +375,7 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     farther(&log->present, told->end);
     peer_note(node, log);
     log->committed = told->committed;
+    log->led = told->led;
     /* Who has not heard this process speaks of another life, or of none. */
     log->members_index = told->heard_run == node->run ? told->members_index : 0;
     log->lists = told->is_member;

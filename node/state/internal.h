@@ -69,6 +69,7 @@ struct peer_log {
     struct consensus_end present;   /* how far its log reached in this run, */
     struct consensus_end before;    /* and in all runs before */
     struct consensus_end committed; /* what it knows to be */
+    struct consensus_end led;       /* as in struct torn_tail */
     uint64_t members_index;         /* as it says: of the members that it goes by, */
     bool lists;                     /* and this node is one of them */
     bool begun;                     /* it has more than `format` makes: noted on this node's disk */
@@ -165,6 +166,19 @@ struct contradiction {
     enum scrub_verdict verdicts[NODES_MAX]; /* and what it said */
 };
 
+/* The restriction of the vote after a torn tail (torn.c). */
+struct torn_tail {
+    uint64_t term;             /* no lost entry has a later one */
+    struct consensus_end safe; /* a log that reaches it has all committed entries; {0}: not torn */
+    struct consensus_end led;  /* the last term that this process led, and its last index in it */
+};
+
+enum { WATCHED_FILES = 8 };
+
+struct watched_file {
+    uint64_t device, inode; /* inode 0: not seen yet */
+};
+
 enum node_stop { STOP_NO, STOP_DRAIN, STOP_TRANSFER, STOP_CLOSE };
 
 struct node {
@@ -232,6 +246,9 @@ struct node {
     uint32_t unheard_ticks;
     bool accused; /* one peer says that its disk forgot: raft hears nobody */
     uint32_t accused_ticks;
+    struct torn_tail torn;
+    struct watched_file files[WATCHED_FILES]; /* files.c */
+    uint64_t files_at_ns;
 
     /* reads (submit.c) */
     struct list barrier_reads; /* reads that wait for a barrier not yet issued */

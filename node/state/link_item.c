@@ -159,6 +159,7 @@ static void log_write(struct buffer *out, const struct link_log *log)
     end_write(out, &log->committed);
     write_u64(out, log->members_index);
     write_u8(out, log->is_member ? 1 : 0);
+    end_write(out, &log->led);
 }
 
 static void log_read(struct reader *reader, struct link_log *log)
@@ -171,6 +172,9 @@ static void log_read(struct reader *reader, struct link_log *log)
     log->committed = end_read(reader);
     log->members_index = read_u64(reader);
     log->is_member = read_u8(reader) == 1;
+    if (reader_left(reader) > 0) {
+        log->led = end_read(reader);
+    }
     if (log->run == 0) {
         reader->failed = true;
     }

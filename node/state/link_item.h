@@ -47,8 +47,9 @@ struct link_log {
     uint64_t heard_run;             /* the receiver's process that the sender hears; 0: none yet */
     struct consensus_end told;      /* the furthest end that the processes before that one told */
     struct consensus_end committed; /* the last entry that the sender knows to be committed */
-    uint64_t members_index; /* raft index of the members that it goes by; 0: they may change */
-    bool is_member;         /* the receiver is one of them, in its life that the sender hears */
+    uint64_t members_index;   /* raft index of the members that it goes by; 0: they may change */
+    bool is_member;           /* the receiver is one of them, in its life that the sender hears */
+    struct consensus_end led; /* the last term that the sender's process led, and its last index */
 };
 
 /* Disk and map of a node. */

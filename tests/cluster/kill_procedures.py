@@ -13,6 +13,7 @@ from client import payment
 from cluster import Cluster, wait_until
 from harness import Run
 from kill_sweep import DOWN, PEER, RAFT, SMALL_LOG, VICTIM, Procedure, Scene, Trial, run_daemon
+from raft_files import batches, flip
 from releases import ARCHIVES, SECOND
 
 SNAPSHOT_PAYMENTS = 280  # with PAD, their entries exceed snapshot_mb = 1
@@ -148,6 +149,14 @@ async def marked_corrupt(run: Run) -> Scene:
     return scene
 
 
+async def flipped_entry(run: Run) -> Scene:
+    """An applied entry in the victim's open segment is corrupt."""
+    scene = await plain(run)
+    path = max(folder(scene.cluster).glob("raft/0*")).rename(folder(scene.cluster) / "raft/open-1")
+    flip(path, batches(path)[1][1])
+    return scene
+
+
 async def earlier_format(run: Run) -> Scene:
     cluster = run.cluster(nodes=3, raft=SMALL_LOG)
     cluster.make_pki()
@@ -259,6 +268,7 @@ PROCEDURES = {
                                           covers=r"raft/(#-#|snapshot)", then=is_a_survivor),
     "repair": Procedure(marked_corrupt, "unlink needs-state",
                         covers="damaged|needs-state$|^rename ledger"),
+    "log repair": Procedure(flipped_entry, "unlink raft/#-#", covers=SEGMENTS),
     "conversion": Procedure(earlier_format, "rmdir ledger.remade", covers="ledger"),
     "conversion in steps": Procedure(earlier_format, "rename ledger.remade", exchanges=False,
                                      covers="^rename ledger"),

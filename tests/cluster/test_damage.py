@@ -237,8 +237,9 @@ async def while_it_runs_what_the_log_must_have_is_not_forgotten(run):
     for _ in range(20):
         await client.call("payment.create", payment(book.bank, account, 1))
     await cluster.wait_equal()
-    os.rename(raft, raft + ".new")  # the node writes there on; its next start finds the old one
-    os.rename(raft + ".old", raft)
+    for name in os.listdir(raft + ".old"):  # in place: a replaced file would stop the node
+        with open(os.path.join(raft, name), "r+b") as file:
+            file.write(read(os.path.join(raft + ".old", name)))
     flip_text(ledger_file(cluster, victim), account.encode())
     log = await cluster.wait_new_life(victim)
     assert DAMAGED in log and MENDED in log and "the log lost its tail" in log, log

@@ -12,7 +12,6 @@ from book import Book, check_cluster, posted
 from client import payment
 from cluster import free_ports, wait_until
 from harness import case
-from test_lagging import SMALL_LOG, Weight
 from test_members import add_nodes, join, taken_in
 
 DATA_STATUS = 65
@@ -344,23 +343,3 @@ async def a_node_that_runs_twice_is_noticed(run):
     cluster.daemon("moved", "--config", clone, "--node", "3", check=True)
     with clone_runs():
         await logged(cluster, 1, "runs_twice: node 3", begin)
-
-
-@case(60)
-async def a_log_whose_snapshots_are_cut_short_is_given_up(run):
-    """It was 74, again and again."""
-    cluster = await run.started(raft=SMALL_LOG)
-    client = await run.client(cluster, await cluster.leader())
-    book = await Book.make(client)
-    await Weight(book, await book.customer(client)).add(client, 3)
-    victim = await cluster.follower()
-    await cluster.wait_equal()
-    await rest(cluster, victim)
-    found = glob.glob(os.path.join(cluster.data_dir(victim), "raft", "snapshot-*.meta"))
-    assert found, "no snapshot was taken"
-    for path in found:
-        os.truncate(path, 0)
-    cluster.start(victim)
-    assert "truncated" in await cluster.wait_new_life(victim)
-    await taken_in(cluster, victim)
-    await check_cluster(cluster)

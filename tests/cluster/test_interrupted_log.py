@@ -12,3 +12,8 @@ async def snapshot(run):
 @case(300, slow=True)
 async def truncation(run):
     await sweep(run, PROCEDURES["truncation"])
+
+
+@case(300, slow=True)
+async def log_repair(run):
+    await sweep(run, PROCEDURES["log repair"])

@@ -128,6 +128,7 @@ async def lost_parts_are_65_and_a_damaged_log_is_given_up(run):
             ("raft", lambda path: damage(path, "0"), ("/raft",))):
         shutil.copytree(whole, cluster.data_dir(1))
         cluster.vouch(1, check=True)
+        os.unlink(os.path.join(cluster.data_dir(1), "ledger/data.mdb"))  # it could repair the log
         change(os.path.join(cluster.data_dir(1), part))
         begin = len(cluster.log_text(1))
         cluster.start(1)

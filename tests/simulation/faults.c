@@ -6,6 +6,7 @@
 #include "tests/simulation/joins.h"
 #include "tests/simulation/stale.h"
 #include "tests/simulation/times.h"
+#include "tests/simulation/torn.h"
 #include "tests/simulation/wire.h"
 
 #include <stdio.h>
@@ -175,6 +176,9 @@ static void split(struct dice *dice)
 
 static void end(struct process *process, struct dice *dice, enum death death, uint64_t down_ms)
 {
+    if (death == DEATH_POWER && process->up && !list_empty(&process->disk.operations)) {
+        torn_mark(process);
+    }
     process_end(process, death);
     process_start_after(process, (down_ms + dice_below(dice, 1000)) * MILLISECONDS);
 }

@@ -10,6 +10,7 @@
 #include "tests/simulation/scenarios.h"
 #include "tests/simulation/stale.h"
 #include "tests/simulation/times.h"
+#include "tests/simulation/torn.h"
 #include "tests/simulation/wire.h"
 
 #include <stdio.h>
@@ -101,6 +102,7 @@ static void run_until_settled(const char *phase, uint32_t group, uint64_t limit_
             continue;
         }
         looked_ns = world.now_ns;
+        torn_relieve();
         const bool all = group == (1U << processes_count) - 1;
         if (settled(group) && (!all || (times_settled() && joins_are_done()))) {
             return;

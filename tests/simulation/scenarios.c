@@ -8,6 +8,7 @@
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
 #include "tests/simulation/times.h"
+#include "tests/simulation/torn.h"
 #include "tests/simulation/wire.h"
 
 #include <string.h>
@@ -416,6 +417,64 @@ static void new_disk(struct dice *dice)
     }
 }
 
+static void set_group(uint32_t group, bool up)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        if ((group >> i & 1) != 0 && up) {
+            revive(&processes[i]);
+        } else if ((group >> i & 1) != 0) {
+            process_end(&processes[i], DEATH_KILL);
+        }
+    }
+}
+
+/*
+ * A bare quorum commits payments and crashes, and one of its nodes loses them to a torn tail. That
+ * node and those that were away must elect nobody, however often it restarts. Then all logs are
+ * torn.
+ */
+static void torn_tail(struct dice *dice)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
+    }
+    struct process *leader = begin();
+    struct process *torn = other_than(bit(leader));
+    uint32_t away = 0;
+    for (uint32_t i = 0; i < processes_count / 2; i++) {
+        away |= bit(other_than(away | bit(leader) | bit(torn)));
+    }
+    set_group(away, false);
+    pay_for(leader, 1);
+    const uint64_t before = oracle_seq();
+    while (oracle_seq() == before) {
+        (void)clients_pay(leader);
+        pass(5 * MILLISECONDS);
+    }
+    const uint64_t written = ledger_written(torn->node->ledger).index;
+    set_group(ALL, false);
+    disk_cut(&torn->disk, written);
+    torn_mark(torn);
+    for (uint32_t round = 0; round < 3; round++) {
+        set_group(away | bit(torn), true);
+        pass(dice_between(dice, 3, 6) * SECONDS);
+        if (process_leader() != NULL) {
+            world_fail("scenario: node %u helped to elect a leader after a torn tail", torn->id);
+        }
+        process_end(torn, DEATH_POWER);
+    }
+    set_group(ALL, true);
+    pay_for(leader_of(ALL), 2);
+    for (uint32_t i = 0; i < processes_count; i++) {
+        (void)clients_pay(&processes[i]);
+        pass(dice_below(dice, 2000) * MICROSECONDS);
+        kill_one(&processes[i]);
+        torn_mark(&processes[i]);
+    }
+    set_group(ALL, true);
+    pay_for(leader_of(ALL), 2);
+}
+
 static void approve_for(struct dice *dice, uint64_t duration_ms)
 {
     for (const uint64_t end_ns = world.now_ns + duration_ms * MILLISECONDS;
@@ -461,6 +520,7 @@ static const struct scenario {
                  {"old-copy", 3, old_copy},
                  {"old-machine", 3, old_machine},
                  {"old-and-away", 3, old_and_away},
+                 {"torn-tail", 3, torn_tail},
                  {"new-disk", 3, new_disk}};
 
 static const struct scenario *scenario_of(const char *name)

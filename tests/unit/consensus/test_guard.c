@@ -496,6 +496,9 @@ static void term_on_a_broken_disk(void *data)
     (void)data;
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
+    for (uint32_t id = 1; id <= 3; id++) {
+        log_watch_run(trio_node(trio, id)->consensus); /* it stores the members */
+    }
     limit_files(0);
     trio_run_for(trio, 15000);
 }

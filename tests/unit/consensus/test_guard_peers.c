@@ -294,10 +294,19 @@ static void a_snapshot_waits_until_its_state_is_there(void **state)
     message.install_snapshot.last_index = 60;
     message.install_snapshot.last_term = 3;
     fake->consensus.callbacks.on_offer = take_none;
+    uint8_t manifest[MANIFEST_BYTES];
+    manifest_encode(&(struct consensus_manifest){.index = 60}, manifest);
+    struct raft_buffer *data = &message.install_snapshot.data;
+    *data = (struct raft_buffer){raft_malloc(MANIFEST_BYTES), MANIFEST_BYTES};
+    memcpy(data->base, manifest, MANIFEST_BYTES);
     fake->recv(&fake->io, &message);
     assert_int_equal(fake->received, 0);
     fake->raft.trail.snapshot.index = 60; /* raft has it: it answers so */
     fake->raft.trail.snapshot.term = 3;
+    *data = (struct raft_buffer){raft_calloc(1, MANIFEST_BYTES), MANIFEST_BYTES};
+    fake->recv(&fake->io, &message); /* a corrupt manifest never reaches it */
+    assert_int_equal(fake->received, 0);
+    *data = (struct raft_buffer){manifest, MANIFEST_BYTES};
     fake->recv(&fake->io, &message);
     assert_int_equal(fake->received, 1);
     fake->raft.trail.snapshot.index = 0;

@@ -1,0 +1,15 @@
+/* Repairs the Raft log's files at a start, if the ledger has all that they lost. */
+#ifndef NODE_LOG_REPAIR_H
+#define NODE_LOG_REPAIR_H
+
+#include "ledger/ledger.h"
+
+/*
+ * Replaces corrupt or missing entries that are applied, and a corrupt snapshot, with a snapshot of
+ * the ledger at `position`. `is_applied`: that position came from this log, not from a peer. Any
+ * other damage leaves the directory unchanged, for the audit and libraft to report. A repair that
+ * is interrupted can be repeated. False with errno if a write fails.
+ */
+bool log_repair(const char *raft_path, const struct position *position, bool is_applied);
+
+#endif

@@ -1,0 +1,100 @@
+"""Reads and damages the files of a node's Raft log."""
+import pathlib
+import struct
+
+from book import Book, posted
+from client import payment
+from cluster import wait_until
+
+SECTOR = 512
+DISK_STATUS = 74
+
+
+def raft_dir(cluster, number):
+    return pathlib.Path(cluster.data_dir(number), "raft")
+
+
+def closed_segments(cluster, number):
+    return sorted(raft_dir(cluster, number).glob("0*"))
+
+
+def open_segment(cluster, number):
+    """The open segment that is being written."""
+    return min(raft_dir(cluster, number).glob("open-*"), key=lambda path: int(path.name[5:]))
+
+
+def newest_snapshot(cluster, number):
+    return max(raft_dir(cluster, number).glob("snapshot-*[0-9]"),
+               key=lambda path: int(path.name.split("-")[2]))
+
+
+def batches(path):
+    """[(offset of the header, of the data, of the end)] of a segment."""
+    data, at, found = path.read_bytes(), 8, []
+    while at + 16 <= len(data) and (count := struct.unpack_from("<Q", data, at + 8)[0]):
+        body = at + 16 + 16 * count
+        end = body + sum(struct.unpack_from("<I", data, at + 28 + 16 * i)[0] for i in range(count))
+        found.append((at, body, end))
+        at = end
+    return found
+
+
+def overwrite(path, at, data):
+    with open(path, "r+b") as file:
+        file.seek(at)
+        file.write(data)
+
+
+def flip(path, at):
+    overwrite(path, at, bytes([path.read_bytes()[at] ^ 4]))
+
+
+def tear(cluster, number):
+    """Leaves what a power cut during a write can leave: data behind an unwritten sector."""
+    path = open_segment(cluster, number)
+    overwrite(path, batches(path)[-1][2] + 2 * SECTOR, b"torn")
+
+
+class Ledger:
+    """A cluster with one account that gets every payment."""
+
+    def __init__(self, run, cluster, book, account):
+        self.run, self.cluster, self.book, self.account = run, cluster, book, account
+        self.paid = 0
+
+    @classmethod
+    async def start(cls, run, payments=10, build=None, **options):
+        cluster = run.cluster(**options)
+        cluster.format()
+        cluster.start(build=build)
+        client = await run.client(cluster, await cluster.wait_leader())
+        book = await Book.make(client)
+        ledger = cls(run, cluster, book, await book.customer(client))
+        await ledger.pay(payments)
+        await cluster.wait_equal()
+        return ledger
+
+    async def pay(self, count=1, pad=0):
+        client = await self.run.client(self.cluster, await self.cluster.wait_leader())
+        more = {"metadata": {"pad": "x" * pad}} if pad else {}
+        for _ in range(count):
+            await client.settled("payment.create", payment(self.book.bank, self.account, 1, **more))
+            self.paid += 1
+
+    async def stop(self, *numbers):
+        for number in numbers or self.cluster.running():
+            assert (await self.cluster.terminate(number, 8))[0] == 0
+
+    async def logged(self, number, text, count=1):
+        async def there():
+            return self.cluster.log_text(number).count(text) >= count
+        await wait_until(f"node {number} to log '{text}'", 20, there)
+
+    async def check(self):
+        """Payments run, none is lost, and no node has given up its vote."""
+        await self.pay()
+        client = await self.run.client(self.cluster, await self.cluster.wait_leader())
+        assert await posted(client, self.account) == self.paid
+        await self.cluster.wait_equal()
+        for number in self.cluster.nodes:
+            assert "rejoin" not in self.cluster.log_text(number), number

@@ -1,0 +1,112 @@
+"""Damage to log entries that the ledger has applied costs neither vote nor service."""
+import os
+
+from client import payment
+from cluster import wait_until
+from harness import case
+from raft_files import (SECTOR, Ledger, batches, closed_segments, flip, newest_snapshot,
+                        open_segment, overwrite, raft_dir)
+from releases import release_build
+
+REPAIRED = "repaired the log"
+
+
+@case(60)
+async def closed_segments_are_repaired_at_a_common_restart(run):
+    ledger = await Ledger.start(run)
+    cluster = ledger.cluster
+    await ledger.stop()
+    flip(closed_segments(cluster, 1)[0], 50)  # the only entry that names the members
+    segment = closed_segments(cluster, 2)[1]
+    flip(segment, batches(segment)[4][1] + 20)
+    os.truncate(closed_segments(cluster, 3)[0], 0)
+    cluster.start()
+    await ledger.check()
+    assert all(REPAIRED in cluster.log_text(number) for number in cluster.nodes)
+
+
+@case(60)
+async def open_segments_are_repaired_after_a_crash(run):
+    """Each node has entries behind the damage that only its log holds."""
+    ledger = await Ledger.start(run, 20)
+    cluster = ledger.cluster
+
+    async def written():  # a backup is complete only when the ledger's file has everything
+        done = cluster.daemon("backup", "--config", cluster.config, "--node", str(number), "--to",
+                              os.path.join(cluster.dir, f"backup{number}"))
+        return done.returncode == 0
+    for number in cluster.nodes:
+        await wait_until("the ledger's file to have the payments", 20, written)
+    await ledger.pay(3)
+    cluster.kill(*cluster.nodes)
+    one, two, three = (open_segment(cluster, number) for number in cluster.nodes)
+    flip(one, batches(one)[5][1] + 20)
+    flip(two, batches(two)[5][0] + 8)  # the number of entries in the batch
+    overwrite(three, 2 * SECTOR, bytes(SECTOR))
+    cluster.start()
+    await ledger.check()
+    assert all(REPAIRED in cluster.log_text(number) for number in cluster.nodes)
+
+
+@case(60)
+async def a_log_of_the_previous_release_is_repaired(run):
+    ledger = await Ledger.start(run, nodes=1, build=release_build("75058d70"))
+    await ledger.stop()
+    segment = closed_segments(ledger.cluster, 1)[1]
+    flip(segment, batches(segment)[4][1] + 20)
+    ledger.cluster.start()
+    await ledger.check()
+
+
+async def with_snapshots(run):
+    ledger = await Ledger.start(run, 1, raft="snapshot_mb = 1")
+    cluster = ledger.cluster
+    client = await run.client(cluster, await cluster.wait_leader())
+    items = [payment(ledger.book.bank, ledger.account, 1, metadata={"pad": "x" * 3000})
+             for _ in range(400)]
+    await client.settled("payment.batch", {"mode": "independent", "items": items}, 60)
+    ledger.paid += len(items)
+
+    async def taken():
+        return all(newest_snapshot(cluster, number) for number in cluster.nodes)
+    await wait_until("a snapshot on every node", 20, taken)
+    return ledger
+
+
+@case(90)
+async def running_nodes_repair_segments_and_snapshots(run):
+    ledger = await with_snapshots(run)
+    cluster = ledger.cluster
+    flip(newest_snapshot(cluster, 1), 30)
+    flip(raft_dir(cluster, 2) / (newest_snapshot(cluster, 2).name + ".meta"), 40)
+    newest_snapshot(cluster, 3).unlink()
+    for number in cluster.nodes:
+        await ledger.logged(number, "repaired the corrupt or missing snapshot")
+    flip(closed_segments(cluster, 1)[-1], 500)
+    closed_segments(cluster, 2)[-1].unlink()
+    await ledger.logged(1, REPAIRED)
+    await ledger.logged(2, REPAIRED)
+    await ledger.pay(2)
+    await ledger.stop(3)
+    cluster.start(3)  # this closes a segment that no snapshot covers
+    await cluster.wait_leader()
+    flip(closed_segments(cluster, 3)[-1], 100)
+    await ledger.logged(3, REPAIRED)
+    await ledger.check()
+    await ledger.stop()
+    for number in cluster.nodes:
+        cluster.daemon("check", "--config", cluster.config, "--node", str(number), check=True)
+
+
+@case(60)
+async def snapshots_are_repaired_at_a_start(run):
+    ledger = await with_snapshots(run)
+    cluster = ledger.cluster
+    await ledger.stop()
+    flip(newest_snapshot(cluster, 1), 30)
+    os.truncate(newest_snapshot(cluster, 2), 0)
+    for path in raft_dir(cluster, 3).glob("snapshot-*.meta"):
+        os.truncate(path, 0)
+    cluster.start()
+    await ledger.check()
+    assert all("repaired the corrupt snapshot" in cluster.log_text(n) for n in cluster.nodes)
