@@ -38,6 +38,7 @@ BREAKS = (
     (rules.file_length, "tests/x.py", "\n" * 601, 601),
     (rules.function_length, "base/x.c", "void f(void)\n{\n" + "    g();\n" * 71 + "}\n", 2),
     (rules.has_test, "gateway/lonely.c", "", 1),
+    (rules.has_test, "ledger/rules/fine.c", "", 1),  # its test is in the parent directory
     (rules.no_tabs, "base/x.c", "int a;\n\tint b;\n", 2),
     (rules.no_tabs, "base/x.c", "int a; \n", 1),
     (rules.line_length, "base/x.h", "/* " + "x" * 100 + " */\n", 1),
