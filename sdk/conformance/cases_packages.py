@@ -9,7 +9,7 @@ import threading
 from pathlib import Path
 
 from cases_programs import blocks, readme
-from test_interop import Browser
+from chromium import Browser
 from world import SDK, Ledger, case, run
 
 TOOLS = SDK / "node_modules" / ".bin"

@@ -17,10 +17,10 @@ import subprocess
 import sys
 import time
 
+from chromium import page
 from client import Client, leg, legs_payment, new_id, payment
 from cluster import Cluster
 from harness import TREE
-from test_page import page
 
 SELLERS = [f"seller:{name}" for name in ("atelier-nord", "bike-works", "casa-verde", "paper-moon")]
 CUSTOMERS = [f"customer:{number}" for number in range(1040, 1400)]

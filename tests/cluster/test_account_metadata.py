@@ -2,7 +2,7 @@
 import json
 
 from harness import case
-from test_sight import key_of, logged_in, town, user_params
+from restricted_users import key_of, logged_in, town, user_params
 
 
 @case(60)

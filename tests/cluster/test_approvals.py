@@ -4,15 +4,17 @@ import json
 import os
 import subprocess
 
+from api_keys import new_user
 from book import Book, fresh
+from chromium import page
 from client import new_id, payment
 from cluster import wait_until
+from command_line import pay_tool
+from example_programs import addresses, example
+from exit_statuses import REFUSED, USAGE
 from harness import case
-from test_access import new_user
-from test_cli import REFUSED, USAGE, pay_tool
-from test_examples import addresses, example
-from test_missing import copied, missing, put_all_back, send
-from test_page import page
+from missing_tool import missing, send
+from rollback import copied, put_all_back
 
 PENDING = 5  # exit status
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from cluster import slow, wait_until
 from harness import TREE, Skip, case
-from test_package import output
+from subprocesses import output
 
 USER = 10001
 # Only the first name is in /etc/hosts. The name server knows every name.

@@ -8,11 +8,12 @@ import shutil
 import signal
 import subprocess
 
+from backups import Backup, prepared, where
 from book import Book, posted
 from client import payment
 from cluster import slow, wait_until
+from exit_statuses import AGAIN_STATUS, DATA_STATUS
 from harness import Skip, case, require_program
-from test_backup import AGAIN_STATUS, DATA_STATUS, Backup, prepared, where
 
 OWN_PIDS = ("unshare", "--pid", "--fork", "--kill-child")
 

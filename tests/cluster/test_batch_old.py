@@ -7,10 +7,10 @@ import struct
 import unicodedata
 import uuid
 
+from command_line import HEAD, Batch
+from exit_statuses import DONE, REFUSED, USAGE
 from harness import case
 from releases import SECOND, release_build
-from test_cli_batch import HEAD, Batch
-from test_cli_money import DONE, REFUSED, USAGE
 
 
 def old_id(name, number, line):

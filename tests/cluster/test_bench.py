@@ -1,8 +1,8 @@
 """payledger bench: what it sends, counts and checks, against real nodes."""
 import json
 
+from command_line import pay_tool
 from harness import case
-from test_cli import pay_tool
 
 
 def bench(cluster, *arguments, env=None):

@@ -3,8 +3,8 @@ import collections
 import json
 import os
 
+from command_line import pay_tool
 from harness import case
-from test_cli import pay_tool
 
 
 def bench(cluster, *arguments, **options):

@@ -11,15 +11,9 @@ import subprocess
 from book import Book, Stream, check_stream
 from cluster import wait_until
 from harness import Skip, case, require_program
+from node_logs import said
 
 AGAIN_STATUS = 75
-
-
-def said(cluster, number, pattern):
-    """A probe for wait_until: does the node's log have such a line?"""
-    async def probe():
-        return re.search(pattern, cluster.log_text(number))
-    return probe
 
 
 def own_network(cluster):

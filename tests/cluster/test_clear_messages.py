@@ -4,12 +4,13 @@ import os
 import signal
 import ssl
 
+from backups import Backup, prepared
 from book import Book
 from client import payment
 from cluster import wait_until
+from command_line import Cli
+from exit_statuses import USAGE
 from harness import case
-from test_backup import Backup, prepared
-from test_cli_money import USAGE, Cli
 
 
 @case(60)

@@ -8,23 +8,13 @@ import uuid
 
 from book import fresh_currency
 from cluster import slow
+from command_line import pay_tool
+from exit_statuses import REFUSED, UNKNOWN, UNREACHABLE, USAGE
 from harness import case
-
-DONE, REFUSED, USAGE, UNKNOWN, UNREACHABLE = range(5)
 
 
 def fresh_name(word):
     return f"{word}-{uuid.uuid4().hex[:12]}"
-
-
-def pay_tool(cluster, *arguments, node=None, status=DONE, **options):
-    """Runs payledger against all nodes (or one) and checks its exit status."""
-    numbers = [node] if node else list(cluster.nodes)
-    addresses = ",".join(f"127.0.0.1:{cluster.nodes[number].client_port}" for number in numbers)
-    env = {"PAYLEDGER_NODES": addresses, **options.pop("env", {})}
-    done = cluster.tool(*arguments, check=False, env=env, **options)
-    assert done.returncode == status, (arguments, done.returncode, done.stdout, done.stderr)
-    return done
 
 
 def opened(cluster):

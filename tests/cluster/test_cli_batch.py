@@ -1,41 +1,15 @@
 """`payledger batch`: no line is paid twice, however the file was edited, and whatever broke."""
 import asyncio
 import json
-import os
 import subprocess
 import unicodedata
 import uuid
 
 from book import fresh
 from cluster import wait_until
+from command_line import HEAD, Batch
+from exit_statuses import DONE, REFUSED, USAGE
 from harness import case
-from test_cli_money import DONE, REFUSED, USAGE, Cli
-
-HEAD = "debit,credit,amount,currency"
-
-
-class Batch(Cli):
-    """A file of payments under a name of its own, edited between its runs."""
-
-    def __init__(self, cluster, **options):
-        super().__init__(cluster, **options)
-        self.name = fresh("batch-")
-        self.path = os.path.join(cluster.dir, self.name)
-
-    def write(self, *lines, head=HEAD):
-        with open(self.path, "w", encoding="utf-8") as file:
-            file.write("".join(line + "\n" for line in ((head,) if head else ()) + lines))
-
-    def send(self, *options, status=DONE):
-        """Runs it; returns how many were posted, posted before, refused, refused before."""
-        done = self.run("batch", self.path, "--name", self.name, *options, "--json", status=status)
-        answer = json.loads(done.stdout)
-        assert answer["unknown"] == answer["unsent"] == 0, done.stdout
-        return tuple(answer[name] for name in
-                     ("posted", "posted_before", "refused", "refused_before"))
-
-    def row(self, amount, debit=None, credit=None, tail=""):
-        return f"{debit or self.bank},{credit or self.alice},{amount},{self.currency}{tail}"
 
 
 @case()

@@ -7,9 +7,9 @@ import subprocess
 import time
 
 from book import fresh
+from command_line import HEAD, Batch, Cli
+from exit_statuses import REFUSED, USAGE
 from harness import case
-from test_cli_batch import HEAD, Batch
-from test_cli_money import REFUSED, USAGE, Cli
 
 
 def save(batch, data):

@@ -4,45 +4,12 @@ import json
 import os
 import re
 
-from book import fresh, fresh_currency
+from book import fresh
 from client import new_id, payment
 from cluster import free_ports
+from command_line import Cli, pay_tool, town
+from exit_statuses import REFUSED, UNKNOWN, UNREACHABLE, USAGE
 from harness import case
-from test_cli import pay_tool
-from test_mandates import town
-
-DONE, REFUSED, USAGE, UNKNOWN, UNREACHABLE = range(5)
-
-
-class Cli:
-    """payledger against some nodes of a cluster, with a currency and two accounts of its own."""
-
-    def __init__(self, cluster, nodes=(1,)):
-        self.cluster = cluster
-        self.options = []
-        for number in nodes:
-            self.options += ["--node", f"127.0.0.1:{cluster.nodes[number].client_port}"]
-        self.currency = fresh_currency()
-        self.bank, self.alice = fresh("bank-"), fresh("alice-")
-
-    def run(self, *words, status=DONE):
-        done = self.cluster.tool(*words, *self.options, check=False)
-        assert done.returncode == status, \
-            f"{' '.join(words)}: status {done.returncode}, wanted {status}: " \
-            f"{done.stdout}{done.stderr}"
-        return done
-
-    def json(self, *words):
-        return json.loads(self.run(*words, "--json").stdout)
-
-    def setup(self, scale=2):
-        self.run("currency", "create", self.currency, str(scale))
-        self.run("account", "open", self.bank, self.currency, "--overdraft", "unlimited")
-        self.run("account", "open", self.alice, self.currency)
-        return self
-
-    def posted(self, account):
-        return int(self.json("account", "get", account)["posted"])
 
 
 @case()

@@ -3,12 +3,12 @@ import os
 import re
 
 from book import Book
+from chromium import page
 from client import new_id, payment
 from cluster import wait_until
+from command_line import pay_tool
 from harness import case
-from test_cli import pay_tool
-from test_page import page
-from test_sight import key_of, town, uid, user_params
+from restricted_users import key_of, town, uid, user_params
 
 ROWS = "document.querySelectorAll('tbody tr').length"
 AWKWARD = ["=1+1", " \"@x;＝;＋;－;＠", "a;-2,\"b\"", "\t=1\u0085\u2028", "<b>bold</b>",

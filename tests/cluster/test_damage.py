@@ -5,37 +5,15 @@ import os
 import random
 import shutil
 
-from book import Book, check_cluster, posted
+from book import check_cluster, posted
 from client import payment
-from cluster import wait_until
+from corruption import DAMAGED, PAYMENTS, filled, flip_text, ledger_file, read, rest
 from harness import case
+from node_logs import logged
 
 DATA_STATUS = 65
-DAMAGED = "the ledger's file is corrupt"
 MENDED = "the transferred ledger is intact"
-PAYMENTS = 200
 PAGE_BYTES = 4096
-
-
-def ledger_file(cluster, number):
-    return os.path.join(cluster.data_dir(number), "ledger", "data.mdb")
-
-
-def read(path):
-    with open(path, "rb") as file:
-        return file.read()
-
-
-def flip_text(path, text):
-    """Flips a bit in each place where the text stands: at least one of them is in use."""
-    data = bytearray(read(path))
-    place = data.find(text)
-    assert place >= 0, f"{text} is not in {path}"
-    while place >= 0:
-        data[place] ^= 1
-        place = data.find(text, place + 1)
-    with open(path, "r+b") as file:  # in place: the node may have it mapped
-        file.write(data)
 
 
 def flip_anywhere(path, count):
@@ -45,30 +23,6 @@ def flip_anywhere(path, count):
         data[place] ^= 1 << random.randrange(8)
     with open(path, "wb") as file:
         file.write(data)
-
-
-async def filled(run, **options):
-    """A cluster with a book of payments; (cluster, book, account)."""
-    cluster = await run.started(**options)
-    client = await run.client(cluster, await cluster.leader())
-    book = await Book.make(client)
-    account = await book.customer(client)
-    for _ in range(PAYMENTS):
-        await client.call("payment.create", payment(book.bank, account, 1))
-    await cluster.wait_equal()
-    return cluster, book, account
-
-
-async def rest(cluster, number):
-    """Stops a node, with all that it has in its ledger."""
-    status, _ = await cluster.terminate(number, 8)
-    assert status == 0, status
-
-
-async def logged(cluster, number, text, after=0):
-    async def there():
-        return text in cluster.log_text(number)[after:]
-    await wait_until(f"node {number} to say '{text}'", 20, there)
 
 
 async def answers(run, cluster, number, account, amount):

@@ -14,7 +14,7 @@ from client import payment
 from cluster import DATA_STATUS, wait_until
 from containers import USER, Engine, execute
 from harness import TREE, case
-from test_lagging import SMALL_LOG
+from state_transfer import SMALL_LOG
 
 DEPLOY = Path(TREE, "deploy")
 NODES = (1, 2, 3)

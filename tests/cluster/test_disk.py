@@ -6,14 +6,13 @@ import re
 import shutil
 import subprocess
 
+from backups import Backup, prepared
 from book import Book, check_cluster
 from client import RpcError, payment
 from cluster import slow, wait_until
 from harness import Skip, case, require_program
 from preload import preloaded
-from releases import SECOND
-from test_backup import Backup, prepared
-from test_release_data import unpacked
+from releases import SECOND, unpacked
 
 DISK_STATUS = 74
 DISK_MIB = 420  # above the reserve of 256 MiB, below which a leader refuses payments

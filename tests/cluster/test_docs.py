@@ -7,9 +7,9 @@ import shlex
 import subprocess
 from pathlib import Path
 
+from cluster_script import Script
 from harness import TREE, case, require_program
 from manual import BLOCK, Shell, page_text, replay
-from test_start_stop import Script
 
 METHODS = "docs/reference/methods"
 

@@ -8,49 +8,15 @@ import re
 import shutil
 import subprocess
 
-from book import Book, check_cluster, posted
-from client import payment
+from book import check_cluster, posted
 from cluster import free_ports, wait_until
+from exit_statuses import CONFIG_STATUS, DATA_STATUS
 from harness import case
-from test_members import add_nodes, join, taken_in
+from membership import add_nodes, join, taken_in
+from node_logs import logged
+from rollback import filled, pay, put_back, rest
 
-DATA_STATUS = 65
 DIVERGED_STATUS = 76
-CONFIG_STATUS = 78
-
-
-async def filled(run, payments=20, **options):
-    """A cluster with a book of payments; (cluster, book, account)."""
-    cluster = await run.started(**options)
-    client = await run.client(cluster, await cluster.leader())
-    book = await Book.make(client)
-    account = await book.customer(client)
-    await pay(client, book, account, payments)
-    await cluster.wait_equal()
-    return cluster, book, account
-
-
-async def pay(client, book, account, count):
-    for _ in range(count):
-        await client.call("payment.create", payment(book.bank, account, 1))
-
-
-async def rest(cluster, *numbers):
-    for number in numbers:
-        status, _ = await cluster.terminate(number, 8)
-        assert status == 0, status
-
-
-async def logged(cluster, number, text, after=0):
-    async def there():
-        return text in cluster.log_text(number)[after:]
-    await wait_until(f"node {number} to say '{text}'", 20, there)
-
-
-def put_back(copy, folder):
-    """As an operator restores files: the folder of before is gone."""
-    shutil.rmtree(folder)
-    shutil.copytree(copy, folder)
 
 
 def rewind(copy, folder):

@@ -7,9 +7,10 @@ import time
 
 from book import Book
 from client import CONNECT_ERRORS, Client, Lost, RpcError, payment
+from command_line import Cli
+from exit_statuses import REFUSED, USAGE
 from harness import case
-from test_cli_money import REFUSED, USAGE, Cli
-from test_lagging import caught_up, prepared
+from state_transfer import caught_up, prepared
 
 
 class Reader:

@@ -6,16 +6,12 @@ import subprocess
 import sys
 import tempfile
 
+from api_keys import close, new_user
 from book import Book
 from client import payment
+from command_line import town
+from example_programs import addresses, example
 from harness import TREE, case
-from test_access import close, new_user
-from test_mandates import town
-
-
-def example(name, *words):
-    return ["/usr/bin/env", f"PYTHONPATH={TREE}/sdk/python", sys.executable,
-            os.path.join(TREE, "examples", name), *words]
 
 
 @case(60)
@@ -26,10 +22,6 @@ async def the_marketplace_passes_its_tests(run):
         env={"PYTHONPATH": f"{TREE}/sdk/python",
              "PAYLEDGERD": os.path.abspath(run.binary("payledgerd"))})
     assert done.returncode == 0 and "Ran 0 " not in done.stderr, done.stderr
-
-
-def addresses(cluster):
-    return [f"127.0.0.1:{node.client_port}" for node in cluster.nodes.values()]
 
 
 def balance(path, account):

@@ -4,11 +4,13 @@ import shutil
 import signal
 
 from book import check_cluster, posted
+from exit_statuses import CONFIG_STATUS
 from harness import case
+from membership import taken_in
+from node_logs import logged
 from preload import preloaded
-from test_doubt import CONFIG_STATUS, filled, logged, pay, put_back, rest
-from test_lagging import SMALL_LOG, Weight
-from test_members import taken_in
+from rollback import filled, pay, put_back, rest
+from state_transfer import SMALL_LOG, Weight
 
 DISK_STATUS = 74
 

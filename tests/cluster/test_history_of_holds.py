@@ -1,5 +1,5 @@
 """How `payledger history` shows the changes of a hold."""
-from test_cli_money import Cli
+from command_line import Cli
 from harness import case
 
 

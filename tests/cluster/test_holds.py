@@ -3,8 +3,9 @@ import asyncio
 
 from book import Book, fresh
 from client import new_id, payment
+from command_line import Cli
+from exit_statuses import REFUSED, USAGE
 from harness import case
-from test_cli_money import REFUSED, USAGE, Cli
 
 
 async def account(client, name, **mode):

@@ -1,6 +1,5 @@
 """`payledgerd import` makes a backup from a dated history, or nothing at all."""
 import collections
-import json
 import os
 import pathlib
 import pty
@@ -8,22 +7,14 @@ import subprocess
 import time
 from decimal import Decimal
 
-import test_berka as berka
+import berka
+from backups import Backup, prepared, where
 from client import payment
 from cluster import slow
+from exit_statuses import DATA_STATUS
 from harness import Skip, case
-from test_backup import DATA_STATUS, Backup, prepared, where
-from test_sight import uid
-
-
-def line(when, method, params):
-    return json.dumps({"time": when if "T" in when else when + "T00:00:00Z", "method": method,
-                       "params": params})
-
-
-def pay(when, number, debit, credit, amount, **more):
-    return line(when, "payment.create", payment(debit, credit, amount, id=uid(number), **more))
-
+from import_files import imported, line, pay, restored
+from restricted_users import uid
 
 START = [
     line("2024-01-01", "currency.create", {"code": "EUR", "scale": 2}),
@@ -38,21 +29,6 @@ HISTORY = START + [
         payment("shop", "ann", 1, id=uid(4))]}),
     line("2024-04-01", "account.update", {"id": "shop", "overdraft": "5"})]
 BALANCES = "id,posted\nbank,10000\nann,7501\nshop,2499\n"
-
-
-def imported(cluster, lines, balances=None, to="backup", **options):
-    text = lines if isinstance(lines, bytes) else "\n".join(lines).encode()
-    pathlib.Path(cluster.dir, "history.jsonl").write_bytes(text)
-    pathlib.Path(cluster.dir, "balances.csv").write_text(balances or "", encoding="utf-8")
-    expect = () if balances is None else ("--expect", "balances.csv")
-    return cluster.daemon("import", "--from", "history.jsonl", "--to", to, *expect, **options)
-
-
-async def restored(run, cluster):
-    Backup(cluster).restore(cluster)
-    cluster.start()
-    await cluster.wait_leader()
-    return await run.client(cluster)
 
 
 @case(60)

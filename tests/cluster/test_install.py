@@ -10,7 +10,7 @@ from pathlib import Path
 
 from cluster import slow
 from harness import TREE, Skip, case
-from test_package import output
+from subprocesses import output
 
 # What the user has typed, and the line after a tab.
 COMPLETIONS = {

@@ -3,11 +3,11 @@ import itertools
 import json
 import signal
 
+from api_keys import close, new_user, posted_code
 from book import Book, fresh
 from client import leg, legs_payment, payment
 from cluster import wait_until
 from harness import case
-from test_access import close, new_user, posted_code
 
 
 def lines(cluster, number, *parts):

@@ -4,23 +4,16 @@ import json
 import pathlib
 import time
 
+from api_keys import close, new_user
 from client import new_id, payment
 from cluster import wait_until
+from command_line import pay_tool, town
+from exit_statuses import REFUSED, USAGE
+from fake_clock import DAY_S, clocks
 from harness import case
-from test_access import close, new_user
-from test_cli import REFUSED, USAGE, pay_tool
-from test_clocks import DAY_S, clocks
-from test_sight import pushed_until
+from restricted_users import pushed_until
 
 DAILY = ("--debit", "carol", "--credit", "shop:*", "--max", "50.00 EUR", "--per", "day")
-
-
-def town(cluster):
-    pay_tool(cluster, "currency", "create", "EUR", "2")
-    pay_tool(cluster, "account", "open", "bank", "EUR", "--normal", "debit")
-    for account in ("carol", "customer:7", "shop:1"):
-        pay_tool(cluster, "account", "open", account, "EUR")
-        pay_tool(cluster, "pay", "bank", account, "500.00 EUR")
 
 
 def tool_as(cluster, key, *words, status=0):

@@ -9,51 +9,12 @@ from book import Book, check_cluster, fresh, posted
 from client import leg, legs_payment, new_id, payment
 from cluster import free_ports
 from harness import case
-from test_doubt import filled, pay, put_back, rest
+from missing_tool import missing, send
+from rollback import copied, filled, pay, put_all_back, rest
 
 DATA_STATUS = 65
 AGAIN_STATUS = 75
 CONFIG_STATUS = 78
-
-
-def missing(cluster, folder, number, **options):
-    node = f"127.0.0.1:{cluster.nodes[number].client_port}"
-    return cluster.daemon("missing", "--from", folder, "--node", node, **options)
-
-
-def send(cluster, text, **options):
-    """Sends requests; returns (done, refused)."""
-    path = os.path.join(cluster.dir, "requests")
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(text)
-    node = f"127.0.0.1:{cluster.nodes[1].client_port}"
-    done = cluster.tool("call", "--file", path, "--node", node, **options)
-    words = done.stderr.splitlines()[-1].split()
-    return int(words[0]), int(words[2])
-
-
-async def copied(run, cluster):
-    """Keeps how all nodes are now; returns a client of their next life, and the folder."""
-    then = os.path.join(cluster.dir, "then")
-    await rest(cluster, *cluster.nodes)
-    for number in cluster.nodes:
-        shutil.copytree(cluster.data_dir(number), os.path.join(then, str(number)))
-    cluster.start()
-    return await run.client(cluster, await cluster.wait_leader()), then
-
-
-async def put_all_back(cluster, then):
-    """All nodes forget what happened since `then`; returns the disk of one that did not."""
-    kept = os.path.join(cluster.dir, "kept")
-    await rest(cluster, *cluster.nodes)
-    os.rename(cluster.data_dir(1), kept)
-    os.mkdir(cluster.data_dir(1))
-    for number in cluster.nodes:
-        put_back(os.path.join(then, str(number)), cluster.data_dir(number))
-        cluster.vouch(number, check=True)
-    cluster.start()
-    await cluster.wait_leader()
-    return kept
 
 
 @case(120)

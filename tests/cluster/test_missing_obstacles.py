@@ -3,12 +3,13 @@ back, whether the later changes are sent before or after them."""
 import json
 import pathlib
 
+from backups import Backup, prepared
 from book import Book, posted
 from client import leg, legs_payment, new_id, payment
 from cluster import slow, wait_until
+from exit_statuses import DATA_STATUS
 from harness import case
-from test_backup import DATA_STATUS, Backup, prepared
-from test_missing import missing, send
+from missing_tool import missing, send
 
 
 class Loss:

@@ -6,10 +6,12 @@ import struct
 
 from book import check_cluster, posted
 from cluster import wait_until
+from exit_statuses import DATA_STATUS
 from harness import case
-from test_doubt import DATA_STATUS, filled, logged, pay, rest
-from test_lagging import SMALL_LOG, Weight
-from test_members import taken_in
+from membership import taken_in
+from node_logs import logged
+from rollback import filled, pay, rest
+from state_transfer import SMALL_LOG, Weight
 
 
 def folder(cluster, number):

@@ -8,17 +8,12 @@ import tempfile
 
 from cluster import wait_until
 from harness import HERE, TREE, Skip, case
+from subprocesses import output
 
 NAMESPACES = ["--mount", "--pid", "--net", "--ipc", "--uts", "--cgroup"]
 AS_USER = "runuser -u payledger --"
 NODE = "--config /etc/payledger/cluster.conf --node"
 PAY = "payledger --timeout 30000"
-
-
-def output(*command):
-    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-    assert done.returncode == 0, f"{command[-1]}: {done.returncode}\n{done.stdout}{done.stderr}"
-    return done.stdout.strip()
 
 
 class Machine:

@@ -1,16 +1,10 @@
 """The page of GET / in a real browser: what it says, that it finds payments, that a narrow screen
 shows all of it, and that no name becomes markup."""
-import contextlib
-import json
-import shutil
-
 from book import Book
+from chromium import TEXT, page
 from client import leg, legs_payment, new_id, payment
-from cluster import wait_until
-from harness import Skip, case
-from test_interop import Browser
+from harness import case
 
-TEXT = "(document.getElementById('{}')?.innerText.replaceAll('\\u00a0', ' ') ?? '')"
 # What is wider than the window, as "tag: pixels"; "" where all fits.
 WIDE = """[...document.querySelectorAll("body *")].filter((one) => one.getBoundingClientRect().right
   > innerWidth + 1 && getComputedStyle(one).position !== "absolute" && !one.closest("thead")
@@ -36,63 +30,6 @@ CONTRAST = """(() => {
     return (pair[1] + 0.05) / (pair[0] + 0.05);
   }));
 })()"""
-
-
-@contextlib.asynccontextmanager
-async def page(cluster, number=1, address=""):
-    """A browser that shows the page of a node: gives functions to evaluate a script, and to wait
-    until one is true."""
-    program = shutil.which("chromium") or shutil.which("chromium-browser")
-    if program is None:
-        raise Skip("chromium is not installed (Debian package chromium)")
-    browser = Browser(program)
-    try:
-        await browser.open()
-        session = await browser.page(
-            f"http://127.0.0.1:{cluster.nodes[number].client_port}/{address}")
-
-        async def evaluate(script):
-            return await browser.evaluate(session, script)
-
-        async def until(script):
-            return await wait_until(script, 20, lambda: evaluate(script))
-
-        async def sees(*texts, within="view"):
-            """Waits until an element shows all these texts, and returns its text."""
-            await until(f"{json.dumps(texts)}.every((one) => {TEXT.format(within)}.includes(one))")
-            return await evaluate(TEXT.format(within))
-
-        async def go(address, *texts):
-            await evaluate("new Promise((done) => { addEventListener('hashchange', () => done());"
-                           f"location.hash = {json.dumps(address)} }})")
-            return await sees(*texts)
-
-        async def enter(field, text):
-            await until(f"document.getElementById('{field}').offsetParent !== null")
-            await evaluate(f"document.getElementById('{field}').focus()")
-            await evaluate.type(text)
-            await evaluate.key("Enter", 13)
-
-        async def screen(width, scheme="light", height=900):
-            await browser.command("Emulation.setDeviceMetricsOverride", {
-                "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}, session)
-            await browser.command("Emulation.setEmulatedMedia", {
-                "features": [{"name": "prefers-color-scheme", "value": scheme}]}, session)
-        evaluate.screen, evaluate.until = screen, until
-        evaluate.sees, evaluate.go, evaluate.enter = sees, go, enter
-        evaluate.command = lambda method, params=None: browser.command(method, params, session)
-        evaluate.type = lambda text: browser.command("Input.insertText", {"text": text}, session)
-        evaluate.key = lambda key, code: press(browser, session, key, code)
-        yield evaluate
-    finally:
-        await browser.close()
-
-
-async def press(browser, session, key, code):
-    for kind in ("keyDown", "keyUp"):
-        text = {"text": "\r"} if key == "Enter" and kind == "keyDown" else {}
-        await browser.command("Input.dispatchKeyEvent", {
-            "type": kind, "key": key, "code": key, "windowsVirtualKeyCode": code, **text}, session)
 
 
 @case(120)

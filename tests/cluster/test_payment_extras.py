@@ -5,10 +5,12 @@ import os
 from book import Book, fresh
 from client import balances, leg, legs_payment, new_id, payment
 from cluster import wait_until
+from command_line import Cli
+from exit_statuses import REFUSED, USAGE
 from harness import case
-from test_cli_money import REFUSED, USAGE, Cli
-from test_missing import copied, missing, put_all_back, send
-from test_sight import logged_in, town, user_params
+from missing_tool import missing, send
+from restricted_users import logged_in, town, user_params
+from rollback import copied, put_all_back
 
 CREATE = "payment.create"
 

@@ -2,7 +2,7 @@
 they have nothing in common each says which of them is too old."""
 from cluster import wait_until
 from harness import case
-from test_certificates import LINK, hello, peer_asks
+from peer_port import LINK, hello, peer_asks
 
 VERSION_REFUSED = 2
 

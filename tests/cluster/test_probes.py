@@ -12,8 +12,8 @@ import threading
 from book import Book
 from cluster import slow, wait_until
 from harness import case
-from test_boot import said
-from test_lagging import Weight, caught_up, prepared, slow_links, with_proxies
+from node_logs import said
+from state_transfer import Weight, caught_up, prepared, slow_links, with_proxies
 
 
 async def waits_for(cluster, number, pattern):

@@ -1,10 +1,11 @@
 """What every node says of the cluster: one sentence, and the problems."""
 import asyncio
 
+from api_keys import close, new_user
 from cluster import free_ports, wait_until
+from command_line import pay_tool
+from exit_statuses import REFUSED
 from harness import case
-from test_access import close, new_user
-from test_cli import REFUSED, pay_tool
 
 
 async def expect(cluster, number, sentence, *codes):

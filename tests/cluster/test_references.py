@@ -4,8 +4,8 @@ import os
 from book import Book, fresh
 from client import new_id, payment
 from cluster import wait_until
+from command_line import pay_tool
 from harness import case
-from test_cli import pay_tool
 
 # Pairs that are one reference. Release beb403e3 accepted only the second of each.
 SPELLINGS = [("thanks \u2764\ufe0f", "thanks \u2764"), ("order\t7", "order 7"),

@@ -2,11 +2,11 @@
 import asyncio
 import json
 
-from book import Book, fresh
-from book import posted as posted_of
+from book import Book, fresh, posted as posted_of
 from client import new_id, payment
+from command_line import Cli
+from exit_statuses import REFUSED, USAGE
 from harness import case
-from test_cli_money import REFUSED, USAGE, Cli
 
 
 @case()

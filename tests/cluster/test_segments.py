@@ -5,10 +5,12 @@ import pathlib
 import re
 import shutil
 
+from backups import prepared
 from book import posted
+from exit_statuses import DATA_STATUS
 from harness import case
-from test_backup import prepared
-from test_doubt import DATA_STATUS, filled, logged, pay, rest
+from node_logs import logged
+from rollback import filled, pay, rest
 
 DISK_STATUS = 74
 SECTOR = 512

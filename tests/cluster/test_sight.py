@@ -1,58 +1,14 @@
 """A user learns nothing of what is not his, and asks no more than his rate."""
 import asyncio
-import hashlib
 import json
 import os
 import re
 
-from client import Client, balances, payment
+from client import balances, payment
 from cluster import wait_until
+from exit_statuses import DONE, REFUSED
 from harness import case
-from test_cli import DONE, REFUSED
-
-
-def key_of(user):
-    return "plk1_" + hashlib.sha256(user.encode()).hexdigest()[:42] + "A"
-
-
-def user_params(user, **more):
-    return {"id": user, "fingerprint": hashlib.sha256(key_of(user).encode()).hexdigest(), **more}
-
-
-def uid(number):
-    return f"abcdef00-0000-4000-8000-{number:012}"
-
-
-async def logged_in(run, cluster, user, node=1):
-    client = await Client.open(cluster.url(node).replace("://", f"://user:{key_of(user)}@"))
-    run.clients.append(client)
-    return client
-
-
-async def town(run, nodes=1):
-    """carol has 10.00 EUR. Gives the cluster, an administrator's client and hers."""
-    cluster = await run.started(nodes=nodes)
-    await (await run.client(cluster)).settled("user.create", user_params("ann", role="admin"))
-    ann = await logged_in(run, cluster, "ann")
-    await ann.call("access.set", {"closed": True})
-    await ann.call("currency.create", {"code": "EUR", "scale": 2})
-    await ann.call("account.open", {"id": "bank", "currency": "EUR", "overdraft": "unlimited"})
-    for name in ("carol", "shop"):
-        await ann.call("account.open", {"id": name, "currency": "EUR"})
-    await ann.call("payment.create", payment("bank", "carol", 1000, id=uid(1)))
-    await ann.call("user.create", user_params("carol"))
-    return cluster, ann, await logged_in(run, cluster, "carol", nodes)
-
-
-def pushed(client):
-    return [one["params"] for one in client.strays if one["method"] == "event"]
-
-
-async def pushed_until(client, seq):
-    async def there():
-        return any(one["seq"] >= seq for one in pushed(client))
-    await wait_until(f"the event of seq {seq}", 20, there)
-    return pushed(client)
+from restricted_users import key_of, logged_in, pushed, pushed_until, town, uid, user_params
 
 
 async def secrets(run, cluster, ann, world):

@@ -5,7 +5,7 @@ import random
 
 from client import leg, legs_payment, payment
 from harness import case
-from test_sight import key_of, town, uid
+from restricted_users import key_of, town, uid
 
 DONE, REFUSED, UNKNOWN, PENDING = 0, 1, 3, 5
 

@@ -11,6 +11,7 @@ import subprocess
 from book import Book, Stream, check_stream, posted
 from client import payment
 from cluster import free_ports, slow, wait_until
+from cluster_script import Script
 from harness import TREE, case
 
 USAGE, DATA, DISK, CONFIG = 64, 65, 74, 78
@@ -378,44 +379,6 @@ async def restart_finds_everything(run):
     client = await run.client(cluster, 2)
     assert await posted(client, account) == 12345
     assert await cluster.wait_equal() == before
-
-
-class Script:
-    """scripts/cluster on a directory of its own, with ports that are free just now."""
-
-    def __init__(self, run, path):
-        self.run = run
-        self.dir = path
-        self.ports = None
-        while self.ports is None:
-            client, peer = free_ports(2)
-            if all(self.free(port + i) for port in (client, peer) for i in range(3)):
-                self.ports = {"--client-port": client, "--peer-port": peer}
-
-    @staticmethod
-    def free(port):
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) != 0
-
-    async def __call__(self, verb, *arguments, ports=None, status=0):
-        words = [str(word) for option in (ports or {}).items() for word in option]
-        done = await asyncio.to_thread(
-            subprocess.run, [os.path.join(TREE, "scripts", "cluster"), verb, "--dir", self.dir,
-                             "--build", self.run.build, *words, *arguments],
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=slow(60), check=False)
-        assert done.returncode == status, (verb, arguments, done)
-        return done
-
-    def payments(self, number=1):
-        """The number of payments that node 1 knows of."""
-        done = subprocess.run([self.run.binary("payledger"), "call", "ledger.info", "--node",
-                               f"127.0.0.1:{self.ports['--client-port'] + number - 1}"],
-                              capture_output=True, text=True, check=True)
-        return int(re.search(r'"payments":(\d+)', done.stdout).group(1))
-
-    def process(self, name):
-        with open(os.path.join(self.dir, name), encoding="ascii") as file:
-            return int(file.read())
 
 
 @case(150)

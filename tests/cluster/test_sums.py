@@ -1,11 +1,11 @@
 """account.sum and `totals --prefix --at`."""
 import json
 
+from backups import prepared
 from client import payment
 from harness import case
-from test_backup import prepared
-from test_import import imported, line, pay, restored
-from test_sight import logged_in, user_params
+from import_files import imported, line, pay, restored
+from restricted_users import logged_in, user_params
 
 WALLETS = 4500  # more than one call looks at
 LARGEST = 2 ** 112 - 1

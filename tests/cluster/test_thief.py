@@ -11,9 +11,10 @@ import time
 
 from book import Book, check_cluster, posted
 from client import payment
+from corruption import filled, flip_text, ledger_file, read, rest
 from harness import case
-from test_certificates import hello, peer_says
-from test_damage import filled, flip_text, ledger_file, logged, read, rest
+from node_logs import logged
+from peer_port import hello, peer_says
 
 COPY = 3
 NOT_REACHED, CONFIRMED, DENIED, AHEAD = 1, 4, 5, 6

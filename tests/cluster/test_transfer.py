@@ -10,8 +10,8 @@ from book import Book, check_cluster
 from client import RpcError, payment
 from cluster import wait_until
 from harness import case
-from test_lagging import Weight, slow_links, with_proxies
-from test_members import taken_in
+from membership import taken_in
+from state_transfer import Weight, slow_links, with_proxies
 
 DISK_STATUS = 74
 # Holds a read transaction of the ledger in argv[1], as a backup does for a moment.

@@ -6,9 +6,10 @@ import re
 
 from book import Book, Stream, check_stream
 from cluster import wait_until
+from command_line import pay_tool
+from corruption import DAMAGED, flip_text, ledger_file, rest
+from exit_statuses import UNREACHABLE
 from harness import Skip, case
-from test_cli import UNREACHABLE, pay_tool
-from test_damage import DAMAGED, flip_text, ledger_file, rest
 
 NEWER = 69
 LEVEL = 2  # the highest that this build runs

@@ -6,8 +6,8 @@ import signal
 
 from cluster import free_ports, wait_until
 from harness import case
-from test_doubt import logged
-from test_members import ends_well, paying
+from membership import ends_well, paying
+from node_logs import logged
 
 CONFIG = 78
 

@@ -291,6 +291,17 @@ def has_test(tree):
             yield path, 1, "an exception for a file that is not there"
 
 
+def no_test_imports(tree):
+    """Helpers that several cluster tests share live in support modules, not in test files."""
+    topics = {os.path.basename(path)[:-3] for path in tree.files
+              if re.fullmatch(r"tests/cluster/test_\w+\.py", path)}
+    for path, text in tree.texts().items():
+        for number, line in enumerate(text.splitlines(), 1):
+            found = re.match(r"\s*(?:from|import)\s+(test_\w+)", line)
+            if found and found.group(1) in topics:
+                yield path, number, f"move what this needs of {found.group(1)} to a support module"
+
+
 def no_tabs(tree):
     for path, text in tree.texts().items():
         for number, line in enumerate(text.splitlines(), 1):
@@ -323,4 +334,5 @@ def no_struct_typedef(tree):
 
 
 RULES = (include_order, directories, doors, banned_calls, ledger_is_deterministic, file_length,
-         function_length, has_test, no_tabs, line_length, nothing_unfinished, no_struct_typedef)
+         function_length, has_test, no_test_imports, no_tabs, line_length, nothing_unfinished,
+         no_struct_typedef)

@@ -19,7 +19,7 @@ BREAKS = (
     (rules.include_order, "node/tools/x.c", '#include "node/state/internal.h"\n', 1),
     (rules.include_order, "node/request/x.c", '#include "node/wiring.h"\n', 1),
     (rules.directories, "node/unlisted/x.h", "", 1),
-    (rules.directories, "base/text/x.h", "", 1),
+    (rules.directories, "base/net/x.h", "", 1),
     (rules.doors, "ledger/x.c", "#include <uv.h>\n", 1),
     (rules.doors, "base/bytes.c", "#include <uv.h>\n", 1),
     (rules.doors, "node/x.c", "#include <raft.h>\n", 1),
@@ -39,6 +39,8 @@ BREAKS = (
     (rules.function_length, "base/x.c", "void f(void)\n{\n" + "    g();\n" * 71 + "}\n", 2),
     (rules.has_test, "gateway/lonely.c", "", 1),
     (rules.has_test, "ledger/rules/fine.c", "", 1),  # its test is in the parent directory
+    (rules.no_test_imports, "tests/cluster/test_x.py", "from test_cli import tool\n", 1),
+    (rules.no_test_imports, "sdk/x.py", "def f():\n    import test_cli as cli\n", 2),
     (rules.no_tabs, "base/x.c", "int a;\n\tint b;\n", 2),
     (rules.no_tabs, "base/x.c", "int a; \n", 1),
     (rules.line_length, "base/x.h", "/* " + "x" * 100 + " */\n", 1),
@@ -57,7 +59,7 @@ FINE = (
     ("ledger/fine.c", '#include "base/fine.h"\n/* no double here */\n'),
     ("tests/unit/ledger/test_fine.c", ""),
     ("gateway/session/fine.h", '#include "gateway/events/feed.h"\n#include "gateway/call.h"\n'),
-    *((f"base/text/full{number}.h", "") for number in range(rules.DIRECTORY_FILES_MAX)),
+    *((f"base/net/full{number}.h", "") for number in range(rules.DIRECTORY_FILES_MAX)),
     *((path, "") for source_and_place in rules.WITHOUT_TEST.items() for path in source_and_place),
 )
 

@@ -1,0 +1,6 @@
+"""The exit statuses of payledger and payledgerd."""
+
+DONE, REFUSED, USAGE, UNKNOWN, UNREACHABLE = range(5)
+DATA_STATUS = 65
+AGAIN_STATUS = 75
+CONFIG_STATUS = 78
