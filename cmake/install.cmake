@@ -25,7 +25,7 @@ install_files(doc/payledger ${top}/README.md ${top}/CHANGELOG.md ${top}/LICENSE 
 install_files(doc/payledger ${top}/examples USE_SOURCE_PERMISSIONS)
 # The manual links to these by their paths in the source tree.
 foreach(path cluster.conf monitoring/alerts.yml monitoring/grafana.json sdk/python/README.md
-        sdk/typescript/README.md)
+        sdk/typescript/README.md sdk/go/README.md sdk/java/README.md)
     get_filename_component(directory doc/payledger/${path} DIRECTORY)
     install_files(${directory} ${top}/${path})
 endforeach()

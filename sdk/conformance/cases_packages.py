@@ -46,15 +46,21 @@ def scratch(t):
     return directory
 
 
-async def install_each_way(t, prepare, pay):
-    """Runs each installation recipe of the guide in a new project, and pays from it."""
-    top = scratch(t)
+async def commit_copy(top):
+    """Returns a new git repository with the libraries as they are now."""
     repository = top / "repository"
     shutil.copytree(SDK, repository / "sdk", ignore=shutil.ignore_patterns("node_modules"))
     for name in ("package.json", ".gitignore"):
         shutil.copy(SDK.parent / name, repository)
     await run("sh", "-ec", "git init -q; git add .; git -c user.name=test -c user.email=test@test "
               "-c commit.gpgsign=false commit -qm test", cwd=repository)
+    return repository
+
+
+async def install_each_way(t, prepare, pay):
+    """Runs each installation recipe of the guide in a new project, and pays from it."""
+    top = scratch(t)
+    repository = await commit_copy(top)
     recipes = [one for one in blocks((SDK.parent / "docs/guides/sdks.md").read_text(), "sh")
                if ("pip install" if t.target.python else "npm install") in one]
     assert len(recipes) >= 2

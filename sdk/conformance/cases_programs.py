@@ -1,7 +1,7 @@
 """Whole programs: exit, fork, threads, module loading, the test helpers, and the READMEs."""
 import re
 
-from world import SDK, Ledger, call, case, failed, once_a_language, run
+from world import SDK, Ledger, call, case, failed, once_a_language, run, scripted
 
 
 def readme(target):
@@ -17,7 +17,7 @@ async def the_generated_files_are_current(_t):
     await run(SDK / "generate", "--check")
 
 
-@case()
+@case(scripted)
 async def a_process_exits_without_close(t):
     """It must exit well before the 30 s after which idle sockets are dropped."""
     if t.target.python:

@@ -177,7 +177,8 @@ async def cancelling_stops_only_the_wait(t):
     gate.open()
     (cancelled, neighbour), (alone,), *others = await asyncio.gather(*running)
     for outcome in (cancelled, alone):
-        failed(outcome, *["Cancelled"] if t.target.python else ["OutcomeUnknown", "aborted"])
+        native = t.target.python or t.target.language == "java"  # the language fixes the exception
+        failed(outcome, *["Cancelled"] if native else ["OutcomeUnknown", "aborted"])
     assert value(neighbour)["id"] == shared[1]["params"]["id"]
     value(await client.one(t.pay()))
     assert await t.ledger.posted([*shared, queued, expired]) == [1, 1, 0, 0]

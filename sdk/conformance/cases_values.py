@@ -8,7 +8,8 @@ from pathlib import Path
 
 from cluster import slow
 from proxy import DROP, error, instead, passing
-from world import HERE, Ledger, call, case, failed, new_id, new_key, once_a_language, value
+from world import (HERE, Ledger, call, case, failed, new_id, new_key, once_a_language, scripted,
+                   value)
 
 VECTORS = json.loads((HERE / "vectors.json").read_text())
 
@@ -17,21 +18,22 @@ async def apply(t, name, inputs):
     return value(await t.driver.send("apply", name=name, inputs=inputs))
 
 
-@case(once_a_language)
+@case(lambda target: once_a_language(target) or target.compiled)
 async def amounts_and_ids_match_the_vectors(t):
     for text, scale, units, printed in VECTORS["amounts"]:
         assert await apply(t, "parse_amount", [[text, scale]]) == [{"value": int(units)}]
         assert await apply(t, "format_amount", [[{"$int": units}, scale]]) == [{"value": printed}]
     for outcome in await apply(t, "parse_amount", VECTORS["bad_amounts"]):
         failed(outcome, "ValueError")
-    for name in ("parse_amount", "format_amount"):
+    for name in ("parse_amount", "format_amount") * scripted(t.target):
         for outcome in await apply(t, name, [[19.99, 2], [True, 2], ["1", "2"]]):
             failed(outcome, "TypeError")
     names = VECTORS["ids"] + [[space, name, str(uuid.uuid5(uuid.UUID(space), name))]
                               for space, name in ((new_id(), "x" * n) for n in range(130))]
     assert [value(one) for one in await apply(t, "id_from", [one[:2] for one in names])] == \
         [one[2] for one in names]
-    failed((await apply(t, "id_from", [["orders", "7"]]))[0], "ValueError", says="namespace")
+    failed((await apply(t, "id_from", [["orders", "7"]]))[0], "ValueError",
+           says="UUID" if t.target.compiled else "namespace")
     begin = time.time() * 1000 - 1000
     ids = [uuid.UUID(value(one)) for one in await apply(t, "new_id", [[]] * 500)]
     assert len(set(ids)) == 500 and all(one.version == 7 and one.int >> 80 > begin for one in ids)
@@ -93,7 +95,7 @@ async def amounts_are_exact(t):
     assert (account["overdraft"], account["available"]) == ("unlimited", None)
     assert value(await client.send("scale", code="EUR")) == 2
     failed(await client.send("scale", code="XXX"), "Refused", "currency_not_found")
-    if t.target.python:
+    if t.target.python or t.target.compiled:
         fields = json.dumps({**t.fields(amount="1"), "metadata": {"huge": 0.5}})
         t.ledger.cluster.http(1, "POST", "/v1", '{"jsonrpc":"2.0","id":1,"method":"payment.create",'
                               f'"params":{fields.replace("0.5", "1e999999")}}}',
@@ -102,7 +104,7 @@ async def amounts_are_exact(t):
         assert stored["metadata"] == {"huge": Decimal("1e999999")}
 
 
-@case()
+@case(scripted)
 async def bad_input_sends_nothing(t):
     proxy, client = await t.behind()
     leg = {"debit": t.bank, "credit": t.shop, "amount": 0.5}
@@ -126,8 +128,15 @@ async def bad_input_sends_nothing(t):
         failed(await client.one(one), kind, says=says)
     failed(await client.iterate(call("follow")), "TypeError", says="cursor")
     assert not proxy.transports
+    failed((await t.open(timeot=1))[1], "TypeError", says="timeot")
+
+
+@case()
+async def bad_options_are_rejected(t):
+    zero = -1 if t.target.language == "go" else 0  # in Go, zero means the default
     options = [({"nodes": []}, "PAYLEDGER_NODES"), ({"key": new_key()[:-1]}, "key is malformed"),
-               ({"ca": "ca.pem"}, "PEM text"), ({"timeout": 0}, "timeout"),
+               ({"ca": "ca.pem", "nodes": ["localhost:1"]}, "PEM text"),
+               ({"timeout": zero}, "timeout"),
                ({"nodes": [f"http://app:{new_key()}@localhost:1"]}, "credentials"),
                ({"ca": "-----BEGIN CERTIFICATE-----", "nodes": ["http://localhost:1"]},
                 "not use TLS")]
@@ -135,11 +144,10 @@ async def bad_input_sends_nothing(t):
         options.append(({"ca": "-----BEGIN CERTIFICATE-----", "nodes": ["localhost:1"]}, "valid"))
     options += [({"nodes": [one]}, "HOST:PORT") for one in (
         "localhost", "localhost:99999", "ftp://localhost:1", "http://", "local host:1", ":1")]
-    if t.target.sync:
+    if t.target.sync or t.target.compiled:
         options.append(({"nodes": ["ws://localhost:1"]}, "HTTP only"))
     for given, says in options:
         failed((await t.open(**given))[1], "ValueError", says=says)
-    failed((await t.open(timeot=1))[1], "TypeError", says="timeot")
 
 
 @case()

@@ -5,13 +5,16 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from world import SDK, Driver, node_targets, python_targets
+import compiled
+import mutants_compiled
+from world import SDK, Driver, compiled_targets, node_targets, python_targets, run
 
 CASE_SECONDS_MAX = 25  # some mutants make a call hang
-BROKEN = re.compile("driver exited|SyntaxError|NameError|ReferenceError|AttributeError")
+BROKEN = re.compile("driver exited|SyntaxError|NameError|ReferenceError|AttributeError|DriverError")
 
 # case: [(rule, patch, ...)]. A patch is "clients | file | old text | new text". The clients are
 # node-http, node-ws, node-fetch, python-sync, python-http, python-ws, or python for sync and http.
+# mutants_compiled.py has those for go-http and java-http.
 MUTANTS = {
     "amounts_and_ids_match_the_vectors": [
         ("parsing never rounds", "node-http | money.js | decimals.length > scale | false",
@@ -198,31 +201,52 @@ def copy_libraries(world, top):
 
 
 def apply(top, patch):
-    """Returns the names of the clients that the patch breaks."""
+    """Returns the names of the clients that the patch breaks, and the file that it changes."""
     clients, name, old, new = patch.split(" | ")
-    file = top / ("payledger" if name.endswith(".py") else "node_modules/payledger/dist/cjs") / name
+    folders = {".py": "payledger", ".js": "node_modules/payledger/dist/cjs", ".go": "go",
+               ".java": "java"}
+    file = top / folders[Path(name).suffix] / name
     text = file.read_text()
     assert old in text, f"the mutant is stale: {name} does not contain {old!r}"
     file.write_text(text.replace(old, new, 1))
-    return ["python-sync", "python-http"] if clients == "python" else [clients]
+    return ["python-sync", "python-http"] if clients == "python" else [clients], file
 
 
-async def check(world, cases, run_case):
+async def broken_targets(world, top, patches):
+    """Applies the patches to copies of the libraries, and returns the clients that they break."""
+    copy_libraries(world, top)
+    for target in compiled_targets():
+        compiled.copy_sources(target.language, top)
+    changed = {}
+    for patch in patches:
+        names, file = apply(top, patch)
+        changed |= dict.fromkeys(names, file)
+    targets = [one for one in node_targets() + python_targets() if one.name in changed]
+    for one in compiled_targets():
+        if one.name in changed:
+            targets.append(one._replace(command=await compiled.build(
+                run, top / one.language, [changed[one.name]], await world.command(one.language))))
+    return targets
+
+
+async def check(world, cases, run_case, client):
     logging.disable()  # asyncio and aiohttp report what the failing cases leave unfinished
     verdicts = []
     for function in cases:
-        for rule, *patches in MUTANTS.get(function.__name__, []):
+        name = function.__name__
+        for rule, *patches in MUTANTS.get(name, []) + mutants_compiled.MUTANTS.get(name, []):
+            patches = [patch for patch in patches if client in patch.split(" | ")[0]]
+            if not patches:
+                continue
             with tempfile.TemporaryDirectory(prefix="payledger-mutant-") as directory:
-                copy_libraries(world, Path(directory))
-                names = {name for patch in patches for name in apply(Path(directory), patch)}
                 drivers = [(one, await Driver().start(world, one))
-                           for one in node_targets() + python_targets() if one.name in names]
+                           for one in await broken_targets(world, Path(directory), patches)]
                 try:
                     failures = await run_case(world, function, drivers, CASE_SECONDS_MAX)
                 finally:
                     for _, driver in drivers:
                         await driver.stop()
-            for name in sorted(names):
+            for name in sorted(failures):
                 failure = failures[name] or ""
                 verdict = "INVALID" if BROKEN.search(failure) else failure and "caught"
                 reason = "".join(failure.strip().splitlines()[-1:])[:100]

@@ -9,8 +9,8 @@ import time
 import traceback
 
 from cluster import slow, stop_everything
-from world import (CASES, HERE, SDK, Driver, Meeting, Trial, World, node_targets, python_targets,
-                   run)
+from world import (CASES, HERE, SDK, Driver, Meeting, Trial, World, compiled_targets, node_targets,
+                   python_targets, run)
 
 CASE_SECONDS_MAX = 300
 
@@ -45,7 +45,8 @@ async def run_case(world, function, drivers, seconds=CASE_SECONDS_MAX):
 
 
 async def run_cases(world, cases, targets):
-    drivers, verdicts = [(one, await Driver().start(world, one)) for one in targets], []
+    started = await asyncio.gather(*(Driver().start(world, one) for one in targets))
+    drivers, verdicts = list(zip(targets, started)), []
     try:
         for function in cases:
             begin = time.monotonic()
@@ -84,8 +85,11 @@ async def execute(options):
     cases = [one for one in CASES
              if (one.__name__ in options.names if options.names else options.ci or not one.ci)]
     if options.mutants:
-        return await importlib.import_module("mutants").check(world, cases, run_case)
+        return await importlib.import_module("mutants").check(world, cases, run_case,
+                                                              options.client)
     targets = await other_runtimes() if options.runtimes else node_targets() + python_targets()
+    if options.ci or options.client:  # a plain run needs neither Go nor a JDK
+        targets += compiled_targets()
     return await run_cases(world, cases, [one for one in targets if options.client in one.name])
 
 
@@ -94,7 +98,7 @@ def main(description):
     parser.add_argument("--build", default=str(SDK.parent / "build/release"), metavar="DIR",
                         help="the directory of payledgerd and payledger")
     parser.add_argument("--ci", action="store_true",
-                        help="full sizes, and the tests of Chromium and of installed packages")
+                        help="full sizes, Go, Java, Chromium, and installed packages")
     parser.add_argument("--mutants", action="store_true",
                         help="break each safety rule, and check that its case then fails")
     parser.add_argument("--runtimes", action="store_true",
@@ -102,7 +106,7 @@ def main(description):
     parser.add_argument("--client", default="", help="only the clients whose name contains this")
     parser.add_argument("names", nargs="*", help="only these cases")
     options = parser.parse_args()
-    for topic in ("values", "retries", "coalescing", "programs", "packages", "crashes"):
+    for topic in ("values", "retries", "coalescing", "programs", "packages", "compiled", "crashes"):
         importlib.import_module(f"cases_{topic}")
     for name in set(options.names) - {one.__name__ for one in CASES}:
         parser.error(f"there is no case named {name}")

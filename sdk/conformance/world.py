@@ -7,10 +7,12 @@ import itertools
 import json
 import os
 import socket
+import tempfile
 import uuid
 from decimal import Decimal
 from pathlib import Path
 
+import compiled
 from cluster import Cluster, slow, wait_until
 from proxy import Proxy, Relay
 
@@ -24,6 +26,8 @@ class Target(collections.namedtuple("Target", "name command scheme options")):
     """One client over one transport."""
 
     python = property(lambda self: "python" in self.name)
+    language = property(lambda self: self.name.split("-")[0])
+    compiled = property(lambda self: self.language in ("go", "java"))
     sync = property(lambda self: "-sync" in self.name)
     # Whether it can tell a failed connect from a lost answer.
     sees_connects = property(lambda self: not self.options.get("fetch") and (
@@ -40,6 +44,10 @@ def python_targets(name="python", command=("/usr/bin/python3",)):
             Target(f"{name}-http", command, "http", {}), Target(f"{name}-ws", command, "ws", {})]
 
 
+def compiled_targets():
+    return [Target(f"{language}-http", None, "http", {}) for language in ("go", "java")]
+
+
 def case(where=lambda target: True, ci=False):
     """Marks a case. It runs for all targets that `where` accepts, at the same time."""
     def mark(function):
@@ -53,8 +61,13 @@ def coalescing(target):
     return not target.sync
 
 
+def scripted(target):
+    return not target.compiled
+
+
 def once_a_language(target):
-    return target.sync or (not target.python and target.name.endswith("-http"))
+    """Once for Python and once for JavaScript. cases_compiled.py has the same for Go and Java."""
+    return target.sync or (scripted(target) and not target.python and target.name.endswith("-http"))
 
 
 def new_id():
@@ -153,6 +166,7 @@ class World:
         self.build, self.ci = build, ci
         self.place, self.python_path = HERE, SDK / "python"
         self.made = {}
+        self.builds = tempfile.TemporaryDirectory(prefix="payledger-drivers-")
         # Bound, but not listening: every connection to it is refused.
         self.dead = socket.socket()
         self.dead.bind(("127.0.0.1", 0))
@@ -166,11 +180,16 @@ class World:
     async def ledger(self):
         return await self.once("ledger", lambda: Ledger.start(self.build))
 
+    async def command(self, language):
+        """The command of a compiled driver, which is built on first use."""
+        return await self.once(language, lambda: compiled.build(
+            run, compiled.copy_sources(language, Path(self.builds.name))))
+
     def environment(self):
         inherited = {name: text for name, text in os.environ.items()
                      if not name.upper().startswith(("PAYLEDGER_", "NO_PROXY"))}
         return {**inherited, "PYTHONPATH": str(self.python_path), "PYTHONDONTWRITEBYTECODE": "1",
-                "PAYLEDGERD": os.path.join(self.build, "payledgerd")}
+                "PAYLEDGERD": os.path.join(self.build, "payledgerd"), **compiled.ENVIRONMENT}
 
 
 async def run(*command, seconds=60, **options):
@@ -193,14 +212,17 @@ class Driver:
     """The process that runs one target's library."""
 
     async def start(self, world, target):
+        self.compiled = target.compiled
         script = [HERE / "driver.py", "sync" if target.sync else "async"] if target.python else [
             world.place / "driver.mjs"]
+        command = [*target.command, *script] if scripted(target) else (
+            target.command or await world.command(target.language))
         environment = world.environment()
-        if target.name.startswith(("node", "python")):  # the libraries must not read these
+        if not target.name.startswith(("deno", "bun")):  # the libraries must not read these
             environment["http_proxy"] = environment["https_proxy"] = environment["HTTP_PROXY"] = \
                 f"http://127.0.0.1:{world.dead_port}"
         self.process = await asyncio.create_subprocess_exec(
-            *target.command, *script, stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
+            *command, stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
             limit=1 << 28, env=environment)
         self.numbers, self.waiting = itertools.count(1), {}
         self.reader = asyncio.create_task(self._read())
@@ -209,6 +231,7 @@ class Driver:
     async def _read(self):
         while line := await self.process.stdout.readline():
             answer = json.loads(line, parse_float=Decimal)
+            answer = compiled.plain(answer) if self.compiled else answer
             future = self.waiting.pop(answer.pop("number"))
             if not future.done():
                 future.set_result(answer)
@@ -222,6 +245,7 @@ class Driver:
         number = next(self.numbers)
         self.waiting[number] = asyncio.Future()
         line = json.dumps({"number": number, "op": op, **tagged(arguments)})
+        line = compiled.untagged(line) if self.compiled else line
         self.process.stdin.write(line.encode() + b"\n")
         return self.waiting[number]
 

@@ -1,0 +1,89 @@
+"""Go and Java as users get them, and what is particular to each language."""
+import re
+
+import compiled
+from cases_packages import commit_copy, scratch
+from cases_programs import blocks
+from world import SDK, Ledger, case, run
+
+CONSUMER_POM = """<project><modelVersion>4.0.0</modelVersion>
+<groupId>shop</groupId><artifactId>shop</artifactId><version>1</version>
+<properties><maven.compiler.release>17</maven.compiler.release></properties>
+<dependencies><dependency><groupId>payledger</groupId><artifactId>payledger</artifactId>
+<version>{}</version></dependency><dependency><groupId>com.fasterxml.jackson.core</groupId>
+<artifactId>jackson-databind</artifactId><version>2.x</version></dependency></dependencies>
+<build><plugins><plugin><artifactId>maven-compiler-plugin</artifactId>
+<version>${{compiler.version}}</version></plugin></plugins></build></project>
+"""
+
+
+def readme(t, language):
+    return blocks((SDK / t.target.language / "README.md").read_text(), language)
+
+
+def readme_program(t, closing):
+    """The README's program, with the later examples before its closing braces."""
+    first, *later = readme(t, t.target.language)
+    assert first.endswith(closing)
+    return first.removesuffix(closing) + "".join(later) + closing
+
+
+async def prints_as_documented(t, program, script, project, **environment):
+    """Runs a script that installs the library and starts the program, on an empty ledger."""
+    ledger = await Ledger.start(t.world.build, nodes=1)
+    output = await run("sh", "-ec", script, seconds=240, cwd=project, env={
+        **t.world.environment(), "PAYLEDGER_NODES": ledger.urls("http")[0], **environment})
+    ledger.cluster.close()
+    lines = re.sub(r"\x1b\[\d*m", "", output).splitlines()  # Maven writes these even when quiet
+    assert lines == re.findall(r"// prints (.*)", program), output
+
+
+async def does_not_compile(t, project, command):
+    return await run("sh", "-c", f"! {command} 2>&1", cwd=project, env=t.world.environment())
+
+
+async def install_go(t, top, repository):
+    program = readme_program(t, "}\n").replace('"fmt"', '"errors"\n"fmt"')
+    for number, recipe in enumerate(readme(t, "sh")):
+        project = top / f"project{number}"
+        project.mkdir()
+        (project / "main.go").write_text(program)
+        await prints_as_documented(t, program, f"go mod init shop\n{recipe}go mod tidy; go run .",
+                                   project, REPO=str(repository))
+    (project / "main.go").write_text(program.replace("Units(5000)", "Units(19.99)"))
+    assert re.search("19.99.*int64", await does_not_compile(t, project, "go build"))
+
+
+async def install_java(t, top, repository):
+    program, (recipe,) = readme_program(t, "    }\n  }\n}\n"), readme(t, "sh")
+    version = re.search("<version>(.*)</version>", (SDK / "java/pom.xml").read_text())[1]
+    (top / "pom.xml").write_text(CONSUMER_POM.format(version))
+    source = top / "src/main/java/Shop.java"
+    source.parent.mkdir(parents=True)
+    source.write_text(program)
+    path = f"payledger-source/sdk/java/target/payledger-{version}.jar:{compiled.JACKSON}"
+    await prints_as_documented(
+        t, program, f'mvn() {{ "$REPO/sdk/java/mvn-debian" "$@"; }}\n{recipe}mvn --quiet compile\n'
+        f"java $MAVEN_OPTS -cp target/classes:{path} Shop",
+        top, REPO=str(repository), MAVEN_REPO=str(top / "maven"))
+    source.write_text(program.replace("amount(5000)", "amount(19.99)"))
+    assert "amount(double)" in await does_not_compile(t, top, f"javac -cp {path} {source}")
+
+
+@case(lambda target: target.compiled, ci=True)
+async def the_library_installs_and_its_readme_runs(t):
+    top = scratch(t)
+    install = install_go if t.target.language == "go" else install_java
+    await install(t, top, await commit_copy(top))
+
+
+@case(lambda target: target.compiled)
+async def the_tests_of_the_language_pass(t):
+    command = t.target.command or await t.world.command(t.target.language)
+    environment = t.world.environment()
+    if t.target.language == "go":
+        await run("go", "test", "-count=1", "-vet=off", seconds=240, cwd=command[0].parent,
+                  env=environment)
+    else:
+        await run(*command[:-1], "checks.Checks", seconds=120,
+                  env={**environment, "PAYLEDGER_CA": "none.pem"})

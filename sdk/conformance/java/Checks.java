@@ -1,0 +1,138 @@
+package checks;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.logging.Logger;
+import java.util.stream.IntStream;
+import payledger.*;
+import payledger.model.*;
+import payledger.testing.TestLedger;
+
+/** Tests what is particular to Java. It closes nothing, so it also shows that the JVM exits. */
+final class Checks {
+  private Checks() {}
+
+  public static void main(String[] arguments) throws Exception {
+    Client client = TestLedger.start().client().withTimeout(Duration.ofMinutes(2));
+    client.currency().create(new CurrencyCreateParams().code("EUR").scale(2));
+    for (String id : List.of("bank", "shop")) {
+      client.account().open(
+          new AccountOpenParams().id(id).currency("EUR").overdraft(Overdraft.UNLIMITED));
+    }
+    badInputSendsNothing(client);
+    aStoredPaymentIsReplayed(client);
+    callbacksMayBlock(client);
+    anInterruptedWriteIsUnknown();
+    aProvisionalResultGetsOneWarning(client);
+    fails(IOException.class, "set PAYLEDGERD", () -> TestLedger.start("/nonexistent/payledgerd"));
+    fails(IOException.class, "exited at start", () -> TestLedger.start("/bin/false"));
+    fails(IllegalArgumentException.class, "PAYLEDGER_CA: cannot read none.pem",
+        Client.builder().nodes("localhost:1")::build);
+    try (TestLedger other = TestLedger.start()) {
+      String key = Ids.newKey();
+      other.client().user().create(
+          new UserCreateParams().id("a").role("admin").accounts("*").fingerprint(Ids.fingerprint(key)));
+      equal(0L, Client.builder().nodes(other.url()).key(key).build().ledger().info().payments());
+    }
+  }
+
+  private static PayParams payment() {
+    return new PayParams().id(Ids.newId()).debit("bank").credit("shop").amount(5);
+  }
+
+  private static void equal(Object expected, Object found) {
+    if (!expected.equals(found)) {
+      throw new AssertionError("expected " + expected + ", found " + found);
+    }
+  }
+
+  private static void fails(Class<?> type, String says, Callable<?> action) {
+    try {
+      throw new AssertionError("expected " + says + ", found " + action.call());
+    } catch (Exception e) {
+      if (!type.isInstance(e) || !e.getMessage().contains(says)) {
+        throw new AssertionError("expected " + says, e);
+      }
+    }
+  }
+
+  private static void badInputSendsNothing(Client client) {
+    Class<?> bad = IllegalArgumentException.class;
+    fails(bad, "field id", () -> client.pay(payment().id(null)));
+    fails(bad, "hold_seconds", () -> client.hold(new HoldParams(payment().toJson())));
+    fails(bad, "4 MiB", () -> client.payAsync(payment().reference("x".repeat(4 << 20))));
+    fails(bad, "UUID", () -> client.call("payment.create", payment().toJson().put("id", "order")));
+    fails(bad, "option key", () -> client.call("session.login", payment().toJson()));
+    fails(bad, "cursor", () -> client.follow(new FollowParams()));
+    fails(NullPointerException.class, "amount", () -> new RefundParams().amount(null));
+    fails(RefusedException.class, "amount",
+        () -> client.pay(new PayParams(payment().toJson().put("amount", 19.99))));
+    Thread.currentThread().interrupt();
+    fails(UnavailableException.class, "interrupted", () -> client.pay(payment()));
+    equal(true, Thread.interrupted());
+    equal(0L, client.ledger().info().payments());
+  }
+
+  private static void aStoredPaymentIsReplayed(Client client) throws IOException {
+    Condition condition = new Condition().account("shop").min(0);
+    PayParams params = payment().validUntil(Instant.now().plusSeconds(3600)).conditions(condition)
+        .metadata(Map.of("order", Long.MAX_VALUE));
+    client.pay(params);
+    ObjectNode stored = (ObjectNode) new ObjectMapper().readTree(params.toJson().toString());
+    equal(true, client.pay(new PayParams(stored)).replayed());
+    equal(List.of(condition), client.payment().get(new PaymentGetParams().id(params.id())).conditions());
+  }
+
+  private static void callbacksMayBlock(Client client) {
+    IntStream.range(0, 40).mapToObj(i -> client.payAsync(payment()).thenRun(() -> client.pay(payment())))
+        .toList().forEach(CompletableFuture::join);
+    equal(BigInteger.valueOf(5 * 81),
+        client.account().statement(new AccountStatementParams().id("shop").limit(7)).stream()
+            .map(StatementLine::credits).reduce(BigInteger.ZERO, BigInteger::add));
+  }
+
+  private static void anInterruptedWriteIsUnknown() throws Exception {
+    try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      Client client = Client.builder().nodes("http://127.0.0.1:" + silent.getLocalPort())
+          .timeout(Duration.ofMinutes(2)).build();
+      FutureTask<Boolean> paying = new FutureTask<>(() -> {
+        fails(OutcomeUnknownException.class, "interrupted", () -> client.pay(payment()));
+        return Thread.interrupted();
+      });
+      Thread thread = new Thread(paying);
+      thread.start();
+      for (int last = -1; last != '}'; ) { // an attempt may time out before it sends its body
+        Socket socket = silent.accept();
+        do {
+          last = socket.getInputStream().read();
+        } while (last != '}' && last != -1);
+      }
+      thread.interrupt();
+      equal(true, paying.get());
+    }
+  }
+
+  private static void aProvisionalResultGetsOneWarning(Client client) {
+    List<String> warnings = new ArrayList<>();
+    Logger.getLogger("").getHandlers()[0].setFilter(record -> !warnings.add(record.getMessage()));
+    AccountGetParams params = new AccountGetParams().id("shop").at(1798761600);
+    client.account().get(params);
+    String warning = client.account().get(params).warning();
+    client.account().get(params.at(1798848000).finalOnly(false));
+    equal(List.of("account.get: " + warning), warnings);
+    fails(RefusedException.class, "2027-01-02", () -> client.account().get(params.finalOnly(true)));
+  }
+}

@@ -1,0 +1,123 @@
+"""The mutants of the Go and Java libraries, in the form that mutants.py describes."""
+
+MUTANTS = {
+    "amounts_and_ids_match_the_vectors": [
+        ("parsing never rounds",
+         "go-http | amount.go | if len(decimals) > scale { | "
+         "if len(decimals) > scale { decimals = decimals[:scale] }; if false {",
+         "java-http | Amounts.java | new BigDecimal(text) | "
+         "new BigDecimal(text).stripTrailingZeros()")],
+    "amounts_are_exact": [
+        ("metadata is read exactly", "go-http | json.go | decoder.UseNumber() | ",
+         "java-http | Json.java | isExpectedNumberIntToken() | true")],
+    "wrappers_return_only_what_is_posted": [
+        ("pending is not paid", "go-http | client.go | result.Status != StatusPosted | false",
+         "java-http | Client.java | mode == Mode.POSTED | false")],
+    "lists_go_on_after_empty_pages": [
+        ("an empty page is not the end",
+         "go-http | list.go | = l.open(page) | = l.open(page); l.last = len(l.rows) == 0",
+         'java-http | Client.java | page.hasNonNull("cursor") | !page.path("lines").isEmpty()')],
+    "follow_passes_on_what_it_does_not_know": [
+        ("follow goes on from its cursor", 'go-http | list.go | page.Cursor, false | "", false',
+         "java-http | Client.java |       advance(call, fields); | ")],
+    "many_loops_follow_a_quiet_ledger": [
+        ("an aborted item is no final refusal",
+         "go-http | json.go |  && e.Error.Data.isRecorded(true) | ",
+         "java-http | model/Event.java | Boolean.TRUE.equals( | java.util.Objects.nonNull(")],
+    "tls_keys_and_hosts_fail_with_a_reason": [
+        ("certificates are verified",
+         "go-http | config.go | MinVersion: | InsecureSkipVerify: true, MinVersion:"),
+        ("a bad certificate fails at once", 'go-http | transport.go | name", true | name", false',
+         'java-http | Transport.java | name", true | name", false')],
+    "doubt_outlasts_a_revoked_key": [
+        ("a later refusal does not settle doubt",
+         "go-http | call.go | e.Data.isRecorded(true) | true",
+         "java-http | Call.java | Boolean.TRUE.equals(data.recorded()) | true"),
+        ("an unknown outcome is no refusal", "go-http | errors.go | inner.Unwrap() | inner")],
+    "only_a_proof_avoids_doubt": [
+        ("a lost answer is doubt", "go-http | flight.go | nil; a.seal() | nil; false",
+         "java-http | Flight.java | if (current.seal()) | if (false)"),
+        ("unknown is doubt", "go-http | call.go | e.Data.Recorded == nil | false",
+         "java-http | Call.java | data.recorded() == null | false"),
+        ("doubt is sticky",
+         "go-http | call.go | c.last = e | c.last, c.doubt = e, e.Data.Recorded == nil",
+         "java-http | Call.java | last = error; | last = error; doubt = data.recorded() == null;")],
+    "a_recorded_answer_settles_doubt": [
+        ("a mismatch settles doubt", 'go-http | call.go | CodeIdempotencyMismatch | ""',
+         'java-http | Call.java | ErrorCode.IDEMPOTENCY_MISMATCH | ""')],
+    "a_failed_connect_is_no_doubt": [
+        ("a failed connect is no doubt",
+         "go-http | transport.go | (connecting, unsent) | (connecting, sent)",
+         "java-http | Transport.java | (null, false) | (null, true)")],
+    "the_deadline_ends_a_stalled_call": [
+        ("a deadline in flight is doubt", "go-http | flight.go | one.leave(true) | ",
+         "java-http | Engine.java | Flight.leave(call, true); | "),
+        ("a stalled node is left", "go-http | flight.go | && timedOut | && false",
+         "java-http | Flight.java | && timedOut | && false")],
+    "a_late_answer_is_not_given_to_another_call": [
+        ("an attempt has a time limit", "go-http | flight.go | 2 * time.Second | time.Hour",
+         "java-http | Flight.java | 2_000 | 2_000_000")],
+    "retry_after_is_honoured": [
+        ("retry_after_ms is waited for", "go-http | flight.go | one.last.retryAfter() | 0",
+         "java-http | Flight.java | Call.retryAfterMs(call.last) | 0")],
+    "failover_moves_once_and_not_for_overload": [
+        ("overload does not move the client", 'go-http | flight.go | CodeOverloaded | ""',
+         'java-http | Flight.java | equals(ErrorCode.OVERLOADED) | equals("")'),
+        ("failures together move it once", "go-http | flight.go | c.turn == a.turn | true",
+         "java-http | Engine.java | turn == attempt.turn | true")],
+    "an_explicit_batch_is_resent_whole": [
+        ("a retryable item is resent", "go-http | flight.go | (e.Data.Retryable || | (",
+         "java-http | Flight.java | open.data().retryable() | false"),
+        ("a partial batch is in doubt", "go-http | flight.go | calls[0].suspect() | ",
+         "java-http | Flight.java | call.suspect(); // | //")],
+    "cancelling_stops_only_the_wait": [
+        ("a cancelled call is never sent",
+         "go-http | client.go | one.fail(ending) | one.err = ending",
+         "java-http | Client.java | if (!call.ended()) | if (false)"),
+        ("an aborted write is unknown", "go-http | client.go | one.leave(false) | "),
+        ("four payment requests at most", "go-http | lane.go | RequestsMax = 4 | RequestsMax = 9",
+         "java-http | Engine.java | REQUESTS_MAX = 4 | REQUESTS_MAX = 9")],
+    "close_waits_for_calls_and_ends_follow": [
+        ("close waits for calls", "go-http | client.go | c.running.Wait() | ",
+         "java-http | Engine.java | CompletableFuture::join | CompletableFuture::isDone")],
+    "at_most_64_requests_are_in_flight": [
+        ("64 requests at most", "go-http | lane.go | = 64 | = 65",
+         "java-http | Engine.java | = 64 | = 65")],
+    "a_rejecting_proxy_fails_at_once": [
+        ("errors do not show the key", 'go-http | transport.go | page, "[key]" | page, "$0"',
+         'java-http | Transport.java | "[key]" | "$0"')],
+    "an_error_page_proves_nothing": [
+        ("a status proves nothing",
+         "go-http | transport.go | nodeRejection.MatchString(page) | true",
+         "java-http | Transport.java | (?s)this | (?s).*|this")],
+    "an_address_that_has_worked_is_retried": [
+        ("a working address is retried", "go-http | flight.go | !f.answered[a.url] | true",
+         "java-http | Flight.java | !engine.answered.contains(current.node) | true")],
+    "concurrent_payments_share_requests": [
+        ("512 KiB a batch", "go-http | lane.go | 512 << 10 | 512 << 12",
+         "java-http | Lane.java | 512 << 10 | 512 << 12")],
+    "coalesced_outcomes_equal_lone_ones": [
+        ("the item prefix is removed", "go-http | lane.go | items[%d]. | %d",
+         "java-http | Flight.java | text.startsWith(prefix) | false")],
+    "an_unparsable_item_fails_alone": [
+        ("a bad item fails alone", "go-http | lane.go | !e.Data.isRecorded(false) | true",
+         "java-http | Flight.java | !Boolean.FALSE.equals(error.data().recorded()) | true")],
+    "wide_refunds_keep_their_balances": [
+        ("a refund counts 64 legs", "go-http | call.go | = 64 | = 1",
+         "java-http | Call.java | = 64 | = 1")],
+    "a_rate_limit_shrinks_the_batches": [
+        ("a rate limit shrinks batches", 'go-http | lane.go | == "items" | == "none"',
+         'java-http | Flight.java | "items".equals | "none".equals')],
+    "only_unsettled_items_are_resent": [
+        ("results must match the items",
+         "go-http | lane.go | matches := len(items) == len(f.calls) | "
+         "items = append(items, items...); matches := true",
+         "java-http | Flight.java | items.size() != calls.size() | false")],
+    "an_error_of_the_batch_applies_to_every_item": [
+        ("unknown applies to every item", "go-http | lane.go | !e.Data.isRecorded(false) | false",
+         "java-http | Flight.java | !Boolean.FALSE.equals(error.data().recorded()) | false")],
+    "the_tests_of_the_language_pass": [
+        ("an empty slice is sent", "go-http | json.go | .IsNil() | .Len() == 0"),
+        ("a hold needs hold_seconds",
+         "java-http | Params.java | !fields.hasNonNull(name) | false")],
+}

@@ -1,0 +1,1 @@
+"""The parts of sdk/generate: the schema, and one module for each kind of output."""

@@ -1,0 +1,211 @@
+"""Java: a record for each result, a fluent class for each set of parameters, and the methods."""
+import html
+import re
+from typing import Iterable, Iterator
+
+from .schema import (CONTINUED, METHODS, NOTICE, READS, SCHEMAS, TOP, VERSION, WRAPPERS, Schema,
+                     fill, groups, members, named_schemas, pascal, row)
+from .typed import ENUMS, EVENTS, classify, describe, is_given, is_nullable, parameter_types
+
+PACKAGE = "sdk/java/src/main/java/payledger"
+MODEL = f"{PACKAGE}/model"
+PLAIN = {"string": "String", "uuid": "UUID", "integer": "Long", "scale": "Integer",
+         "boolean": "Boolean", "date-time": "Instant", "amount": "BigInteger", "any": "JsonNode",
+         "overdraft": "Overdraft", "Metadata": "ObjectNode", **dict.fromkeys(ENUMS, "String")}
+PRIMITIVES = {"Long": "long", "Integer": "int", "Boolean": "boolean"}
+IMPORTS = [f"{package}.{name}" for package, names in {
+    "com.fasterxml.jackson.annotation": "JsonCreator JsonIgnore JsonInclude JsonProperty",
+    "com.fasterxml.jackson.databind": "JsonNode node.ObjectNode",
+    "java": "math.BigInteger time.Instant", "payledger": "Overdraft Params",
+    "java.util": "List Map Set UUID concurrent.CompletableFuture function.Function",
+}.items() for name in names.split()]
+
+
+def camel(name: str) -> str:
+    name = name[0] + pascal(name)[1:]
+    return {"final": "finalOnly", "wait": "waitForEvents"}.get(name, name)
+
+
+def javadoc(text: str, indent: str = "") -> str:
+    text = html.escape(text, False).replace("*/", "*&#47;").replace("@", "&#64;")
+    text = text.replace("\\", "&#92;")
+    lines = fill(f"/** {text[0].upper()}{text[1:]}.\0*/", indent, " * ") if text else ""
+    return lines.replace("\0", " ")
+
+
+def spell(schema: Schema, primitive: bool = False) -> str:
+    kind, schema = classify(schema)
+    if kind == "array":
+        return f"List<{spell(schema['items'])}>"
+    if kind == "object":
+        return f"Map<String, {spell(schema.get('additionalProperties', {}))}>"
+    text = PLAIN.get(kind, kind)
+    return PRIMITIVES.get(text, text) if primitive else text
+
+
+def record(name: str, summary: str, schema: Schema) -> Iterator[str]:
+    components = []
+    for field, member, required, _ in members(schema):
+        # An absent flag is false.
+        primitive = (required or spell(member) == "Boolean") and not is_nullable(member)
+        marks = f'@JsonProperty("{field}")' + " @JsonInclude" * (required and is_nullable(member))
+        components.append(f"\n    {marks} {spell(member, primitive)} {camel(field)}")
+    yield javadoc(summary + ". An absent member is null, or false for a flag")
+    parent = " implements Event" * (name in EVENTS)
+    yield f"public record {name}({','.join(components)}){parent} {{}}\n"
+
+
+def setters(name: str, field: str, member: Schema) -> Iterator[str]:
+    kind, text = classify(member)[0], spell(member, True)
+    forms = [(text, "set", "value")]
+    if kind == "Point":
+        forms = [("long", "set", "value"), ("Instant", "set", "value")]
+    elif kind == "Metadata":
+        forms.append(("Map<String, ?>", "set", "value"))
+    elif kind == "amount":
+        forms = [("long", "setAmount", "BigInteger.valueOf(value)"), (text, "setAmount", "value")]
+    elif text == "List<BigInteger>":
+        forms = [(text, "setAmounts", "value")]
+    elif text.startswith("List<"):
+        forms.append((text[5:-1] + "...", "set", "List.of(value)"))
+    for given, setter, value in forms:
+        yield "\n" + javadoc(describe(member), "  ")
+        yield (f"  public {name} {camel(field)}({given} value) {{\n"
+               f'    {setter}("{field}", {value});\n    return this;\n  }}\n')
+
+
+def fluent(name: str, summary: str, schema: Schema) -> Iterator[str]:
+    required = [field for field, _, needed, _ in members(schema) if needed]
+    yield javadoc(summary + f". Required: {', '.join(map(camel, required))}" * bool(required))
+    yield (f"public final class {name} extends Params {{\n  /** Starts without any field. */\n"
+           f"  public {name}() {{\n    super({', '.join(map(quoted, required))});\n  }}\n\n"
+           "  /** Restores what {@link #toJson} returned. */\n"
+           "  @JsonCreator(mode = JsonCreator.Mode.DELEGATING)\n"
+           f"  public {name}(ObjectNode json) {{\n    this();\n    restore(json);\n  }}\n")
+    for field, member, _, _ in members(schema):
+        yield from setters(name, field, member)
+        if name == "Condition" or field == "id":  # results contain conditions
+            yield (f"\n  /** Returns the field {field}, or null. */\n"
+                   f"  public {spell(member)} {camel(field)}() {{\n"
+                   f'    return get("{field}", {spell(member)}.class);\n  }}\n')
+    yield "}\n"
+
+
+def quoted(text: str) -> str:
+    return f'"{text}"'
+
+
+def constants(name: str) -> Iterator[str]:
+    yield javadoc(f"The values of {name}. They are strings, because a newer server may send others")
+    yield f"public final class {name} {{\n"
+    for value in ENUMS[name]:
+        yield f'  public static final String {value.upper().replace(".", "_")} = "{value}";\n'
+    yield f"\n  private {name}() {{}}\n}}\n"
+
+
+def event() -> Iterator[str]:
+    yield javadoc("A change of the ledger. Test for its record with instanceof")
+    yield "public interface Event {\n"
+    common = {field: spell(member, True) for field, member, _, _ in members(SCHEMAS[EVENTS[0]])
+              if all(field in SCHEMAS[one]["required"] for one in EVENTS)}
+    yield "".join(f"  {kind} {field}();\n\n" for field, kind in common.items())
+    yield """  /**
+   * Whether a payment is refused for good. An item of an aborted atomic batch also appears as
+   * payment.refused, but its id may be posted later.
+   */
+  @JsonIgnore
+  default boolean isFinalRefusal() {
+    return this instanceof PaymentEvent event && type().equals(EventType.PAYMENT_REFUSED)
+        && event.error() != null && Boolean.TRUE.equals(event.error().data().recorded());
+  }
+
+  /** An event whose type is newer than this library. */
+"""
+    components = ", ".join(f"{kind} {field}" for field, kind in common.items())
+    yield fill(f"record Unknown({components}, JsonNode json) implements Event {{}}", "  ") + "}\n"
+
+
+def methods(name: str, indent: str) -> Iterator[str]:
+    protocol = name if name in METHODS else "payment.create"
+    verb, result = name.split(".")[-1], pascal(protocol) + "Result"
+    summary = METHODS[name]["summary"] if name in METHODS else WRAPPERS[name][3]
+    forms = [("", "null")]
+    if name in parameter_types():
+        kind, schema = parameter_types()[name]
+        forms = forms * (not schema["required"]) + [(f"{kind} params", "params")]
+    mode = "CONTINUED" if name in CONTINUED else \
+        "POSTED" if name in WRAPPERS and WRAPPERS[name][2] else "PLAIN"
+    for given, passed in forms:
+        arguments = f'"{protocol}", {passed}, {result}.class'
+        blocking = (result, f"invoke({arguments}, Mode.{mode})", summary)
+        later = f"Like {verb}, without blocking"
+        if rows := METHODS[protocol].get("x-rows"):
+            blocking = (f"Listing<{spell(row(name))}, {result}>",
+                        f"listing({arguments}, {result}::{camel(rows)})", summary)
+            later = "Fetches one page without blocking. Pass its cursor to get the next"
+        future = (f"CompletableFuture<{result}>", f"invokeAsync({arguments}, Mode.{mode})", later)
+        for suffix, (returns, body, text) in (("", blocking), ("Async", future)):
+            yield (f"\n{javadoc(text, indent)}{indent}public {returns} {verb}{suffix}({given}) {{\n"
+                   f"{indent}  return {body};\n{indent}}}\n")
+
+
+def api() -> Iterator[str]:
+    yield "/** The methods of the protocol. {@link Client} implements them. */\n"
+    yield "public abstract class Api {\n"
+    yield fill(f"static final Set<String> READS = Set.of({', '.join(map(quoted, READS))});", "  ")
+    yield "  static final Map<String, Class<? extends Event>> EVENTS = Map.ofEntries("
+    yield ",".join(f'\n      Map.entry("{value}", {name}.class)' for name in EVENTS
+                   for value in SCHEMAS[name]["properties"]["type"]["enum"]) + ");\n"
+    yield """
+  /** POSTED: a payment that is not posted fails. CONTINUED: the cursor is followed to its end. */
+  enum Mode { PLAIN, POSTED, CONTINUED }
+
+  Api() {}
+
+  abstract <T> T invoke(String method, Params params, Class<T> type, Mode mode);
+
+  abstract <T> CompletableFuture<T> invokeAsync(
+      String method, Params params, Class<T> type, Mode mode);
+
+  abstract <R, P> Listing<R, P> listing(
+      String method, Params params, Class<P> type, Function<P, List<R>> rows);
+"""
+    for name in WRAPPERS:
+        if name != "follow":
+            yield from methods(name, "  ")
+    for group, names in groups().items():
+        kind = pascal(group) + "Methods"
+        yield (f"\n  /** Returns the methods of the group {group}. */\n"
+               f"  public {kind} {group}() {{\n    return new {kind}();\n  }}\n\n"
+               f"  /** The methods of the group {group}. */\n  public final class {kind} {{\n"
+               f"    private {kind}() {{}}\n")
+        for name in names:
+            yield from methods(name, "    ")
+        yield "  }\n"
+    yield "}\n"
+
+
+def source(package: str, parts: Iterable[str], imports: list[str]) -> str:
+    body = "".join(parts)
+    words = set(re.findall(r"\w+", re.sub(r"(?s)/\*.*?\*/", "", body)))
+    used = "".join(f"import {one};\n" for one in sorted(imports)
+                   if one.rpartition(".")[2] in words and one.rpartition(".")[0] != package)
+    return f"// {NOTICE}\npackage {package};\n\n" + f"{used}\n" * bool(used) + body
+
+
+def outputs() -> dict[str, str]:
+    results = {pascal(name) + "Result": f"The result of {name}" for name in METHODS}
+    model = {name: constants(name) for name in ENUMS} | {"Event": event()}
+    for name, schema in named_schemas().items():
+        if "properties" in schema:
+            write = fluent if is_given(schema) else record
+            model[name] = write(name, results.get(name, f"The protocol's {name}"), schema)
+    for method, (name, schema) in parameter_types().items():
+        model[name] = fluent(name, f"The parameters of {method}", schema)
+    files = {f"{MODEL}/{name}.java": source("payledger.model", parts, IMPORTS)
+             for name, parts in model.items()}
+    files[f"{PACKAGE}/Api.java"] = source(
+        "payledger", api(), IMPORTS + [f"payledger.model.{name}" for name in model])
+    files["sdk/java/pom.xml"] = re.sub("<version>.*</version>", f"<version>{VERSION}</version>",
+                                       (TOP / "sdk/java/pom.xml").read_text(), count=1)
+    return files

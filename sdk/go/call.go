@@ -1,0 +1,125 @@
+package payledger
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+)
+
+const (
+	paramsBytesMax = 4<<20 - 256 // the node's message limit, less the envelope
+	followUpLegs   = 64          // a refund, capture or release may have as many legs as any payment
+)
+
+// call is one call of the application. Once it is queued, Client.mu guards the mutable fields.
+type call struct {
+	method   string
+	params   []byte // serialised once, for all attempts
+	id       string
+	legs     int
+	write    bool
+	poll     bool
+	follows  bool // it belongs to Follow, so Close ends it
+	once     bool // it fails after the first attempt
+	started  time.Time
+	deadline time.Time // zero if there is none
+
+	doubt  bool      // an attempt may have been executed; this is never reset
+	last   *RPCError // the retryable error of the latest attempt
+	flight *flight   // nil while the call is queued
+	ended  bool
+	done   chan struct{}
+	result json.RawMessage
+	err    *Error
+}
+
+func newCall(method string, params any) (*call, error) {
+	data, err := encode(params)
+	if err != nil {
+		return nil, err
+	}
+	var p struct {
+		ID                              string
+		Legs                            []struct{}
+		Refund, Capture, Release, Raise string
+		Wait                            bool
+	}
+	_ = json.Unmarshal(data, &p) // the node reports members of the wrong type
+	c := &call{method: method, params: data, legs: 1, write: !reads[method],
+		poll: method == "event.list" && p.Wait, done: make(chan struct{})}
+	if p.Refund != "" || p.Capture != "" || p.Release != "" || p.Raise != "" {
+		c.legs = followUpLegs
+	} else if p.Legs != nil {
+		c.legs = len(p.Legs)
+	}
+	switch method {
+	case "payment.create":
+		if _, ok := parseUUID(p.ID); !ok {
+			return nil, invalid("id must be a UUID: create one with NewID and store it before paying")
+		}
+		c.id = p.ID
+	case "payment.get", "payment.approve", "payment.reject":
+		c.id = p.ID
+	}
+	return c, nil
+}
+
+func (c *call) suspect() { c.doubt = c.write }
+
+func (c *call) end(result json.RawMessage, err *Error) {
+	if !c.ended {
+		c.ended, c.result, c.err = true, result, err
+		close(c.done)
+	}
+}
+
+// refuse handles an error reply. The call stays open if it is to be sent again.
+func (c *call) refuse(e *RPCError) {
+	if e.Data.Recorded == nil {
+		c.suspect()
+	}
+	err := &Error{Kind: ErrRefused, Code: e.Data.Code, Message: e.Message, Data: e.Data, ID: c.id}
+	switch {
+	case e.Data.Retryable:
+		c.last = e
+		if !c.deadline.IsZero() && e.retryAfter() > time.Until(c.deadline) {
+			err.Kind = ErrUnavailable
+			err.Message += fmt.Sprintf(" (%s); the node asks for a wait of %v, which exceeds the deadline",
+				e.Data.Code, e.retryAfter())
+			c.fail(err)
+		}
+	case e.Data.isRecorded(true) || e.Data.Code == CodeIdempotencyMismatch:
+		c.end(nil, err)
+	default:
+		c.fail(err)
+	}
+}
+
+func (e *RPCError) retryAfter() time.Duration {
+	return time.Duration(e.Data.RetryAfterMS) * time.Millisecond
+}
+
+// unavailable builds the error of a call that gets no final answer.
+func (c *call) unavailable(code ErrorCode, reason string, cause error) *Error {
+	err := &Error{Kind: ErrUnavailable, Code: code, Message: c.method + " failed: " + reason,
+		ID: c.id, Cause: cause}
+	if code == CodeUnreachable && c.last != nil {
+		err.Code, err.Data = c.last.Data.Code, c.last.Data
+	}
+	return err
+}
+
+// fail ends the call with an error that says nothing about its earlier attempts.
+func (c *call) fail(err *Error) {
+	if c.doubt {
+		err = c.unknown(err)
+	}
+	c.end(nil, err)
+}
+
+func (c *call) unknown(cause *Error) *Error {
+	return &Error{Kind: ErrOutcomeUnknown, Code: cause.Code, ID: c.id, Cause: cause,
+		Message: "the outcome of " + strings.TrimSpace(c.method+" "+c.id) +
+			" is unknown; send it again unchanged, never with a new id. Cause: " + cause.Message}
+}

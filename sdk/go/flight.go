@@ -1,0 +1,285 @@
+package payledger
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+const (
+	attemptTime    = 2 * time.Second
+	attemptTimeMax = 64 * time.Second
+	pollTime       = 10 * time.Second
+	backoffMin     = 50 * time.Millisecond
+	backoffMax     = time.Second
+)
+
+// hangUp is how a node that expects TLS answers a request without it.
+var hangUp = regexp.MustCompile(`(?m)^  http:.*(closed|reset|broken)`)
+
+// flight retries one call, or several coalesced payments, until all have ended.
+// Its methods need Client.mu, and release it while they wait.
+type flight struct {
+	*Client
+	lane    *lane
+	calls   []*call
+	attempt *attempt
+	limit   time.Duration      // of the next attempt
+	ctx     context.Context    // ends when the last caller leaves
+	stop    context.CancelFunc // ends ctx
+}
+
+// leave ends a call's part in its flight. The request goes on while another call waits for it.
+func (c *call) leave(timedOut bool) {
+	f := c.flight
+	if f == nil {
+		return
+	}
+	shared := false
+	for i := len(f.calls) - 1; i >= 0 && !shared; i-- {
+		shared = f.calls[i] != c && !f.calls[i].ended
+	}
+	if a := f.attempt; a != nil {
+		if shared || a.seal() {
+			c.suspect()
+		}
+		// Without this, a client whose deadlines are short would never leave a stalled node.
+		if !shared && timedOut {
+			f.blame(a, &failure{text: a.silence() + " before the deadline"})
+		}
+	}
+	if !shared {
+		f.stop()
+	}
+}
+
+// expire ends a call whose deadline has passed.
+func (c *Client) expire(one *call) {
+	reason := fmt.Sprintf("no final answer within %v",
+		one.deadline.Sub(one.started).Round(time.Millisecond))
+	if one.flight == nil {
+		reason += " (it was queued behind other calls)"
+	}
+	one.leave(true)
+	// A call that got no reply of its own was held up by what the calls before it got.
+	if delay, ok := c.delays[one.method]; ok && one.last == nil && !delay.at.Before(one.started) {
+		one.last = delay.err
+	}
+	c.giveUp(one, reason, context.DeadlineExceeded)
+}
+
+// giveUp ends a call with the latest failure of each node.
+func (c *Client) giveUp(one *call, reason string, cause error) {
+	for _, url := range c.config.Nodes {
+		if failed := c.failures[url]; failed != nil {
+			reason += "\n  " + url + ": " + failed.text
+		}
+	}
+	if len(c.answered) == 0 && hangUp.MatchString(reason) {
+		reason += "\n  If the nodes use TLS, use https, and set Config.CA for a private CA."
+	}
+	one.fail(one.unavailable(CodeUnreachable, reason, cause))
+}
+
+func (c *Client) blame(a *attempt, failed *failure) {
+	c.failures[a.url] = failed
+	c.moveOn(a)
+}
+
+// moveOn goes to the next node. Attempts that fail together move the client once.
+func (c *Client) moveOn(a *attempt) {
+	if c.turn == a.turn {
+		c.turn++
+	}
+}
+
+func (f *flight) run() {
+	nodes := len(f.config.Nodes)
+	hopeless := map[string]bool{}
+	lost, backoff := 0, backoffMin
+	for number := 1; f.prune(); number++ {
+		method := f.calls[0].method
+		a, failed := f.exchange()
+		if f.ctx.Err() != nil {
+			return
+		}
+		var wait time.Duration
+		delete(hopeless, a.url)
+		if failed != nil {
+			f.noteFailure(a, failed)
+			// A proxy that has worked may answer anything while no node is ready.
+			if failed.permanent && !f.answered[a.url] {
+				hopeless[a.url] = true
+			}
+			if lost++; lost%nodes == 0 {
+				wait = backoffMin
+			}
+		} else {
+			lost = 0
+			failed, wait = f.noteReply(a)
+		}
+		if failed == nil || !f.prune() {
+			return
+		}
+		if len(hopeless) == nodes || f.calls[0].once {
+			for _, one := range f.calls {
+				f.giveUp(one, "no node accepts the request", failed.cause)
+			}
+			return
+		}
+		if wait > 0 {
+			wait = longer(wait, backoff)
+			wait += wait / 512 * time.Duration(random(1)[0]) // up to half as much again
+			if backoff *= 2; backoff > backoffMax {
+				backoff = backoffMax
+			}
+		}
+		f.pause(Retry{Method: method, Node: a.url, Reason: failed.text, Attempt: number, Wait: wait})
+	}
+}
+
+func (f *flight) noteFailure(a *attempt, failed *failure) {
+	f.blame(a, failed)
+	f.delays = map[string]delay{}
+	for _, one := range f.calls {
+		if one.last = nil; a.seal() {
+			one.suspect()
+		}
+	}
+}
+
+// noteReply returns the retryable error in a reply, if any, and the least time to wait.
+func (f *flight) noteReply(a *attempt) (failed *failure, wait time.Duration) {
+	f.answered[a.url] = true
+	delete(f.failures, a.url)
+	for _, one := range f.calls {
+		if one.last == nil {
+			continue
+		}
+		failed = &failure{text: fmt.Sprintf("%s (%s)", one.last.Message, one.last.Data.Code)}
+		f.failures[a.url] = failed
+		if one.last.isGeneralDelay() {
+			f.delays[one.method] = delay{time.Now(), one.last}
+		}
+		if one.last.Data.Code != CodeOverloaded {
+			f.moveOn(a)
+		}
+		if !one.ended {
+			wait = longer(wait, longer(one.last.retryAfter(), backoffMin))
+		}
+	}
+	return failed, wait
+}
+
+// exchange makes one attempt, and gives its reply to the calls.
+func (f *flight) exchange() (*attempt, *failure) {
+	f.requests++
+	a := &attempt{id: f.requests, turn: f.turn, url: f.config.Nodes[f.turn%len(f.config.Nodes)]}
+	calls, limit := f.calls, f.limit
+	if calls[0].poll {
+		limit = longer(limit, pollTime)
+	}
+	f.attempt = a
+	f.mu.Unlock()
+	ctx, cancel := context.WithTimeout(f.ctx, limit)
+	r, failed := f.post(ctx, a, requestBody(a.id, calls))
+	if a.seal(); failed != nil && ctx.Err() != nil {
+		failed = &failure{text: fmt.Sprintf("%s within %v", a.silence(), limit)}
+		if f.limit < attemptTimeMax {
+			f.limit *= 2
+		}
+	}
+	cancel()
+	var batch struct{ Results, Refused []reply }
+	if failed == nil && r.Error == nil && (len(calls) > 1 || calls[0].method == "payment.batch") &&
+		json.Unmarshal(r.Result, &batch) != nil {
+		failed = &failure{text: "the reply is malformed"}
+	}
+	f.mu.Lock()
+	f.attempt = nil
+	if failed != nil {
+		return a, failed
+	}
+	if r.Error == nil {
+		f.lane.grow()
+	}
+	if len(calls) > 1 {
+		return a, f.share(r, batch.Results)
+	}
+	for _, item := range append(batch.Results, batch.Refused...) {
+		// An item that lacks permission now may have been posted by the attempt that was lost.
+		if e := item.Error; e != nil && (e.Data.Retryable || calls[0].doubt && e.Code == accessClass) {
+			calls[0].suspect() // the other items may have been executed
+			if r = (&reply{Error: e}); e.Data.Retryable {
+				break
+			}
+		}
+	}
+	f.deliver(calls[0], r)
+	return a, nil
+}
+
+func requestBody(id int64, calls []*call) []byte {
+	const envelope = `{"jsonrpc":"2.0","id":%d,"method":%s,"params":%s}`
+	if len(calls) == 1 {
+		method, _ := json.Marshal(calls[0].method)
+		return fmt.Appendf(nil, envelope, id, method, calls[0].params)
+	}
+	items := make([][]byte, len(calls))
+	for i, one := range calls {
+		items[i] = one.params
+	}
+	return fmt.Appendf(nil, envelope, id, `"payment.batch"`, fmt.Appendf(nil,
+		`{"mode":"independent","results":"all","items":[%s]}`, bytes.Join(items, []byte(","))))
+}
+
+func (f *flight) deliver(one *call, r *reply) {
+	if one.last = nil; r.Error == nil {
+		one.end(r.Result, nil)
+	} else {
+		one.refuse(r.Error)
+	}
+}
+
+// prune drops the calls that have ended, and reports whether any remain.
+func (f *flight) prune() bool {
+	now, open := time.Now(), make([]*call, 0, len(f.calls))
+	for _, one := range f.calls {
+		if !one.ended && !one.deadline.IsZero() && !now.Before(one.deadline) {
+			f.expire(one)
+		}
+		if !one.ended {
+			open = append(open, one)
+		}
+	}
+	f.calls = open
+	return len(open) > 0
+}
+
+func (f *flight) pause(retry Retry) {
+	f.mu.Unlock()
+	defer f.mu.Lock()
+	if strings.Contains(retry.Reason, "is a Unix time") { // Follow would wait for this seq in vain
+		f.warn(retry.Method + ": " + retry.Reason)
+	}
+	if f.config.OnRetry != nil {
+		f.config.OnRetry(retry)
+	}
+	timer := time.NewTimer(retry.Wait)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-f.ctx.Done():
+	}
+}
+
+func longer(a, b time.Duration) time.Duration {
+	if a > b {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,3 @@
+module payledger
+
+go 1.19

@@ -1,0 +1,115 @@
+package payledger;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import payledger.model.ErrorCode;
+import payledger.model.ErrorData;
+import payledger.model.RpcError;
+
+/** One call of the application: its deadline, its doubt, and how it ends. Engine guards it. */
+final class Call {
+  private static final int PARAMS_BYTES_MAX = (4 << 20) - 256; // a message, less its envelope
+  private static final int FOLLOW_UP_LEGS = 64; // a refund or capture may have this many
+
+  final String method;
+  final byte[] params; // serialised once, for all attempts
+  final UUID id;
+  final int legs;
+  final boolean write;
+  final boolean poll;
+  final boolean warns; // a provisional result gets a warning
+  final long started = System.nanoTime();
+  final long timeoutMs;
+  /** It completes under the lock, so the application's code never depends on it directly. */
+  final CompletableFuture<JsonNode> done = new CompletableFuture<>();
+  boolean follows; // it belongs to a follow loop, so close() ends it
+  boolean blocks; // a thread waits for it, and calls Engine.resume afterwards
+  boolean woken; // that thread counts in Lane.waking
+  boolean once; // it fails after the first attempt
+  boolean doubt; // an attempt may have been executed; this is never reset
+  RpcError last; // the retryable error of the latest attempt
+  Runnable onEnd = () -> {}; // not a dependent of done, which a waiter may run without the lock
+  Flight flight; // null while the call is queued
+
+  Call(String method, ObjectNode fields, Duration timeout) {
+    this.method = method;
+    warns = fields.path("final").asBoolean(true);
+    params = Json.write(warns ? fields : fields.deepCopy().without("final")); // older nodes lack it
+    if (params.length > PARAMS_BYTES_MAX) {
+      throw new IllegalArgumentException(
+          method + " has " + params.length + " bytes of parameters; the limit is 4 MiB");
+    }
+    boolean aboutPayment = switch (method) {
+      case "payment.create", "payment.approve", "payment.reject" -> true;
+      default -> method.equals("payment.get") && fields.hasNonNull("id");
+    };
+    try {
+      id = aboutPayment ? UUID.fromString(fields.path("id").asText()) : null;
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException("id must be a UUID: create one with Ids.newId()", e);
+    }
+    legs = Stream.of("refund", "capture", "release", "raise").anyMatch(fields::hasNonNull)
+        ? FOLLOW_UP_LEGS : Math.max(1, fields.path("legs").size());
+    write = !Api.READS.contains(method);
+    poll = method.equals("event.list") && fields.path("wait").asBoolean();
+    timeoutMs = TimeUnit.MILLISECONDS.convert(timeout);
+  }
+
+  boolean ended() {
+    return done.isDone();
+  }
+
+  void end(JsonNode result, LedgerException error) {
+    if (error == null ? done.complete(result) : done.completeExceptionally(error)) {
+      onEnd.run();
+    }
+  }
+
+  long remainingMs() {
+    return timeoutMs - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - started);
+  }
+
+  void suspect() {
+    doubt = write;
+  }
+
+  static long retryAfterMs(RpcError error) {
+    return error.data().retryAfterMs() == null ? 0 : error.data().retryAfterMs();
+  }
+
+  /** Handles an error reply. The call stays open if it is to be sent again. */
+  void refuse(RpcError error) {
+    ErrorData data = error.data();
+    if (data.recorded() == null) {
+      suspect();
+    }
+    if (data.retryable()) {
+      last = error;
+      if (retryAfterMs(error) > remainingMs()) {
+        fail(unavailable("unreachable", error.message() + "; the node asks for a wait of "
+            + retryAfterMs(error) + " ms, which exceeds the deadline", null));
+      }
+    } else if (Boolean.TRUE.equals(data.recorded())
+        || data.code().equals(ErrorCode.IDEMPOTENCY_MISMATCH)) {
+      end(null, new RefusedException(error.message(), data.code(), data, id, null));
+    } else {
+      fail(new RefusedException(error.message(), data.code(), data, id, null));
+    }
+  }
+
+  UnavailableException unavailable(String code, String reason, Throwable cause) {
+    ErrorData data = code.equals("unreachable") && last != null ? last.data() : null;
+    return new UnavailableException(
+        method + " failed: " + reason, data == null ? code : data.code(), data, id, cause);
+  }
+
+  /** Ends the call with an error that says nothing about its earlier attempts. */
+  void fail(LedgerException error) {
+    end(null, doubt ? new OutcomeUnknownException(method, error) : error);
+  }
+}

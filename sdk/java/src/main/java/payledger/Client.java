@@ -1,0 +1,252 @@
+package payledger;
+
+import static payledger.ClientBuilder.check;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.net.URI;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ForkJoinPool;
+import java.util.function.Function;
+import payledger.model.Currency;
+import payledger.model.ErrorCode;
+import payledger.model.Event;
+import payledger.model.EventListResult;
+import payledger.model.FollowParams;
+import payledger.model.PaymentCreateResult;
+
+/**
+ * A thread-safe client of one cluster. Create one and share it, because only the payments of one
+ * client are coalesced. Calls fail with a {@link LedgerException}. Interrupting a thread or
+ * cancelling a future stops the wait, not the payment: the outcome of a cancelled write is unknown.
+ */
+public final class Client extends Api implements AutoCloseable {
+  private static final int PAGE_ROWS = 1_000;
+  private static final Duration FOR_EVER = ChronoUnit.FOREVER.getDuration();
+  /** Completes futures, so that the application's callbacks never hold up a request. */
+  private static final Executor CALLBACKS = new ForkJoinPool();
+
+  /** A failed attempt, counted from 1, and the wait before the next one. */
+  public record Retry(String method, URI node, int attempt, String reason, long waitMs) {}
+
+  final Engine engine;
+  private final Duration timeout;
+
+  Client(Engine engine, Duration timeout) {
+    check(timeout.compareTo(Duration.ZERO) > 0, "the timeout must be greater than 0");
+    this.engine = engine;
+    this.timeout = timeout;
+  }
+
+  /** Starts with the options in PAYLEDGER_NODES, PAYLEDGER_KEY and PAYLEDGER_CA. */
+  public static ClientBuilder builder() {
+    return new ClientBuilder();
+  }
+
+  /** A view of this client with another deadline for each call. Closing either closes both. */
+  public Client withTimeout(Duration timeout) {
+    return new Client(engine, timeout);
+  }
+
+  /** Calls any method, also one that is newer than this library, with the protocol's JSON. */
+  public JsonNode call(String method, ObjectNode params) {
+    return await(raw(method, params), JsonNode.class, Mode.PLAIN);
+  }
+
+  /** Like {@link #call}, without blocking. */
+  public CompletableFuture<JsonNode> callAsync(String method, ObjectNode params) {
+    return later(raw(method, params), JsonNode.class, Mode.PLAIN, new CompletableFuture<>(), null);
+  }
+
+  /** The number of decimals of a currency. The result is cached. */
+  public int scale(String code) {
+    if (!engine.scales.containsKey(code)) {
+      for (Currency currency : currency().list()) {
+        engine.scales.put(currency.code(), currency.scale());
+      }
+    }
+    if (!engine.scales.containsKey(code)) {
+      throw new RefusedException(
+          "the ledger has no currency " + code, ErrorCode.CURRENCY_NOT_FOUND, null, null, null);
+    }
+    return engine.scales.get(code);
+  }
+
+  /**
+   * Yields each event once and in order, across failovers, until the client is closed. Outages are
+   * retried for ever. Store the cursor in the same transaction as the effects of its events.
+   */
+  public Listing<Event, EventListResult> follow(FollowParams params) {
+    return follow(params, FOR_EVER);
+  }
+
+  /** Like {@link #follow(FollowParams)}, but throws if no node answers for {@code maxOutage}. */
+  public Listing<Event, EventListResult> follow(FollowParams params, Duration maxOutage) {
+    ObjectNode first = paged(params);
+    check(first.has("from") || first.has("cursor"),
+        "follow needs from or cursor; from(0) starts at the first event");
+    check(maxOutage.compareTo(Duration.ZERO) > 0, "maxOutage must be greater than 0");
+    return new Listing<>(() -> {
+      ObjectNode fields = first.deepCopy();
+      if (engine.closed) {
+        throw new UnavailableException("the client is closed", "closed", null, null, null);
+      }
+      return () -> poll(fields, true, maxOutage);
+    }, EventListResult::events, () -> engine.closed);
+  }
+
+  /** Ends follow loops, rejects new calls, and waits for running calls. */
+  @Override
+  public void close() {
+    engine.close();
+  }
+
+  @Override
+  public String toString() {
+    return "payledger.Client" + engine.nodes;
+  }
+
+  @Override
+  <T> T invoke(String method, Params params, Class<T> type, Mode mode) {
+    ObjectNode fields = fields(params);
+    while (true) {
+      Call call = new Call(method, fields, timeout);
+      T result = await(call, type, mode);
+      if (mode != Mode.CONTINUED || !advance(call, fields)) {
+        return result;
+      }
+    }
+  }
+
+  @Override
+  <T> CompletableFuture<T> invokeAsync(String method, Params params, Class<T> type, Mode mode) {
+    ObjectNode fields = fields(params);
+    return later(new Call(method, fields, timeout), type, mode, new CompletableFuture<>(), fields);
+  }
+
+  @Override
+  <R, P> Listing<R, P> listing(
+      String method, Params params, Class<P> type, Function<P, List<R>> rows) {
+    ObjectNode first = paged(params);
+    return new Listing<>(() -> {
+      ObjectNode fields = first.deepCopy();
+      boolean[] more = {true};
+      return () -> {
+        Call call = new Call(method, fields, timeout);
+        P page = more[0] ? await(call, type, Mode.PLAIN) : null;
+        more[0] = page != null && advance(call, fields);
+        return page;
+      };
+    }, rows, () -> false);
+  }
+
+  private static ObjectNode fields(Params params) {
+    return params == null ? Json.object() : params.toJson();
+  }
+
+  private static ObjectNode paged(Params params) {
+    return Json.object().put("limit", PAGE_ROWS).setAll(fields(params));
+  }
+
+  /** Copies the cursor of a finished call into the fields, and returns whether a page follows. */
+  private static boolean advance(Call call, ObjectNode fields) {
+    JsonNode page = call.done.join();
+    fields.set("cursor", page.get("cursor"));
+    return page.hasNonNull("cursor") && !page.path("end").asBoolean();
+  }
+
+  private Call raw(String method, ObjectNode params) {
+    check(!method.matches("session\\.login|event\\.(un)?subscribe"),
+        method + " cannot be called directly; use the option key or follow()");
+    return new Call(method, params, timeout);
+  }
+
+  /**
+   * Returns the next page, or null once the client is closed. A quiet ledger is no outage:
+   * maxOutage starts when a poll fails, and then applies to a request that does not wait.
+   */
+  private EventListResult poll(ObjectNode fields, boolean wait, Duration maxOutage) {
+    Call call = new Call("event.list", fields.put("wait", wait), wait ? FOR_EVER : maxOutage);
+    call.follows = true;
+    call.once = wait && !maxOutage.equals(FOR_EVER);
+    try {
+      EventListResult page = await(call, EventListResult.class, Mode.PLAIN);
+      advance(call, fields);
+      return page;
+    } catch (UnavailableException e) {
+      if (engine.closed) {
+        return null;
+      } else if (!call.once) {
+        throw e;
+      }
+      return poll(fields, false, maxOutage);
+    }
+  }
+
+  private <T> T await(Call call, Class<T> type, Mode mode) {
+    try {
+      if (Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+      call.blocks = true;
+      engine.start(call).done.get();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      engine.abort(call, "aborted", "the thread was interrupted");
+    } catch (ExecutionException e) {
+      e.getCause().fillInStackTrace(); // outcome() throws it, and it should show the caller
+    } finally {
+      engine.resume(call);
+    }
+    return outcome(call, type, mode);
+  }
+
+  private <T> CompletableFuture<T> later(
+      Call call, Class<T> type, Mode mode, CompletableFuture<T> future, ObjectNode fields) {
+    engine.start(call).done.whenCompleteAsync((json, error) -> {
+      try {
+        T result = outcome(call, type, mode);
+        if (mode == Mode.CONTINUED && advance(call, fields)) {
+          later(new Call(call.method, fields, timeout), type, mode, future, fields);
+        } else {
+          future.complete(result);
+        }
+      } catch (RuntimeException e) {
+        future.completeExceptionally(e);
+      }
+    }, CALLBACKS);
+    future.whenComplete((result, error) -> {
+      if (!call.ended()) {
+        engine.abort(call, "aborted", "the future was cancelled");
+      }
+    });
+    return future;
+  }
+
+  /** Returns the result of a call that has ended, or throws its error. */
+  private <T> T outcome(Call call, Class<T> type, Mode mode) {
+    T result;
+    try {
+      result = Json.read(call.done.join(), type);
+    } catch (CompletionException e) {
+      throw (LedgerException) e.getCause();
+    } catch (RuntimeException e) {
+      LedgerException failed = call.unavailable("unreachable", "cannot decode the result", e);
+      throw call.write ? new OutcomeUnknownException(call.method, failed) : failed;
+    }
+    if (call.warns && call.done.join().path("provisional").asBoolean()) {
+      engine.warn(call.method + ": " + call.done.join().path("warning").asText());
+    }
+    if (mode == Mode.POSTED && result instanceof PaymentCreateResult paid
+        && !"posted".equals(paid.status())) {
+      throw new PendingException(paid);
+    }
+    return result;
+  }
+}

@@ -1,0 +1,147 @@
+package payledger;
+
+import java.net.URI;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import payledger.model.RpcError;
+
+/** The state of a client: its nodes, lanes and open calls. Its monitor guards all of that. */
+final class Engine {
+  static final ScheduledThreadPoolExecutor TIMER =
+      new ScheduledThreadPoolExecutor(1, Engine::daemon);
+  private static final int REQUESTS_MAX = 64; // in flight, beside coalesced payments and polls
+  private static final int PAYMENT_REQUESTS_MAX = 4;
+  private static final int WARNINGS_MAX = 100; // distinct ones in the life of a client
+  /** How a node that expects TLS answers a request without it. */
+  private static final Pattern HANG_UP = Pattern.compile("(?im)^  http:.*(no bytes|reset|broken)");
+
+  static {
+    TIMER.setRemoveOnCancelPolicy(true);
+  }
+
+  /** The latest error that held up all calls of a method. */
+  record Delay(long at, RpcError error) {}
+
+  final List<URI> nodes;
+  final Transport transport;
+  final Consumer<Client.Retry> onRetry;
+  final Set<URI> answered = new HashSet<>();
+  final Map<URI, Transport.Failure> failures = new HashMap<>();
+  final Map<String, Delay> delays = new HashMap<>();
+  final Map<String, Integer> scales = new ConcurrentHashMap<>();
+  private final Set<String> warned = ConcurrentHashMap.newKeySet();
+  private final Set<Call> running = new HashSet<>();
+  private final Lane plain = new Lane(this, REQUESTS_MAX, false);
+  private final Lane polls = new Lane(this, Integer.MAX_VALUE, false);
+  private final Lane payments;
+  long turn = ThreadLocalRandom.current().nextInt(1 << 16); // counts failovers; selects the node
+  long requests;
+  volatile boolean closed;
+
+  Engine(List<URI> nodes, Transport transport, boolean coalesce, Consumer<Client.Retry> onRetry) {
+    this.nodes = nodes;
+    this.transport = transport;
+    this.onRetry = onRetry;
+    payments = coalesce ? new Lane(this, PAYMENT_REQUESTS_MAX, true) : plain;
+  }
+
+  static Thread daemon(Runnable task) {
+    Thread thread = new Thread(task, "payledger");
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  synchronized Call start(Call call) {
+    if (closed) {
+      abort(call, "closed", "the client is closed");
+      return call;
+    }
+    Lane lane = call.method.equals("payment.create") ? payments : call.poll ? polls : plain;
+    Future<?> timer = TIMER.schedule(() -> expire(call), call.timeoutMs, TimeUnit.MILLISECONDS);
+    running.add(call);
+    call.onEnd = () -> {
+      timer.cancel(false);
+      lane.queue.remove(call);
+      running.remove(call);
+      call.woken = call.blocks && lane == payments && lane != plain;
+      lane.waking += call.woken ? 1 : 0;
+    };
+    lane.queue.add(call);
+    lane.dispatch();
+    return call;
+  }
+
+  synchronized void resume(Call call) {
+    if (call.woken) {
+      payments.waking--;
+      payments.dispatch();
+    }
+  }
+
+  synchronized void abort(Call call, String code, String reason) {
+    if (!call.ended()) {
+      Flight.leave(call, false);
+      call.fail(call.unavailable(code, reason, null));
+    }
+  }
+
+  synchronized void expire(Call call) {
+    if (!call.ended()) {
+      String queued = call.flight == null ? " (it was queued behind other calls)" : "";
+      Flight.leave(call, true);
+      // A call that got no reply of its own was held up by what the calls before it got.
+      Delay delay = delays.get(call.method);
+      if (call.last == null && delay != null && delay.at - call.started >= 0) {
+        call.last = delay.error;
+      }
+      giveUp(call, "no final answer within " + call.timeoutMs + " ms" + queued, null);
+    }
+  }
+
+  /** Ends a call with the latest failure of each node. */
+  void giveUp(Call call, String reason, Throwable cause) {
+    StringBuilder text = new StringBuilder(reason);
+    failures.forEach((node, failure) -> text.append("\n  " + node + ": " + failure.text()));
+    if (answered.isEmpty() && HANG_UP.matcher(text).find()) {
+      text.append("\n  If the nodes use TLS, use https, and set ca for a private CA.");
+    }
+    call.fail(call.unavailable("unreachable", text.toString(), cause));
+  }
+
+  /** Goes to the next node. Attempts that fail together move the client once. */
+  void moveOn(Transport.Attempt attempt) {
+    if (turn == attempt.turn) {
+      turn++;
+    }
+  }
+
+  void warn(String text) {
+    if (warned.size() < WARNINGS_MAX && warned.add(text)) {
+      System.getLogger("payledger").log(System.Logger.Level.WARNING, text);
+    }
+  }
+
+  void close() {
+    List<Call> open;
+    synchronized (this) {
+      closed = true;
+      open = List.copyOf(running);
+    }
+    open.stream().filter(call -> call.follows)
+        .forEach(call -> abort(call, "closed", "the client is closed"));
+    open.stream().map(call -> call.done.exceptionally(error -> null))
+        .forEach(CompletableFuture::join);
+    transport.close();
+  }
+}

@@ -1,0 +1,93 @@
+package payledger;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+
+/** Queues calls, limits the requests in flight, and coalesces payments. Engine guards it. */
+final class Lane {
+  private static final int BATCH_ITEMS_MAX = 1_000;
+  private static final int BATCH_BYTES_MAX = 512 << 10;
+  private static final int BATCH_LEGS_MAX = 4_096; // above a reply of 4 MiB, balances are omitted
+  private static final Executor THREADS = Executors.newCachedThreadPool(Engine::daemon);
+
+  /** Halves of rejected batches. Each is sent by itself, before the queue. */
+  final Deque<List<Call>> halves = new ArrayDeque<>();
+  Set<Call> queue = new LinkedHashSet<>();
+  /** Threads that have their answer but have not run yet. Their next payments share a batch. */
+  int waking;
+  private final Engine engine;
+  private final int itemsMax;
+  private int itemLimit;
+  private int free;
+  private boolean starting; // a thread is about to take calls
+
+  Lane(Engine engine, int slots, boolean coalesces) {
+    this.engine = engine;
+    free = slots;
+    itemsMax = coalesces ? BATCH_ITEMS_MAX : 1;
+    itemLimit = itemsMax;
+  }
+
+  /** Starts a flight if calls wait and a slot is free. */
+  void dispatch() {
+    if (!starting && free > 0 && waking == 0 && !(queue.isEmpty() && halves.isEmpty())) {
+      THREADS.execute(this::fly);
+      starting = true;
+    }
+  }
+
+  /** Raises the item limit after an accepted request. */
+  void grow() {
+    itemLimit = Math.min(itemLimit + itemLimit / 8 + 1, itemsMax);
+  }
+
+  /** Puts a batch that exceeds the user's rate back, to be sent in smaller ones. */
+  void shrink(List<Call> calls, int limit) {
+    itemLimit = limit;
+    Set<Call> behind = queue;
+    queue = new LinkedHashSet<>(calls);
+    queue.addAll(behind);
+  }
+
+  private void fly() {
+    Thread.yield(); // callers that are ready to run join this batch
+    Flight flight;
+    synchronized (engine) {
+      flight = new Flight(engine, this, halves.isEmpty() ? take() : halves.pop());
+      starting = false;
+      free--; // a flight keeps its slot through its retries
+      dispatch();
+    }
+    try {
+      flight.run();
+    } finally {
+      synchronized (engine) {
+        free++;
+        dispatch();
+      }
+    }
+  }
+
+  private List<Call> take() {
+    List<Call> calls = new ArrayList<>();
+    int bytes = 0;
+    int legs = 0;
+    for (Call call : queue) {
+      bytes += call.params.length + 1;
+      legs += call.legs;
+      boolean full = bytes > BATCH_BYTES_MAX || legs > BATCH_LEGS_MAX;
+      if (calls.size() >= itemLimit || full && !calls.isEmpty()) {
+        break;
+      }
+      calls.add(call);
+    }
+    calls.forEach(queue::remove);
+    return calls;
+  }
+}

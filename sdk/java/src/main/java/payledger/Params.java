@@ -1,0 +1,75 @@
+package payledger;
+
+import com.fasterxml.jackson.annotation.JsonValue;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.math.BigInteger;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+
+/**
+ * The parameters of a call. Setting a field to null removes it, but an amount must not be null.
+ * A call copies its parameters when it starts. They are not thread-safe.
+ */
+public abstract class Params {
+  private final ObjectNode fields = Json.object();
+  private final String[] required;
+
+  protected Params(String... required) {
+    this.required = required;
+  }
+
+  /** Returns the protocol's JSON, for example to store a payment for a later retry. */
+  @JsonValue
+  public final ObjectNode toJson() {
+    for (String name : required) {
+      // Without hold_seconds, for example, a hold would be posted as a payment.
+      if (!fields.hasNonNull(name)) {
+        throw new IllegalArgumentException(getClass().getSimpleName() + " needs the field " + name);
+      }
+    }
+    return fields.deepCopy();
+  }
+
+  protected final void restore(ObjectNode json) {
+    fields.setAll(json.deepCopy());
+  }
+
+  protected final <T> T get(String name, Class<T> type) {
+    return Json.read(fields.get(name), type);
+  }
+
+  protected final void set(String name, Object value) {
+    if (value == null) {
+      fields.remove(name);
+    } else if (value instanceof String || value instanceof UUID) {
+      fields.put(name, value.toString());
+    } else {
+      fields.set(name, Json.MAPPER.valueToTree(value));
+    }
+  }
+
+  /** A refund without an amount refunds everything, so null must not remove the field. */
+  protected final void setAmount(String name, BigInteger units) {
+    set(name, Objects.requireNonNull(units, name).toString());
+  }
+
+  protected final void setAmounts(String name, List<BigInteger> units) {
+    set(name, units.stream().map(BigInteger::toString).toList());
+  }
+
+  @Override
+  public final boolean equals(Object other) {
+    return other instanceof Params that && fields.equals(that.fields);
+  }
+
+  @Override
+  public final int hashCode() {
+    return fields.hashCode();
+  }
+
+  @Override
+  public final String toString() {
+    return fields.toString();
+  }
+}

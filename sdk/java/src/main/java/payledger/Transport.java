@@ -1,0 +1,160 @@
+package payledger;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.ByteBuffer;
+import java.security.cert.CertificateException;
+import java.time.Duration;
+import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicReference;
+import javax.net.ssl.SSLContext;
+
+/** Sends one request and returns one reply. It follows no redirect, and never retries. */
+final class Transport {
+  private static final int REPLY_BYTES_MAX = 16 << 20;
+  private static final long IDLE_NANOS = Duration.ofSeconds(30).toNanos();
+
+  private final String key;
+  private final SSLContext tls;
+  private HttpClient http;
+  private long usedAt;
+
+  /** An attempt that ended without a usable reply. Permanent: the node would fail so again. */
+  record Failure(String text, boolean permanent, Throwable cause) {
+    Failure(String text) {
+      this(text, false, null);
+    }
+  }
+
+  /** One HTTP request. The JDK asks for its body only after the connect and the TLS handshake. */
+  static final class Attempt implements HttpRequest.BodyPublisher {
+    private final AtomicReference<Boolean> sent = new AtomicReference<>(); // null: not decided
+    final long id;
+    final long turn;
+    final URI node;
+    byte[] body;
+    JsonNode reply;
+
+    Attempt(long id, long turn, URI node) {
+      this.id = id;
+      this.turn = turn;
+      this.node = node;
+    }
+
+    /** Stops a request that has not left yet from leaving, and returns whether it has left. */
+    boolean seal() {
+      sent.compareAndSet(null, false);
+      return sent.get();
+    }
+
+    String silence() {
+      return seal() ? "no reply" : "no connection";
+    }
+
+    @Override
+    public long contentLength() {
+      return body.length;
+    }
+
+    @Override
+    public void subscribe(Flow.Subscriber<? super ByteBuffer> subscriber) {
+      sent.compareAndSet(null, true);
+      HttpRequest.BodyPublishers.ofByteArray(sent.get() ? body : new byte[0]).subscribe(subscriber);
+    }
+  }
+
+  Transport(String key, SSLContext tls) {
+    this.key = key;
+    this.tls = tls;
+    http(); // the first one loads many classes, which should not count against an attempt
+  }
+
+  /** Java 17 cannot close an HttpClient. Its connections close when it is garbage collected. */
+  synchronized void close() {
+    http = null;
+  }
+
+  private synchronized HttpClient http() {
+    if (http == null || System.nanoTime() - usedAt > IDLE_NANOS) {
+      // No callback blocks, so the direct executor is safe, and it saves most thread switches.
+      HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
+          .proxy(HttpClient.Builder.NO_PROXY).executor(Runnable::run);
+      http = (tls == null ? builder : builder.sslContext(tls)).build();
+    }
+    usedAt = System.nanoTime();
+    return http;
+  }
+
+  /** Sets the attempt's reply and returns null, or returns the failure. */
+  Failure send(Attempt attempt) throws InterruptedException {
+    ByteArrayOutputStream body = new ByteArrayOutputStream();
+    int status;
+    try {
+      HttpRequest.Builder request =
+          HttpRequest.newBuilder(attempt.node).header("Content-Type", "application/json");
+      if (!key.isEmpty()) {
+        request.header("Authorization", "Bearer " + key);
+      }
+      status = http().send(request.POST(attempt).build(),
+          HttpResponse.BodyHandlers.ofByteArrayConsumer(part -> part
+              .filter(bytes -> body.size() < REPLY_BYTES_MAX).ifPresent(body::writeBytes)))
+          .statusCode();
+    } catch (IOException | RuntimeException e) {
+      return networkFailure(e);
+    }
+    try {
+      JsonNode reply = Json.parse(body.toByteArray());
+      JsonNode id = reply.path("id");
+      if (isReply(reply) && (id.asLong() == attempt.id || id.isNull() && reply.has("error"))) {
+        attempt.reply = reply;
+        return null;
+      }
+    } catch (IOException | RuntimeException notJson) {
+      // It is reported as a page, below.
+    }
+    String page = body.toString(UTF_8);
+    boolean rejected = status >= 300 && status < 500;
+    // This is how a node rejects a request without reading it. A status alone proves nothing,
+    // because a proxy can turn the 502 after an executed request into any other status.
+    if (rejected && page.matches("(?s)this (Host header|origin) is not allowed.*")) {
+      attempt.sent.set(false);
+    }
+    page = status == 200 || page.isBlank() ? "not a JSON-RPC reply" : clean(page);
+    return new Failure("HTTP %d: %.200s".formatted(status, page),
+        rejected && status != 408 && status != 429, null);
+  }
+
+  /** Whether a value has a result, or an error that says what became of the request. */
+  static boolean isReply(JsonNode value) {
+    return value.has("error") ? value.path("error").path("data").path("code").isTextual()
+        : value.path("result").isObject();
+  }
+
+  /** A proxy's response may quote the request's headers. */
+  private static String clean(String text) {
+    return text.replaceAll("plk1_[\\w-]*", "[key]").replaceAll("[\\s\\p{Cc}]+", " ").strip();
+  }
+
+  private static Failure networkFailure(Exception error) {
+    String text = clean(error.toString());
+    for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+      if (cause instanceof CertificateException) {
+        return new Failure("certificate rejected: " + cause.getMessage()
+            + "; check the CA and the host name", true, error);
+      } else if (cause.toString().contains("plaintext connection")) {
+        return new Failure("the node does not use TLS; use http, without a CA", true, error);
+      } else if (error instanceof ConnectException) {
+        text = cause.toString().contains("Unresolved") ? "unknown host" : "cannot connect";
+      }
+    }
+    return new Failure(text, false, text.contains("[key]") ? null : error);
+  }
+}
