@@ -27,7 +27,8 @@ type call struct {
 
 	doubt  bool      // an attempt may have been executed; this is never reset
 	last   *RPCError // the retryable error of the latest attempt
-	flight *flight   // nil while the call is queued
+	lane   *lane
+	flight *flight // nil while the call is queued
 	ended  bool
 	done   chan struct{}
 	result json.RawMessage
@@ -70,6 +71,9 @@ func (c *call) suspect() { c.doubt = c.write }
 func (c *call) end(result json.RawMessage, err *Error) {
 	if !c.ended {
 		c.ended, c.result, c.err = true, result, err
+		if c.lane.coalesces {
+			c.lane.waking++
+		}
 		close(c.done)
 	}
 }

@@ -160,6 +160,7 @@ func (c *Client) do(ctx context.Context, one *call, timeout time.Duration, resul
 	}
 	c.await(ctx, one, expired)
 	c.running.Done()
+	defer c.resume(one)
 	if one.err != nil {
 		return one.err
 	}
@@ -183,11 +184,10 @@ func (c *Client) do(ctx context.Context, one *call, timeout time.Duration, resul
 }
 
 func (c *Client) admit(one *call) bool {
-	queue := c.plain
-	if one.method == "payment.create" {
-		queue = c.payments
+	if one.lane = c.plain; one.method == "payment.create" {
+		one.lane = c.payments
 	} else if one.poll {
-		queue = c.polls
+		one.lane = c.polls
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -195,9 +195,18 @@ func (c *Client) admit(one *call) bool {
 		return false
 	}
 	c.running.Add(1)
-	queue.queue = append(queue.queue, one)
-	queue.dispatch()
+	one.lane.queue = append(one.lane.queue, one)
+	one.lane.dispatch()
 	return true
+}
+
+func (c *Client) resume(one *call) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if one.lane.coalesces {
+		one.lane.waking--
+		one.lane.dispatch()
+	}
 }
 
 // await returns when the call has ended, and ends it if the caller stops waiting first.

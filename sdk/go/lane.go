@@ -24,13 +24,14 @@ type lane struct {
 	coalesces bool
 	itemLimit int
 	starting  bool // a goroutine is about to take calls
+	waking    int  // callers that have their answer but have not run yet; their next payments share a batch
 	queue     []*call
 	halves    [][]*call // of rejected batches; each is sent by itself, before the queue
 }
 
 // dispatch starts a flight if calls wait and a slot is free.
 func (l *lane) dispatch() {
-	if !l.starting && l.free > 0 && len(l.queue)+len(l.halves) > 0 {
+	if !l.starting && l.free > 0 && l.waking == 0 && len(l.queue)+len(l.halves) > 0 {
 		l.starting = true
 		go l.fly()
 	}
