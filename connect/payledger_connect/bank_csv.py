@@ -57,7 +57,7 @@ class RunningBalance:
         if len(set(possible.values())) == 1:
             return possible.popitem()[1]
         if first_row == last_row:
-            raise ValueError("the balances fit both orders of the lines. Give --closing-balance")
+            raise ValueError("the balances fit both orders of the lines")
         return possible["oldest" if first_row < last_row else "newest"]
 
 
@@ -280,6 +280,7 @@ class Reader:
                 opening = self.balance.opening(*days)
             except ValueError as error:
                 raise ValueError(f"{error}. To go on without these balances, pass --ignore "
-                                 f"'{columns.name(columns.at.get('balance', 0))}'") from None
+                                 f"'{columns.name(columns.at.get('balance', 0))}', and give "
+                                 "--closing-balance") from None
             closing = None if opening is None else opening + self.balance.total
             finish(Statement(min(days), max(days), opening, closing, False))

@@ -24,6 +24,7 @@ CREATE VIEW open_bank AS SELECT * FROM bank WHERE n NOT IN (SELECT bank FROM pai
 CREATE VIEW open_book AS SELECT * FROM book WHERE n NOT IN (SELECT book FROM pairs);
 CREATE TABLE names (amount, folded, key, open, PRIMARY KEY (amount, folded, key)) WITHOUT ROWID;
 CREATE TABLE chosen (n INTEGER PRIMARY KEY, day, amount, key);
+CREATE TABLE rivals (n INTEGER PRIMARY KEY);
 """
 # The references that a line can choose, with the number of their unmatched payments.
 NAMES_BY_AMOUNT = """
@@ -32,6 +33,14 @@ WHERE key != '' AND amount IN (SELECT amount FROM open_bank) GROUP BY 1, 2, 3
 """
 NAMES_OF_ANY_AMOUNT = """
 INSERT INTO names SELECT '', fold(key), key, count(*) FROM open_book WHERE key != '' GROUP BY 2, 3
+"""
+NAMES_MATCHED_SINCE = """
+INSERT INTO names SELECT DISTINCT b.amount, fold(key), key, 0
+FROM pairs JOIN book b ON b.n = pairs.book JOIN bank a ON a.n = pairs.bank
+WHERE verdict = 'matched' AND a.day >= ?
+"""
+UNMATCHED_BEFORE = """
+bank WHERE day < {} AND n NOT IN (SELECT bank FROM pairs WHERE verdict = 'matched')
 """
 # A loose match does not count if more lines claim a reference than it has payments.
 CONTESTED = """
@@ -181,3 +190,14 @@ class Matcher:
         for choose in (self.first_equal, self.only_inside):
             self.round(choose, "amount_differs", days)
         self.sql.executescript(POSSIBLE.format(days))
+
+    def find_rivals(self, first: date) -> None:
+        """Notes the unmatched lines before a day that name a payment matched on it or later. An
+        earlier run may have matched such a line, before a better one took its payment."""
+        sql, lines = self.sql, UNMATCHED_BEFORE.format(first.toordinal())
+        if self.exists(lines):
+            sql.execute("DELETE FROM names")
+            sql.execute(NAMES_MATCHED_SINCE, [first.toordinal()])
+            sql.executemany("INSERT INTO rivals VALUES (?)", (
+                [n] for n, amount, texts in sql.execute(f"SELECT n, amount, texts FROM {lines}")
+                if any(key for text in texts.split("\n") for key in self.inside(amount, text))))

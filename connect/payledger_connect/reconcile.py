@@ -22,10 +22,12 @@ REPORT = """
 SELECT coalesce(verdict, 'bank_only'), a.source, a.day, a.amount, a.reference,
     b.source, b.day, b.amount, b.reference, a.statement
 FROM bank a LEFT JOIN pairs ON pairs.bank = a.n LEFT JOIN book b ON b.n = pairs.book
-WHERE a.day BETWEEN :first AND :last OR b.day BETWEEN :first AND :last ORDER BY a.n
+WHERE a.day BETWEEN :first AND :last OR b.day BETWEEN :first AND :last OR a.n IN rivals
+ORDER BY a.n
 """, """
 SELECT 'ledger_only', NULL, NULL, NULL, NULL, source, day, amount, reference, NULL
-FROM open_book WHERE day BETWEEN :first AND :last ORDER BY n
+FROM open_book
+WHERE day BETWEEN :first AND :last OR day BETWEEN :excused AND min(:first, :recent) - 1 ORDER BY n
 """
 # Payments that the bank booked after the period, or can still book after its last statement.
 NOT_YET_AT_BANK = """
@@ -100,8 +102,12 @@ class Reconciliation:
         # The bank can still book a payment from `recent` on. It may have booked one from before
         # the files on an earlier statement, so that one is never assumed to be in transit.
         recent = max(self.covered[0], self.covered[1] - timedelta(options.days - 1))
+        # The previous run may have accepted a payment from `excused` on as in transit. Report it
+        # once it is overdue, because the balances miss two such payments that cancel out.
+        excused = max(self.covered[0],
+                      self.first - timedelta(options.days if options.allow_in_transit else 0))
         self.bounds = {"first": self.first.toordinal(), "last": self.last.toordinal(),
-                       "recent": recent.toordinal()}
+                       "recent": recent.toordinal(), "excused": excused.toordinal()}
         self.bank_change = total(self.matcher.sql.execute(
             "SELECT amount, 1 FROM bank WHERE day BETWEEN :first AND :last", self.bounds))
         self.bank_closing = self.closing_balance(opening, closing)
@@ -222,5 +228,6 @@ def run(client: Client, options: Namespace) -> int:
     reconciliation = Reconciliation(options, account["currency"], account["scale"])
     reconciliation.read_ledger(client, account["seq"], account["time"])
     reconciliation.matcher.pair(options.days)
+    reconciliation.matcher.find_rivals(reconciliation.first)
     clean = reconciliation.write_rows() & reconciliation.compare_balances()
     return 0 if clean and reconciliation.complete else FAILED

@@ -46,6 +46,22 @@ class Quick(BankCase):
         self.check(0, second, "--opening-difference", "-200", says=["difference: 0.00 EUR"])
         self.check(1, second, "--opening-difference", "-1,200.00")
 
+    def test_a_payout_is_found_twice_if_only_its_second_booking_has_the_exact_text(self):
+        for text in ("PAYOUT", "Our payout of today"):
+            files = [csv((9, -200, text)), csv((11, -200, "payout"))]
+            self.check(0, files[0], "--to", "2100-01-09")
+            self.assertEqual(self.check(1, files, "--from", "2100-01-11"), ["bank_only", "matched"])
+        self.check(0, [csv((9, -200, "rent")), files[1]], "--from", "2100-01-11")
+
+    def test_overdue_payments_are_found_even_if_they_cancel_out(self):
+        self.new_ledger()
+        add_books(self.client, [(5, 900, "never came"), (5, -900, "never left")])
+        days = [daily(day, 0, 0) for day in range(5, 10)]
+        for count, status in enumerate((0, 0, 0, 1, 0), 1):
+            rows = self.check(status, days[:count], "--from", f"2100-01-0{4 + count}",
+                              "--allow-in-transit", says=["unexplained difference: 0.00"])
+            self.assertEqual(rows, ["ledger_only"] * 2 * (count in (1, 4)))
+
     def test_items_in_transit_explain_a_difference(self):
         known = "--opening-difference", "30"
         days = [daily(20, 800, 800), daily(21, 800, 800),
