@@ -216,6 +216,19 @@ static bool line_import(struct import *import, const struct parsed_line *line, s
     return fine;
 }
 
+/* Finds a fault in --expect as soon as the history has opened the account. */
+static bool balances_check(struct import *import)
+{
+    if (import->balances.input.path == NULL ||
+        import->balances.checked == ledger_position(import->ledger).accounts_count) {
+        return true;
+    }
+    struct view *view = ledger_replay_view(import->ledger);
+    progress_clear(&import->executed.progress);
+    const bool fine = expected_check_opened(&import->balances, view);
+    return ledger_fine(import, view->error) && fine;
+}
+
 static bool block_import(struct import *import, const struct parsed *block)
 {
     const struct parsed_line *lines = (const void *)block->lines.data;
@@ -239,7 +252,7 @@ static bool block_import(struct import *import, const struct parsed *block)
         progress_show(&import->executed.progress,
                       import->history.size > 0 ? block->offset : line->number);
     }
-    return true;
+    return balances_check(import);
 }
 
 /* ---- the whole file ------------------------------------------------------------------------- */

@@ -249,15 +249,21 @@ static int id_compare(const void *one, const void *other)
 {
     const struct text a = ((const struct row *)one)->id;
     const struct text b = ((const struct row *)other)->id;
-    const int order = a.size != b.size ? (int)a.size - (int)b.size : memcmp(a.data, b.data, a.size);
+    return a.size != b.size ? (int)a.size - (int)b.size : memcmp(a.data, b.data, a.size);
+}
+
+static int id_line_compare(const void *one, const void *other)
+{
+    const int order = id_compare(one, other);
     return order != 0 ? order : line_compare(one, other);
 }
 
+/* Leaves the rows sorted by id. */
 static void duplicates_report(struct expected *expected, uint32_t faults)
 {
     struct row *rows = (void *)expected->rows.data;
     const size_t count = expected->rows.size / sizeof(*rows);
-    qsort(rows, count, sizeof(*rows), id_compare);
+    qsort(rows, count, sizeof(*rows), id_line_compare);
     for (size_t i = 1; i < count && faults < FAULTS_MAX; i++) {
         if (text_equal(rows[i].id, rows[i - 1].id)) {
             expected->input.line = rows[i].line;
@@ -266,7 +272,6 @@ static void duplicates_report(struct expected *expected, uint32_t faults)
             faults++;
         }
     }
-    qsort(rows, count, sizeof(*rows), line_compare);
 }
 
 bool expected_open(struct expected *expected, const char *path)
@@ -289,11 +294,10 @@ bool expected_open(struct expected *expected, const char *path)
         errno = EFBIG;
         return input_read_fail(&expected->input);
     }
-    const uint64_t last = expected->input.line;
+    expected->last_line = expected->input.line;
     if (expected->rows.size > 0) {
         duplicates_report(expected, faults);
     }
-    expected->input.line = last;
     return expected->input.status == EXIT_DONE;
 }
 
@@ -304,10 +308,49 @@ void expected_close(struct expected *expected)
     buffer_deinit(&expected->rows);
 }
 
-/* ---- after the import ----------------------------------------------------------------------- */
+/* ---- during and after the import ------------------------------------------------------------ */
 
-static bool row_matches(struct expected *expected, const struct row *row, struct view *view,
-                        bool *listed)
+static bool row_parse(struct expected *expected, const struct row *row,
+                      const struct currency *currency, i128 *posted)
+{
+    const char *fault =
+        balance_parse(expected, row->posted, currency->code, currency->scale, posted);
+    expected->input.line = row->line;
+    return fault == NULL || input_fail(&expected->input, "posted \"%.*s\": %s (%s has %u decimals)",
+                                       quoted_size(row->posted), row->posted.data, fault,
+                                       currency->code, (unsigned)currency->scale);
+}
+
+static bool account_is_listed(struct expected *expected, struct view *view, uint64_t number)
+{
+    struct account account;
+    struct currency currency;
+    i128 ignored = 0;
+    if (!state_account(view, number, &account) ||
+        !state_currency(view, account.currency, &currency)) {
+        return true; /* the view has the error */
+    }
+    const struct row key = {.id = text_of(account.id)};
+    const size_t count = expected->rows.size / sizeof(key);
+    const struct row *row =
+        count == 0 ? NULL : bsearch(&key, expected->rows.data, count, sizeof(key), id_compare);
+    if (row != NULL) {
+        return row_parse(expected, row, &currency, &ignored);
+    }
+    expected->input.line = expected->last_line;
+    return input_fail(&expected->input, "the file ends without a row for %s. List every account",
+                      account.id);
+}
+
+bool expected_check_opened(struct expected *expected, struct view *view)
+{
+    for (uint32_t faults = 0; expected->checked < state_accounts(view) && faults < FAULTS_MAX;) {
+        faults += account_is_listed(expected, view, ++expected->checked) ? 0 : 1;
+    }
+    return expected->input.status == EXIT_DONE;
+}
+
+static bool row_matches(struct expected *expected, const struct row *row, struct view *view)
 {
     struct input *input = &expected->input;
     uint64_t number = 0;
@@ -320,13 +363,8 @@ static bool row_matches(struct expected *expected, const struct row *row, struct
         return input_fail(input, "the history opens no account \"%.*s\"", (int)row->id.size,
                           row->id.data);
     }
-    listed[number] = true;
-    const char *fault =
-        balance_parse(expected, row->posted, currency.code, currency.scale, &posted);
-    if (fault != NULL) {
-        return input_fail(input, "posted \"%.*s\": %s (%s has %u decimals)",
-                          quoted_size(row->posted), row->posted.data, fault, currency.code,
-                          (unsigned)currency.scale);
+    if (!row_parse(expected, row, &currency, &posted)) {
+        return false;
     }
     if (posted == account_posted(&account)) {
         return true;
@@ -340,27 +378,17 @@ static bool row_matches(struct expected *expected, const struct row *row, struct
 
 bool expected_match(struct expected *expected, struct view *view)
 {
-    struct input *input = &expected->input;
-    const struct row *rows = (const void *)expected->rows.data;
-    const uint64_t last = input->line;
-    const uint64_t count = state_accounts(view);
-    bool *listed = calloc(count + 1, sizeof(*listed)); /* by account number */
-    if (listed == NULL) {
-        return input_read_fail(input);
+    if (!expected_check_opened(expected, view)) {
+        return false;
     }
+    struct row *rows = (void *)expected->rows.data;
+    const size_t count = expected->rows.size / sizeof(*rows);
     uint32_t faults = 0;
-    for (size_t i = 0; i < expected->rows.size / sizeof(*rows) && faults < FAULTS_MAX; i++) {
-        faults += row_matches(expected, &rows[i], view, listed) ? 0 : 1;
+    if (count > 0) {
+        qsort(rows, count, sizeof(*rows), line_compare);
     }
-    input->line = last;
-    for (uint64_t number = 1; number <= count && faults < FAULTS_MAX; number++) {
-        struct account account;
-        if (!listed[number] && state_account(view, number, &account)) {
-            (void)input_fail(input, "the file ends without a row for %s. List every account",
-                             account.id);
-            faults++;
-        }
+    for (size_t i = 0; i < count && faults < FAULTS_MAX; i++) {
+        faults += row_matches(expected, &rows[i], view) ? 0 : 1;
     }
-    free(listed);
-    return input->status == EXIT_DONE;
+    return faults == 0;
 }

@@ -11,6 +11,8 @@ struct expected {
     struct buffer rows; /* which borrow from `text` */
     char separator;
     uint32_t id_column, posted_column, columns;
+    uint64_t last_line;
+    uint64_t checked; /* how many accounts expected_check_opened has seen */
 };
 
 /*
@@ -20,7 +22,14 @@ struct expected {
 bool expected_open(struct expected *expected, const char *path);
 void expected_close(struct expected *expected);
 
-/* Whether the file lists every account with its posted balance. False after messages. */
+/*
+ * Whether each account that was opened since the last call has a row, with an amount that fits its
+ * currency. False after messages.
+ */
+bool expected_check_opened(struct expected *expected, struct view *view);
+
+/* The last step. Whether the file lists every account with its posted balance. False after
+ * messages. */
 bool expected_match(struct expected *expected, struct view *view);
 
 #endif

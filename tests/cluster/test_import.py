@@ -187,6 +187,12 @@ async def expected_balances_are_read_first_and_as_batch_reads_them(run):
     for rows in ("ann,lots", "ann,1\nann,1", "ann,1,2", "a n,1"):
         done = imported(cluster, ["{"], f"id,posted\n{rows}\n")
         assert "balances.csv: line" in done.stderr and "history" not in done.stderr, done
+    # A fault that depends on the account ends the import long before the history's bad last line.
+    long = [*history, *(pay("2024-02-02", 2 + n, "ann", "bank", 1) for n in range(20000)), "{"]
+    for row, fault in (("ann,0.001", "EUR has 2 decimals"), ("ann,1 USD", "account's currency"),
+                       ("anne,1", "without a row for ann")):
+        done = imported(cluster, long, f"id,posted\n{row}\nbank,0\n")
+        assert done.returncode == DATA_STATUS and fault in done.stderr, done
 
 
 def on_terminal(cluster, *arguments):
