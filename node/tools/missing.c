@@ -26,7 +26,7 @@ static const char *const USAGE =
     "authentication, set PAYLEDGER_KEY to an API key that can read all accounts.\n"
     "Review the requests, then send them: payledger call --file FILE\n"
     "Send the lost freezes, limits, rules and other changes after them. See\n"
-    "docs/operations/recovery.md.\n";
+    "docs/operations/old-disk.md.\n";
 
 static enum exit_status missing_write(struct missing *missing)
 {

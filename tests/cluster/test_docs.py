@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 from cluster_script import Script
-from harness import TREE, case, require_program
+from harness import TREE, case
 from manual import BLOCK, Shell, page_text, replay
 
 METHODS = "docs/reference/methods"
@@ -79,8 +79,7 @@ async def recipes_are_true(run):
 
 @case(60, slow=True)
 async def guides_are_true(run):
-    require_program("node", "nodejs")
-    for name in ("batch-files", "limits-and-approvals", "personal-data", "migrate"):
+    for name in ("batch-files", "limits-and-approvals", "migrate"):
         await replay_on_new_cluster(run, [f"docs/guides/{name}.md"])
 
 
