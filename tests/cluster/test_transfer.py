@@ -48,7 +48,7 @@ async def commit(cluster, number, client, weight, items):
     await wait_until("a commit", 20, written, 0.02)
 
 
-async def replace_slowly(run, cluster, proxies, entries=0, low_disk=False):
+async def replace_slowly(run, cluster, proxies, entries=0):
     """Replaces a follower; returns while the other follower sends it the ledger."""
     cluster.format()
     cluster.start()
@@ -61,11 +61,6 @@ async def replace_slowly(run, cluster, proxies, entries=0, low_disk=False):
     await weight.add(client, 16)
     await cluster.wait_equal()
     sender, new = (number for number in cluster.nodes if number != leader)
-    if low_disk:
-        cluster.kill(sender)
-        cluster.start(sender, config=cluster.write_config(
-            "disk_reserve_mb = 1048576\n" + cluster.config_text(), cluster.config + ".low"))
-        await cluster.wait_leader()
     proxies[sender].bytes_per_s = proxies[leader].bytes_per_s = 500_000
     cluster.kill(new)
     shutil.rmtree(cluster.data_dir(new))
@@ -90,11 +85,9 @@ async def finish(cluster, proxies, new):
 
 @case(120, slow=True)
 async def a_slow_transfer_does_not_grow_the_senders_ledger(run):
-    """Nor its log, since its disk is below the reserve."""
     cluster = await with_proxies(run)
     async with slow_links(cluster) as proxies:
-        leader, sender, new, client, weight = await replace_slowly(run, cluster, proxies,
-                                                                   low_disk=True)
+        leader, sender, new, client, weight = await replace_slowly(run, cluster, proxies)
 
         async def reuses_pages():
             """Each of these commits rewrites more than 200 kB, and adds less than 40 kB."""
@@ -105,12 +98,6 @@ async def a_slow_transfer_does_not_grow_the_senders_ledger(run):
         for _ in range(2):  # these may use up pages that were free before
             await reuses_pages()
         assert await reuses_pages(), (file_bytes(cluster, sender), file_bytes(cluster, leader))
-        before = await cluster.metric_sum("payledger_snapshots_taken_total", [sender])
-        await weight.add(client, 1)
-
-        async def cuts_its_log():
-            return await cluster.metric_sum("payledger_snapshots_taken_total", [sender]) > before
-        await wait_until("a snapshot of the sender", 10, cuts_its_log)
         await finish(cluster, proxies, new)
 
 

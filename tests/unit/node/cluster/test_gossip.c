@@ -181,6 +181,25 @@ static void a_node_whose_threads_hang_is_not_ready(void **state)
     expect_hanging(rig, false);
 }
 
+static bool holds_snapshots(struct node_rig *rig, uint64_t reserve_bytes)
+{
+    rig->config.disk_reserve_bytes = reserve_bytes;
+    rig->now_ns += UINT64_C(1000000000);
+    gossip_on_status(&rig->node, 2, &(struct link_status){.copy_active = true});
+    gossip_tick(&rig->node, rig->now_ns);
+    return rig->node.snapshots_held;
+}
+
+static void a_node_below_its_reserve_retains_no_log_for_a_transfer(void **state)
+{
+    struct node_rig *rig = *state;
+    rig->node.consensus->started = true;
+    rig->node.consensus->snapshots.raft = rig->node.consensus->raft;
+    assert_true(holds_snapshots(rig, 1));
+    assert_false(holds_snapshots(rig, UINT64_MAX / 2));
+    rig->node.consensus->started = false;
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(void)
@@ -192,6 +211,7 @@ int main(void)
         TEST(the_node_itself_is_always_reachable),
         TEST(a_node_is_ready_when_it_can_serve),
         TEST(a_node_whose_threads_hang_is_not_ready),
+        TEST(a_node_below_its_reserve_retains_no_log_for_a_transfer),
         TEST(who_is_in_no_configuration_is_where_it_says),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
