@@ -56,7 +56,7 @@ static void method_write(struct json_writer *writer, enum method_kind kind)
     json_object_open(writer);
     json_field_string(writer, "name", "result");
     json_key(writer, "schema");
-    schema_object_write(writer, method->results, method->results_count);
+    schema_result_write(writer, method);
     json_object_close(writer);
     json_object_close(writer);
 }

@@ -5,9 +5,7 @@
 #include "gateway/methods/discover_schemas.h"
 
 #include "base/check.h"
-#include "gateway/methods/discover_objects.h"
 #include "gateway/methods/field_json.h"
-#include "gateway/methods/method_table.h"
 #include "gateway/methods/params.h"
 #include "ledger/api/event.h"
 
@@ -83,8 +81,8 @@ static void object_fields_write(struct json_writer *writer, const struct field_s
     json_array_close(writer);
 }
 
-void schema_object_write(struct json_writer *writer, const struct field_spec *fields,
-                         uint32_t count)
+static void schema_object_write(struct json_writer *writer, const struct field_spec *fields,
+                                uint32_t count)
 {
     json_object_open(writer);
     object_fields_write(writer, fields, count);
@@ -92,6 +90,12 @@ void schema_object_write(struct json_writer *writer, const struct field_spec *fi
 }
 
 /* ---- parameters ----------------------------------------------------------------------------- */
+
+struct schema_object {
+    const char *name; /* in components.schemas */
+    const struct field_spec *fields;
+    uint32_t count;
+};
 
 /* An array parameter and its element. Unlike a result, the element allows no other members. */
 static void request_array_write(struct json_writer *writer, const char *name, uint32_t items_max,
@@ -183,16 +187,16 @@ static struct field_spec *members_add(struct members *members, const struct fiel
     return added;
 }
 
-/* A list row is a method's result without its end: seq, term, time and replayed. */
-static void row_write(struct json_writer *writer, const char *name, enum method_kind kind)
+void schema_result_write(struct json_writer *writer, const struct method *method)
 {
-    const struct method method = method_row(kind);
-    uint32_t count = 0;
-    while (count < method.results_count && strcmp(method.results[count].name, "seq") != 0) {
-        count++;
+    struct members members = {.count = 0};
+    for (uint32_t i = 0; method->object != NULL && method->object[i].name != NULL; i++) {
+        (void)members_add(&members, &method->object[i], 1);
     }
-    json_key(writer, name);
-    schema_object_write(writer, method.results, count);
+    for (uint32_t i = 0; i < method->results_count; i++) {
+        (void)members_add(&members, &method->results[i], 1);
+    }
+    schema_object_write(writer, members.list, members.count);
 }
 
 /* The result of payment.create, except that a very large response omits balances. */
@@ -343,16 +347,12 @@ void schemas_write(struct json_writer *writer)
     request_array_write(
         writer, field_json[TYPE_ITEMS].name, BATCH_ITEMS_MAX,
         &(struct schema_object){"BatchItem", payment->fields, payment->fields_count});
-    for (const struct schema_object *object = schema_objects; object->name != NULL; object++) {
-        json_key(writer, object->name);
-        schema_object_write(writer, object->fields, object->count);
+    for (const struct named_schema *named = named_schemas; named->name != NULL; named++) {
+        json_key(writer, named->name);
+        schema_result_write(writer, &(struct method){.object = named->fields});
     }
-    row_write(writer, "Account", METHOD_ACCOUNT_GET);
-    row_write(writer, "User", (enum method_kind)COMMAND_USER_CREATE);
-    row_write(writer, "Mandate", (enum method_kind)COMMAND_MANDATE_CREATE);
-    row_write(writer, "Rule", (enum method_kind)COMMAND_RULE_CREATE);
     json_key(writer, "Payment");
-    schema_object_write(writer, method_payment_get.results, method_payment_get.results_count);
+    schema_result_write(writer, &method_payment_get);
     batch_result_write(writer);
     simulation_schemas_write(writer);
     event_schemas_write(writer);

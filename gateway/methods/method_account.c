@@ -23,8 +23,7 @@ static const struct field_spec get_specs[] = {
     FIELD_FINAL_SPEC,
 };
 
-static const struct field_spec get_results[] = {FIELDS_ACCOUNT(false), FIELDS_POSITION,
-                                                FIELDS_PROVISIONAL};
+static const struct field_spec get_results[] = {FIELDS_POSITION, FIELDS_PROVISIONAL};
 
 static enum code get_parse(const struct value *params, struct call *call, bool *immediate,
                            struct failure *failure)
@@ -50,6 +49,7 @@ const struct method method_account_get = {
     .parse = get_parse,
     .params = get_specs,
     .params_count = ARRAY_COUNT(get_specs),
+    .object = account_past_schema,
     .results = get_results,
     .results_count = ARRAY_COUNT(get_results),
 };

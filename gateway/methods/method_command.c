@@ -4,7 +4,6 @@
 #include "base/check.h"
 #include "gateway/methods/method_table.h"
 #include "gateway/methods/request_about.h"
-#include "ledger/model/rule.h"
 
 /* ---- results -------------------------------------------------------------------------------- */
 
@@ -24,15 +23,12 @@ static const struct field_spec payment_results[] = {
      .schema = "LegResult"},
 };
 
-static const struct field_spec account_results[] = {
-    FIELDS_ACCOUNT(true),
+static const struct field_spec change_results[] = {
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
 };
 
 static const struct field_spec currency_results[] = {
-    {"code", TYPE_CURRENCY_CODE, true, "code of the currency"},
-    {"scale", TYPE_SCALE, true, "decimals of its minor unit"},
     FIELDS_POSITION,
     {"replayed", TYPE_BOOLEAN, true, "it already existed with the same fields"},
 };
@@ -43,79 +39,19 @@ static const struct field_spec level_results[] = {
     {"replayed", TYPE_BOOLEAN, true, "the ledger was already at this level"},
 };
 
-static const struct field_spec user_results[] = {
-    {"id", TYPE_ACCOUNT_ID, true, "id of the user"},
-    {"role", TYPE_CHOICE, true, "the user's role", .choices = role_names},
-    {"accounts", TYPE_PATTERNS, true, "accounts to pay from"},
-    {"frozen", TYPE_BOOLEAN, true, "true: the user's API keys are disabled"},
-    {"rate", TYPE_INTEGER, true, "requests per second at each node; 0: no limit"},
-    {"maker", TYPE_ACCOUNT_ID, false,
-     "the parent user, who created this user and may hold its API keys"},
-    {"keys", TYPE_ARRAY, true, "API keys that are not revoked: number, until (null: never expires)",
-     .schema = "Key"},
-    {"changed_seq", TYPE_INTEGER, true, "seq of the latest change to the user or its API keys"},
-    FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
-};
-
-static const struct field_spec access_results[] = {
-    {"closed", TYPE_BOOLEAN, true, "true: every request requires an API key"},
-    {"admins", TYPE_ARRAY, true, "ids of all administrators", .schema = "AccountId"},
-    {"mandates", TYPE_ARRAY, true,
-     "ids of the oldest 1000 active mandates that were created without authentication",
-     .schema = "AccountId"},
-    {"mandates_count", TYPE_INTEGER, true, "total number of such mandates"},
-    FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
-};
-
-static const struct field_spec mandate_results[] = {
-    {"id", TYPE_ACCOUNT_ID, true, "id of the mandate"},
-    {"holder", TYPE_USER, true, "the user who can pay with the mandate"},
-    {"debit", TYPE_PATTERN, true, "accounts to pay from"},
-    {"credit", TYPE_PATTERN, true, "accounts to pay to"},
-    {"currency", TYPE_CURRENCY_CODE, false, "the currency that it applies to"},
-    {"max", TYPE_MAX, false, "the spending limit"},
-    {"per", TYPE_CHOICE, false, "the period that max applies to", .choices = period_names},
-    {"giver", TYPE_USER, false,
-     "the user who delegated the permission; omitted if an administrator granted it"},
-    {"until", TYPE_TIME_NULL, true, "when it expires; null: never"},
-    {"available", TYPE_BALANCE_NULL, true, "the remaining limit; null: no limit"},
-    {"resets_at", TYPE_TIME_NULL, true, "when the limit resets; null: never"},
-    {"ended", TYPE_BOOLEAN, true, "true: it is no longer active"},
-    {"created_seq", TYPE_INTEGER, true, "seq of its creation"},
-    FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
-};
-
-static const struct field_spec rule_results[] = {
-    {"id", TYPE_ACCOUNT_ID, true, "id of the rule"},
-    {"debit", TYPE_PATTERN, true, "accounts to pay from"},
-    {"credit", TYPE_PATTERN, true, "accounts to pay to"},
-    {"currency", TYPE_CURRENCY_CODE, true, "the currency that it applies to"},
-    {"max", TYPE_MAX, true, "the spending limit"},
-    {"per", TYPE_CHOICE, true, "the period that max applies to", .choices = period_names},
-    {"approvers", TYPE_USERS, false, "users who can approve payments above max"},
-    {"need", TYPE_INTEGER, false, "number of approvals required"},
-    {"within_seconds", TYPE_INTEGER, false, "seconds allowed for approval"},
-    {"ended", TYPE_BOOLEAN, true, "true: it is no longer active"},
-    {"created_seq", TYPE_INTEGER, true, "seq of its creation"},
-    FIELDS_POSITION,
-    {"replayed", TYPE_BOOLEAN, true, "true if the request changed nothing"},
-};
-
 static const struct {
     const struct field_spec *fields;
     uint32_t count;
+    const struct field_spec *object;
 } results[] = {
     [SHOWN_PAYMENT] = {payment_results, ARRAY_COUNT(payment_results)},
-    [SHOWN_ACCOUNT] = {account_results, ARRAY_COUNT(account_results)},
-    [SHOWN_CURRENCY] = {currency_results, ARRAY_COUNT(currency_results)},
+    [SHOWN_ACCOUNT] = {change_results, ARRAY_COUNT(change_results), account_schema},
+    [SHOWN_CURRENCY] = {currency_results, ARRAY_COUNT(currency_results), currency_created_schema},
     [SHOWN_LEVEL] = {level_results, ARRAY_COUNT(level_results)},
-    [SHOWN_USER] = {user_results, ARRAY_COUNT(user_results)},
-    [SHOWN_ACCESS] = {access_results, ARRAY_COUNT(access_results)},
-    [SHOWN_MANDATE] = {mandate_results, ARRAY_COUNT(mandate_results)},
-    [SHOWN_RULE] = {rule_results, ARRAY_COUNT(rule_results)},
+    [SHOWN_USER] = {change_results, ARRAY_COUNT(change_results), user_schema},
+    [SHOWN_ACCESS] = {change_results, ARRAY_COUNT(change_results), access_schema},
+    [SHOWN_MANDATE] = {change_results, ARRAY_COUNT(change_results), mandate_schema},
+    [SHOWN_RULE] = {change_results, ARRAY_COUNT(change_results), rule_schema},
 };
 
 /* ---- params --------------------------------------------------------------------------------- */
@@ -181,6 +117,7 @@ struct method method_of_command(const struct command_row *row)
                            .parse = command_parse,
                            .params = row->fields,
                            .params_count = row->fields_count,
+                           .object = results[row->shown].object,
                            .results = results[row->shown].fields,
                            .results_count = results[row->shown].count};
 }

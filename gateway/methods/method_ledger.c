@@ -8,6 +8,7 @@
 enum { READ_MIN_SEQ_INDEX = 0 };
 
 static const struct field_spec read_specs[] = {FIELDS_READ_MODE};
+static const struct field_spec read_results[] = {FIELDS_POSITION};
 
 static enum code read_parse(const struct value *params, enum query_kind kind, struct call *call,
                             struct failure *failure)
@@ -26,14 +27,6 @@ static enum code info_parse(const struct value *params, struct call *call, bool 
     return read_parse(params, QUERY_INFO, call, failure);
 }
 
-static const struct field_spec info_results[] = {
-    {"accounts", TYPE_INTEGER, true, "accounts opened"},
-    {"payments", TYPE_INTEGER, true, "payments recorded, refused ones included"},
-    {"currencies", TYPE_INTEGER, true, "currencies created"},
-    {"digest", TYPE_DIGEST, true, "digest of the state at seq"},
-    FIELDS_POSITION,
-};
-
 const struct method method_ledger_info = {
     .name = "ledger.info",
     .right = RIGHT_OVERSEE,
@@ -41,8 +34,9 @@ const struct method method_ledger_info = {
     .parse = info_parse,
     .params = read_specs,
     .params_count = ARRAY_COUNT(read_specs),
-    .results = info_results,
-    .results_count = ARRAY_COUNT(info_results),
+    .object = info_schema,
+    .results = read_results,
+    .results_count = ARRAY_COUNT(read_results),
 };
 
 static enum code digest_ask_parse(const struct value *params, struct call *call, bool *immediate,
@@ -52,11 +46,6 @@ static enum code digest_ask_parse(const struct value *params, struct call *call,
     return read_parse(params, QUERY_DIGEST, call, failure);
 }
 
-static const struct field_spec digest_results[] = {
-    {"digest", TYPE_DIGEST, true, "the responding node's own digest of the state at seq"},
-    FIELDS_POSITION,
-};
-
 const struct method method_ledger_digest = {
     .name = "ledger.digest",
     .right = RIGHT_OVERSEE,
@@ -64,8 +53,9 @@ const struct method method_ledger_digest = {
     .parse = digest_ask_parse,
     .params = read_specs,
     .params_count = ARRAY_COUNT(read_specs),
-    .results = digest_results,
-    .results_count = ARRAY_COUNT(digest_results),
+    .object = digest_schema,
+    .results = read_results,
+    .results_count = ARRAY_COUNT(read_results),
 };
 
 /* ---- answered without a call ---------------------------------------------------------------- */
@@ -79,45 +69,12 @@ static enum code nothing_parse(const struct value *params, struct call *call, bo
     return fields.code;
 }
 
-static const struct field_spec status_results[] = {
-    {"cluster", TYPE_STRING, true, "name of the cluster"},
-    {"cluster_id", TYPE_DIGEST, true, "id of the cluster"},
-    {"version", TYPE_STRING, true, "software version of the responding node"},
-    {"level", TYPE_INTEGER, true, "feature level of the ledger"},
-    {"level_known", TYPE_INTEGER, true,
-     "the highest feature level that the responding node supports"},
-    {"node", TYPE_INTEGER, true, "the responding node"},
-    {"leader", TYPE_INTEGER_NULL, true, "the current leader; null: none is known"},
-    {"term", TYPE_INTEGER, true, "the term of that leader"},
-    {"ready", TYPE_BOOLEAN, true, "the responding node can serve requests"},
-    {"reason", TYPE_STRING, true, "why the node is not ready; empty if it is ready"},
-    {"summary", TYPE_STRING, true,
-     "one sentence: whether payments are running, and how many nodes may fail"},
-    {"payments_accepted", TYPE_BOOLEAN, true, "the cluster accepts payments"},
-    {"members", TYPE_INTEGER, true, "number of voting nodes"},
-    {"up", TYPE_INTEGER, true, "number of voting nodes that are up"},
-    {"spare", TYPE_INTEGER, true, "number of nodes that can fail without stopping payments"},
-    {"closed", TYPE_BOOLEAN, true, "true: every request requires an API key"},
-    {"problems", TYPE_ARRAY, true, "each: code, node, severity, since, over, text, help",
-     .schema = "Problem"},
-    {"errors_last_minute", TYPE_OBJECT, true, "requests not served: all, overloaded, unknown",
-     .schema = "RecentErrors"},
-    {"nodes", TYPE_ARRAY, true,
-     "per node: id, role, term, seq, index, digest, votes, reachable, clock_offset_ns, client, "
-     "version, level_known, heard, behind_seconds, disk_free_bytes, memory_bytes, "
-     "memory_limit_bytes, "
-     "certificate_ends, started, counters",
-     .schema = "NodeStatus"},
-    {"counters", TYPE_OBJECT, true, "counters of the responding node", .schema = "Counters"},
-};
-
 const struct method method_cluster_status = {
     .name = "cluster.status",
     .right = RIGHT_OVERSEE,
     .summary = "Returns cluster health as seen by the responding node",
     .parse = nothing_parse,
-    .results = status_results,
-    .results_count = ARRAY_COUNT(status_results),
+    .object = status_schema,
 };
 
 enum { CLOCK_SET, CLOCK_ADVANCE_TO };
@@ -157,16 +114,6 @@ static enum code clock_parse(const struct value *params, struct call *call, bool
     return fields.code;
 }
 
-static const struct field_spec clock_results[] = {
-    {"state", TYPE_STRING, true, "none, sure, held or guess", .schema = "ClockState"},
-    {"time", TYPE_TIME_NULL, true, "the current ledger time; null: not established yet"},
-    {"ahead_ms", TYPE_INTEGER, true, "how far the last recorded ledger time is ahead of the clock"},
-    {"refused_ms", TYPE_INTEGER, true,
-     "how far a quorum of clocks is ahead, if too far to follow automatically"},
-    {"nodes", TYPE_ARRAY, true, "per node: id, reachable, offset_ms (its clock minus ledger time)",
-     .schema = "NodeClock"},
-};
-
 const struct method method_cluster_clock = {
     .name = "cluster.clock",
     .right = RIGHT_OPERATE,
@@ -174,8 +121,7 @@ const struct method method_cluster_clock = {
     .parse = clock_parse,
     .params = clock_specs,
     .params_count = ARRAY_COUNT(clock_specs),
-    .results = clock_results,
-    .results_count = ARRAY_COUNT(clock_results),
+    .object = clock_schema,
 };
 
 static const struct field_spec discover_results[] = {

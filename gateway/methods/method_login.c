@@ -27,13 +27,6 @@ static enum code login_parse(const struct value *params, struct call *call, bool
     return fields.code;
 }
 
-static const struct field_spec login_results[] = {
-    {"user", TYPE_STRING, true, "the user that the API key belongs to"},
-    {"role", TYPE_CHOICE, true, "read, pay, operate or admin", .choices = role_names},
-    {"key_number", TYPE_INTEGER, false,
-     "key number for key.end; the key from the configuration has none"},
-};
-
 const struct method method_session_login = {
     .name = "session.login",
     .right = RIGHT_ANYBODY,
@@ -41,6 +34,5 @@ const struct method method_session_login = {
     .parse = login_parse,
     .params = login_specs,
     .params_count = ARRAY_COUNT(login_specs),
-    .results = login_results,
-    .results_count = ARRAY_COUNT(login_results),
+    .object = login_schema,
 };

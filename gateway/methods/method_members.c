@@ -12,12 +12,6 @@ static const struct field_spec node_specs[] = {
     {"node", TYPE_INTEGER, true, "number of the node"},
 };
 
-static const struct field_spec members_results[] = {
-    {"members", TYPE_ARRAY, true, "numbers of the voting nodes", .schema = "Integer"},
-    {"leader", TYPE_INTEGER_NULL, true, "the leader known to the responding node; null: none"},
-    {"changed", TYPE_BOOLEAN, true, "true: in progress, so call again; false: complete"},
-};
-
 static void nodes_read(struct fields *fields, struct members_wish *wish)
 {
     const struct value *nodes = fields_has(fields, 0) ? fields->values[0] : NULL;
@@ -73,8 +67,7 @@ const struct method method_cluster_add = {
     .parse = nodes_parse,
     .params = nodes_specs,
     .params_count = ARRAY_COUNT(nodes_specs),
-    .results = members_results,
-    .results_count = ARRAY_COUNT(members_results),
+    .object = members_schema,
 };
 
 const struct method method_cluster_remove = {
@@ -84,8 +77,7 @@ const struct method method_cluster_remove = {
     .parse = nodes_parse,
     .params = nodes_specs,
     .params_count = ARRAY_COUNT(nodes_specs),
-    .results = members_results,
-    .results_count = ARRAY_COUNT(members_results),
+    .object = members_schema,
 };
 
 const struct method method_cluster_lead = {
@@ -95,6 +87,5 @@ const struct method method_cluster_lead = {
     .parse = node_parse,
     .params = node_specs,
     .params_count = ARRAY_COUNT(node_specs),
-    .results = members_results,
-    .results_count = ARRAY_COUNT(members_results),
+    .object = members_schema,
 };

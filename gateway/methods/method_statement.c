@@ -82,11 +82,6 @@ static enum code parse(const struct value *params, struct call *call, bool *imme
 }
 
 static const struct field_spec results[] = {
-    {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
-    {"currency", TYPE_CURRENCY_CODE, true, "its currency"},
-    {"scale", TYPE_SCALE, true, "decimals of the currency"},
-    {"opening", TYPE_BALANCE, true, "balance at the start of the whole period"},
-    {"closing", TYPE_BALANCE, true, "balance at the end of the whole period"},
     {"lines", TYPE_ARRAY, true,
      "per payment: seq, time, payment, kind, original, original_reference, reference, "
      "debits, credits, posted, counterpart",
@@ -104,6 +99,7 @@ const struct method method_account_statement = {
     .parse = parse,
     .params = specs,
     .params_count = ARRAY_COUNT(specs),
+    .object = statement_schema,
     .results = results,
     .results_count = ARRAY_COUNT(results),
 };

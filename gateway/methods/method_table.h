@@ -6,6 +6,7 @@
 #ifndef GATEWAY_METHOD_TABLE_H
 #define GATEWAY_METHOD_TABLE_H
 
+#include "gateway/methods/discover_objects.h"
 #include "gateway/methods/fields.h"
 #include "gateway/methods/method.h"
 #include "ledger/model/commands.h"
@@ -22,6 +23,8 @@ struct method {
                        struct failure *failure);
     const struct field_spec *params;
     uint32_t params_count;
+    /* The result has the members of `object`, a schema of results.def or NULL, then `results`. */
+    const struct field_spec *object;
     const struct field_spec *results;
     uint32_t results_count;
 };
@@ -124,31 +127,6 @@ void fields_final(struct fields *fields, struct call *call);
          .schema = "Approval"},                                                                    \
     {                                                                                              \
         "ends_at", TYPE_TIME, false, "hold, raise or pending payment: when it expires"             \
-    }
-
-/* Fields of an account as account.get shows it; `now`: not as it was at a point. */
-#define FIELDS_ACCOUNT(now)                                                                        \
-    {"id", TYPE_ACCOUNT_ID, true, "id of the account"},                                            \
-        {"currency", TYPE_CURRENCY_CODE, true, "its currency"},                                    \
-        {"scale", TYPE_SCALE, true, "decimals of the currency"},                                   \
-        {"normal", TYPE_CHOICE, true, "normal side: the side that increases the balance",          \
-         .choices = account_normal_names},                                                         \
-        {"state", TYPE_CHOICE, now, "open, frozen or closed", .choices = account_state_names},     \
-        {"overdraft", TYPE_OVERDRAFT, now, "overdraft limit"},                                     \
-        {"posted", TYPE_BALANCE, true, "balance on the normal side"},                              \
-        {"held", TYPE_BALANCE, true, "outgoing holds"},                                            \
-        {"available", TYPE_BALANCE_NULL, now, "posted - held + overdraft; null: unlimited"},       \
-        {"debits_posted", TYPE_TURNOVER, now, "sum of all debits"},                                \
-        {"credits_posted", TYPE_TURNOVER, now, "sum of all credits"},                              \
-        {"debits_held", TYPE_BALANCE, now, "debits on hold"},                                      \
-        {"credits_held", TYPE_BALANCE, now, "credits on hold"},                                    \
-        {"entries", TYPE_INTEGER, true, "number of entries in the account's history"},             \
-        {"changed_seq", TYPE_INTEGER, now, "seq of the latest change to its state or overdraft"},  \
-        {"metadata_seq", TYPE_INTEGER, false, "seq of the latest change of its metadata"},         \
-        {"metadata", TYPE_METADATA, false, "as given; omitted if it is empty"},                    \
-        {"opened_seq", TYPE_INTEGER, true, "seq of its opening"},                                  \
-    {                                                                                              \
-        "opened_at", TYPE_TIME, true, "ledger time of its opening"                                 \
     }
 
 /* Gives the call a query of this kind. */

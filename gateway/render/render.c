@@ -52,111 +52,24 @@ static bool blames_field(const struct code_info *info)
            info->rpc_number == CLASS_CONFLICT;
 }
 
-static void message_write(struct json_writer *writer, const struct error_shown *error,
-                          const struct code_info *info)
-{
-    const struct text said = error->message.size > 0 ? error->message : text_of(info->text);
-    if (error->param.size == 0 || !blames_field(info)) {
-        json_field_text(writer, "message", said);
-        return;
-    }
-    struct buffer message;
-    buffer_init(&message, FAILURE_PARAM_BYTES_MAX + FAILURE_MESSAGE_BYTES_MAX);
-    write_bytes(&message, error->param.data, error->param.size);
-    write_format(&message, ": ");
-    write_bytes(&message, said.data, said.size);
-    json_field_text(writer, "message",
-                    (struct text){.data = (const char *)message.data, .size = message.size});
-    buffer_deinit(&message);
-}
-
-static void original_write(struct json_writer *writer, const struct standing *original)
-{
-    json_key(writer, "original");
-    json_object_open(writer);
-    json_field_string(writer, "status", payment_status_text(original->status));
-    json_field_unsigned(writer, "seq", original->seq);
-    json_field_time(writer, "time", original->time_ns);
-    json_object_close(writer);
-}
-
-static void amounts_write(struct json_writer *writer, const struct error_shown *error)
-{
-    if (error->currency.size > 0) {
-        json_field_text(writer, "currency", error->currency);
-        if (!error->available_unseen) {
-            json_field_i128(writer, "available", error->available);
-        }
-        json_field_u128(writer, "needed", error->needed);
-    }
-    if (error->sweep) {
-        json_field_boolean(writer, "sweep", true);
-    }
-}
-
 void error_write(struct json_writer *writer, const struct error_shown *error)
 {
     const struct code_info *info = code_info(error->code);
     assert(info != NULL);
+    const struct text said = error->message.size > 0 ? error->message : text_of(info->text);
     json_key(writer, "error");
     json_object_open(writer);
-    json_field_signed(writer, "code", info->rpc_number);
-    message_write(writer, error, info);
-    json_key(writer, "data");
-    json_object_open(writer);
-    json_field_string(writer, "code", info->name);
-    if (error->param.size > 0) {
-        json_field_text(writer, "param", error->param);
-    }
-    json_field_boolean(writer, "retryable", info->retryable == YES);
-    json_key(writer, "recorded");
-    if (info->recorded == UNSURE) {
-        json_null(writer);
+    if (error->param.size == 0 || !blames_field(info)) {
+        error_json(writer, error, info, said);
     } else {
-        json_boolean(writer, (info->recorded == YES && !error->unrecorded) || error->keeps_id);
+        struct buffer message;
+        buffer_init(&message, FAILURE_PARAM_BYTES_MAX + FAILURE_MESSAGE_BYTES_MAX);
+        write_bytes(&message, error->param.data, error->param.size);
+        write_bytes(&message, ": ", 2);
+        write_bytes(&message, said.data, said.size);
+        error_json(writer, error, info, (struct text){(const char *)message.data, message.size});
+        buffer_deinit(&message);
     }
-    if (error->account.size > 0) {
-        json_field_text(writer, "account", error->account);
-    }
-    if (error->by.size > 0) {
-        json_field_text(writer, "by", error->by);
-    }
-    if (error->method != NULL) {
-        json_field_string(writer, "method", error->method);
-    }
-    if (error->changed_seq != 0) {
-        json_field_unsigned(writer, "changed_seq", error->changed_seq);
-    }
-    if (error->stands != NULL) {
-        json_field_i128(writer, "posted", error->stands->posted);
-        json_field_u128(writer, "held", error->stands->held);
-    }
-    amounts_write(writer, error);
-    if (error->limited != NULL) {
-        limited_write(writer, error->limited);
-    }
-    if (error->status != NULL) {
-        json_field_string(writer, "status", error->status);
-    }
-    if (error->payment.size > 0) {
-        json_field_text(writer, "payment", error->payment);
-    }
-    if (error->original.seq != 0) {
-        original_write(writer, &error->original);
-    }
-    if (error->has_position) {
-        position_write(writer, &error->position);
-    }
-    if (error->has_replayed) {
-        json_field_boolean(writer, "replayed", error->replayed);
-    }
-    if (info->retry_after_ms > 0) {
-        json_field_unsigned(writer, "retry_after_ms", info->retry_after_ms);
-    }
-    if (error->trace.size > 0) {
-        json_field_text(writer, "trace", error->trace);
-    }
-    json_object_close(writer);
     json_object_close(writer);
 }
 
@@ -293,13 +206,30 @@ void render_login(const struct rpc_request *request, const struct login *login, 
     struct json_writer writer = reply_begin(request, out);
     json_key(&writer, "result");
     json_object_open(&writer);
-    json_field_string(&writer, "user", login->id);
-    json_field_string(&writer, "role", role_names[login->role]);
-    if (login->sender.key != 0) {
-        json_field_unsigned(&writer, "key_number", login->sender.key);
-    }
+    login_json(&writer, login);
     json_object_close(&writer);
     reply_end(&writer);
+}
+
+/* Writes the result of a method of the cluster, from this node's view of it. */
+static void cluster_result_write(struct json_writer *writer, const struct rpc_request *request,
+                                 const struct gateway_backend *backend)
+{
+    struct cluster_status status = {.leader = 0};
+    if (request->clock_set && backend->clock_allow != NULL) {
+        backend->clock_allow(backend->data);
+    }
+    backend->status(backend->data, &status);
+    assert(status.nodes_count <= NODES_MAX);
+    json_object_open(writer);
+    if (request->method == METHOD_CLUSTER_STATUS) {
+        status_json(writer, &status);
+    } else if (request->method == METHOD_CLUSTER_CLOCK) {
+        clock_json(writer, &status);
+    } else {
+        members_json(writer, &status, members_are_so(&status, &request->members));
+    }
+    json_object_close(writer);
 }
 
 void render_immediate(const struct call *call, const struct gateway_backend *backend,
@@ -309,21 +239,9 @@ void render_immediate(const struct call *call, const struct gateway_backend *bac
     assert(request->has_method);
     struct json_writer writer = reply_begin(request, out);
     json_key(&writer, "result");
-    if (request->method == METHOD_CLUSTER_STATUS) {
-        struct cluster_status status = {.leader = 0};
-        backend->status(backend->data, &status);
-        status_write(&writer, &status);
-    } else if (request->method == METHOD_CLUSTER_CLOCK) {
-        struct cluster_status status = {.leader = 0};
-        if (request->clock_set && backend->clock_allow != NULL) {
-            backend->clock_allow(backend->data);
-        }
-        backend->status(backend->data, &status);
-        clock_write(&writer, &status);
-    } else if (request->members.want != MEMBERS_AS_THEY_ARE) {
-        struct cluster_status status = {.leader = 0};
-        backend->status(backend->data, &status);
-        members_write(&writer, &status, members_are_so(&status, &request->members));
+    if (request->method == METHOD_CLUSTER_STATUS || request->method == METHOD_CLUSTER_CLOCK ||
+        request->members.want != MEMBERS_AS_THEY_ARE) {
+        cluster_result_write(&writer, request, backend);
     } else if (request->method == METHOD_EVENT_UNSUBSCRIBE) {
         json_object_open(&writer);
         subscription_write(&writer, request->subscription, &call->query.after);

@@ -29,19 +29,8 @@ void balances_write(struct json_writer *writer, const struct outcome *outcome)
     json_key(writer, "balances");
     json_array_open(writer);
     for (uint32_t i = 0; i < outcome->rows_count; i++) {
-        const struct outcome_row *row = &outcome->rows[i];
         json_object_open(writer);
-        json_field_text(writer, "account", row->account);
-        json_field_i128(writer, "posted", row->posted);
-        if (row->has_rest) {
-            json_field_u128(writer, "held", row->held);
-            json_key(writer, "available");
-            if (row->unlimited) {
-                json_null(writer);
-            } else {
-                json_i128(writer, row->available);
-            }
-        }
+        balance_json(writer, &outcome->rows[i]);
         json_object_close(writer);
     }
     json_array_close(writer);
@@ -160,97 +149,67 @@ bool payment_result_write(struct json_writer *writer, const struct outcome *outc
     return true;
 }
 
-/* The end of an answer that shows what a command has made or changed. What was so already has no
- * seq of its own, but that of the state. */
-static void change_end_write(struct json_writer *writer, const struct outcome *outcome,
-                             const struct position_shown *state)
-{
-    const struct position_shown position = outcome->seq == 0 ? *state : position_of(outcome);
-    position_write(writer, &position);
-    json_field_boolean(writer, "replayed", outcome->replayed);
-    json_object_close(writer);
-}
-
-static bool account_result_write(struct json_writer *writer, const struct outcome *outcome,
-                                 struct reader *reader, const struct position_shown *state)
-{
-    struct account_shown view;
-    if (account_shown_read(reader, &view) != STATUS_OK) {
-        return false;
-    }
-    json_object_open(writer);
-    account_write(writer, &view);
-    change_end_write(writer, outcome, state);
-    return true;
-}
-
-static bool user_result_write(struct json_writer *writer, const struct outcome *outcome,
-                              struct reader *reader, const struct position_shown *state)
-{
-    struct user user;
-    struct text maker;
-    if (user_shown_read(reader, &user, &maker) != STATUS_OK) {
-        return false;
-    }
-    json_object_open(writer);
-    user_write(writer, &user, maker);
-    change_end_write(writer, outcome, state);
-    return true;
-}
-
-static bool access_result_write(struct json_writer *writer, const struct outcome *outcome,
-                                struct reader *reader, const struct position_shown *state)
-{
-    struct access_shown access;
-    if (access_shown_read(reader, &access) != STATUS_OK) {
-        return false;
-    }
-    json_object_open(writer);
-    access_write(writer, &access);
-    change_end_write(writer, outcome, state);
-    return true;
-}
-
-static bool rule_result_write(struct json_writer *writer, const struct outcome *outcome,
-                              struct reader *reader, const struct position_shown *state)
-{
-    struct rule_shown shown;
-    if (rule_shown_read(reader, &shown) != STATUS_OK) {
-        return false;
-    }
-    json_object_open(writer);
-    rule_write(writer, &shown);
-    change_end_write(writer, outcome, state);
-    return true;
-}
-
-static bool currency_result_write(struct json_writer *writer, const struct outcome *outcome,
-                                  struct reader *reader)
+static bool currency_created_render(struct json_writer *writer, struct reader *reader)
 {
     struct currency_shown view;
     if (currency_shown_read(reader, &view) != STATUS_OK) {
         return false;
     }
-    struct position_shown position = position_of(outcome);
-    json_object_open(writer);
-    json_field_text(writer, "code", view.code);
-    json_field_unsigned(writer, "scale", view.scale);
-    position_write(writer, &position);
-    json_field_boolean(writer, "replayed", outcome->replayed);
-    json_object_close(writer);
+    currency_created_json(writer, &view);
     return true;
 }
 
-static bool level_result_write(struct json_writer *writer, const struct outcome *outcome,
-                               struct reader *reader, const struct position_shown *state)
+static bool access_render(struct json_writer *writer, struct reader *reader)
 {
-    const struct position_shown position = outcome->replayed ? *state : position_of(outcome);
+    struct access_shown view;
+    if (access_shown_read(reader, &view) != STATUS_OK) {
+        return false;
+    }
+    access_json(writer, &view);
+    return true;
+}
+
+/* Decodes the object that follows a command's outcome, and writes its members. */
+static bool changed_object_render(struct json_writer *writer, enum shown shown,
+                                  struct reader *reader)
+{
+    uint64_t cursor = 0;
+    switch (shown) {
+    case SHOWN_ACCOUNT:
+        return account_render(writer, reader, &cursor);
+    case SHOWN_CURRENCY:
+        return currency_created_render(writer, reader);
+    case SHOWN_LEVEL:
+        json_field_unsigned(writer, "level", read_varint(reader));
+        return !reader->failed;
+    case SHOWN_USER:
+        return user_render(writer, reader, &cursor);
+    case SHOWN_MANDATE:
+    case SHOWN_RULE:
+        return rule_render(writer, reader, &cursor);
+    case SHOWN_ACCESS:
+        return access_render(writer, reader);
+    case SHOWN_PAYMENT:
+        break;
+    }
+    return false;
+}
+
+/* The result of a command other than a payment: the object that it changed, and when. */
+static bool change_result_write(struct json_writer *writer, const struct outcome *outcome,
+                                struct reader *reader, const struct position_shown *state)
+{
+    const enum shown shown = command_row(outcome->kind)->shown;
+    /* A request that changed nothing has no seq of its own, and shows that of the state. */
+    const bool unchanged =
+        shown == SHOWN_LEVEL ? outcome->replayed : shown != SHOWN_CURRENCY && outcome->seq == 0;
+    const struct position_shown position = unchanged ? *state : position_of(outcome);
     json_object_open(writer);
-    json_field_unsigned(writer, "level", read_varint(reader));
+    const bool whole = changed_object_render(writer, shown, reader);
     position_write(writer, &position);
     json_field_boolean(writer, "replayed", outcome->replayed);
     json_object_close(writer);
-    return !reader->failed;
+    return whole;
 }
 
 /* "result":... or "error":... of the next outcome in the bytes; a payment's may be terse. */
@@ -276,24 +235,9 @@ static bool outcome_field_write(struct json_writer *writer, struct reader *reade
         return true;
     }
     json_key(writer, "result");
-    switch (command_row(outcome.kind)->shown) {
-    case SHOWN_PAYMENT:
-        return payment_result_write(writer, &outcome, reader, terse, false);
-    case SHOWN_ACCOUNT:
-        return account_result_write(writer, &outcome, reader, state);
-    case SHOWN_CURRENCY:
-        return currency_result_write(writer, &outcome, reader);
-    case SHOWN_LEVEL:
-        return level_result_write(writer, &outcome, reader, state);
-    case SHOWN_USER:
-        return user_result_write(writer, &outcome, reader, state);
-    case SHOWN_MANDATE:
-    case SHOWN_RULE:
-        return rule_result_write(writer, &outcome, reader, state);
-    case SHOWN_ACCESS:
-        return access_result_write(writer, &outcome, reader, state);
-    }
-    return false;
+    return command_row(outcome.kind)->shown == SHOWN_PAYMENT
+               ? payment_result_write(writer, &outcome, reader, terse, false)
+               : change_result_write(writer, &outcome, reader, state);
 }
 
 static void refused_write(struct json_writer *writer, const struct refused_item *item, bool terse)

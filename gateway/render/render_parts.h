@@ -9,6 +9,7 @@
 #include "ledger/api/outcome.h"
 #include "ledger/api/past_shown.h"
 #include "ledger/api/rule_shown.h"
+#include "ledger/api/sum.h"
 #include "ledger/api/user_shown.h"
 
 /* Where in the ledger's history an answer stands. */
@@ -75,19 +76,18 @@ void position_write(struct json_writer *writer, const struct position_shown *pos
 void outcome_error_write(struct json_writer *writer, const struct outcome *outcome,
                          const char *prefix, const struct position_shown *state, bool terse);
 
-/* The same of a user, and of the ledger's access. */
-void user_write(struct json_writer *writer, const struct user *user, struct text maker);
-void access_write(struct json_writer *writer, const struct access_shown *access);
-/* Fields of a mandate or rule, without braces; and a whole one of a list. */
-void rule_write(struct json_writer *writer, const struct rule_shown *shown);
-bool rule_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
-/* What an error's data says of the mandate or rule that refused. */
-void limited_write(struct json_writer *writer, const struct outcome *outcome);
-/* A time as a field; null where it never comes. */
-void end_time_write(struct json_writer *writer, const char *key, int64_t time_ns);
+/* The writers of results.def, such as account_json. Each writes members without braces. */
+#define OBJECT(schema, write, ...) void write(struct json_writer *writer, __VA_ARGS__);
+#include "gateway/methods/results.def"
 
-/* Fields of an account, without braces: the rest of its object is the caller's. */
-void account_write(struct json_writer *writer, const struct account_shown *view);
+/*
+ * Each decodes one object, writes its members without braces, and sets *cursor to the list cursor
+ * that continues after it. They return false if the bytes are damaged.
+ */
+bool account_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+bool user_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+bool rule_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+
 /* Of a payment that is not plain: "kind", and what it says of its original, as fields. */
 void kind_write(struct json_writer *writer, const struct payment *payment);
 /* "status", and of a hold "ends_at"; payment NULL: a plain one. */
@@ -106,12 +106,6 @@ void leg_write(struct json_writer *writer, const struct leg *leg);
 /* "balances":[...] */
 void balances_write(struct json_writer *writer, const struct outcome *outcome);
 
-/* Writes one view of a list and moves the cursor behind it; false where the bytes are damaged. */
-typedef bool (*view_show)(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
-/* "KEY":[...],"cursor":... : as many of the answer's views as a page may show. */
-bool page_write(struct json_writer *writer, const char *key, const struct query *query,
-                const struct answer_head *head, struct reader *reader, view_show show);
-
 /* Fields of a payment without braces, as its seq left it; held: after each of its entries, NULL
  * where it changes nothing of that. */
 void payment_write_then(struct json_writer *writer, const struct payment_shown *view,
@@ -123,13 +117,6 @@ bool events_write(struct json_writer *writer, const struct query *query,
 /* The result of event.subscribe and event.unsubscribe, without braces. */
 void subscription_write(struct json_writer *writer, uint32_t number,
                         const struct event_cursor *cursor);
-
-/* Fields of an account as it was, without braces; and a whole one of a list. */
-void account_past_show(struct json_writer *writer, const struct account_past *view);
-bool account_past_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
-/* The members of a statement, without those of the state. */
-bool statement_write(struct json_writer *writer, const struct query *query,
-                     const struct answer_head *head, struct reader *reader);
 
 /* The result of account.sum as one value, and the currency that its query names. */
 bool sum_result_write(struct json_writer *writer, const struct query *query,
@@ -148,12 +135,5 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told);
 
 /* {"results":[...]} of a batch as one value, from outcomes and refused items. */
 bool batch_write(struct json_writer *writer, const struct call *call, struct told *told);
-
-/* The result of cluster.status as one value. */
-void status_write(struct json_writer *writer, const struct cluster_status *status);
-/* The result of cluster.clock as one value. */
-void clock_write(struct json_writer *writer, const struct cluster_status *status);
-/* The result of cluster.add, cluster.remove and cluster.lead as one value. */
-void members_write(struct json_writer *writer, const struct cluster_status *status, bool done);
 
 #endif

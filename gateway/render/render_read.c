@@ -16,78 +16,6 @@ static struct position_shown position_of(const struct answer_head *head)
     return (struct position_shown){.seq = head->seq, .term = head->term, .time_ns = head->time_ns};
 }
 
-static void digest_write(struct json_writer *writer, const struct digest *digest)
-{
-    char text[DIGEST_HEX_BYTES];
-    digest_format(digest, text);
-    json_field_string(writer, "digest", text);
-}
-
-void account_write(struct json_writer *writer, const struct account_shown *view)
-{
-    bool unlimited = view->overdraft_kind == OVERDRAFT_UNLIMITED;
-    json_field_text(writer, "id", view->id);
-    json_field_text(writer, "currency", view->currency);
-    json_field_unsigned(writer, "scale", view->scale);
-    json_field_string(writer, "normal", view->debit_normal ? "debit" : "credit");
-    json_field_string(writer, "state", account_state_names[view->state]);
-    json_key(writer, "overdraft");
-    if (unlimited) {
-        json_string(writer, "unlimited");
-    } else {
-        json_u128(writer, view->overdraft_limit);
-    }
-    json_field_i128(writer, "posted", view->posted);
-    json_field_u128(writer, "held", view->held);
-    json_key(writer, "available");
-    if (unlimited) {
-        json_null(writer);
-    } else {
-        json_i128(writer, view->available);
-    }
-    json_field_u192(writer, "debits_posted", view->debits_posted);
-    json_field_u192(writer, "credits_posted", view->credits_posted);
-    json_field_u128(writer, "debits_held", view->debits_held);
-    json_field_u128(writer, "credits_held", view->credits_held);
-    json_field_unsigned(writer, "entries", view->entries);
-    json_field_unsigned(writer, "changed_seq", view->changed_seq);
-    if (view->metadata_seq != 0) {
-        json_field_unsigned(writer, "metadata_seq", view->metadata_seq);
-    }
-    if (view->metadata.size > 0) {
-        json_key(writer, "metadata");
-        json_raw_line(writer, view->metadata);
-    }
-    json_field_unsigned(writer, "opened_seq", view->seq);
-    json_field_time(writer, "opened_at", view->time_ns);
-}
-
-static void currency_write(struct json_writer *writer, const struct currency_shown *view)
-{
-    json_object_open(writer);
-    json_field_text(writer, "code", view->code);
-    json_field_unsigned(writer, "scale", view->scale);
-    if (view->accounts_count != ACCOUNTS_UNSEEN) {
-        json_field_unsigned(writer, "accounts", view->accounts_count);
-    }
-    json_field_unsigned(writer, "created_seq", view->seq);
-    json_field_time(writer, "created_at", view->time_ns);
-    json_object_close(writer);
-}
-
-static void total_write(struct json_writer *writer, const struct currency_shown *view)
-{
-    json_object_open(writer);
-    json_field_text(writer, "currency", view->code);
-    json_field_unsigned(writer, "scale", view->scale);
-    json_field_u192(writer, "debits_posted", view->debits_posted);
-    json_field_u192(writer, "credits_posted", view->credits_posted);
-    json_field_u192(writer, "debits_held", view->debits_held);
-    json_field_u192(writer, "credits_held", view->credits_held);
-    json_field_unsigned(writer, "accounts", view->accounts_count);
-    json_object_close(writer);
-}
-
 void by_write(struct json_writer *writer, const struct sender_shown *by)
 {
     if (by->id[0] != '\0') {
@@ -186,21 +114,6 @@ static struct position_shown position_then(const struct outcome *outcome)
         .seq = outcome->seq, .term = outcome->term, .time_ns = outcome->time_ns};
 }
 
-static void payment_show(struct json_writer *writer, const struct payment_shown *view)
-{
-    const struct position_shown position = position_then(&view->outcome);
-    json_object_open(writer);
-    payment_head_write(writer, view, &position);
-    legs_write(writer, view, NULL);
-    if (view->outcome.code == CODE_OK) {
-        balances_write(writer, &view->outcome);
-    } else {
-        outcome_error_write(writer, &view->outcome, "", &position, false);
-    }
-    payment_tail_write(writer, &view->payment);
-    json_object_close(writer);
-}
-
 void payment_write_then(struct json_writer *writer, const struct payment_shown *view,
                         const u128 *held)
 {
@@ -213,71 +126,105 @@ void payment_write_then(struct json_writer *writer, const struct payment_shown *
     payment_tail_write(writer, &view->payment);
 }
 
-/* ---- one view as a value; false on damage --------------------------------------------------- */
+/* ---- rows of lists -------------------------------------------------------------------------- */
 
-/* `cursor` becomes the one that goes on behind the view: currencies have their numbers in the order
- * of the list, accounts the seq of their opening, payments their own. */
+/* Like account_render. The cursor of a currency or user is its number, and otherwise a seq. */
+typedef bool (*row_render)(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
 
-static bool account_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+bool account_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
 {
     struct account_shown view;
     if (account_shown_read(reader, &view) != STATUS_OK) {
         return false;
     }
-    json_object_open(writer);
-    account_write(writer, &view);
-    json_object_close(writer);
+    account_json(writer, &view);
     *cursor = view.seq;
     return true;
 }
 
-static bool payment_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+static bool account_past_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
 {
-    struct payment_shown view;
-    if (payment_shown_read(reader, &view) != STATUS_OK) {
+    struct account_past view;
+    if (account_past_read(reader, &view) != STATUS_OK) {
         return false;
     }
-    if (view.outcome.code != CODE_OK && code_info(view.outcome.code) == NULL) {
-        return false;
-    }
-    payment_show(writer, &view);
-    *cursor = view.outcome.seq;
+    account_past_json(writer, &view);
+    *cursor = view.seq;
     return true;
 }
 
-static bool currency_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+static bool line_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+{
+    struct line_shown view;
+    if (line_shown_read(reader, &view) != STATUS_OK) {
+        return false;
+    }
+    line_json(writer, &view);
+    *cursor = view.seq;
+    return true;
+}
+
+static bool currency_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
 {
     struct currency_shown view;
     if (currency_shown_read(reader, &view) != STATUS_OK) {
         return false;
     }
-    currency_write(writer, &view);
+    currency_json(writer, &view);
     (*cursor)++;
     return true;
 }
 
-static bool user_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+static bool total_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+{
+    struct currency_shown view;
+    if (currency_shown_read(reader, &view) != STATUS_OK) {
+        return false;
+    }
+    total_json(writer, &view);
+    (*cursor)++;
+    return true;
+}
+
+bool rule_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+{
+    struct rule_shown view;
+    if (rule_shown_read(reader, &view) != STATUS_OK) {
+        return false;
+    }
+    (view.rule.holder != 0 ? mandate_json : rule_json)(writer, &view.rule, &view);
+    *cursor = view.rule.seq;
+    return true;
+}
+
+bool user_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
 {
     struct user user;
     struct text maker;
     if (user_shown_read(reader, &user, &maker) != STATUS_OK) {
         return false;
     }
-    json_object_open(writer);
-    user_write(writer, &user, maker);
-    json_object_close(writer);
+    user_json(writer, &user, maker);
     *cursor = user.number;
     return true;
 }
 
-static bool total_item_write(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+static bool payment_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
 {
-    struct currency_shown view;
-    if (currency_shown_read(reader, &view) != STATUS_OK) {
+    struct payment_shown view;
+    if (payment_shown_read(reader, &view) != STATUS_OK) {
         return false;
     }
-    total_write(writer, &view);
-    (*cursor)++;
+    const struct position_shown position = position_then(&view.outcome);
+    payment_head_write(writer, &view, &position);
+    legs_write(writer, &view, NULL);
+    if (view.outcome.code == CODE_OK) {
+        balances_write(writer, &view.outcome);
+    } else {
+        outcome_error_write(writer, &view.outcome, "", &position, false);
+    }
+    payment_tail_write(writer, &view.payment);
+    *cursor = view.outcome.seq;
     return true;
 }
 
@@ -297,8 +244,8 @@ static void cursor_write(struct json_writer *writer, const struct query *query,
 }
 
 /* A page ends with the view by which it has LIST_BYTES_MAX; those behind it are read anew. */
-bool page_write(struct json_writer *writer, const char *key, const struct query *query,
-                const struct answer_head *head, struct reader *reader, view_show show)
+static bool page_write(struct json_writer *writer, const char *key, const struct query *query,
+                       const struct answer_head *head, struct reader *reader, row_render render)
 {
     const size_t begin = writer->out->size;
     uint64_t cursor = query->cursor;
@@ -307,9 +254,11 @@ bool page_write(struct json_writer *writer, const char *key, const struct query 
     json_array_open(writer);
     const bool whole = query->kind == QUERY_TOTALS && query->limit == 0;
     while (shown < head->count && (whole || writer->out->size - begin < LIST_BYTES_MAX)) {
-        if (!show(writer, reader, &cursor)) {
+        json_object_open(writer);
+        if (!render(writer, reader, &cursor)) {
             return false;
         }
+        json_object_close(writer);
         shown++;
     }
     json_array_close(writer);
@@ -326,119 +275,89 @@ bool page_write(struct json_writer *writer, const char *key, const struct query 
     return true;
 }
 
-static bool account_get_write(struct json_writer *writer, const struct query *query,
-                              const struct answer_head *head, struct reader *reader)
+static bool statement_write(struct json_writer *writer, const struct query *query,
+                            const struct answer_head *head, struct reader *reader)
 {
-    struct account_shown view;
-    struct account_past past;
-    struct position_shown position = position_of(head);
-    const bool is_now = query->to.kind == POINT_NOW;
-    if (head->count != 1 || (is_now ? account_shown_read(reader, &view)
-                                    : account_past_read(reader, &past)) != STATUS_OK) {
+    struct statement_head statement;
+    if (statement_head_read(reader, &statement) != STATUS_OK) {
         return false;
     }
-    json_object_open(writer);
-    if (is_now) {
-        account_write(writer, &view);
-    } else {
-        account_past_show(writer, &past);
-    }
-    provisional_write(writer, query, head);
-    position_write(writer, &position);
-    json_object_close(writer);
-    return true;
+    statement_json(writer, &statement);
+    return page_write(writer, "lines", query, head, reader, line_render);
 }
 
-static void info_write(struct json_writer *writer, const struct answer_head *head, bool counts)
+/* Writes the members of a result that come before the position of the state. False on damage. */
+static bool members_write(struct json_writer *writer, const struct query *query,
+                          const struct answer_head *head, struct reader *reader)
 {
-    struct position_shown position = position_of(head);
-    json_object_open(writer);
-    if (counts) {
-        json_field_unsigned(writer, "accounts", head->accounts_count);
-        json_field_unsigned(writer, "payments", head->payments_count);
-        json_field_unsigned(writer, "currencies", head->currencies_count);
+    const row_render account = query->to.kind == POINT_NOW ? account_render : account_past_render;
+    uint64_t cursor = 0;
+    switch (query->kind) {
+    case QUERY_ACCOUNT_GET:
+        return head->count == 1 && account(writer, reader, &cursor);
+    case QUERY_PAYMENT_GET:
+        return head->count == 1 && payment_render(writer, reader, &cursor);
+    case QUERY_INFO:
+        info_json(writer, head);
+        return true;
+    case QUERY_DIGEST:
+        digest_json(writer, head);
+        return true;
+    case QUERY_TOTALS:
+        return page_write(writer, "totals", query, head, reader, total_render);
+    case QUERY_ACCOUNT_LIST:
+        return page_write(writer, "accounts", query, head, reader, account);
+    case QUERY_CURRENCY_LIST:
+        return page_write(writer, "currencies", query, head, reader, currency_render);
+    case QUERY_USER_LIST:
+        return page_write(writer, "users", query, head, reader, user_render);
+    case QUERY_MANDATE_LIST:
+        return page_write(writer, "mandates", query, head, reader, rule_render);
+    case QUERY_RULE_LIST:
+        return page_write(writer, "rules", query, head, reader, rule_render);
+    case QUERY_PAYMENT_LIST:
+    case QUERY_FOLLOWER_LIST:
+    case QUERY_HOLD_LIST:
+    case QUERY_ID_LIST:
+        return page_write(writer, "payments", query, head, reader, payment_render);
+    case QUERY_STATEMENT:
+        return statement_write(writer, query, head, reader);
+    case QUERY_EVENT_LIST:
+        return events_write(writer, query, head, reader);
+    case QUERY_SIMULATE:
+    case QUERY_SUM:
+        break;
     }
-    digest_write(writer, &head->digest);
-    position_write(writer, &position);
-    json_object_close(writer);
-}
-
-static bool list_write(struct json_writer *writer, const struct query *query,
-                       const struct answer_head *head, struct reader *reader)
-{
-    struct position_shown position = position_of(head);
-    bool whole = false;
-    json_object_open(writer);
-    if (query->kind == QUERY_ACCOUNT_LIST) {
-        whole =
-            page_write(writer, "accounts", query, head, reader,
-                       query->to.kind == POINT_NOW ? account_item_write : account_past_item_write);
-    } else if (query->kind == QUERY_CURRENCY_LIST) {
-        whole = page_write(writer, "currencies", query, head, reader, currency_item_write);
-    } else if (query->kind == QUERY_USER_LIST) {
-        whole = page_write(writer, "users", query, head, reader, user_item_write);
-    } else if (query->kind == QUERY_MANDATE_LIST) {
-        whole = page_write(writer, "mandates", query, head, reader, rule_item_write);
-    } else if (query->kind == QUERY_RULE_LIST) {
-        whole = page_write(writer, "rules", query, head, reader, rule_item_write);
-    } else if (query->kind == QUERY_STATEMENT) {
-        whole = statement_write(writer, query, head, reader);
-    } else if (query->kind == QUERY_TOTALS) {
-        whole = page_write(writer, "totals", query, head, reader, total_item_write);
-    } else if (query->kind == QUERY_EVENT_LIST) {
-        whole = events_write(writer, query, head, reader);
-    } else {
-        whole = page_write(writer, "payments", query, head, reader, payment_item_write);
-    }
-    provisional_write(writer, query, head);
-    position_write(writer, &position);
-    json_object_close(writer);
-    return whole;
+    return false;
 }
 
 static bool result_write(struct json_writer *writer, const struct call *call,
                          const struct answer_head *head, struct reader *reader)
 {
     const struct query *query = &call->query;
-    struct event_cursor begin;
-    uint64_t cursor = 0;
-    switch (query->kind) {
-    case QUERY_ACCOUNT_GET:
-        return account_get_write(writer, query, head, reader);
-    case QUERY_PAYMENT_GET:
-        return head->count == 1 && payment_item_write(writer, reader, &cursor);
-    case QUERY_SIMULATE:
+    if (query->kind == QUERY_SIMULATE) {
         return simulation_write(writer, call, head, reader);
-    case QUERY_SUM:
-        return sum_result_write(writer, query, head, reader);
-    case QUERY_INFO:
-    case QUERY_DIGEST:
-        info_write(writer, head, query->kind == QUERY_INFO);
-        return true;
-    case QUERY_TOTALS:
-    case QUERY_ACCOUNT_LIST:
-    case QUERY_CURRENCY_LIST:
-    case QUERY_PAYMENT_LIST:
-    case QUERY_STATEMENT:
-    case QUERY_FOLLOWER_LIST:
-    case QUERY_HOLD_LIST:
-    case QUERY_ID_LIST:
-    case QUERY_USER_LIST:
-    case QUERY_MANDATE_LIST:
-    case QUERY_RULE_LIST:
-        return list_write(writer, query, head, reader);
-    case QUERY_EVENT_LIST:
-        if (query->begin_only) {
-            const bool whole = event_cursor_read(reader, &begin);
-            json_object_open(writer);
-            subscription_write(writer, call->rpc.subscription, &begin);
-            provisional_write(writer, query, head);
-            json_object_close(writer);
-            return whole;
-        }
-        return list_write(writer, query, head, reader);
     }
-    return false;
+    if (query->kind == QUERY_SUM) {
+        return sum_result_write(writer, query, head, reader);
+    }
+    json_object_open(writer);
+    if (query->kind == QUERY_EVENT_LIST && query->begin_only) {
+        struct event_cursor begin;
+        if (!event_cursor_read(reader, &begin)) {
+            return false;
+        }
+        subscription_write(writer, call->rpc.subscription, &begin);
+        provisional_write(writer, query, head);
+    } else if (!members_write(writer, query, head, reader)) {
+        return false;
+    } else if (query->kind != QUERY_PAYMENT_GET) { /* a payment has its own position */
+        const struct position_shown position = position_of(head);
+        provisional_write(writer, query, head);
+        position_write(writer, &position);
+    }
+    json_object_close(writer);
+    return true;
 }
 
 /* The field that a refused query was about. */

@@ -6,16 +6,9 @@
 
 static void side_write(struct json_writer *writer, const char *key, const struct sum_side *side)
 {
-    const uint64_t *words = side->posted.words;
-    const bool negative = words[2] >> 63 != 0;
-    const struct u192 inverse = {.words = {~words[0], ~words[1], ~words[2]}};
-    char posted[1 + U192_TEXT_BYTES] = "-";
-    (void)u192_format(negative ? u192_plus(inverse, 1) : side->posted, posted + (negative ? 1 : 0));
     json_key(writer, key);
     json_object_open(writer);
-    json_field_unsigned(writer, "accounts", side->accounts);
-    json_field_string(writer, "posted", posted);
-    json_field_u192(writer, "held", side->held);
+    sums_json(writer, side);
     json_object_close(writer);
 }
 

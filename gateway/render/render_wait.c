@@ -15,16 +15,8 @@ void wait_show(struct json_writer *writer, const struct wait_shown *wait)
     json_key(writer, "approvals");
     json_array_open(writer);
     for (uint32_t i = 0; i < wait->count; i++) {
-        const struct approvals_shown *rule = &wait->rules[i];
         json_object_open(writer);
-        json_field_string(writer, "rule", rule->rule);
-        json_field_unsigned(writer, "need", rule->need);
-        json_key(writer, "by");
-        json_array_open(writer);
-        for (uint32_t k = 0; k < rule->by_count; k++) {
-            json_text(writer, rule->by[k]);
-        }
-        json_array_close(writer);
+        approval_json(writer, &wait->rules[i]);
         json_object_close(writer);
     }
     json_array_close(writer);
