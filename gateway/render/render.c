@@ -22,9 +22,8 @@ enum {
 struct json_writer reply_begin(const struct rpc_request *request, struct buffer *out)
 {
     struct json_writer writer = json_writer_of(out);
-    json_object_open(&writer);
-    json_field_string(&writer, "jsonrpc", "2.0");
-    json_key(&writer, "id");
+    const struct text start = TEXT("{\"jsonrpc\":\"2.0\",\"id\":");
+    write_bytes(out, start.data, start.size);
     if (request == NULL) {
         json_null(&writer);
     } else {
