@@ -43,7 +43,7 @@ static void every_code_has_an_error_object(void **state)
         assert_int_equal(message_parse(reader, text, &root, &failure), CODE_OK);
         assert_true(reply_read(root, &reply));
         assert_true(text_equal(reply.code, text_of(infos[i].name)));
-        char message[128];
+        char message[FAILURE_MESSAGE_BYTES_MAX];
         (void)snprintf(message, sizeof message, "%s%s",
                        infos[i].code == CODE_BATCH_TOO_LARGE ? "items: " : "", infos[i].text);
         assert_true(text_equal(reply.message, text_of(message)));
