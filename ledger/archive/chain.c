@@ -115,6 +115,17 @@ enum status ledger_continues(struct ledger *ledger, uint64_t seq, const struct d
     return status;
 }
 
+bool ledger_has_entry(struct ledger *ledger, uint64_t seq, uint64_t term, int64_t time_ns)
+{
+    struct store_txn *txn = NULL;
+    struct record record;
+    const bool has = store_read_begin(ledger->store, &txn) == STATUS_OK &&
+                     store_record(txn, seq, &record) == STATUS_OK && record.decision.term == term &&
+                     record.decision.time_ns == time_ns;
+    store_read_end(txn);
+    return has;
+}
+
 void ledger_differences(struct ledger *ledger, struct ledger *other, uint64_t count,
                         bool (*visit)(void *data, uint64_t seq, const struct uuid *id), void *data)
 {

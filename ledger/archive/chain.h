@@ -27,6 +27,10 @@ void chain_end(struct chain *chain);
 enum status MUST_CHECK ledger_continues(struct ledger *ledger, uint64_t seq,
                                         const struct digest *digest, bool *continues);
 
+/* Was the record at `seq` made by a log entry with this term and time? False if it is unreadable.
+ */
+bool ledger_has_entry(struct ledger *ledger, uint64_t seq, uint64_t term, int64_t time_ns);
+
 /*
  * Visits the payments in the newest `count` records of `ledger` whose record `other` lacks or has
  * otherwise, oldest first, until the visitor returns false. It skips what it cannot read.

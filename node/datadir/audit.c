@@ -10,6 +10,7 @@
 #include "consensus/log/segment.h"
 #include "consensus/log/segment_list.h"
 #include "consensus/raft/offline.h"
+#include "ledger/archive/chain.h"
 #include "ledger/scrub/scrub.h"
 
 #include <errno.h>
@@ -29,6 +30,7 @@ struct walk {
     uint64_t next_seq;     /* 0: no entry has said it */
     struct digest members; /* of the newest change of the members */
     uint64_t differs_seq;  /* the newest digest that could be compared is not the ledger's */
+    uint64_t shared_seq;   /* the ledger's records up to here were made by this log's entries */
     enum status status;    /* of the first finding */
     char finding[FINDING_BYTES];
 };
@@ -166,6 +168,10 @@ static void commands_take(struct audit *audit, const struct entry_header *header
     if (agrees != 0) {
         walk->differs_seq = agrees < 0 ? header->digest_seq : 0;
     }
+    if (audit->ledger != NULL && header->count > 0 && header->first_seq <= audit->position.seq &&
+        ledger_has_entry(audit->ledger, header->first_seq, header->term, header->time_ns)) {
+        walk->shared_seq = walk->next_seq - 1;
+    }
 }
 
 static void snapshot_meet(struct audit *audit)
@@ -297,7 +303,9 @@ static enum status log_walk(struct audit *audit, const struct consensus_identity
         walk->status = STATUS_OK;
         return STATUS_OK;
     }
-    if (walk->differs_seq != 0) {
+    /* The same entries with another digest mean a wrong leader or ledger: the running nodes vote.
+     */
+    if (walk->differs_seq > walk->shared_seq) {
         find(audit, STATUS_DIVERGED, "the log and the ledger have different digests at seq %llu",
              (unsigned long long)walk->differs_seq);
     }

@@ -229,6 +229,8 @@ struct log_tail {
     struct ledger *ledger;
     struct consensus_end at; /* the last entry that the ledger has */
     uint64_t record_term;    /* of its last record */
+    int64_t source_time_ns;  /* of the survivor's newest applied entry */
+    bool has_source;         /* the log contains that entry, so it is this ledger's own log */
     bool is_legacy;
     enum status status;
 };
@@ -242,6 +244,13 @@ static bool tail_lacks(const struct log_tail *tail, struct consensus_end entry)
 static void entry_apply(void *data, struct consensus_end at, struct text bytes)
 {
     struct log_tail *tail = data;
+    struct entry_header header;
+    struct reader items;
+    if (!tail->is_legacy && bytes.size > 0 &&
+        entry_read(bytes.data, bytes.size, &header, &items) == STATUS_OK && header.time_ns != 0 &&
+        header.time_ns == tail->source_time_ns) {
+        tail->has_source = true;
+    }
     if (tail->status != STATUS_OK || !tail_lacks(tail, at) || at.index != tail->at.index + 1) {
         return;
     }
@@ -253,7 +262,8 @@ static void entry_apply(void *data, struct consensus_end at, struct text bytes)
                                        : ledger_apply(tail->ledger, at.index, bytes.data,
                                                       bytes.size, &applied, &answered);
     }
-    if (tail->status == STATUS_OK && applied.diverged) {
+    /* The ledger was just rebuilt, so another digest in its own log is a faulty leader's. */
+    if (tail->status == STATUS_OK && applied.diverged && !tail->has_source) {
         tail->status = STATUS_CORRUPT;
     }
     if (applied.count > 0 && !applied.was_void) {
@@ -335,6 +345,7 @@ static enum status ledger_make(struct survivor *survivor, bool is_legacy, const 
     fault_suspect(false);
     struct log_tail tail = {.ledger = remade.ledger,
                             .is_legacy = is_legacy,
+                            .source_time_ns = remade.source.time_ns,
                             .at = {remade.source.term, remade.source.index},
                             .record_term = ledger_position(remade.ledger).term};
     status = status == STATUS_OK ? tail_apply(survivor, &tail, error, error_size) : status;

@@ -24,6 +24,7 @@ class Shop:
     """A cluster whose ledger is large enough that no scrub passes it during a test."""
 
     PAYMENTS = 10_000
+    LANES, LANE_PAYMENTS = 32, 50
 
     @classmethod
     async def open(cls, run, top="", build=None):
@@ -38,9 +39,9 @@ class Shop:
         shop.client = await run.client(shop.cluster, shop.leader)
         shop.book = await Book.make(shop.client)
         shop.alice = await shop.book.customer(shop.client)
-        other = await shop.book.customer(shop.client)
+        shop.other = await shop.book.customer(shop.client)
         for _ in range(2):
-            items = [payment(shop.book.bank, other, 1) for _ in range(cls.PAYMENTS // 2)]
+            items = [payment(shop.book.bank, shop.other, 1) for _ in range(cls.PAYMENTS // 2)]
             await shop.client.call("payment.batch", {"mode": "independent", "results": "refused",
                                                      "items": items}, 30)
         return shop
@@ -69,6 +70,18 @@ class Shop:
             return error.code
         except Lost:
             return "unknown"
+
+    async def ask_under_load(self, params):
+        """Other payments follow this one closely, so the log gets the leader's wrong digest."""
+        async def lane():
+            with contextlib.suppress(RpcError, Lost, asyncio.TimeoutError):
+                for _ in range(self.LANE_PAYMENTS):
+                    await self.client.call("payment.create",
+                                           payment(self.book.bank, self.other, 1), 1)
+        lanes = asyncio.gather(*(lane() for _ in range(self.LANES)))
+        with contextlib.suppress(RpcError, Lost):
+            await self.pay(params)
+        await lanes
 
     async def healed(self, victim=None):
         """Waits until the victim has a new ledger, and checks that no other node needed one."""
@@ -188,7 +201,7 @@ async def tied(run):
     away = await cluster.follower()
     await shop.lose("payment_ids", first)
     cluster.kill(away)
-    await shop.ask(first)
+    await shop.ask_under_load(first)
 
     async def waiting():
         return all("no majority agrees" in cluster.log_text(number) for number in cluster.running())
@@ -206,13 +219,24 @@ async def two_nodes_that_differ_wait_for_the_third(run):
 
 
 @case(120, slow=True)
+async def a_sound_node_keeps_its_ledger_and_vote_through_a_restart(run):
+    shop, _ = await tied(run)
+    cluster = shop.cluster
+    await cluster.terminate(next(iter(set(cluster.running()) - {shop.leader})), 20)
+    cluster.start()
+    await shop.healed()
+    assert await posted(shop.client, shop.alice) == 100
+    assert not any("rejoin" in cluster.log_text(number) for number in cluster.nodes)
+
+
+@case(120, slow=True)
 async def the_runbook_ends_a_tie_without_the_third(run):
     shop, _ = await tied(run)
     cluster = shop.cluster
     both = cluster.running()
     for number in both:
         await cluster.terminate(number, 20)
-        done = cluster.daemon("check", "--config", cluster.config, "--node", str(number))
+        done = cluster.daemon("check", "--full", "--config", cluster.config, "--node", str(number))
         assert (done.returncode == 65) == (number == shop.leader), done
     with open(os.path.join(cluster.data_dir(shop.leader), "damaged"), "w", encoding="utf-8"):
         cluster.start(*both)
@@ -225,7 +249,7 @@ async def a_cluster_that_release_0_2_left_looping_comes_back(run):
     shop = await Shop.open(run, build=release_build("75058d70"))
     cluster, first = shop.cluster, shop.to_alice(100)
     await shop.lose("payment_ids", first)
-    assert not (await shop.ask(first))["replayed"], "that release pays twice"
+    await shop.ask_under_load(first)
 
     async def looping():
         return sum(CORRUPT in cluster.log_text(number) for number in cluster.nodes) >= 2
@@ -233,6 +257,11 @@ async def a_cluster_that_release_0_2_left_looping_comes_back(run):
     await asyncio.sleep(1)
     cluster.kill(*cluster.nodes)
     cluster.build = run.build
+    spare = cluster.write_config(cluster.config_text().replace("data/node", "spare"),
+                                 cluster.config + ".spare")
+    survivor = cluster.data_dir(next(iter(set(cluster.nodes) - {shop.leader})))
+    cluster.daemon("restore", "--config", spare, "--node", "1", "--from", survivor,
+                   "--accept-loss", check=True)
     cluster.start()
     client = await run.client(cluster, await cluster.wait_leader(90))
     await client.settled("payment.create", shop.to_alice(1))
