@@ -54,8 +54,14 @@ def with_joined(parts: list[str]) -> list[str]:
     """The parts of a text that a bank has wrapped, after the ways to put them together."""
     if len(parts) < 2:
         return parts
-    return [" ".join(parts),
-            "".join(one if len(one) in CUT_LENGTHS else one + " " for one in parts).strip(), *parts]
+    joined = "".join(one if len(one) in CUT_LENGTHS else one + " " for one in parts).strip()
+    pieces = parts[:1]
+    for before, one in zip(parts, parts[1:]):
+        if len(before) in CUT_LENGTHS and (before[-1] + one[:1]).isdigit():
+            pieces[-1] += one  # a wrapped number: `ch_4` and `1` must not match `ch_4`
+        else:
+            pieces.append(one)
+    return [" ".join(pieces), joined, *pieces]
 
 
 def minor_units(whole: str, decimals: str, scale: int) -> int:

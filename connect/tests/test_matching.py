@@ -34,6 +34,11 @@ class Quick(BankCase):
         wrapped = f"<RmtInf><Ustrd>{'.' * 32}ch_</Ustrd><Ustrd>41</Ustrd></RmtInf>"
         self.assertEqual(self.matched(camt(statement(2, entry(2, details=[wrapped])))), ["ch_41"])
 
+    def test_a_number_that_the_bank_wrapped_stays_one_number(self):
+        for rest, expected in (("2", None), ("Thanks", "charge ch_4")):
+            text = f"<RmtInf><Ustrd>{'.' * 24}charge ch_4</Ustrd><Ustrd>{rest}</Ustrd></RmtInf>"
+            self.assertEqual(self.matched(camt(statement(1, entry(1, details=[text])))), [expected])
+
     def test_a_payers_own_id_does_not_take_the_payment_of_another_line(self):
         text = "<RmtInf><Ustrd>{}</Ustrd></RmtInf>".format
         self.assertEqual(self.matched(camt(statement(
