@@ -122,7 +122,7 @@ async def a_hidden_id_does_not_pay_twice(run):
         return "wrong_result" in [problem["code"] for problem in status["problems"]]
     await wait_until("the health problem", 20, reported)
     page = await shop.client.call("event.list", {"from": seq})
-    void = page["events"][0]["payment"]
+    void = page["events"][0]
     assert void["metadata"] == {"void": "payment.create", "id": first["id"]}, page
     assert not void["error"]["data"]["recorded"], void
 
