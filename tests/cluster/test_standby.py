@@ -77,11 +77,7 @@ class Standby:
             client = await self.run.client(self.cluster, number)
             await self.pay(client)
             assert await posted(client, self.account) == self.paid
-
-        async def shown():  # a node refreshes its gauges periodically
-            return all([(await self.cluster.metrics(number))["payledger_level"] == level
-                        for number in self.cluster.nodes])
-        await wait_until(f"level {level} on every node", 5, shown)
+            assert (await self.cluster.metrics(number))["payledger_level"] == level
         assert await self.cluster.metric_sum("payledger_copies_served_total") == 0
         await check_cluster(self.cluster)
 
