@@ -21,7 +21,8 @@ static const struct {
              {"/raft/metadata1", true},
              {"/raft/metadata2", true},
              {"/ledger", false},
-             {"/ledger/data.mdb", false}};
+             {"/ledger/data.mdb", false},
+             {"/ledger/lock.mdb", false}};
 
 static_assert(ARRAY_COUNT(FILES) == WATCHED_FILES, "each file has its inode in struct node");
 

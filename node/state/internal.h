@@ -173,7 +173,7 @@ struct torn_tail {
     struct consensus_end led;  /* the last term that this process led, and its last index in it */
 };
 
-enum { WATCHED_FILES = 8 };
+enum { WATCHED_FILES = 9 };
 
 struct watched_file {
     uint64_t device, inode; /* inode 0: not seen yet */

@@ -33,7 +33,7 @@ async def each_file_is_watched_and_can_be_put_back(run):
     folder, aside = pathlib.Path(cluster.data_dir(1)), pathlib.Path(cluster.dir, "aside")
     for name, is_replaced in ((".", False), ("raft", True), ("ledger", False), ("identity", False),
                               ("ledger/data.mdb", True), ("raft/metadata1", False),
-                              ("open", False), ("open", True)):
+                              ("ledger/lock.mdb", False), ("open", False), ("open", True)):
         path = open_segment(cluster, 1) if name == "open" else folder / name
         copy = pathlib.Path(cluster.dir, "copy")
         if is_replaced:
