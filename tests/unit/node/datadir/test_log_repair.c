@@ -127,12 +127,12 @@ static void a_flip_in_an_applied_entry_loses_no_later_one(void **state)
     const struct image opened = image_make(CLOSED_LAST + 1, LAST);
     for (size_t at = 0; at < closed.size; at += stride(&random)) {
         struct image bad = closed;
-        bad.bytes[at] ^= 1U << test_random(&random) % 8;
+        bad.bytes[at] ^= (uint8_t)(1U << test_random(&random) % 8);
         assert_int_equal(repair(&bad, &opened, true).last, LAST);
     }
     for (size_t at = 0; at < opened.size; at += stride(&random)) {
         struct image bad = opened;
-        bad.bytes[at] ^= 1U << test_random(&random) % 8;
+        bad.bytes[at] ^= (uint8_t)(1U << test_random(&random) % 8);
         const struct repaired outcome = repair(&closed, &bad, true);
         assert_false(outcome.is_torn);
         if (at < opened.ends[APPLIED - 1]) {
