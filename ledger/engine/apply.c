@@ -117,8 +117,11 @@ static void count_outcome(struct application *application, const struct decision
 
 static bool changes_access(const struct decision *decision)
 {
+    if (decision->code != CODE_OK) {
+        return false; /* the decision of a void command has no kind */
+    }
     const enum shown shown = command_row(decision->kind)->shown;
-    return decision->code == CODE_OK && (shown == SHOWN_USER || shown == SHOWN_ACCESS);
+    return shown == SHOWN_USER || shown == SHOWN_ACCESS;
 }
 
 static const char *result_name(enum code code)
