@@ -1,6 +1,5 @@
 #include "tests/support/child.h"
 
-#include "consensus/log/aio.h"
 #include "tests/support/check.h"
 
 #include <stdio.h>
@@ -31,7 +30,6 @@ int child_run(void (*body)(void *data), void *data, char *output, size_t output_
     pid_t child = fork();
     assert_true(child >= 0);
     if (child == 0) {
-        aio_closing_begin(); /* the thread sanitizer lets no child start a thread */
         child_main(body, data, dir, ends);
     }
     close(ends[1]);
