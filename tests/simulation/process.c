@@ -409,7 +409,9 @@ static void ledger_begin_life(struct process *process)
     if (scrub_all(node->ledger, &checked) != STATUS_OK) {
         damaged(node, ledger_damage(node->ledger));
     }
-    stale_scrubbed(process);
+    if (!stale_scrubbed(process)) {
+        damaged(node, "a row differs from what the journal gives");
+    }
     struct ledger_thread_options thread = {.ledger = node->ledger,
                                            .metrics = &node->metrics,
                                            .clock = &process->clock,

@@ -1,6 +1,7 @@
 #include "tests/simulation/stale.h"
 
 #include "base/check.h"
+#include "ledger/archive/replay.h"
 #include "ledger/engine/internal.h"
 #include "ledger/rules/void.h"
 #include "ledger/storage/store_internal.h"
@@ -30,6 +31,8 @@ static struct {
     uint32_t old_count;
     struct raw_row changed[ROWS_MAX];
     uint32_t changed_count;
+    char root[PATH_BYTES_MAX / 2];
+    uint32_t ledgers_count;
     struct ledger *sound;
     struct metrics metrics;
 } stale;
@@ -61,17 +64,25 @@ static void phase_enter(enum phase phase, uint64_t least_ms, uint64_t most_ms)
     stale.at_ns = world.now_ns + dice_between(&stale.dice, least_ms, most_ms) * MILLISECONDS;
 }
 
-void stale_begin(const char *root)
+static struct ledger *empty_ledger_open(void)
 {
     char path[PATH_BYTES_MAX];
     char error[512] = "";
-    (void)snprintf(path, sizeof(path), "%s/sound", root);
+    struct ledger *ledger = NULL;
+    (void)snprintf(path, sizeof(path), "%s/sound%u", stale.root, stale.ledgers_count++);
     const struct ledger_options options = {
         .path = path, .map_bytes = REFERENCE_MAP_BYTES, .metrics = &stale.metrics};
     if (mkdir(path, 0700) != 0 ||
-        ledger_open(&stale.sound, &options, error, sizeof(error)) != STATUS_OK) {
+        ledger_open(&ledger, &options, error, sizeof(error)) != STATUS_OK) {
         world_fail("%s: %s", path, error);
     }
+    return ledger;
+}
+
+void stale_begin(const char *root)
+{
+    (void)snprintf(stale.root, sizeof(stale.root), "%s", root);
+    stale.sound = empty_ledger_open();
     stale.begun = true;
     dice_seed(&stale.dice, world.seed * 19 + 1);
     for (uint32_t i = 0; i < processes_count; i++) {
@@ -240,17 +251,31 @@ static void excuses_end(void *data)
     }
 }
 
-/* Its last wrong responses and entries may still be on their way. */
-void stale_scrubbed(const struct process *process)
+/* As `payledgerd check --full` does. The scrub misses a stale row that was updated since. */
+static bool rows_follow_from_journal(struct ledger *ledger)
+{
+    char error[512];
+    struct ledger *rebuilt = empty_ledger_open();
+    const enum status status = ledger_rebuild(ledger, rebuilt, error, sizeof(error));
+    ledger_close(rebuilt);
+    return status == STATUS_OK;
+}
+
+bool stale_scrubbed(const struct process *process)
 {
     const struct position position = ledger_position(process->node->ledger);
     struct digest digest = {0};
     const bool known =
         stale.begun && ledger_digest_at(stale.sound, position.seq, &digest) == STATUS_OK;
-    if (stale_is(process) && (!known || digest_equal(&digest, &position.digest))) {
-        stale.at_ns = UINT64_MAX;
-        world_after(SECONDS, NULL, excuses_end, stale.victim);
+    if (!stale_is(process) || (known && !digest_equal(&digest, &position.digest))) {
+        return true;
     }
+    if (!rows_follow_from_journal(process->node->ledger)) {
+        return false;
+    }
+    stale.at_ns = UINT64_MAX; /* its last wrong responses and entries may still be on their way */
+    world_after(SECONDS, NULL, excuses_end, stale.victim);
+    return true;
 }
 
 /* Until then, a healed majority might include a node that lost what only a third one has. */
