@@ -139,6 +139,7 @@ struct consensus_options {
     const char *tls_ca_path, *tls_cert_path, *tls_key_path;
     uint32_t heartbeat_ms;
     uint32_t election_timeout_ms;
+    bool announces_commits;     /* at once, where a follower would wait for the next heartbeat */
     uint64_t snapshot_bytes;    /* entries applied between two snapshots */
     uint32_t snapshot_trailing; /* entries kept behind one; > 0 */
     /* Up to this index the owner's state came from this log: nothing there may ever be cut. */

@@ -68,6 +68,9 @@ struct consensus {
     uint64_t resign_tried_ms;
     uint32_t election_timeout_ms;
 
+    bool announces_commits;
+    raft_index announced[MEMBERS_MAX]; /* the last commit that was sent to each member */
+
     struct consensus_end vote_floor; /* of consensus_restrict_vote */
     struct heed heed;
     struct contradicted contradicted;
@@ -103,6 +106,8 @@ const char *consensus_hint(const char *message);
 /* ---- committed.c */
 /* Does it ask for a vote without having what a peer knows to be committed? */
 bool committed_forbids(struct consensus *consensus, const struct raft_message *message);
+/* An idle leader sends its commit index to each follower that has the whole log. */
+void announce_commit(struct consensus *consensus);
 /* Would it help to elect a leader against consensus_restrict_vote? */
 bool vote_is_restricted(const struct consensus *consensus, const struct raft_message *message);
 /* Do its entries, or the one before them, differ from what is committed here? */

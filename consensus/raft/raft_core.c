@@ -188,6 +188,7 @@ void consensus_watch(struct consensus *consensus)
     }
     if (!consensus->closing) {
         consensus_try_resign(consensus);
+        announce_commit(consensus);
     }
 }
 
@@ -341,6 +342,7 @@ void consensus_init_core(struct consensus *consensus, const struct consensus_opt
     consensus->callbacks = options->callbacks;
     consensus->data = options->data;
     consensus->election_timeout_ms = options->election_timeout_ms;
+    consensus->announces_commits = options->announces_commits;
     list_init(&consensus->proposals_free);
     for (uint32_t i = 0; i < RAFT_PROPOSALS_MAX; i++) {
         list_push(&consensus->proposals_free, &consensus->proposals[i].node);

@@ -454,6 +454,7 @@ static void consensus_begin_life(struct process *process)
     struct consensus_options options = {.dir = "the virtual disk",
                                         .identity = endpoint->identity,
                                         .heartbeat_ms = process->config.heartbeat_ms,
+                                        .announces_commits = process->config.confirm_results,
                                         .election_timeout_ms = process->config.election_timeout_ms,
                                         .snapshot_bytes = process->config.snapshot_bytes,
                                         .snapshot_trailing = process->config.snapshot_trailing,
