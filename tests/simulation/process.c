@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "base/system/log.h"
 #include "ledger/engine/internal.h"
-#include "ledger/scrub/scrub.h"
 #include "node/apply/ledger_internal.h"
 #include "node/cluster/cluster.h"
 #include "node/recovery/recovery.h"
@@ -405,12 +404,9 @@ static void ledger_begin_life(struct process *process)
         fail_stop(EXIT_DISK, "sim", "%s", error);
     }
     node->opened_index = ledger_written(node->ledger).index;
-    struct position checked;
-    if (scrub_all(node->ledger, &checked) != STATUS_OK) {
-        damaged(node, ledger_damage(node->ledger));
-    }
-    if (!stale_scrubbed(process)) {
-        damaged(node, "a row differs from what the journal gives");
+    const char *damage = stale_check(process);
+    if (damage != NULL) {
+        damaged(node, damage);
     }
     struct ledger_thread_options thread = {.ledger = node->ledger,
                                            .metrics = &node->metrics,

@@ -4,6 +4,7 @@
 #include "ledger/archive/replay.h"
 #include "ledger/engine/internal.h"
 #include "ledger/rules/void.h"
+#include "ledger/scrub/scrub.h"
 #include "ledger/storage/store_internal.h"
 
 #include <stdio.h>
@@ -261,21 +262,26 @@ static bool rows_follow_from_journal(struct ledger *ledger)
     return status == STATUS_OK;
 }
 
-bool stale_scrubbed(const struct process *process)
+const char *stale_check(const struct process *process)
 {
-    const struct position position = ledger_position(process->node->ledger);
+    struct ledger *ledger = process->node->ledger;
+    struct position checked;
+    if (scrub_all(ledger, &checked) != STATUS_OK) {
+        return ledger_damage(ledger);
+    }
+    const struct position position = ledger_position(ledger);
     struct digest digest = {0};
     const bool known =
         stale.begun && ledger_digest_at(stale.sound, position.seq, &digest) == STATUS_OK;
     if (!stale_is(process) || (known && !digest_equal(&digest, &position.digest))) {
-        return true;
+        return NULL;
     }
-    if (!rows_follow_from_journal(process->node->ledger)) {
-        return false;
+    if (!rows_follow_from_journal(ledger)) {
+        return "a row differs from what the journal gives";
     }
     stale.at_ns = UINT64_MAX; /* its last wrong responses and entries may still be on their way */
     world_after(SECONDS, NULL, excuses_end, stale.victim);
-    return true;
+    return NULL;
 }
 
 /* Until then, a healed majority might include a node that lost what only a third one has. */

@@ -23,8 +23,8 @@ bool stale_excuses(const struct process *process, bool to_write);
 
 /* After each step of a node's ledger thread. */
 void stale_step(struct process *process);
-/* The node's ledger has passed a whole scrub at its start. False if it is stale nevertheless. */
-bool stale_scrubbed(const struct process *process);
+/* Scrubs the ledger of a starting node. Returns what is corrupt, or NULL. */
+const char *stale_check(const struct process *process);
 
 /* Applies a new entry to a ledger that has no faults, which says what is void. */
 void stale_apply(uint64_t index, const uint8_t *bytes, size_t size);
