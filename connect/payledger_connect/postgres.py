@@ -12,7 +12,7 @@ from payledger.types import Event
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.sql import Identifier
 
-from . import ledger
+from . import ledger, postgres_views
 from .text import FAILED, UNREACHABLE, Failure, log
 
 NAME_BYTES_MAX = 63  # PostgreSQL would truncate a longer name
@@ -130,6 +130,8 @@ class Copy:
         if owned and comment is None:
             self.connection.execute(f"COMMENT ON TABLE {self.schema}.progress IS "
                                     f"'{VERSION_PREFIX}{SCHEMA_VERSION}'")
+        if owned:
+            postgres_views.create_missing(self.connection, self.schema)
 
     def position(self) -> tuple[str | None, int]:
         """The stored cursor and seq. Within a transaction, the row stays locked."""

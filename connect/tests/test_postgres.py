@@ -1,10 +1,12 @@
 """The copy, on a real PostgreSQL server."""
 import asyncio
+import itertools
 import json
 import sys
 from decimal import Decimal
 from unittest import mock
 
+from payledger import LedgerError, new_id
 from support import (AMOUNT_MAX, METADATA, ODD_TEXTS, Case, add_history, add_user, open_books, pay,
                      unpack_release, wait_until)
 
@@ -62,6 +64,7 @@ class Full(Case):
         self.schema = '"' + name.replace('"', '""') + '"'
         copier = self.copier("--schema", name, key=add_user(self.client, "copy", "read", ["*"]))
         self.check()
+        self.check_holds()
         rows = dict(self.query(f"SELECT reference, body::text FROM {self.schema}.events"))
         self.assertLess(set(ODD_TEXTS), set(rows))
         body = json.loads(rows["top-up"], parse_float=Decimal)
@@ -70,6 +73,110 @@ class Full(Case):
                          [(64 * AMOUNT_MAX + 1000,)])
         self.query(f"UPDATE {self.schema}.accounts SET posted = {1 - 2 ** 126}")  # the limit fits
         copier.stop()
+
+    def check_holds(self):
+        """The view agrees with the ledger about every leg of every hold."""
+        self.catch_up()
+        holds = [self.client.payment.get(id=event["id"])
+                 for event in self.client.event.list(types=["payment.held"])]
+        expected = []
+        for hold in holds:
+            for number, leg in enumerate(hold["legs"]):
+                raised, captured = leg.get("raised", 0), leg.get("captured", 0)
+                held = leg["amount"] + raised - captured if hold["status"] == "held" else 0
+                expected.append((hold["id"], hold["status"], hold["ends_at"][:26], number,
+                                 leg["debit"], leg["credit"], leg["amount"], raised, captured,
+                                 held))
+        self.assertCountEqual(self.query(f"""
+            SELECT payment_id::text, status,
+                to_char(ends_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US'), leg, debit,
+                credit, amount, raised, captured, held FROM {self.schema}.holds"""), expected)
+        return {hold["status"] for hold in holds}
+
+    def test_the_view_of_holds_agrees_with_the_ledger(self):
+        def create(**fields):
+            try:
+                return self.client.call("payment.create", {"id": new_id(), **fields})["id"]
+            except LedgerError:
+                return None  # a refused step must not count
+
+        self.new_ledger()
+        add_history(self.client, self.nodes)
+        self.copier()
+        legs = [{"debit": "bank", "credit": name, "amount": 100} for name in ("ann", "shop")]
+        steps = [("capture", {"amounts": [100, 0], "keep": True}),
+                 ("capture", {"amounts": [0, 100], "keep": True}), ("capture", {"amount": 30}),
+                 ("raise", {"amounts": [0, 7]}), ("raise", {"hold_seconds": 9000}), ("release", {})]
+        for pair in itertools.product(steps, repeat=2):
+            hold = create(legs=legs, hold_seconds=3600)
+            for name, fields in pair:
+                create(**{name: hold}, **fields)
+        self.assertEqual(self.check_holds(), {"held", "captured", "released", "expired"})
+        self.client.cluster.clock(advance_to="2100-03-02T02:00:00Z")
+        self.check_holds()
+
+    def test_metadata_is_searched_through_an_index(self):
+        def search(view, column, wanted):
+            query = f"SELECT {column} FROM payledger.{view} WHERE metadata @> '{wanted}'"
+            self.assertIn("events_by_metadata", str(self.query(f"EXPLAIN {query}")))
+            return [row[0] for row in self.query(query)]
+
+        self.new_ledger()
+        open_books(self.client)
+        self.copier()
+        self.client.call("payment.batch", {"mode": "independent", "items": [
+            {"id": new_id(), "debit": "bank", "credit": "ann", "amount": 1, "reference": str(n),
+             "metadata": {"order": n}} for n in range(1000)]})
+        odd = {**METADATA, "tiny": [Decimal("-1.5e-99999999999999")], "fits": Decimal("1e9999"),
+               "quoted": 'a\\" 1e999999 \\', "order": "odd"}
+        pay(self.client, reference="odd", metadata=odd)
+        for text in ("\0", "\ud800"):  # jsonb cannot hold them, and they never reach it
+            with self.assertRaises(LedgerError):
+                pay(self.client, metadata={"text": text})
+        for name in ("kept", "changed", "gone"):
+            self.client.account.open(id=name, currency="EUR", metadata={"kyc": 1})
+        self.client.account.update(id="kept", state="frozen")
+        self.client.account.update(id="changed", metadata={"kyc": 2})
+        self.client.account.update(id="gone", metadata={})
+        self.check()
+        self.query("ANALYZE")
+        self.assertEqual(search("event_metadata", "reference", '{"order": 7}'), ["7"])
+        wanted = {"big": "1E+999999", "tiny": ["-1.5E-99999999999999"], "fits": 10 ** 400,
+                  "quoted": odd["quoted"], "text": odd["text"], "amount": 5}
+        self.assertEqual(search("event_metadata", "reference",
+                                json.dumps(wanted).replace(str(10 ** 400), "1e9999")), ["odd"])
+        self.assertCountEqual(
+            self.query("SELECT account, metadata FROM payledger.account_metadata"),
+            [(one["id"], one["metadata"]) for one in self.client.account.list()
+             if "metadata" in one])
+        self.assertEqual(
+            self.query("SELECT account FROM payledger.account_metadata "
+                       "WHERE metadata @> '{\"kyc\": 1}'"), [("kept",)])
+        self.assertEqual(
+            self.query("SELECT * FROM pg_stats WHERE tablename = 'events_by_metadata'"), [])
+
+    def test_a_copy_of_release_0_2_0_gets_the_views_and_keeps_those_of_its_user(self):
+        self.new_ledger()
+        add_history(self.client, self.nodes)
+        old = self.start("postgres", self.server.conninfo,
+                         program=unpack_release(self.folder, "75058d70"))
+        old.wait_log("copying")
+        self.catch_up()
+        self.query("CREATE VIEW payledger.holds AS SELECT 'mine' AS owner")
+        copier = self.copier()
+        self.assertIn("holds is your own", copier.log())
+        self.assertEqual(self.query("SELECT * FROM payledger.holds"), [("mine",)])
+        copier.stop()
+        self.query("ALTER VIEW payledger.holds RENAME TO my_holds")
+        self.copier().stop()
+        pay(self.client, reference="by the old program", metadata=METADATA)
+        self.check_holds()
+        self.assertCountEqual(self.query("SELECT reference FROM payledger.event_metadata "
+                                         "WHERE metadata @> '{\"amount\": 5}'"),
+                              [("top-up",), ("by the old program",)])
+        self.assertEqual(self.query("SELECT account, metadata FROM payledger.account_metadata"),
+                         [("shop:sub", {"n": 1})])
+        old.stop()
 
     def test_exactly_once_when_copiers_server_and_leader_are_killed(self):
         cluster = self.new_cluster()
