@@ -1,9 +1,11 @@
-/* payment get, holds, waiting: a payment with what became of it, and the money that is held. */
+/* payment get, payment list, holds, waiting: payments, what became of them, and what is held. */
 #include "base/text/amount.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/list.h"
 #include "cli/console/table.h"
 #include "ledger/model/reference.h"
+
+enum { LEG_CELLS = 4 }; /* that leg_cells adds */
 
 struct shown {
     struct console *console;
@@ -217,6 +219,60 @@ enum client_exit payment_get_run(struct console *console)
         (void)fprintf(console->out, "approvals: %s\n", approvals_text(reply.result, approvals));
     }
     return followers_print(&shown, &id, captured);
+}
+
+/* ---- payment list -------------------------------------------------------------------------- */
+
+static void found_row(void *data, const struct value *payment)
+{
+    struct shown *shown = data;
+    const struct value *leg = value_first(member(payment, "legs"));
+    do { /* A refused payment may have no legs. */
+        table_cell(&shown->table, member_time(payment, "time"));
+        table_cell(&shown->table, member_text(payment, "kind"));
+        table_cell(&shown->table, member_text(payment, "status"));
+        if (leg != NULL) {
+            (void)leg_cells(shown, leg, 0);
+            leg = value_next(leg);
+        } else {
+            for (int cell = 0; cell < LEG_CELLS; cell++) {
+                table_string(&shown->table, "");
+            }
+        }
+        table_cell(&shown->table, member_text(payment, "id"));
+        table_cell(&shown->table, member_text(payment, "reference"));
+    } while (leg != NULL);
+}
+
+enum client_exit payment_list_run(struct console *console)
+{
+    const char *reference = args_value(&console->args, "--reference-prefix", 0);
+    const char *id = args_value(&console->args, "--prefix", 0);
+    if ((reference == NULL) == (id == NULL)) {
+        return console_usage(console, "give either --reference-prefix or --prefix");
+    }
+    const struct text prefix = text_of(id != NULL ? id : reference);
+    if (!json_utf8_valid(prefix) || prefix.size > REFERENCE_BYTES_MAX) {
+        return console_usage(console, "the prefix must be UTF-8 of at most %d bytes",
+                             REFERENCE_BYTES_MAX);
+    }
+    struct shown shown = {.console = console};
+    struct buffer params;
+    buffer_init(&params, MESSAGE_BYTES_MAX);
+    struct json_writer writer = json_writer_of(&params);
+    json_field_text(&writer, id != NULL ? "prefix" : "reference_prefix", prefix);
+    const struct list list = {.method = "payment.list",
+                              .rows = "payments",
+                              .params = text_in(&params),
+                              .row = found_row,
+                              .data = &shown};
+    enum client_exit end = console_currencies(console);
+    if (end == CLIENT_DONE) {
+        table_init(&shown.table, "time (UTC)|kind|status|from|to|>amount|currency|id|reference");
+        end = list_print(console, &list, &shown.table);
+    }
+    buffer_deinit(&params);
+    return end;
 }
 
 /* ---- holds, waiting ------------------------------------------------------------------------ */

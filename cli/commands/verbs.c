@@ -50,6 +50,13 @@ static const struct option list_options[] = {
     CONSOLE_READ_OPTIONS,
     OPTIONS_END};
 
+static const struct option prefix_options[] = {
+    {"--reference-prefix", "TEXT", false, "list payments whose reference starts with TEXT"},
+    {"--prefix", "TEXT", false, "list payments whose id starts with TEXT"},
+    {"--limit", "N", false, "maximum number of rows (default: all)"},
+    CONSOLE_READ_OPTIONS,
+    OPTIONS_END};
+
 static const struct option due_options[] = {
     {"--account", "ID", false, "show only payments from or to this account"},
     {"--limit", "N", false, "maximum number of rows (default: all)"},
@@ -329,6 +336,9 @@ static const struct verb verbs[] = {
      "PAYMENT is an id or a reference. Linked refunds, captures and releases are listed after the\n"
      "payment, newest first.\n",
      list_options, 1, 1, payment_get_run},
+    {"payment list", "--reference-prefix TEXT", "find payments by a prefix",
+     "Give either --reference-prefix or --prefix. Only --prefix finds refused payments.\n",
+     prefix_options, 0, 0, payment_list_run},
     {"holds", "[--account ID]", "list open holds, next to expire first", "", due_options, 0, 0,
      holds_run},
     {"waiting", "[--account ID]", "list payments pending approval, next to expire first",

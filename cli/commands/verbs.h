@@ -64,6 +64,7 @@ enum client_exit notes_write(struct console *console, struct json_writer *writer
 /* refund, capture, release */
 enum client_exit follow_run(struct console *console);
 enum client_exit payment_get_run(struct console *console);
+enum client_exit payment_list_run(struct console *console);
 enum client_exit holds_run(struct console *console);
 enum client_exit waiting_run(struct console *console);
 /* approve, reject */

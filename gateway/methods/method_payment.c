@@ -5,6 +5,7 @@
 #include "gateway/methods/method_table.h"
 #include "gateway/methods/payment_conditions.h"
 #include "ledger/model/extras.h"
+#include "ledger/model/reference.h"
 
 #include <string.h>
 
@@ -389,6 +390,7 @@ enum {
     LIST_ORIGINAL,
     LIST_STATUS,
     LIST_PREFIX,
+    LIST_REFERENCE_PREFIX,
     LIST_FROM,
     LIST_TO,
     LIST_ORDER,
@@ -403,12 +405,14 @@ static const char *const statuses[] = {"held", "pending", NULL};
 
 static const struct field_spec list_specs[] = {
     {"account", TYPE_ACCOUNT_ID, false,
-     "list this account's history; alternatives: original, status, prefix"},
+     "list this account's history; alternatives: original, status, prefix, reference_prefix"},
     {"original", TYPE_UUID, false,
      "list the refunds, capture or release of this payment, newest first"},
     {"status", TYPE_CHOICE, false, "list open holds or pending payments, next to expire first",
      .choices = statuses},
     {"prefix", TYPE_STRING, false, "list only ids with this prefix, sorted by id"},
+    {"reference_prefix", TYPE_STRING, false,
+     "list payments whose reference has this prefix, sorted by reference"},
     {"from", TYPE_POINT, false, "start after this point; default: the account's opening"},
     {"to", TYPE_POINT, false, "end at this point; default: now"},
     {"order", TYPE_CHOICE, false, "sort order; default newest first", .choices = orders},
@@ -425,21 +429,23 @@ static enum query_kind list_kind(struct fields *fields)
     static const enum query_kind kinds[] = {[LIST_ACCOUNT] = QUERY_PAYMENT_LIST,
                                             [LIST_ORIGINAL] = QUERY_FOLLOWER_LIST,
                                             [LIST_STATUS] = QUERY_HOLD_LIST,
-                                            [LIST_PREFIX] = QUERY_ID_LIST};
+                                            [LIST_PREFIX] = QUERY_ID_LIST,
+                                            [LIST_REFERENCE_PREFIX] = QUERY_ID_LIST};
     uint32_t which = LIST_FROM;
-    for (uint32_t i = LIST_ACCOUNT; i <= LIST_PREFIX; i++) {
+    for (uint32_t i = LIST_ACCOUNT; i <= LIST_REFERENCE_PREFIX; i++) {
         if (fields_has(fields, i) && which != LIST_FROM) {
             fields_fail(fields, i, CODE_FIELDS_EXCLUSIVE,
                         i == LIST_STATUS && which == LIST_ACCOUNT
                             ? "use party with this field, not account"
-                            : "account, original, status and prefix cannot be used together");
+                            : "account, original, status, prefix and reference_prefix cannot be "
+                              "used together");
         } else if (fields_has(fields, i)) {
             which = i;
         }
     }
     if (which == LIST_FROM) {
         fields_fail(fields, LIST_ACCOUNT, CODE_MISSING_FIELD,
-                    "one of account, original, status or prefix is required");
+                    "one of account, original, status, prefix or reference_prefix is required");
         return QUERY_PAYMENT_LIST;
     }
     for (uint32_t i = LIST_FROM; i <= LIST_ORDER && which != LIST_ACCOUNT; i++) {
@@ -460,6 +466,17 @@ static void prefix_read(struct fields *fields, struct query *query)
     fields_string(fields, LIST_PREFIX, UUID_TEXT_BYTES - 1, &prefix);
     if (prefix.size > 0 && !uuid_span(prefix, &query->id, &query->id_last)) {
         fields_fail(fields, LIST_PREFIX, CODE_ID_INVALID, "must be a prefix of a UUID");
+    }
+}
+
+static void reference_prefix_read(struct fields *fields, struct query *query)
+{
+    struct text prefix = TEXT("");
+    fields_any_string(fields, LIST_REFERENCE_PREFIX, REFERENCE_BYTES_MAX, &prefix);
+    query->reference_size = (uint8_t)reference_prefix_key(prefix, query->reference).size;
+    if (prefix.size > 0 && query->reference_size == 0) {
+        fields_fail(fields, LIST_REFERENCE_PREFIX, CODE_FIELD_INVALID,
+                    "must have a visible character, and at most 128 bytes in NFC");
     }
 }
 
@@ -490,6 +507,7 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
     fields_choice(&fields, LIST_STATUS, &status);
     call->query.pending = status == 1;
     prefix_read(&fields, &call->query);
+    reference_prefix_read(&fields, &call->query);
     fields_point(&fields, LIST_FROM, &call->query.from);
     fields_point(&fields, LIST_TO, &call->query.to);
     fields_choice(&fields, LIST_ORDER, &order);
@@ -522,7 +540,8 @@ static const struct field_spec list_results[] = {
 const struct method method_payment_list = {
     .name = "payment.list",
     .right = RIGHT_USER,
-    .summary = "Lists payments by account, original payment, status or id prefix, page by page",
+    .summary =
+        "Lists payments by account, original payment, status, or a prefix of id or reference",
     .parse = list_parse,
     .params = list_specs,
     .params_count = ARRAY_COUNT(list_specs),

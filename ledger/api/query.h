@@ -21,7 +21,7 @@ enum query_kind {
     QUERY_STATEMENT,
     QUERY_FOLLOWER_LIST, /* payments that name an earlier one */
     QUERY_HOLD_LIST,     /* those that have not ended */
-    QUERY_ID_LIST,       /* those whose ids lie in a span */
+    QUERY_ID_LIST,       /* those whose ids lie in a span, or whose references have a prefix */
     QUERY_EVENT_LIST,    /* what each seq did */
     QUERY_USER_LIST,
     QUERY_MANDATE_LIST,
@@ -49,7 +49,8 @@ struct query {
      * holder, or nothing */
     char account[ACCOUNT_ID_BYTES_MAX + 1];
     uint8_t account_size;
-    uint8_t reference_size; /* PAYMENT_GET: by the reference; 0: by the id */
+    /* PAYMENT_GET: the reference; ID_LIST: a reference_prefix_key. Size 0: by the id. */
+    uint8_t reference_size;
     char reference[REFERENCE_BYTES_MAX];
     /* PAYMENT_GET; FOLLOWER_LIST: the payment that they followed; ID_LIST: the first */
     struct uuid id;

@@ -9,7 +9,7 @@
 #define SUBSTITUTE_MARK '\xff'
 
 static_assert(1 + DIGEST_BYTES <= REFERENCE_BYTES_MAX, "a substitute key fits");
-static_assert((int)REFERENCE_BYTES_MAX <= (int)NORMAL_FORM_BYTES_MAX, "each reference has a form");
+static_assert((int)REFERENCE_BYTES_MAX < (int)NORMAL_FORM_BYTES_MAX, "each reference has a form");
 
 struct text reference_key(struct text reference, char room[REFERENCE_BYTES_MAX])
 {
@@ -26,6 +26,24 @@ struct text reference_key(struct text reference, char room[REFERENCE_BYTES_MAX])
     room[0] = SUBSTITUTE_MARK;
     memcpy(room + 1, digest.bytes, DIGEST_BYTES);
     return (struct text){room, 1 + DIGEST_BYTES};
+}
+
+struct text reference_prefix_key(struct text prefix, char room[REFERENCE_BYTES_MAX])
+{
+    /* A final letter that combines with nothing keeps the spaces before it from being trimmed. */
+    char ended[REFERENCE_BYTES_MAX + 1];
+    char form_room[PLAIN_FORM_ROOM];
+    assert(prefix.size <= REFERENCE_BYTES_MAX);
+    memcpy(ended, prefix.data, prefix.size);
+    ended[prefix.size] = 'x';
+    const struct text form = plain_form((struct text){ended, prefix.size + 1}, form_room);
+    size_t size = form.size - 1;
+    while (size > 1 && form.data[size - 1] == ' ' && form.data[size - 2] == ' ') {
+        size--;
+    }
+    size = size <= REFERENCE_BYTES_MAX ? size : 0;
+    memcpy(room, form.data, size);
+    return (struct text){room, size};
 }
 
 bool reference_same(struct text a, struct text b)

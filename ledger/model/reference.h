@@ -15,6 +15,12 @@
  */
 struct text reference_key(struct text reference, char room[REFERENCE_BYTES_MAX]);
 
+/*
+ * The plain form of the beginning of a reference, in `room`. Unlike a key, it keeps one space at
+ * its end. It is empty if no key can begin with it.
+ */
+struct text reference_prefix_key(struct text prefix, char room[REFERENCE_BYTES_MAX]);
+
 bool reference_same(struct text a, struct text b);
 
 /* Whether it is its own key. Any other reference needs LEVEL_REFERENCE_FORMS. */

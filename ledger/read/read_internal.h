@@ -68,7 +68,8 @@ enum status MUST_CHECK run_hold_list(struct run *run);
 
 /* What each seq did, as far as the query's filter takes it. */
 enum status MUST_CHECK run_event_list(struct run *run);
-/* Payments whose ids lie in the query's span, refused ones too. */
+/* Payments whose ids lie in the query's span, refused ones too, or those with its reference prefix.
+ */
 enum status MUST_CHECK run_id_list(struct run *run);
 /* The mandates or rules that are live. */
 enum status MUST_CHECK run_rule_list(struct run *run);

@@ -255,8 +255,8 @@ func (s PaymentService) Get(ctx context.Context, params PaymentGetParams) (*Paym
 	return invoke[PaymentGetResult](ctx, s.client, "payment.get", params)
 }
 
-// List calls payment.list. Lists payments by account, original payment, status or id prefix, page by
-// page.
+// List calls payment.list. Lists payments by account, original payment, status, or a prefix of id or
+// reference.
 func (s PaymentService) List(ctx context.Context, params PaymentListParams) *List[Payment, PaymentListResult] {
 	return newList(ctx, s.client, "payment.list", params, func(page *PaymentListResult) ([]Payment, string, bool) {
 		return page.Payments, page.Cursor, page.Cursor == ""

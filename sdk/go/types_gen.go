@@ -2322,7 +2322,7 @@ type PaymentGetParams struct {
 
 // PaymentListParams has the parameters of payment.list.
 type PaymentListParams struct {
-	// Account: list this account's history; alternatives: original, status, prefix
+	// Account: list this account's history; alternatives: original, status, prefix, reference_prefix
 	Account string `json:"account,omitempty"`
 	// Original: list the refunds, capture or release of this payment, newest first
 	Original string `json:"original,omitempty"`
@@ -2330,6 +2330,8 @@ type PaymentListParams struct {
 	Status string `json:"status,omitempty"`
 	// Prefix: list only ids with this prefix, sorted by id
 	Prefix string `json:"prefix,omitempty"`
+	// ReferencePrefix: list payments whose reference has this prefix, sorted by reference
+	ReferencePrefix string `json:"reference_prefix,omitempty"`
 	// From: start after this point; default: the account's opening
 	From Point `json:"from,omitempty"`
 	// To: end at this point; default: now

@@ -6,6 +6,7 @@ from client import new_id, payment
 from cluster import wait_until
 from command_line import pay_tool
 from harness import case
+from restricted_users import town, uid
 
 # Pairs that are one reference. Release beb403e3 accepted only the second of each.
 SPELLINGS = [("thanks \u2764\ufe0f", "thanks \u2764"), ("order\t7", "order 7"),
@@ -62,3 +63,60 @@ async def a_restored_cluster_is_at_the_newest_level(run):
     await cluster.wait_leader()
     status = await cluster.status(1)
     assert status["level"] == status["level_known"] >= 2, status
+
+
+async def found(client, prefix, **more):
+    """The references on all pages."""
+    references, cursor = [], None
+    while True:
+        page = await client.call("payment.list",
+                                 {"reference_prefix": prefix, "cursor": cursor, **more})
+        references += [one["reference"] for one in page["payments"]]
+        cursor = page["cursor"]
+        if cursor is None:
+            return references
+
+
+@case()
+async def payments_are_found_by_a_prefix_of_their_reference(run):
+    cluster, ann, carol = await town(run)
+    longest = "z" * 128
+    for reference in ("order 70", "order\t7 tip", "order 7", "order 6\u00ff", "order 8", "order",
+                      "cafe\u0301 1", "cafe 2", longest, longest[:-1] + "y"):
+        await ann.call("payment.create", payment("bank", "carol", 1, reference=reference))
+    hidden = await ann.call("payment.create", payment("bank", "shop", 1, reference="order 7 fee"))
+    await ann.refused("payment.create", payment("shop", "bank", 9, reference="order 7 refused"))
+    await ann.refused("payment.create", {"id": uid(2), "refund": uid(1), "amount": "9999"})
+    order = ["order 7", "order 7 fee", "order\t7 tip"]
+    for limit in (1, 100):
+        assert await found(ann, "order 7", limit=limit) == [*order, "order 70"]
+        assert await found(ann, " order\u00a07  ", limit=limit) == order
+        assert await found(carol, "order 7 ", limit=limit) == ["order 7", "order\t7 tip"]
+    assert await found(ann, "caf\u00e9") == await found(ann, "cafe\u0301") == ["cafe\u0301 1"]
+    assert await found(ann, longest) == [longest]
+    assert await found(ann, "Order") == []
+
+    for client, prefix, cursor in ((carol, "order", hidden["seq"]), (ann, "caf", hidden["seq"]),
+                                   (ann, "order", 1)):
+        await client.refused("payment.list", {"reference_prefix": prefix, "cursor": str(cursor)},
+                             "cursor_invalid")
+    for prefix in ("", " \u200b", longest + "z", 7):
+        await ann.refused("payment.list", {"reference_prefix": prefix}, "field_invalid")
+    await ann.refused("payment.list", {"reference_prefix": "o", "prefix": "0"}, "fields_exclusive")
+
+    await ann.call("access.set", {"closed": False})
+    shown = pay_tool(cluster, "payment", "list", "--reference-prefix", "order 7 ").stdout
+    assert len(shown.splitlines()) == 4 and hidden["id"] in shown, shown
+    shown = pay_tool(cluster, "payment", "list", "--prefix", uid(0)[:8]).stdout
+    assert uid(1) in shown and "refused" in shown and uid(2) in shown, shown
+
+
+@case()
+async def a_reference_prefix_with_too_many_hidden_payments_is_rejected(run):
+    _, ann, carol = await town(run)
+    await ann.call("payment.batch", {"mode": "independent", "items": [
+        payment("bank", "shop", 1, reference=f"order {number:04}") for number in range(4200)]})
+    await ann.call("payment.create", payment("bank", "carol", 1, reference="order 9"))
+    await carol.refused("payment.list", {"reference_prefix": "order"}, "not_allowed")
+    assert await found(carol, "order 9") == ["order 9"]
+    assert len(await found(ann, "order", limit=1000)) == 4201

@@ -88,6 +88,8 @@ QUESTIONS = {
     "payment.list": [{"account": one} for one in ACCOUNTS] + [
         {"original": uid(10)}, {"original": uid(15)}, {"status": "held"},
         {"status": "pending"}, {"prefix": uid(0)[:8]}] + [
+        {"reference_prefix": one} for one in ("v", "taken")] + [
+        {"reference_prefix": "va", "cursor": one} for one in CURSORS] + [
         {"account": one, "status": "held"} for one in ACCOUNTS] + [
         {"prefix": uid(100)[:-2], "cursor": one} for one in CURSORS],
     "account.get": [{"id": one, **when} for one in ACCOUNTS for when in ({}, {"at": 20})],

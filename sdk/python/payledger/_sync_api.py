@@ -732,6 +732,7 @@ class PaymentMethods:
         original: str | UUID | None = None,
         status: Literal["held", "pending"] | None = None,
         prefix: str | None = None,
+        reference_prefix: str | None = None,
         from_: int | str | datetime | None = None,
         to: int | str | datetime | None = None,
         order: Literal["newest", "oldest"] | None = None,
@@ -743,13 +744,15 @@ class PaymentMethods:
         final: bool | None = None,
         timeout: float | None = None,
     ) -> Listing[t.Payment, t.PaymentListResult]:
-        """Lists payments by account, original payment, status or id prefix, page by page.
+        """Lists payments by account, original payment, status, or a prefix of id or reference.
 
         Args:
-            account: list this account's history; alternatives: original, status, prefix
+            account: list this account's history; alternatives: original, status, prefix,
+                reference_prefix
             original: list the refunds, capture or release of this payment, newest first
             status: list open holds or pending payments, next to expire first
             prefix: list only ids with this prefix, sorted by id
+            reference_prefix: list payments whose reference has this prefix, sorted by reference
             from_: start after this point; default: the account's opening
             to: end at this point; default: now
             order: sort order; default newest first
@@ -763,8 +766,9 @@ class PaymentMethods:
         fields = present(
             [],
             {"account": account, "original": original, "status": status, "prefix": prefix,
-             "from": from_, "to": to, "order": order, "party": party, "limit": limit,
-             "cursor": cursor, "min_seq": min_seq, "stale": stale, "final": final})
+             "reference_prefix": reference_prefix, "from": from_, "to": to, "order": order,
+             "party": party, "limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale,
+             "final": final})
         result: Listing[t.Payment, t.PaymentListResult]
         result = self._client._list("payment.list", "payments", fields, timeout)
         return result

@@ -179,7 +179,7 @@ export abstract class Api {
     get: (params?: t.PaymentGetParams, options?: CallOptions):
     Promise<t.PaymentGetResult> =>
       this.call('payment.get', params, options) as Promise<t.PaymentGetResult>,
-    /** Lists payments by account, original payment, status or id prefix, page by page. */
+    /** Lists payments by account, original payment, status, or a prefix of id or reference. */
     list: (params?: t.PaymentListParams, options?: CallOptions):
     Listing<t.Payment, t.PaymentListResult> =>
       this.list('payment.list', 'payments', params, options),

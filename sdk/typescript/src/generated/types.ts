@@ -2233,7 +2233,7 @@ export interface PaymentGetParams {
 }
 
 export interface PaymentListParams {
-  /** list this account's history; alternatives: original, status, prefix */
+  /** list this account's history; alternatives: original, status, prefix, reference_prefix */
   account?: string | undefined
   /** list the refunds, capture or release of this payment, newest first */
   original?: string | undefined
@@ -2241,6 +2241,8 @@ export interface PaymentListParams {
   status?: 'held' | 'pending' | undefined
   /** list only ids with this prefix, sorted by id */
   prefix?: string | undefined
+  /** list payments whose reference has this prefix, sorted by reference */
+  reference_prefix?: string | undefined
   /** start after this point; default: the account's opening */
   from?: number | string | Date | undefined
   /** end at this point; default: now */

@@ -683,7 +683,7 @@ public abstract class Api {
       return invokeAsync("payment.get", params, PaymentGetResult.class, Mode.PLAIN);
     }
 
-    /** Lists payments by account, original payment, status or id prefix, page by page. */
+    /** Lists payments by account, original payment, status, or a prefix of id or reference. */
     public Listing<Payment, PaymentListResult> list() {
       return listing("payment.list", null, PaymentListResult.class, PaymentListResult::payments);
     }
@@ -693,7 +693,7 @@ public abstract class Api {
       return invokeAsync("payment.list", null, PaymentListResult.class, Mode.PLAIN);
     }
 
-    /** Lists payments by account, original payment, status or id prefix, page by page. */
+    /** Lists payments by account, original payment, status, or a prefix of id or reference. */
     public Listing<Payment, PaymentListResult> list(PaymentListParams params) {
       return listing("payment.list", params, PaymentListResult.class, PaymentListResult::payments);
     }

@@ -21,7 +21,7 @@ public final class PaymentListParams extends Params {
     restore(json);
   }
 
-  /** List this account's history; alternatives: original, status, prefix. */
+  /** List this account's history; alternatives: original, status, prefix, reference_prefix. */
   public PaymentListParams account(String value) {
     set("account", value);
     return this;
@@ -42,6 +42,12 @@ public final class PaymentListParams extends Params {
   /** List only ids with this prefix, sorted by id. */
   public PaymentListParams prefix(String value) {
     set("prefix", value);
+    return this;
+  }
+
+  /** List payments whose reference has this prefix, sorted by reference. */
+  public PaymentListParams referencePrefix(String value) {
+    set("reference_prefix", value);
     return this;
   }
 
