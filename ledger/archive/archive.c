@@ -150,7 +150,12 @@ enum status archive_write(struct ledger *ledger, struct archive_piece *piece, ui
         sum_write(&writing, rest, data);
     }
     hasher_close(writing.chain.hasher);
-    return status == STATUS_OK && out->failed ? STATUS_NO_MEMORY : status;
+    if (status != STATUS_OK || out->failed) {
+        return status == STATUS_OK ? STATUS_NO_MEMORY : status;
+    }
+    const size_t at = writing.begin + HEAD_BYTES;
+    piece->records = (struct text){(const char *)out->data + at, out->size - at - TAIL_BYTES};
+    return STATUS_OK;
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -188,6 +193,16 @@ bool archive_heads_differ(const uint8_t one[ARCHIVE_HEAD_BYTES],
                           const uint8_t other[ARCHIVE_HEAD_BYTES])
 {
     return memcmp(one + AT_CLUSTER, other + AT_CLUSTER, DIGEST_BYTES) != 0;
+}
+
+void archive_skip(struct archive_piece *piece, uint64_t seq)
+{
+    struct reader records = reader_of(piece->records.data, piece->records.size);
+    for (; piece->first <= seq && piece->first <= piece->last; piece->first++) {
+        (void)read_text(&records, RECORD_BYTES_MAX);
+    }
+    piece->records.data += piece->records.size - reader_left(&records);
+    piece->records.size = reader_left(&records);
 }
 
 enum status archive_verify(const struct archive_piece *piece, const struct digest *before)

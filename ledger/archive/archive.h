@@ -11,6 +11,9 @@
 /* A piece ends behind the entry by which it has so many. Who writes or reads one has it in memory.
  */
 enum { ARCHIVE_PIECE_BYTES = 16 * 1024 * 1024 };
+/* The records of that entry state both balances of each leg, so they can take about 30 times as
+ * much as the entry in the Raft log. */
+enum { ARCHIVE_PIECE_BYTES_MAX = ARCHIVE_PIECE_BYTES + 64 * ENTRY_BYTES_MAX };
 enum { ARCHIVE_HEAD_BYTES = 64 };
 
 struct archive_piece {
@@ -27,8 +30,9 @@ typedef void (*archive_rest)(void *data, size_t bytes);
 
 /*
  * Appends the piece that begins at piece->first, behind one that leads to piece->digest, and ends
- * at `last` at the latest, where an entry ends. Sets the piece's level, last and digest. Any
- * thread or process that has the ledger open. STATUS_CORRUPT, STATUS_IO, STATUS_NO_MEMORY.
+ * at `last` at the latest, where an entry ends. Sets the piece's level, last, digest and
+ * records, which borrow from `out`. Any thread or process that has the ledger open. STATUS_CORRUPT,
+ * STATUS_IO, STATUS_NO_MEMORY.
  */
 enum status MUST_CHECK archive_write(struct ledger *ledger, struct archive_piece *piece,
                                      uint64_t last, archive_rest rest, void *data,
@@ -40,6 +44,9 @@ enum status MUST_CHECK archive_read(struct text bytes, struct archive_piece *pie
 /* Do the pieces that begin with these bytes name different clusters? Checks nothing else. */
 bool archive_heads_differ(const uint8_t one[ARCHIVE_HEAD_BYTES],
                           const uint8_t other[ARCHIVE_HEAD_BYTES]);
+
+/* Drops the piece's records up to this seq. Possibly none is left. */
+void archive_skip(struct archive_piece *piece, uint64_t seq);
 
 /* Do its records lead from the digest before them to its own? STATUS_CORRUPT: they do not. */
 enum status MUST_CHECK archive_verify(const struct archive_piece *piece,

@@ -15,12 +15,6 @@
 /* Written in one transaction, at most: LMDB keeps their pages in memory until then. */
 enum { REPLAY_COMMIT_RECORDS = 100000 };
 
-/* Behind each commit follows a record, or the end. */
-static bool entry_is_open(const struct ledger *ledger)
-{
-    return ledger->position.seq > ledger->written.seq;
-}
-
 /* There is no log: its index does not tell ledger_commit that something is new. */
 static enum status replay_commit(struct ledger *ledger)
 {
@@ -31,7 +25,8 @@ static enum status replay_commit(struct ledger *ledger)
 /* The last records were all of their entry. */
 static enum status entry_end_replay(struct ledger *ledger)
 {
-    enum status status = entry_is_open(ledger) ? records_end(ledger) : STATUS_OK;
+    enum status status = ledger->replays_entry ? records_end(ledger) : STATUS_OK;
+    ledger->replays_entry = false;
     if (status != STATUS_OK || ledger->position.seq - ledger->written.seq < REPLAY_COMMIT_RECORDS) {
         return status;
     }
@@ -60,8 +55,9 @@ enum status ledger_replay(struct ledger *ledger, struct text bytes)
             return status;
         }
         records_begin(ledger);
+        ledger->replays_entry = true;
         position->time_ns = record.decision.time_ns;
-    } else if (!entry_is_open(ledger)) {
+    } else if (!ledger->replays_entry) {
         return STATUS_CORRUPT;
     }
     ledger_do(view, &command, record.form, &record.decision);
@@ -80,7 +76,7 @@ enum status ledger_replay(struct ledger *ledger, struct text bytes)
 
 enum status ledger_replay_begin(struct ledger *ledger)
 {
-    assert(!entry_is_open(ledger));
+    assert(!ledger->replays_entry);
     if (ledger->position.seq == 0) {
         ledger_level_set(ledger, LEVEL_NEWEST);
     }
@@ -107,33 +103,81 @@ enum status ledger_replay_end(struct ledger *ledger, uint64_t index)
 enum status ledger_replay_place(struct ledger *ledger, uint64_t index, uint64_t term)
 {
     ledger->position.term = term;
-    const enum status status = replay_commit(ledger);
-    return status == STATUS_OK ? ledger_replay_end(ledger, index) : status;
+    return ledger_replay_end(ledger, index);
+}
+
+enum status ledger_replay_piece(struct ledger *ledger, const struct archive_piece *piece,
+                                uint64_t last)
+{
+    assert(!ledger->replays_entry && last <= piece->last);
+    const struct position *position = &ledger->position;
+    if (piece->last < position->seq) {
+        return STATUS_OK;
+    }
+    struct archive_piece rest = *piece;
+    archive_skip(&rest, position->seq);
+    enum status status =
+        rest.first == position->seq + 1 ? archive_verify(&rest, &position->digest) : STATUS_CORRUPT;
+    if (status != STATUS_OK) {
+        return status == STATUS_CORRUPT ? STATUS_FOREIGN : status;
+    }
+    struct reader records = reader_of(rest.records.data, rest.records.size);
+    status = ledger_begin(ledger);
+    while (status == STATUS_OK && position->seq < last) {
+        status = ledger_replay(ledger, read_text(&records, RECORD_BYTES_MAX));
+    }
+    return status == STATUS_OK ? entry_end_replay(ledger) : status;
+}
+
+enum status ledger_replay_sync(struct ledger *ledger)
+{
+    return ledger_replay_end(ledger, ledger->position.index);
+}
+
+enum status ledger_replay_finish(struct ledger *ledger, const struct position *end)
+{
+    assert(!ledger->replays_entry);
+    if (ledger->position.seq != end->seq || !digest_equal(&ledger->position.digest, &end->digest)) {
+        return STATUS_FOREIGN;
+    }
+    ledger_level_set(ledger, end->level);
+    ledger->position.time_ns = end->time_ns; /* entries without commands move it, too */
+    return ledger_replay_place(ledger, end->index, end->term);
+}
+
+static void rest_none(void *data, size_t bytes)
+{
+    (void)data;
+    (void)bytes;
+}
+
+enum status ledger_replay_next(struct ledger *ledger, struct ledger *source, archive_rest rest,
+                               void *data)
+{
+    struct archive_piece piece = {.first = ledger->position.seq + 1,
+                                  .digest = ledger->position.digest};
+    struct buffer bytes;
+    buffer_init(&bytes, ARCHIVE_PIECE_BYTES_MAX);
+    enum status status = archive_write(source, &piece, source->written.seq,
+                                       rest != NULL ? rest : rest_none, data, &bytes);
+    if (status == STATUS_OK) {
+        status = ledger_replay_piece(ledger, &piece, piece.last);
+    }
+    buffer_deinit(&bytes);
+    return status;
 }
 
 enum status ledger_replay_all(struct ledger *source, struct ledger *rebuilt)
 {
     assert(rebuilt->position.seq == 0);
-    const struct position *end = &source->written;
-    struct store_txn *from = NULL;
-    enum status status = store_read_begin(source->store, &from);
-    if (status == STATUS_OK) {
-        status = ledger_replay_begin(rebuilt);
-        ledger_level_set(rebuilt, end->level);
+    struct position end = source->written;
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && rebuilt->position.seq < end.seq) {
+        status = ledger_replay_next(rebuilt, source, NULL, NULL);
     }
-    for (uint64_t seq = 1; seq <= end->seq && status == STATUS_OK; seq++) {
-        struct text bytes = {0};
-        status = store_referred(store_record_bytes(from, seq, &bytes));
-        if (status == STATUS_OK) {
-            status = ledger_replay(rebuilt, bytes);
-        }
-    }
-    store_read_end(from);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    rebuilt->position.time_ns = end->time_ns; /* entries without commands move it, too */
-    return ledger_replay_end(rebuilt, end->index);
+    end.term = rebuilt->position.term;
+    end.digest = rebuilt->position.digest;
+    return status == STATUS_OK ? ledger_replay_finish(rebuilt, &end) : status;
 }
 
 static enum status table_compare(enum table table, struct store_txn *rebuilt,

@@ -6,10 +6,34 @@
 #ifndef LEDGER_REPLAY_H
 #define LEDGER_REPLAY_H
 
+#include "ledger/archive/archive.h"
 #include "ledger/ledger.h"
 
 /*
- * A ledger that is empty, or was made in this way, gets the next records of another one.
+ * Replays the records of `piece` that the ledger lacks, up to seq `last`, which ends an entry and
+ * is usually piece->last. The ledger may be at any seq, and needs no ledger_replay_begin. It keeps
+ * its Raft index, and only a level.raise record changes its level. Large replays commit on the way.
+ * STATUS_FOREIGN: the piece does not continue the ledger's digest, and nothing was changed.
+ * STATUS_CORRUPT: the record after the ledger's position cannot be replayed. After that, or an
+ * error of a write, close the ledger: its file ends at an earlier entry.
+ */
+enum status MUST_CHECK ledger_replay_piece(struct ledger *ledger, const struct archive_piece *piece,
+                                           uint64_t last);
+
+/* The same with the next piece of `source`, which is ahead and may have any store format. `rest` is
+ * as for archive_write, or NULL. */
+enum status MUST_CHECK ledger_replay_next(struct ledger *ledger, struct ledger *source,
+                                          archive_rest rest, void *data);
+
+/* Makes the records replayed so far durable. More may follow. */
+enum status MUST_CHECK ledger_replay_sync(struct ledger *ledger);
+
+/* Durably stores the index, term, time and level of `end`. STATUS_FOREIGN: the ledger has another
+ * seq or digest, and nothing was changed. */
+enum status MUST_CHECK ledger_replay_finish(struct ledger *ledger, const struct position *end);
+
+/*
+ * The same one record at a time, for records that come without a digest.
  * STATUS_CORRUPT: this one can not be done again; then, and after any other error, it is closed,
  * and its file ends at some entry before. It ends where an entry ends, and then stands at `index`
  * of a log. The records do not say at which level a ledger started: an empty ledger gets

@@ -66,6 +66,7 @@ struct ledger {
     bool abort_on_difference;
     bool logs_checks;
     bool temporary;
+    bool replays_entry; /* a replay has added records that the digest does not cover yet */
     void (*on_replay)(void *data, uint64_t seq);
     void *data;
 

@@ -15,9 +15,7 @@
 
 enum {
     BACKUP_ERROR_BYTES = 2 * PATH_BYTES_MAX + 512,
-    /* Behind the entry by which a piece is full. Its records say both balances of each leg: they
-     * may take some 30 times as much as the entry in raft's log. */
-    BACKUP_PIECE_BYTES_MAX = ARCHIVE_PIECE_BYTES + 64 * ENTRY_BYTES_MAX,
+    BACKUP_PIECE_BYTES_MAX = ARCHIVE_PIECE_BYTES_MAX,
     BACKUP_LIST_BYTES_MAX = 64 * 1024 * 1024 /* a file each minute for 8 years */
 };
 

@@ -70,71 +70,64 @@ static enum exit_status file_failed(struct restore *restore, enum exit_status st
     return status;
 }
 
-/* Does the records again where there is a ledger. *stopped: the next entry goes beyond what is
- * wanted. */
-static enum exit_status piece_replay(struct restore *restore, const struct archive_piece *piece,
-                                     bool *stopped)
+/* The last seq of the piece's wanted entries. It is below piece->last if a later entry is not. */
+static uint64_t wanted_last(const struct restore *restore, struct archive_piece piece)
 {
-    struct reader records = reader_of(piece->records.data, piece->records.size);
-    uint64_t seq = piece->first;
-    /* The backup may come from a cluster that was itself restored, at a higher level. */
-    if (restore->ledger != NULL && piece->level > ledger_position(restore->ledger).level) {
-        ledger_level_set(restore->ledger, piece->level);
-    }
-    while (seq <= piece->last) {
+    const struct backup_until *until = &restore->until;
+    while (piece.first <= piece.last && (until->seq < piece.last || until->time_ns < INT64_MAX)) {
         int64_t time_ns = 0;
-        const uint64_t last = archive_entry(records, seq, &time_ns);
-        assert(last >= seq); /* the piece was verified */
-        *stopped = last > restore->until.seq || time_ns > restore->until.time_ns;
-        if (*stopped) {
-            return EXIT_DONE;
+        const uint64_t last =
+            archive_entry(reader_of(piece.records.data, piece.records.size), piece.first, &time_ns);
+        if (last == 0 || last > until->seq || time_ns > until->time_ns) {
+            return piece.first - 1;
         }
-        progress_show(&restore->progress, seq - restore->begin.seq);
-        for (; seq <= last; seq++) {
-            const struct text record = read_text(&records, RECORD_BYTES_MAX);
-            const enum status status =
-                restore->ledger != NULL ? ledger_replay(restore->ledger, record) : STATUS_OK;
-            if (status != STATUS_OK) {
-                return status == STATUS_CORRUPT ? failed(restore, EXIT_DATA, seq,
-                                                         "the journal record cannot be replayed")
-                                                : write_failed(restore, status);
-            }
-        }
+        archive_skip(&piece, last);
     }
-    return EXIT_DONE;
+    return piece.last;
 }
 
-/* Leaves out the records up to that seq; none may be left. */
-static void piece_behind(struct archive_piece *piece, uint64_t seq)
+static void replayed_show(void *data, uint64_t seq)
 {
-    struct reader records = reader_of(piece->records.data, piece->records.size);
-    for (; piece->first <= seq; piece->first++) {
-        (void)read_text(&records, RECORD_BYTES_MAX);
-    }
-    piece->records.data += piece->records.size - reader_left(&records);
-    piece->records.size = reader_left(&records);
+    struct restore *restore = data;
+    progress_show(&restore->progress, seq - restore->begin.seq);
 }
 
-/* Reads what is new in a file: it must go on from the digest before it. */
-static enum exit_status piece_read(struct restore *restore, uint32_t index,
-                                   const struct digest *before, struct archive_piece *piece)
+/* Reads the new records of a file, which must continue the digest `before`, and replays them if
+ * there is a ledger. *stopped: the file goes beyond the wanted point. */
+static enum exit_status piece_take(struct restore *restore, uint32_t index,
+                                   const struct digest *before, struct archive_piece *piece,
+                                   bool *stopped)
 {
-    enum exit_status status = backup_files_follows(&restore->files, index);
-    if (status == EXIT_DONE) {
-        status = backup_files_read(&restore->files, index, piece);
-    }
-    if (status != EXIT_DONE) {
-        return file_failed(restore, status, index);
+    enum exit_status read = backup_files_follows(&restore->files, index);
+    read = read == EXIT_DONE ? backup_files_read(&restore->files, index, piece) : read;
+    if (read != EXIT_DONE) {
+        return file_failed(restore, read, index);
     }
     const bool overlaps = piece->first <= restore->begin.seq;
-    piece_behind(piece, restore->begin.seq);
-    piece_behind(piece, backup_files_before(&restore->files, index));
-    return archive_verify(piece, before) == STATUS_OK
-               ? EXIT_DONE
-               : failed(restore, EXIT_DATA, piece->first,
-                        overlaps
-                            ? "the data directory was restored from another ledger: move it aside"
-                            : "the records from this point on do not match their digest");
+    archive_skip(piece, restore->begin.seq);
+    archive_skip(piece, backup_files_before(&restore->files, index));
+    const uint64_t last = wanted_last(restore, *piece);
+    *stopped = last < piece->last;
+    struct ledger *ledger = restore->ledger;
+    /* The backup may come from a cluster that was itself restored, at a higher level. */
+    if (ledger != NULL && piece->level > ledger_position(ledger).level) {
+        ledger_level_set(ledger, piece->level);
+    }
+    const enum status status = ledger != NULL ? ledger_replay_piece(ledger, piece, last)
+                               : archive_verify(piece, before) == STATUS_OK ? STATUS_OK
+                                                                            : STATUS_FOREIGN;
+    replayed_show(restore, last);
+    if (status == STATUS_FOREIGN) {
+        return failed(restore, EXIT_DATA, piece->first,
+                      overlaps
+                          ? "the data directory was restored from another ledger: move it aside"
+                          : "the records from this point on do not match their digest");
+    }
+    if (status == STATUS_CORRUPT) {
+        return failed(restore, EXIT_DATA, ledger_position(ledger).seq + 1,
+                      "the journal record cannot be replayed");
+    }
+    return status == STATUS_OK ? EXIT_DONE : write_failed(restore, status);
 }
 
 /* Takes each piece up to the moment that is wanted: the later ones may be in any state. */
@@ -159,10 +152,7 @@ static enum exit_status pieces_take(struct restore *restore)
         if (stopped) {
             break;
         }
-        status = piece_read(restore, i, &before, &piece);
-        if (status == EXIT_DONE) {
-            status = piece_replay(restore, &piece, &stopped);
-        }
+        status = piece_take(restore, i, &before, &piece, &stopped);
         before = piece.digest;
     }
     progress_clear(&restore->progress);
@@ -212,8 +202,8 @@ static enum exit_status later_file_print(struct restore *restore, uint32_t index
     if (status != EXIT_DONE) {
         return status;
     }
-    piece_behind(&piece, restore->end.seq);
-    piece_behind(&piece, backup_files_before(&restore->files, index));
+    archive_skip(&piece, restore->end.seq);
+    archive_skip(&piece, backup_files_before(&restore->files, index));
     struct reader records = reader_of(piece.records.data, piece.records.size);
     for (uint64_t seq = piece.first; seq <= piece.last; seq++) {
         const struct text record = read_text(&records, RECORD_BYTES_MAX);
@@ -254,8 +244,11 @@ static void later_print(struct restore *restore)
 static bool target_open(struct restore *restore, const char *path, char *error, size_t error_size)
 {
     static struct metrics metrics;
-    const struct ledger_options options = {
-        .path = path, .map_bytes = restore->map_bytes, .metrics = &metrics};
+    const struct ledger_options options = {.path = path,
+                                           .map_bytes = restore->map_bytes,
+                                           .metrics = &metrics,
+                                           .on_replay = replayed_show,
+                                           .data = restore};
     enum status status = convert_ledger(path, restore->map_bytes, error, error_size);
     if (status == STATUS_OK) {
         status = ledger_open(&restore->ledger, &options, error, error_size);

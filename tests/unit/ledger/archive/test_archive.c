@@ -2,6 +2,7 @@
 #include "ledger/archive/archive.h"
 
 #include "ledger/archive/replay.h"
+#include "ledger/model/level.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 
@@ -71,11 +72,7 @@ static void piece_add(struct archive_piece *piece, uint64_t last)
 
 static void records_replay(const struct archive_piece *piece)
 {
-    struct reader records = reader_of(piece->records.data, piece->records.size);
-    for (uint64_t seq = piece->first; seq <= piece->last; seq++) {
-        check_ok(ledger_replay(rebuilt.ledger, read_text(&records, RECORD_BYTES_MAX)));
-    }
-    assert_int_equal(reader_left(&records), 0);
+    check_ok(ledger_replay_piece(rebuilt.ledger, piece, piece->last));
 }
 
 static void pieces_make_the_ledger_anew(void **state)
@@ -97,6 +94,49 @@ static void pieces_make_the_ledger_anew(void **state)
     assert_true(ours.seq == end.seq && ours.index == 1 && ours.time_ns == end.time_ns);
     assert_true(digest_equal(&ours.digest, &end.digest));
     assert_true(driver_posted(&rebuilt, "bob") == driver_posted(&source, "bob"));
+}
+
+static void a_replay_continues_at_any_seq_and_takes_the_given_position(void **state)
+{
+    (void)state;
+    fill();
+    struct position end = ledger_position(source.ledger);
+    struct archive_piece piece = {0};
+    piece_add(&piece, end.seq);
+    check_ok(ledger_replay_piece(rebuilt.ledger, &piece, end.seq - 3));
+    check_ok(ledger_replay_sync(rebuilt.ledger));
+    const struct position half = ledger_written(rebuilt.ledger);
+    assert_true(half.seq == end.seq - 3 && half.index == 0 && half.level == LEVEL_OLDEST);
+    check_status(ledger_replay_finish(rebuilt.ledger, &end), STATUS_FOREIGN);
+
+    records_replay(&piece);
+    records_replay(&piece); /* nothing is new */
+    end.term += 2;
+    end.time_ns += 5;
+    end.level = LEVEL_OLDEST + 1;
+    end.digest.bytes[0] ^= 1;
+    check_status(ledger_replay_finish(rebuilt.ledger, &end), STATUS_FOREIGN);
+    end.digest.bytes[0] ^= 1;
+    check_ok(ledger_replay_finish(rebuilt.ledger, &end));
+    const struct position ours = ledger_written(rebuilt.ledger);
+    assert_true(ours.seq == end.seq && ours.index == end.index && ours.term == end.term);
+    assert_true(ours.time_ns == end.time_ns && ours.level == end.level);
+    assert_true(driver_posted(&rebuilt, "bob") == driver_posted(&source, "bob"));
+}
+
+static void a_piece_that_does_not_continue_the_ledger_changes_nothing(void **state)
+{
+    (void)state;
+    fill();
+    const uint64_t last = driver_seq(&source);
+    struct archive_piece piece = {0};
+    piece_add(&piece, last - 3);
+    piece.digest.bytes[0] ^= 1;
+    check_status(ledger_replay_piece(rebuilt.ledger, &piece, piece.last), STATUS_FOREIGN);
+    piece.digest = (struct digest){0};
+    piece_add(&piece, last); /* continues the empty ledger's digest, but leaves a gap */
+    check_status(ledger_replay_piece(rebuilt.ledger, &piece, piece.last), STATUS_FOREIGN);
+    assert_int_equal(ledger_position(rebuilt.ledger).seq, 0);
 }
 
 static void a_full_piece_ends_where_an_entry_ends(void **state)
@@ -168,6 +208,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(pieces_make_the_ledger_anew),
+        TEST(a_replay_continues_at_any_seq_and_takes_the_given_position),
+        TEST(a_piece_that_does_not_continue_the_ledger_changes_nothing),
         TEST(a_full_piece_ends_where_an_entry_ends),
         TEST(an_entry_is_found_by_its_time),
         TEST(what_was_changed_is_no_piece),
