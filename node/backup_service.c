@@ -2,7 +2,28 @@
 #include "node/backup_service.h"
 
 #include "gateway/methods/method.h"
+#include "node/datadir/barrier_lock.h"
 #include "node/request/request.h"
+
+struct backup_service {
+    struct call call;
+    bool in_flight;
+    _Atomic bool answered; /* any thread */
+    struct barriers_passed passed;
+    uint64_t look_at_ns; /* 0: nothing is published yet */
+};
+
+void backup_service_open(struct node *node)
+{
+    node->backup_service = node_state_new(node, sizeof(*node->backup_service));
+}
+
+void backup_service_close(struct node *node)
+{
+    if (node->backup_service->in_flight) {
+        call_deinit(&node->backup_service->call);
+    }
+}
 
 static void barrier_begin(struct node *node, struct backup_service *service, uint64_t now_ns)
 {
@@ -32,7 +53,7 @@ static void barrier_end(struct node *node, struct backup_service *service)
 
 void backup_service_tick(struct node *node, uint64_t now_ns)
 {
-    struct backup_service *service = &node->backup_service;
+    struct backup_service *service = node->backup_service;
     if (service->look_at_ns == 0) {
         barrier_lock_publish(datadir_fd(node->dir), &service->passed);
     }

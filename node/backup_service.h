@@ -6,5 +6,7 @@
 
 /* Call it on each tick of the core thread while the node serves requests. */
 void backup_service_tick(struct node *node, uint64_t now_ns);
+void backup_service_open(struct node *node);
+void backup_service_close(struct node *node);
 
 #endif

@@ -89,7 +89,7 @@ void dev_backend(struct gateway_backend *backend)
 static void advance(struct node *node, struct call *call)
 {
     struct dev *dev = node->config->dev;
-    const int64_t now_ns = (int64_t)clock_boot_ns(node->clock) + node->log_clock.offset_ns;
+    const int64_t now_ns = (int64_t)clock_boot_ns(node->clock) + clocks_log(node)->offset_ns;
     if (node->stop == STOP_NO && call->rpc.advance_to_ns > now_ns) {
         atomic_fetch_add(&dev->shift_ns, call->rpc.advance_to_ns - now_ns);
         gossip_refresh(node);

@@ -30,6 +30,16 @@
 
 static const char *const PART = "node";
 
+/* State that only this file needs. A process runs one node. */
+static struct {
+    uv_async_t wake;
+    uv_check_t check;
+    char client_host[HOST_BYTES_MAX + 1]; /* for the workers: a reload moves that of `config` */
+    uint32_t sessions_max;                /* of each worker of the gateway */
+    uint64_t stop_at_ns;                  /* when the present step of the stop began */
+    bool closed;                          /* consensus has closed */
+} process;
+
 /* ---- the loop's callbacks ------------------------------------------------------------------ */
 
 static void on_wake(uv_async_t *handle)
@@ -40,8 +50,8 @@ static void on_wake(uv_async_t *handle)
 
 static void wake_node(void *data)
 {
-    struct node *node = data;
-    (void)uv_async_send(&node->wake);
+    (void)data;
+    (void)uv_async_send(&process.wake);
 }
 
 /* The end of each round of the loop: what was queued for peers goes out in one write each. */
@@ -66,14 +76,14 @@ void node_hold_signals(void)
 static void on_consensus_closed(void *data)
 {
     struct node *node = data;
-    node->closed = true;
+    process.closed = true;
     uv_stop(&node->loop);
 }
 
 static void stop_enter(struct node *node, enum node_stop stop)
 {
     node->stop = stop;
-    node->stop_at_ns = clock_monotonic_ns(node->clock);
+    process.stop_at_ns = clock_monotonic_ns(node->clock);
     if (stop == STOP_CLOSE) {
         copy_close(node);
         consensus_close(node->consensus, on_consensus_closed, node);
@@ -115,7 +125,7 @@ static void on_hangup(uv_signal_t *handle, int number)
 
 static void stop_tick(struct node *node, uint64_t now_ns)
 {
-    uint64_t waited_ms = (now_ns - node->stop_at_ns) / 1000000;
+    uint64_t waited_ms = (now_ns - process.stop_at_ns) / 1000000;
     /* Jobs are also those of other nodes, whose clients wait there. */
     bool idle = gateway_calls(node->gateway) == 0 && atomic_load(&node->admission.jobs) == 0;
     if (node->stop == STOP_DRAIN && (idle || waited_ms >= SHUTDOWN_DRAIN_MS)) {
@@ -146,7 +156,7 @@ static void on_tick(uv_timer_t *handle)
     }
     files_tick(node, now_ns);
     node_tick(node, now_ns);
-    if (node->removed && node->stop == STOP_NO) {
+    if (membership_is_removed(node) && node->stop == STOP_NO) {
         stop_begin(node);
     }
     expiry_tick(&node->expiry, now_ns, clock_wall_ns(node->clock));
@@ -199,9 +209,9 @@ static enum exit_status gateway_start(struct node *node)
                                       .tls = config->tls_clients,
                                       .tls_cert_path = config->tls_cert,
                                       .tls_key_path = config->tls_key,
-                                      .name = node->client_host,
+                                      .name = process.client_host,
                                       .origins = &node->origins,
-                                      .sessions_max = node->sessions_max,
+                                      .sessions_max = process.sessions_max,
                                       .session_requests_max = config->session_requests_max,
                                       .request_timeout_ms = config->request_timeout_ms,
                                       .insecure_open = config->insecure_open,
@@ -209,7 +219,7 @@ static enum exit_status gateway_start(struct node *node)
                                       .metrics = &node->metrics,
                                       .request_log = &node->request_log,
                                       .clock = node->clock};
-    memcpy(node->client_host, self->client_host, sizeof(node->client_host));
+    memcpy(process.client_host, self->client_host, sizeof(process.client_host));
     request_log_init(&node->request_log, node->id, config->log_requests);
     options.backend = (struct gateway_backend){.data = node,
                                                .busy = node_busy,
@@ -241,20 +251,20 @@ static enum exit_status gateway_start(struct node *node)
 static void loop_start(struct node *node)
 {
     int failed = uv_loop_init(&node->loop);
-    failed |= uv_async_init(&node->loop, &node->wake, on_wake);
+    failed |= uv_async_init(&node->loop, &process.wake, on_wake);
     failed |= uv_timer_init(&node->loop, &node->tick);
-    failed |= uv_check_init(&node->loop, &node->check);
+    failed |= uv_check_init(&node->loop, &process.check);
     failed |= uv_signal_init(&node->loop, &node->terminate);
     failed |= uv_signal_init(&node->loop, &node->interrupt);
     failed |= uv_signal_init(&node->loop, &node->hangup);
-    node->wake.data = node;
+    process.wake.data = node;
     node->tick.data = node;
-    node->check.data = node;
+    process.check.data = node;
     node->terminate.data = node;
     node->interrupt.data = node;
     node->hangup.data = node;
     failed |= uv_timer_start(&node->tick, on_tick, TICK_MS, TICK_MS);
-    failed |= uv_check_start(&node->check, on_check);
+    failed |= uv_check_start(&process.check, on_check);
     failed |= uv_signal_start(&node->terminate, on_signal, SIGTERM);
     failed |= uv_signal_start(&node->interrupt, on_signal, SIGINT);
     failed |= uv_signal_start(&node->hangup, on_hangup, SIGHUP);
@@ -277,6 +287,9 @@ static void node_init(struct node *node, struct config *config, char **argv)
     if (node_prepare(node, config, clock, wake_node) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "out of memory");
     }
+    backup_service_open(node);
+    files_open(node);
+    footprint_open(node);
 }
 
 /* ---- the end ------------------------------------------------------------------------------- */
@@ -296,7 +309,6 @@ static void leftovers_end(struct node *node)
 {
     struct list items;
     list_init(&items);
-    list_move_all(&items, &node->entries_held);
     (void)queue_pop_all(&node->events, &items);
     for (struct list *item = list_pop(&items); item != NULL; item = list_pop(&items)) {
         struct job *job = ledger_event_job(item);
@@ -348,14 +360,8 @@ static void node_finish(struct node *node)
         ledger_close(node->ledger);
     }
     (void)uv_loop_close(&node->loop);
-    forward_close(node);
-    confirm_close(node);
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        buffer_deinit(&node->peers[i].out);
-    }
-    queue_deinit(&node->inbox);
-    queue_deinit(&node->events);
-    pthread_mutex_destroy(&node->status_lock);
+    backup_service_close(node);
+    node_release(node);
     origins_deinit(&node->origins);
     admin_deinit(&node->admin);
 }
@@ -384,7 +390,7 @@ static enum exit_status node_start_and_run(struct node *node)
              node->config->cluster, self->client_listen_host, self->client_listen_port,
              self->peer_listen_host, self->peer_listen_port);
     client_port_hand_over(&node->port, node->gateway);
-    while (!node->closed) {
+    while (!process.closed) {
         (void)uv_run(&node->loop, UV_RUN_DEFAULT);
     }
     node->consensus = NULL;
@@ -404,7 +410,7 @@ enum exit_status node_run(struct config *config, char **argv)
              (unsigned)LEVEL_OLDEST, (unsigned)LEVEL_NEWEST);
     metric_set(&node.metrics, METRIC_START_TIME,
                (uint64_t)clock_wall_ns(clock_system()) / 1000000000);
-    if (!descriptors_share(config->workers, &node.sessions_max)) {
+    if (!descriptors_share(config->workers, &process.sessions_max)) {
         return EXIT_CONFIG;
     }
 #ifdef PAYLEDGER_MUTANTS
@@ -429,7 +435,7 @@ enum exit_status node_run(struct config *config, char **argv)
     }
     expiry_set(&node.expiry, &ends, &node.metrics);
     enum exit_status exit_status = node_start_and_run(&node);
-    if (exit_status != EXIT_DONE || !node.closed) {
+    if (exit_status != EXIT_DONE || !process.closed) {
         /* A half-started node: raft may have begun; nothing more is written. */
         if (exit_status == EXIT_DONE) {
             log_info(PART, "stopped during startup");
@@ -442,9 +448,10 @@ enum exit_status node_run(struct config *config, char **argv)
         log_flush(LOG_END_MS);
         _exit((int)exit_status);
     }
+    /* The next start would find the same: a supervisor is to let it be. */
+    exit_status = membership_is_removed(&node) && !core_had_leader(&node) ? EXIT_DATA : EXIT_DONE;
     node_finish(&node);
     datadir_close(node.dir);
     log_info(PART, "stopped");
-    /* The next start would find the same: a supervisor is to let it be. */
-    return node.removed && !node.had_leader ? EXIT_DATA : EXIT_DONE;
+    return exit_status;
 }

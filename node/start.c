@@ -68,7 +68,7 @@ static enum exit_status ledger_start(struct node *node)
     struct scrubber_options scrubber_options = {.ledger = node->ledger,
                                                 .metrics = &node->metrics,
                                                 .damaged = node_damaged,
-                                                .known = &node->contradiction.known,
+                                                .known = contradiction_known(node),
                                                 .data = node};
     if (node->peers_count > 0) {
         scrubber_options.doubted = contradiction_doubted;

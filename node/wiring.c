@@ -17,6 +17,20 @@
 
 static const char *const PART = "node";
 
+static void modules_open(struct node *node)
+{
+    list_init(&node->states);
+    clocks_open(node);
+    contradiction_open(node);
+    core_open(node);
+    diverge_open(node);
+    gossip_open(node);
+    handover_open(node);
+    membership_open(node);
+    overload_open(node);
+    told_open(node);
+}
+
 enum status node_prepare(struct node *node, const struct config *config, const struct clock *clock,
                          queue_wake wake)
 {
@@ -27,7 +41,6 @@ enum status node_prepare(struct node *node, const struct config *config, const s
     node->run |= 1; /* 0 is none */
     admission_init(&node->admission);
     list_init(&node->epoch_jobs);
-    list_init(&node->entries_held);
     list_init(&node->barrier_reads);
     list_init(&node->copies);
     for (uint32_t i = 0; i < config->nodes_count; i++) {
@@ -41,13 +54,26 @@ enum status node_prepare(struct node *node, const struct config *config, const s
                            peer->peer_address);
         }
     }
-    pthread_mutex_init(&node->status_lock, NULL);
+    modules_open(node);
     enum status status = queue_init(&node->inbox, NODE_REQUESTS_MAX, wake, node);
     if (status == STATUS_OK) {
         status = queue_init(&node->events, NODE_REQUESTS_MAX, wake, node);
     }
     status = status == STATUS_OK ? confirm_open(node) : status;
     return status == STATUS_OK ? forward_open(node) : status;
+}
+
+void node_release(struct node *node)
+{
+    core_close(node);
+    forward_close(node);
+    confirm_close(node);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        buffer_deinit(&node->peers[i].out);
+    }
+    queue_deinit(&node->inbox);
+    queue_deinit(&node->events);
+    node_states_free(node);
 }
 
 /* Events and calls, while all parts are open. */
@@ -62,8 +88,7 @@ void node_work(struct node *node)
 
 void node_tick(struct node *node, uint64_t now_ns)
 {
-    atomic_store(&node->ticked_ns, now_ns);
-    pace_look(&node->pace, now_ns);
+    handover_tick(node, now_ns);
     node_work(node);
     core_tick(node, now_ns);
     forward_tick(node, now_ns);
@@ -150,14 +175,6 @@ static void node_on_link(void *data, uint32_t id, bool up)
     }
 }
 
-static void node_on_snapshot(void *data, uint64_t index)
-{
-    struct node *node = data;
-    assert(node->snapshot_index == 0);
-    node->snapshot_index = index;
-    ledger_thread_make_durable(node->ledger_thread, index, 0);
-}
-
 bool node_on_restore(void *data, const struct consensus_manifest *manifest)
 {
     struct node *node = data;
@@ -192,7 +209,7 @@ struct consensus_callbacks node_consensus_callbacks(void)
 {
     return (struct consensus_callbacks){.on_apply = core_on_apply,
                                         .on_role = core_on_role,
-                                        .on_snapshot = node_on_snapshot,
+                                        .on_snapshot = core_on_snapshot,
                                         .on_restore = node_on_restore,
                                         .on_message = node_on_message,
                                         .on_link = node_on_link,

@@ -5,9 +5,11 @@
 #include "node/state/internal.h"
 
 /* ---- wiring.c */
-/* The lists, peers, queues and forwards of a zeroed struct node. */
+/* The lists, peers, queues and module states of a zeroed struct node. */
 enum status MUST_CHECK node_prepare(struct node *node, const struct config *config,
                                     const struct clock *clock, queue_wake wake);
+/* Frees what node_prepare allocated, once no thread uses the node. */
+void node_release(struct node *node);
 /* Events and calls, while all parts are open. */
 void node_work(struct node *node);
 /* Each TICK_MS, while all parts are open. */

@@ -20,6 +20,21 @@ enum {
     MOVE_LOG_MS = 1000 /* a smaller move of the log's clock is not worth a line */
 };
 
+struct clocks {
+    struct log_clock log;
+    _Atomic uint64_t allowed_ns; /* when an operator last allowed a jump; any thread */
+};
+
+void clocks_open(struct node *node)
+{
+    node->clocks = node_state_new(node, sizeof(*node->clocks));
+}
+
+struct log_clock *clocks_log(const struct node *node)
+{
+    return &node->clocks->log;
+}
+
 /* A time that a clock shows now, as an offset. */
 static int64_t offset_of(const struct node *node, int64_t shown_ns)
 {
@@ -34,7 +49,7 @@ static int64_t own_offset(const struct node *node)
 
 static bool is_allowed(const struct node *node, uint64_t now_ns)
 {
-    const uint64_t allowed_ns = atomic_load(&node->clock_allowed_ns);
+    const uint64_t allowed_ns = atomic_load(&node->clocks->allowed_ns);
     return allowed_ns != 0 && now_ns - allowed_ns < (uint64_t)ALLOW_MS * NS_PER_MS;
 }
 
@@ -42,7 +57,7 @@ static bool is_allowed(const struct node *node, uint64_t now_ns)
 
 void clocks_tell(const struct node *node, uint64_t now_ns, struct link_status *status)
 {
-    const struct log_clock *clock = &node->log_clock;
+    const struct log_clock *clock = &node->clocks->log;
     status->wall_ns = clock_wall_ns(node->clock);
     status->clock_state = clock->state;
     status->clock_allowed = is_allowed(node, now_ns);
@@ -60,7 +75,7 @@ void clocks_hear(struct node *node, struct peer_state *peer, const struct link_s
         return; /* of a leader that raft does not know: the next status comes soon */
     }
     const bool leads = peer->id == node->leader && status->clock_term == node->term;
-    log_clock_hear(&node->log_clock, status->clock_term, leads, status->clock_state,
+    log_clock_hear(&node->clocks->log, status->clock_term, leads, status->clock_state,
                    offset_of(node, status->clock_ns));
 }
 
@@ -105,7 +120,7 @@ void clocks_look(struct node *node, uint64_t now_ns)
     }
     /* Who has no vote counts its own clock all the same: it decides nothing. */
     const uint32_t voters = node_voters(node);
-    const struct log_clock before = node->log_clock;
+    const struct log_clock before = node->clocks->log;
     const struct clock_view view = {.boot_ns = clock_boot_ns(node->clock),
                                     .offsets_ns = offsets_ns,
                                     .count = count,
@@ -113,27 +128,27 @@ void clocks_look(struct node *node, uint64_t now_ns)
                                     .last_ns = ledger_thread_position(node->ledger_thread).time_ns,
                                     .leads = node->role == ROLE_LEADER,
                                     .term = node->term};
-    log_clock_look(&node->log_clock, &view);
+    log_clock_look(&node->clocks->log, &view);
     if (allowed) {
-        log_clock_allow(&node->log_clock);
+        log_clock_allow(&node->clocks->log);
     }
     if (view.leads) {
-        jump_log(&before, &node->log_clock);
-        ledger_thread_set_clock(node->ledger_thread, node->log_clock.offset_ns);
+        jump_log(&before, &node->clocks->log);
+        ledger_thread_set_clock(node->ledger_thread, node->clocks->log.offset_ns);
     }
 }
 
 void clocks_allow(void *data)
 {
     struct node *node = data;
-    atomic_store(&node->clock_allowed_ns, clock_monotonic_ns(node->clock));
+    atomic_store(&node->clocks->allowed_ns, clock_monotonic_ns(node->clock));
 }
 
 /* ---- showing -------------------------------------------------------------------------------- */
 
 int64_t clocks_peer_offset(const struct node *node, const struct peer_state *peer)
 {
-    const struct log_clock *clock = &node->log_clock;
+    const struct log_clock *clock = &node->clocks->log;
     if (peer->clock.count == 0) {
         return 0;
     }
@@ -143,7 +158,7 @@ int64_t clocks_peer_offset(const struct node *node, const struct peer_state *pee
 
 void clocks_show(struct node *node, struct cluster_status *status)
 {
-    const struct log_clock *clock = &node->log_clock;
+    const struct log_clock *clock = &node->clocks->log;
     struct cluster_clock *shown = &status->clock;
     *shown = (struct cluster_clock){.state = log_clock_state_name(clock->state)};
     if (clock->state == LOG_CLOCK_NONE) {

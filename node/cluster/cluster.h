@@ -5,6 +5,16 @@
 #include "node/state/internal.h"
 
 /* ---- core.c */
+void core_open(struct node *node);
+/* Frees the entries that were never proposed. */
+void core_close(struct node *node);
+/* Has this process led or followed a leader? */
+bool core_had_leader(const struct node *node);
+/* Keeps new entries back until this time, or ends the hold with 0. membership_tick releases them.
+ */
+void core_hold(struct node *node, uint64_t until_ns);
+uint64_t core_held_until(const struct node *node);
+void core_on_snapshot(void *data, uint64_t index);
 void core_on_role(void *data, enum consensus_role role, uint64_t term, uint32_t leader);
 void core_on_apply(void *data, uint64_t index, const uint8_t *bytes, size_t size);
 void core_events(struct node *node);
@@ -15,6 +25,7 @@ void core_level_look(struct node *node);
 void core_tick(struct node *node, uint64_t now_ns);
 
 /* ---- gossip.c */
+void gossip_open(struct node *node);
 void gossip_tick(struct node *node, uint64_t now_ns);
 void gossip_on_status(struct node *node, uint32_t peer, const struct link_status *status);
 void gossip_refresh(struct node *node);
@@ -24,9 +35,15 @@ void node_status(void *data, struct cluster_status *status);
 void node_metrics(void *data, struct buffer *out);
 
 /* ---- footprint.c */
+void footprint_open(struct node *node);
 void footprint_tick(struct node *node, uint64_t now_ns);
 
 /* ---- handover.c */
+void handover_open(struct node *node);
+/* Each TICK_MS: measures how late the ticks come. */
+void handover_tick(struct node *node, uint64_t now_ns);
+/* Does this node lack CPU time or memory? */
+bool handover_is_stalled(const struct node *node);
 /* Each STATUS_PERIOD_MS. */
 void handover_look(struct node *node, uint64_t now_ns);
 /* The reachable peer with room whose ledger is furthest, and not far behind; 0: none. */
@@ -50,6 +67,9 @@ void levels_compare(struct node *node);
 uint32_t levels_restored(const struct node *node, const struct position *position);
 
 /* ---- membership.c */
+void membership_open(struct node *node);
+/* True once this node was removed from the cluster. The process then stops. */
+bool membership_is_removed(const struct node *node);
 /* Each TICK_MS. */
 void membership_tick(struct node *node, uint64_t now_ns);
 /* As members_want of the gateway; its data is the node. Any thread. */
@@ -60,10 +80,14 @@ void membership_heed(struct node *node, const struct members_wish *wish);
 bool membership_has(const struct node *node, uint32_t id);
 
 /* ---- overload.c */
+void overload_open(struct node *node);
 /* Each STATUS_PERIOD_MS. */
 void overload_look(struct node *node, uint64_t now_ns);
 
 /* ---- clocks.c */
+void clocks_open(struct node *node);
+/* The clock that gives ledger time. */
+struct log_clock *clocks_log(const struct node *node);
 void clocks_tell(const struct node *node, uint64_t now_ns, struct link_status *status);
 void clocks_hear(struct node *node, struct peer_state *peer, const struct link_status *status);
 /* Each STATUS_PERIOD_MS. */

@@ -23,6 +23,45 @@
 
 static const char *const PART = "core";
 
+struct core {
+    bool barrier_waits; /* the barrier of the coming epoch is proposed */
+    struct uuid barrier_id;
+    uint64_t barrier_retry_at_ns; /* 0: none is planned */
+    struct list entries_held;     /* validated, and not proposed yet */
+    uint64_t hold_until_ns;       /* 0: entries are proposed at once */
+    uint64_t snapshot_index;      /* Raft waits until the ledger is durable there; 0: it does not */
+    bool had_leader;
+};
+
+void core_open(struct node *node)
+{
+    node->core = node_state_new(node, sizeof(*node->core));
+    list_init(&node->core->entries_held);
+}
+
+void core_close(struct node *node)
+{
+    struct list *held = &node->core->entries_held;
+    for (struct list *item = list_pop(held); item != NULL; item = list_pop(held)) {
+        free(CONTAINER_OF(item, struct ledger_event, queued.node));
+    }
+}
+
+bool core_had_leader(const struct node *node)
+{
+    return node->core->had_leader;
+}
+
+void core_hold(struct node *node, uint64_t until_ns)
+{
+    node->core->hold_until_ns = until_ns;
+}
+
+uint64_t core_held_until(const struct node *node)
+{
+    return node->core->hold_until_ns;
+}
+
 static uint64_t now_of(struct node *node)
 {
     return clock_monotonic_ns(node->clock);
@@ -30,7 +69,7 @@ static uint64_t now_of(struct node *node)
 
 static void epoch_end(struct node *node)
 {
-    node->barrier_waits = false;
+    node->core->barrier_waits = false;
     if (!node->epoch_runs) {
         return;
     }
@@ -42,8 +81,8 @@ static void epoch_end(struct node *node)
 static void barrier_plan(struct node *node)
 {
     assert(!node->epoch_runs);
-    node->barrier_waits = false;
-    node->barrier_retry_at_ns = now_of(node) + (uint64_t)EPOCH_RETRY_MS * 1000000;
+    node->core->barrier_waits = false;
+    node->core->barrier_retry_at_ns = now_of(node) + (uint64_t)EPOCH_RETRY_MS * 1000000;
 }
 
 static bool leads_in_term(const struct node *node)
@@ -54,19 +93,19 @@ static bool leads_in_term(const struct node *node)
 
 static void barrier_propose(struct node *node)
 {
-    assert(!node->epoch_runs && !node->barrier_waits);
-    node->barrier_retry_at_ns = 0;
+    assert(!node->epoch_runs && !node->core->barrier_waits);
+    node->core->barrier_retry_at_ns = 0;
     struct buffer bytes;
     buffer_init(&bytes, ENTRY_BYTES_MAX);
-    random_bytes(node->barrier_id.bytes, sizeof(node->barrier_id.bytes));
-    entry_write_barrier(&bytes, node->term, &node->barrier_id);
+    random_bytes(node->core->barrier_id.bytes, sizeof(node->core->barrier_id.bytes));
+    entry_write_barrier(&bytes, node->term, &node->core->barrier_id);
     if (bytes.failed) {
         fail_stop(EXIT_DISK, PART, "out of memory");
     }
     enum status status = consensus_propose(node->consensus, bytes.data, bytes.size);
     buffer_deinit(&bytes);
     if (status == STATUS_OK) {
-        node->barrier_waits = true;
+        node->core->barrier_waits = true;
         metric_add(&node->metrics, METRIC_ENTRIES_PROPOSED, 1);
     } else {
         barrier_plan(node);
@@ -87,7 +126,7 @@ static void epoch_jobs_route(struct node *node)
 static void epoch_begin(struct node *node)
 {
     assert(!node->epoch_runs);
-    node->barrier_waits = false;
+    node->core->barrier_waits = false;
     node->epoch++;
     node->epoch_runs = true;
     clocks_look(node, now_of(node)); /* its first time is in the log for ever */
@@ -127,7 +166,7 @@ void core_on_role(void *data, enum consensus_role role, uint64_t term, uint32_t 
     node->role = role;
     node->term = term;
     node->leader = leader;
-    node->had_leader = node->had_leader || leader != 0;
+    node->core->had_leader = node->core->had_leader || leader != 0;
     metric_set(&node->metrics, METRIC_TERM, term);
     metric_set(&node->metrics, METRIC_LEADER, role == ROLE_LEADER ? 1 : 0);
     if (became_leader) {
@@ -138,7 +177,7 @@ void core_on_role(void *data, enum consensus_role role, uint64_t term, uint32_t 
             barrier_propose(node);
         }
     } else if (role != ROLE_LEADER) {
-        node->barrier_retry_at_ns = 0;
+        node->core->barrier_retry_at_ns = 0;
         epoch_jobs_route(node);
     }
     gossip_refresh(node);
@@ -151,8 +190,8 @@ void core_on_role(void *data, enum consensus_role role, uint64_t term, uint32_t 
 static void barrier_applied(struct node *node)
 {
     if (!leads_in_term(node)) {
-        node->barrier_waits = false;
-    } else if (node->log_clock.state == LOG_CLOCK_NONE) {
+        node->core->barrier_waits = false;
+    } else if (clocks_log(node)->state == LOG_CLOCK_NONE) {
         barrier_plan(node);
     } else {
         epoch_begin(node);
@@ -164,7 +203,8 @@ void core_on_apply(void *data, uint64_t index, const uint8_t *bytes, size_t size
     struct node *node = data;
     ledger_thread_apply(node->ledger_thread, index, bytes, size);
     struct uuid id;
-    if (node->barrier_waits && entry_id(bytes, size, &id) && uuid_equal(&id, &node->barrier_id)) {
+    if (node->core->barrier_waits && entry_id(bytes, size, &id) &&
+        uuid_equal(&id, &node->core->barrier_id)) {
         barrier_applied(node);
     }
 }
@@ -206,8 +246,8 @@ static void outcome_differs(struct node *node, const struct position *position)
 
 void core_entries_release(struct node *node)
 {
-    for (struct list *item = list_pop(&node->entries_held); item != NULL;
-         item = list_pop(&node->entries_held)) {
+    for (struct list *item = list_pop(&node->core->entries_held); item != NULL;
+         item = list_pop(&node->core->entries_held)) {
         struct ledger_event *event = CONTAINER_OF(item, struct ledger_event, queued.node);
         propose_entry(node, event);
         free(event);
@@ -217,25 +257,33 @@ void core_entries_release(struct node *node)
 /* membership_tick ends the hold. */
 static void entries_pace(struct node *node)
 {
-    if (node->hold_until_ns != 0) {
+    if (node->core->hold_until_ns != 0) {
         return;
     }
     const uint64_t delay_ms = handover_write_delay_ms(node);
     if (delay_ms > 0) {
-        node->hold_until_ns = now_of(node) + delay_ms * 1000000;
+        node->core->hold_until_ns = now_of(node) + delay_ms * 1000000;
         return;
     }
     core_entries_release(node);
 }
 
+void core_on_snapshot(void *data, uint64_t index)
+{
+    struct node *node = data;
+    assert(node->core->snapshot_index == 0);
+    node->core->snapshot_index = index;
+    ledger_thread_make_durable(node->ledger_thread, index, 0);
+}
+
 static void snapshot_durable(struct node *node, const struct position *position)
 {
-    if (node->snapshot_index == 0) {
+    if (node->core->snapshot_index == 0) {
         return;
     }
     struct consensus_manifest manifest = {
-        .index = node->snapshot_index, .seq = position->seq, .digest = position->digest};
-    node->snapshot_index = 0;
+        .index = node->core->snapshot_index, .seq = position->seq, .digest = position->digest};
+    node->core->snapshot_index = 0;
     metric_add(&node->metrics, METRIC_SNAPSHOTS_TAKEN, 1);
     consensus_snapshot_ready(node->consensus, &manifest);
 }
@@ -247,7 +295,7 @@ static void event_handle(struct node *node, struct list *item)
     struct job *job = ledger_event_job(item);
     switch ((enum ledger_event_kind)queued->kind) {
     case LEDGER_EVENT_ENTRY:
-        list_push(&node->entries_held, &event->queued.node);
+        list_push(&node->core->entries_held, &event->queued.node);
         entries_pace(node);
         return;
     case LEDGER_EVENT_ANSWER:
@@ -317,21 +365,16 @@ static void apply_mark(struct node *node)
     uint64_t bytes = ledger_thread_apply_bytes(node->ledger_thread);
     bool over = bytes > APPLY_QUEUE_BYTES_MAX;
     bool under = bytes < APPLY_QUEUE_BYTES_MAX / 2;
-    if (over && !node->peers_paused) {
-        node->peers_paused = true;
-        atomic_store(&node->admission.full, true);
-        node_pause_peers(node);
-    } else if (under && node->peers_paused) {
-        node->peers_paused = false;
-        atomic_store(&node->admission.full, false);
+    if (atomic_load(&node->admission.full) ? under : over) {
+        atomic_store(&node->admission.full, over);
         node_pause_peers(node);
     }
 }
 
 void core_tick(struct node *node, uint64_t now_ns)
 {
-    if (node->barrier_retry_at_ns != 0 && now_ns >= node->barrier_retry_at_ns) {
-        node->barrier_retry_at_ns = 0;
+    if (node->core->barrier_retry_at_ns != 0 && now_ns >= node->core->barrier_retry_at_ns) {
+        node->core->barrier_retry_at_ns = 0;
         if (leads_in_term(node)) {
             barrier_propose(node);
         }

@@ -8,6 +8,23 @@
 
 enum { FOOTPRINT_PERIOD_MS = 5000 };
 
+struct footprint {
+    uv_work_t work;
+    struct node *node;
+    bool reads; /* it is under way; the thread has what follows */
+    bool known;
+    struct process_memory memory;
+    uint64_t limit_bytes;
+    uint32_t open_files;
+    uint64_t read_at_ns;
+};
+
+void footprint_open(struct node *node)
+{
+    node->footprint = node_state_new(node, sizeof(*node->footprint));
+    node->footprint->node = node;
+}
+
 static void footprint_read(uv_work_t *work)
 {
     struct footprint *footprint = work->data;
@@ -18,8 +35,8 @@ static void footprint_read(uv_work_t *work)
 
 static void footprint_tell(uv_work_t *work, int status)
 {
-    struct node *node = CONTAINER_OF(work, struct node, footprint.work);
-    struct footprint *footprint = &node->footprint;
+    struct footprint *footprint = work->data;
+    struct node *node = footprint->node;
     footprint->reads = false;
     if (status != 0 || !footprint->known || node->consensus == NULL) {
         return;
@@ -45,7 +62,7 @@ static void footprint_tell(uv_work_t *work, int status)
 
 void footprint_tick(struct node *node, uint64_t now_ns)
 {
-    struct footprint *footprint = &node->footprint;
+    struct footprint *footprint = node->footprint;
     if (footprint->reads || now_ns < footprint->read_at_ns) {
         return;
     }

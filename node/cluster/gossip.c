@@ -22,6 +22,22 @@ static const char *const PART = "gossip";
 #define PLACE_TURN_NS  ((uint64_t)3 * PEER_CONNECT_MS * 1000000)
 #define PLACE_FIRST_NS (PLACE_TURN_NS / 6)
 
+struct gossip {
+    struct lag lag;
+    uint64_t leaderless_since_ns; /* 0: there is a leader */
+    uint64_t leaderless_at_ns;    /* the next log line about that */
+    struct problems problems;
+    _Atomic uint64_t ticked_ns; /* the core loop's last tick; 0: none yet. Any thread. */
+    pthread_mutex_t status_lock;
+    struct cluster_status status; /* the copy that the workers read */
+};
+
+void gossip_open(struct node *node)
+{
+    node->gossip = node_state_new(node, sizeof(*node->gossip));
+    node->gossip->status_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+}
+
 static void own_client_address(const struct node *node, char text[ADDRESS_TEXT_BYTES])
 {
     const struct config_node *self = config_self(node->config);
@@ -48,7 +64,7 @@ static void status_send(struct node *node, uint64_t now_ns)
     status->role = (uint8_t)node->role;
     status->copy_active = copy_active(node, now_ns);
     status->room = handover_room(node);
-    status->flags = (uint8_t)(PEER_ADOPTS_LEVEL | (node->low_storage ? PEER_LOW_STORAGE : 0) |
+    status->flags = (uint8_t)(PEER_ADOPTS_LEVEL | (node->storage.low ? PEER_LOW_STORAGE : 0) |
                               (node->stop != STOP_NO ? PEER_STOPPING : 0));
     status->flags |= node->confirm != NULL ? PEER_CONFIRMS : 0;
     status->leader = node->leader;
@@ -192,10 +208,10 @@ static void node_fill_self(struct node *node, struct cluster_node *out)
                                  .version = PAYLEDGER_VERSION,
                                  .level_known = LEVEL_NEWEST,
                                  .takes_part = told_takes_part(node),
-                                 .lags = !node->lag.is_near,
+                                 .lags = !node->gossip->lag.is_near,
                                  .stopping = node->stop != STOP_NO,
-                                 .low_storage = node->low_storage,
-                                 .refuses = node->room == ROOM_REFUSES};
+                                 .low_storage = node->storage.low,
+                                 .refuses = node->storage.room == ROOM_REFUSES};
     out->role = node->role == ROLE_LEADER      ? "leader"
                 : node->role == ROLE_CANDIDATE ? "candidate"
                                                : "follower";
@@ -224,7 +240,8 @@ static void node_fill_peer(const struct node *node, const struct peer_state *pee
                                  .low_storage = handover_peer_is_low(node, peer),
                                  .refuses = peer->status.room == ROOM_REFUSES,
                                  .runs_twice = told_runs_twice(peer, now_ns)};
-    const uint64_t heard_ns = peer->heard_at_ns == 0 ? node->problems.begun_ns : peer->heard_at_ns;
+    const uint64_t heard_ns =
+        peer->heard_at_ns == 0 ? node->gossip->problems.begun_ns : peer->heard_at_ns;
     out->silent_ns = heard_ns == 0 ? 0 : now_ns - heard_ns;
     /* An older program does not tell it. */
     out->takes_part = peer->status.counters_count <= METRIC_TAKES_PART ||
@@ -254,11 +271,11 @@ static uint32_t leader_heard(const struct node *node, uint64_t now_ns)
 /* What this node sees of it: a leader that is cut off may still think that it leads. */
 static bool payments_accepted(struct node *node, uint64_t now_ns)
 {
-    if (node->divergence.rounds > 1 && atomic_load(&node->admission.comparing)) {
+    if (diverge_status(node).rounds > 1 && atomic_load(&node->admission.comparing)) {
         return false; /* no quorum agrees on a digest */
     }
     if (node->leader == node->id) {
-        return node->role == ROLE_LEADER && node->epoch_runs && node->room != ROOM_REFUSES;
+        return node->role == ROLE_LEADER && node->epoch_runs && node->storage.room != ROOM_REFUSES;
     }
     const struct peer_state *leader = node_peer(node, leader_heard(node, now_ns));
     return leader != NULL && peer_reachable(leader, now_ns) && leader->status.room != ROOM_REFUSES;
@@ -274,7 +291,7 @@ static void problems_refresh(struct node *node, uint64_t now_ns, struct cluster_
                                      .has_users = position.users_count > 0};
     status->closed = position.closed;
     status->payments_accepted = payments_accepted(node, now_ns);
-    problems_look(&node->problems, &now, status);
+    problems_look(&node->gossip->problems, &now, status);
     metric_set(&node->metrics, METRIC_PAYMENTS_ACCEPTED, status->payments_accepted ? 1 : 0);
     metric_set(&node->metrics, METRIC_MEMBERS, status->members);
     metric_set(&node->metrics, METRIC_SPARE_NODES, status->spare);
@@ -288,10 +305,10 @@ static void lags_look(struct node *node, uint64_t own_index, uint64_t now_ns)
                             (leader != NULL && leader->answers && peer_reachable(leader, now_ns));
     const uint64_t leader_index = leader != NULL ? leader->status.index : own_index;
     if (!has_leader || node->role == ROLE_LEADER) {
-        node->lag = (struct lag){0};
+        node->gossip->lag = (struct lag){0};
     }
     if (has_leader) {
-        lag_look(&node->lag, own_index, leader_index, now_ns);
+        lag_look(&node->gossip->lag, own_index, leader_index, now_ns);
     }
     for (uint32_t i = 0; i < node->peers_count; i++) {
         struct peer_state *peer = &node->peers[i];
@@ -311,9 +328,9 @@ static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t 
     const char *why = NULL;
     if (node->stop != STOP_NO) {
         why = "the node is stopping";
-    } else if (node->divergence.asking) {
+    } else if (diverge_status(node).asking) {
         why = "the node is comparing its state with its peers";
-    } else if (node->contradiction.holds) {
+    } else if (contradiction_holds(node)) {
         why = "the node is checking with its peers whether its ledger is corrupt";
     } else if (node->leader == 0) {
         why = "no leader is known";
@@ -327,7 +344,7 @@ static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t 
             why = "the leader is not responding";
         } else if (!node->votes) {
             why = "the node is joining the cluster: its ledger may be far behind";
-        } else if (!node->lag.is_near) {
+        } else if (!node->gossip->lag.is_near) {
             why = "the node is catching up with the leader";
         }
     }
@@ -369,9 +386,9 @@ void gossip_refresh(struct node *node)
     }
     clocks_show(node, &status);
     problems_refresh(node, now_ns, &status);
-    pthread_mutex_lock(&node->status_lock);
-    node->status = status;
-    pthread_mutex_unlock(&node->status_lock);
+    pthread_mutex_lock(&node->gossip->status_lock);
+    node->gossip->status = status;
+    pthread_mutex_unlock(&node->gossip->status_lock);
 }
 
 static bool hangs(uint64_t moved_ns, uint64_t now_ns)
@@ -382,7 +399,7 @@ static bool hangs(uint64_t moved_ns, uint64_t now_ns)
 /* Seen from outside: a thread that hangs, mostly in a write to the disk, can not say so itself. */
 static void hang_look(struct node *node, struct cluster_status *status)
 {
-    const uint64_t core_ns = atomic_load(&node->ticked_ns);
+    const uint64_t core_ns = atomic_load(&node->gossip->ticked_ns);
     const uint64_t ledger_ns = ledger_thread_moved_ns(node->ledger_thread);
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
     if (hangs(core_ns, now_ns) || hangs(ledger_ns, now_ns)) {
@@ -403,9 +420,9 @@ void node_status(void *data, struct cluster_status *status)
 {
     struct node *node = data;
     struct position position = ledger_thread_position(node->ledger_thread);
-    pthread_mutex_lock(&node->status_lock);
-    *status = node->status;
-    pthread_mutex_unlock(&node->status_lock);
+    pthread_mutex_lock(&node->gossip->status_lock);
+    *status = node->gossip->status;
+    pthread_mutex_unlock(&node->gossip->status_lock);
     hang_look(node, status);
     for (uint32_t i = 0; i < status->nodes_count; i++) {
         struct cluster_node *self = &status->nodes[i];
@@ -447,25 +464,27 @@ static void silent_peers(const struct node *node, uint64_t now_ns, char *text, s
 static void leader_watch(struct node *node, uint64_t now_ns)
 {
     if (node->leader != 0 || node->stop != STOP_NO) {
-        if (node->leaderless_at_ns > node->leaderless_since_ns + LEADERLESS_LOG_NS) {
-            log_info(PART, "node %u is the leader, after %llu s without one", node->leader,
-                     (unsigned long long)((now_ns - node->leaderless_since_ns) / 1000000000));
+        if (node->gossip->leaderless_at_ns >
+            node->gossip->leaderless_since_ns + LEADERLESS_LOG_NS) {
+            log_info(
+                PART, "node %u is the leader, after %llu s without one", node->leader,
+                (unsigned long long)((now_ns - node->gossip->leaderless_since_ns) / 1000000000));
         }
-        node->leaderless_since_ns = 0;
-        node->leaderless_at_ns = 0;
+        node->gossip->leaderless_since_ns = 0;
+        node->gossip->leaderless_at_ns = 0;
         atomic_store(&node->admission.alone, false);
         return;
     }
-    if (node->leaderless_since_ns == 0) {
-        node->leaderless_since_ns = now_ns;
-        node->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
+    if (node->gossip->leaderless_since_ns == 0) {
+        node->gossip->leaderless_since_ns = now_ns;
+        node->gossip->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
         return;
     }
-    if (now_ns < node->leaderless_at_ns) {
+    if (now_ns < node->gossip->leaderless_at_ns) {
         return;
     }
     atomic_store(&node->admission.alone, true);
-    node->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
+    node->gossip->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
     const uint32_t leader = leader_heard(node, now_ns);
     if (leader != 0) {
         log_warn(PART,
@@ -477,7 +496,7 @@ static void leader_watch(struct node *node, uint64_t now_ns)
     char silent[8 * NODES_MAX];
     silent_peers(node, now_ns, silent, sizeof(silent));
     log_warn(PART, "no leader for %llu s: %s%s",
-             (unsigned long long)((now_ns - node->leaderless_since_ns) / 1000000000),
+             (unsigned long long)((now_ns - node->gossip->leaderless_since_ns) / 1000000000),
              silent[0] != '\0' ? "unreachable peers: " : "all peers are reachable", silent);
 }
 
@@ -495,7 +514,7 @@ static void snapshots_hold(struct node *node, uint64_t now_ns)
     }
     uint64_t bytes = consensus_log_bytes(node->consensus);
     uint64_t bound = node->config->copy_hold_bytes;
-    bool hold = active && bytes < 2 * bound && !node->disk_short;
+    bool hold = active && bytes < 2 * bound && !node->storage.disk_short;
     atomic_store(&node->admission.slow, hold && bytes >= bound);
     if (hold != node->snapshots_held) {
         node->snapshots_held = hold;
@@ -505,6 +524,7 @@ static void snapshots_hold(struct node *node, uint64_t now_ns)
 
 void gossip_tick(struct node *node, uint64_t now_ns)
 {
+    atomic_store(&node->gossip->ticked_ns, now_ns);
     if (now_ns < node->gossip_at_ns) {
         return;
     }

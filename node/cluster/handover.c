@@ -8,6 +8,7 @@
 
 #include "base/system/log.h"
 #include "node/datadir/fault.h"
+#include "node/policy/pace.h"
 
 #include <sys/statvfs.h>
 
@@ -25,6 +26,32 @@ enum {
     HEIR_ENTRIES_MAX = RAFT_SNAPSHOT_TRAILING /* an heir is at most so far behind */
 };
 
+struct handover {
+    uint64_t disk_at_ns;     /* the next look at the free space */
+    uint64_t handed_over_ns; /* the last attempt to transfer leadership; 0: none */
+    uint32_t stop_transfers; /* attempts since the node began to stop */
+    struct pace pace;
+    bool slow;                /* the log has reported a lack of CPU time */
+    uint64_t stuck_index;     /* the ledger stays at this index although work waits, */
+    uint64_t stuck_ns;        /* and has done so for this long */
+    uint64_t stuck_looked_ns; /* the last check for that */
+};
+
+void handover_open(struct node *node)
+{
+    node->handover = node_state_new(node, sizeof(*node->handover));
+}
+
+void handover_tick(struct node *node, uint64_t now_ns)
+{
+    pace_look(&node->handover->pace, now_ns);
+}
+
+bool handover_is_stalled(const struct node *node)
+{
+    return pace_is_short(&node->handover->pace);
+}
+
 static bool map_is_short(struct node *node)
 {
     fault_suspect(true);
@@ -39,16 +66,16 @@ static bool map_is_short(struct node *node)
 
 static bool disk_is_short(struct node *node, uint64_t now_ns)
 {
-    if (now_ns >= node->disk_at_ns) {
-        node->disk_at_ns = now_ns + (uint64_t)DISK_PERIOD_MS * 1000000;
+    if (now_ns >= node->handover->disk_at_ns) {
+        node->handover->disk_at_ns = now_ns + (uint64_t)DISK_PERIOD_MS * 1000000;
         struct statvfs disk;
         if (statvfs(datadir_path(node->dir), &disk) == 0) {
             uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize;
             metric_set(&node->metrics, METRIC_DISK_FREE, available);
-            node->disk_short = available < node->config->disk_reserve_bytes;
+            node->storage.disk_short = available < node->config->disk_reserve_bytes;
         }
     }
-    return node->disk_short;
+    return node->storage.disk_short;
 }
 
 bool handover_peer_is_low(const struct node *node, const struct peer_state *peer)
@@ -66,7 +93,7 @@ bool handover_peer_is_low(const struct node *node, const struct peer_state *peer
 /* Would the next entry need a node that is below its reserve in order to be committed? */
 static bool quorum_is_low(const struct node *node, uint64_t now_ns)
 {
-    uint32_t low = node->low_storage ? 1 : 0;
+    uint32_t low = node->storage.low ? 1 : 0;
     uint32_t heard = 1;
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
@@ -161,8 +188,8 @@ uint32_t handover_heir(const struct node *node, uint64_t now_ns)
 
 enum node_room handover_room(const struct node *node)
 {
-    const bool unfit = node->slow || node->stop != STOP_NO;
-    return node->room == ROOM_ENOUGH && unfit ? ROOM_SHORT : node->room;
+    const bool unfit = node->handover->slow || node->stop != STOP_NO;
+    return node->storage.room == ROOM_ENOUGH && unfit ? ROOM_SHORT : node->storage.room;
 }
 
 bool handover_before_stop(struct node *node, uint64_t now_ns)
@@ -177,25 +204,26 @@ bool handover_before_stop(struct node *node, uint64_t now_ns)
     }
     if (node->role != ROLE_LEADER) {
         /* The successor may need this node's vote, which is lost if the node closes too early. */
-        return node->stop_transfers == 0 || node->leader != 0;
+        return node->handover->stop_transfers == 0 || node->leader != 0;
     }
     /* After a failed attempt, consensus chooses the nodes in turn. */
-    const uint32_t heir = node->stop_transfers == 0 ? handover_heir(node, now_ns) : 0;
+    const uint32_t heir = node->handover->stop_transfers == 0 ? handover_heir(node, now_ns) : 0;
     const enum status status = consensus_transfer(node->consensus, heir);
-    node->stop_transfers += status != STATUS_AGAIN || node->stop_transfers == 0 ? 1 : 0;
+    node->handover->stop_transfers +=
+        status != STATUS_AGAIN || node->handover->stop_transfers == 0 ? 1 : 0;
     return false;
 }
 
 static bool handover_is_due(const struct node *node, uint64_t now_ns)
 {
-    return node->handed_over_ns == 0 ||
-           now_ns - node->handed_over_ns >= (uint64_t)HANDOVER_PERIOD_MS * 1000000;
+    return node->handover->handed_over_ns == 0 ||
+           now_ns - node->handover->handed_over_ns >= (uint64_t)HANDOVER_PERIOD_MS * 1000000;
 }
 
 /* heir 0: whose log is longest. */
 static void hand_over(struct node *node, uint64_t now_ns, uint32_t heir, const char *why)
 {
-    node->handed_over_ns = now_ns;
+    node->handover->handed_over_ns = now_ns;
     const enum status status = consensus_transfer(node->consensus, heir);
     if (status == STATUS_OK) {
         log_warn(PART, "%s: transferring leadership to another node", why);
@@ -209,9 +237,9 @@ static void room_look(struct node *node, uint64_t now_ns)
     const bool map_short = map_is_short(node);
     const bool is_short = disk_is_short(node, now_ns) || map_short;
     const bool leads = node->role == ROLE_LEADER;
-    const enum node_room before = node->room;
-    const bool was_short = node->low_storage;
-    node->low_storage = is_short;
+    const enum node_room before = node->storage.room;
+    const bool was_short = node->storage.low;
+    node->storage.low = is_short;
     const char *why =
         map_short ? "the ledger's file nears map_mb" : "disk space is below the reserve";
     const char *remedy = map_short ? MAP_REMEDY : DISK_REMEDY;
@@ -220,10 +248,10 @@ static void room_look(struct node *node, uint64_t now_ns)
         hand_over(node, now_ns, heir, why);
     }
     const bool keeps_lead =
-        heir == 0 || now_ns - node->handed_over_ns >= (uint64_t)HANDOVER_MS_MAX * 1000000;
+        heir == 0 || now_ns - node->handover->handed_over_ns >= (uint64_t)HANDOVER_MS_MAX * 1000000;
     const bool refuses = leads && ((is_short && keeps_lead) || quorum_is_low(node, now_ns));
     writes_pace(node, now_ns, leads && !refuses);
-    node->room = refuses ? ROOM_REFUSES : is_short ? ROOM_SHORT : ROOM_ENOUGH;
+    node->storage.room = refuses ? ROOM_REFUSES : is_short ? ROOM_SHORT : ROOM_ENOUGH;
     atomic_store(&node->admission.disk_short, refuses);
     if (refuses && before != ROOM_REFUSES && is_short) {
         log_error(PART, "%s: payments are rejected (storage_full); %s", why, remedy);
@@ -233,7 +261,8 @@ static void room_look(struct node *node, uint64_t now_ns)
     } else if (is_short && !leads && !was_short) {
         log_warn(PART, "%s: payments continue while a quorum of other nodes has space; %s", why,
                  remedy);
-    } else if (node->room == ROOM_ENOUGH && (was_short || (leads && before == ROOM_REFUSES))) {
+    } else if (node->storage.room == ROOM_ENOUGH &&
+               (was_short || (leads && before == ROOM_REFUSES))) {
         log_info(PART, "storage space is sufficient again");
     }
 }
@@ -241,16 +270,16 @@ static void room_look(struct node *node, uint64_t now_ns)
 /* One that is stopped in turns, or has a tenth of a processor, keeps its followers' trust. */
 static void slow_look(struct node *node, uint64_t now_ns)
 {
-    const bool slow = pace_is_short(&node->pace);
-    if (slow && !node->slow) {
+    const bool slow = handover_is_stalled(node);
+    if (slow && !node->handover->slow) {
         log_warn(PART,
                  "this node was stalled for %u %% of the last %d s: it lacks CPU time or memory. "
                  "Check other programs, cgroup limits and swapping",
-                 node->pace.lost_percent, PACE_WINDOW_MS / 1000);
-    } else if (!slow && node->slow) {
+                 node->handover->pace.lost_percent, PACE_WINDOW_MS / 1000);
+    } else if (!slow && node->handover->slow) {
         log_info(PART, "this node is no longer stalled");
     }
-    node->slow = slow;
+    node->handover->slow = slow;
     const uint32_t heir = slow && node->role == ROLE_LEADER ? handover_heir(node, now_ns) : 0;
     if (heir != 0 && handover_is_due(node, now_ns)) {
         hand_over(node, now_ns, heir, "too slow to lead");
@@ -260,17 +289,17 @@ static void slow_look(struct node *node, uint64_t now_ns)
 static void stuck_look(struct node *node, uint64_t now_ns)
 {
     const uint64_t index = ledger_thread_position(node->ledger_thread).index;
-    const uint64_t gap_ns = now_ns - node->stuck_looked_ns;
+    const uint64_t gap_ns = now_ns - node->handover->stuck_looked_ns;
     const uint64_t most_ns = (uint64_t)STUCK_GAP_MS_MAX * 1000000;
-    node->stuck_looked_ns = now_ns;
-    if (node->role != ROLE_LEADER || index != node->stuck_index ||
+    node->handover->stuck_looked_ns = now_ns;
+    if (node->role != ROLE_LEADER || index != node->handover->stuck_index ||
         !ledger_thread_has_work(node->ledger_thread)) {
-        node->stuck_index = index;
-        node->stuck_ns = 0;
+        node->handover->stuck_index = index;
+        node->handover->stuck_ns = 0;
         return;
     }
-    node->stuck_ns += gap_ns < most_ns ? gap_ns : most_ns;
-    if (node->stuck_ns >= (uint64_t)STUCK_MS * 1000000 && handover_is_due(node, now_ns)) {
+    node->handover->stuck_ns += gap_ns < most_ns ? gap_ns : most_ns;
+    if (node->handover->stuck_ns >= (uint64_t)STUCK_MS * 1000000 && handover_is_due(node, now_ns)) {
         hand_over(node, now_ns, handover_heir(node, now_ns),
                   "nothing was applied for 3 s although entries are waiting");
     }

@@ -13,28 +13,54 @@ static const char *const PART = "members";
 
 enum { REMOVED_LOOKS = 100 }; /* 10 s */
 
+struct membership {
+    uint64_t hold_next_ns;    /* entries are not held again before this time */
+    uint64_t members_at_ns;   /* the leader's next look at the members */
+    bool was_member;          /* this incarnation was a member while this process ran */
+    bool removed;             /* it no longer is, so the process stops */
+    uint64_t removed_at_ns;   /* the next check for that */
+    uint32_t removed_looks;   /* checks in a row in which only one peer said so */
+    struct members_wish wish; /* the change that this leader was asked to make */
+    uint64_t wish_until_ns;
+    pthread_mutex_t lock;           /* of wish_asked */
+    struct members_wish wish_asked; /* by a client of this node, and not passed on yet */
+};
+
+void membership_open(struct node *node)
+{
+    node->membership = node_state_new(node, sizeof(*node->membership));
+    node->membership->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+}
+
+bool membership_is_removed(const struct node *node)
+{
+    return node->membership->removed;
+}
+
 /* ---- wishes -------------------------------------------------------------------------------- */
 
 void membership_want(void *data, const struct members_wish *wish)
 {
     struct node *node = data;
-    pthread_mutex_lock(&node->status_lock);
-    node->wish_asked = *wish; /* another one that came at the same time is asked for again */
-    pthread_mutex_unlock(&node->status_lock);
+    pthread_mutex_lock(&node->membership->lock);
+    node->membership->wish_asked =
+        *wish; /* another one that came at the same time is asked for again */
+    pthread_mutex_unlock(&node->membership->lock);
 }
 
 void membership_heed(struct node *node, const struct members_wish *wish)
 {
-    node->wish = *wish;
-    node->wish_until_ns = clock_monotonic_ns(node->clock) + (uint64_t)MEMBERS_WISH_MS * 1000000;
+    node->membership->wish = *wish;
+    node->membership->wish_until_ns =
+        clock_monotonic_ns(node->clock) + (uint64_t)MEMBERS_WISH_MS * 1000000;
 }
 
 static void wish_pass_on(struct node *node)
 {
-    pthread_mutex_lock(&node->status_lock);
-    const struct members_wish wish = node->wish_asked;
-    node->wish_asked.want = MEMBERS_AS_THEY_ARE;
-    pthread_mutex_unlock(&node->status_lock);
+    pthread_mutex_lock(&node->membership->lock);
+    const struct members_wish wish = node->membership->wish_asked;
+    node->membership->wish_asked.want = MEMBERS_AS_THEY_ARE;
+    pthread_mutex_unlock(&node->membership->lock);
     if (wish.want == MEMBERS_AS_THEY_ARE) {
         return;
     }
@@ -48,8 +74,9 @@ static void wish_pass_on(struct node *node)
 
 static bool is_wished(const struct node *node, enum members_want want, uint32_t id)
 {
-    for (uint32_t i = 0; i < node->wish.count && node->wish.want == want; i++) {
-        if (node->wish.nodes[i] == id) {
+    for (uint32_t i = 0; i < node->membership->wish.count && node->membership->wish.want == want;
+         i++) {
+        if (node->membership->wish.nodes[i] == id) {
             return true;
         }
     }
@@ -59,7 +86,8 @@ static bool is_wished(const struct node *node, enum members_want want, uint32_t 
 /* A leader that is to go hands over, to one that stays. */
 static void lead_look(struct node *node, uint64_t now_ns)
 {
-    uint32_t heir = node->wish.want == MEMBERS_LEAD ? node->wish.nodes[0] : 0;
+    uint32_t heir =
+        node->membership->wish.want == MEMBERS_LEAD ? node->membership->wish.nodes[0] : 0;
     if (is_wished(node, MEMBERS_REMOVE, node->id)) {
         for (uint32_t i = 0; i < node->peers_count; i++) {
             const struct peer_state *peer = &node->peers[i];
@@ -110,9 +138,10 @@ static void change_log(const struct members_step *step)
 /* A vote waits for the last entries to arrive: no more are added for a moment. */
 static void hold_begin(struct node *node, uint64_t now_ns)
 {
-    if (node->hold_until_ns == 0 && now_ns >= node->hold_next_ns) {
-        node->hold_until_ns = now_ns + (uint64_t)MEMBERS_HOLD_MS * 1000000;
-        node->hold_next_ns = node->hold_until_ns + (uint64_t)MEMBERS_RETRY_MS * 1000000;
+    if (core_held_until(node) == 0 && now_ns >= node->membership->hold_next_ns) {
+        core_hold(node, now_ns + (uint64_t)MEMBERS_HOLD_MS * 1000000);
+        node->membership->hold_next_ns =
+            core_held_until(node) + (uint64_t)MEMBERS_RETRY_MS * 1000000;
     }
 }
 
@@ -134,7 +163,7 @@ static void members_look(struct node *node, uint64_t now_ns)
     const enum status status = consensus_change(node->consensus, step.change, step.raft_id);
     if (status == STATUS_OK) {
         change_log(&step);
-        node->hold_until_ns = 0;
+        core_hold(node, 0);
     } else if (status == STATUS_AGAIN && step.change == MEMBER_VOTE) {
         hold_begin(node, now_ns);
     }
@@ -148,7 +177,7 @@ static void removed_look(struct node *node, uint64_t now_ns)
 {
     struct consensus_members members;
     consensus_members(node->consensus, &members);
-    node->was_member = node->was_member || members.has_self;
+    node->membership->was_member = node->membership->was_member || members.has_self;
     uint32_t out = 0;
     uint32_t in = 0;
     for (uint32_t i = 0; i < node->peers_count; i++) {
@@ -159,38 +188,39 @@ static void removed_look(struct node *node, uint64_t now_ns)
         }
     }
     const bool knows = members.settled && members.index > 0 && !members.has_self;
-    if (!node->was_member || in > 0 || (out == 0 && !knows)) {
-        node->removed_looks = 0;
+    if (!node->membership->was_member || in > 0 || (out == 0 && !knows)) {
+        node->membership->removed_looks = 0;
         return;
     }
-    node->removed_looks++;
-    if (out >= 2 || knows || node->removed_looks >= REMOVED_LOOKS) {
+    node->membership->removed_looks++;
+    if (out >= 2 || knows || node->membership->removed_looks >= REMOVED_LOOKS) {
         log_warn(PART, "stopping: this node was removed from the cluster, or was replaced by a "
                        "newer incarnation. To add it again, use `payledgerd join`");
-        node->removed = true;
+        node->membership->removed = true;
     }
 }
 
 void membership_tick(struct node *node, uint64_t now_ns)
 {
     wish_pass_on(node);
-    if (!node->removed && now_ns >= node->removed_at_ns) {
-        node->removed_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
+    if (!node->membership->removed && now_ns >= node->membership->removed_at_ns) {
+        node->membership->removed_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
         removed_look(node, now_ns);
     }
-    if (node->role != ROLE_LEADER || now_ns >= node->wish_until_ns) {
-        node->wish.want = MEMBERS_AS_THEY_ARE; /* the next leader is asked anew */
+    if (node->role != ROLE_LEADER || now_ns >= node->membership->wish_until_ns) {
+        node->membership->wish.want = MEMBERS_AS_THEY_ARE; /* the next leader is asked anew */
     }
-    const bool holds = node->hold_until_ns != 0;
-    if (holds && (!node->epoch_runs || now_ns >= node->hold_until_ns)) {
-        node->hold_until_ns = 0;
+    const bool holds = core_held_until(node) != 0;
+    if (holds && (!node->epoch_runs || now_ns >= core_held_until(node))) {
+        core_hold(node, 0);
     }
-    if (node->epoch_runs && (node->hold_until_ns != 0 || now_ns >= node->members_at_ns)) {
-        node->members_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
+    if (node->epoch_runs &&
+        (core_held_until(node) != 0 || now_ns >= node->membership->members_at_ns)) {
+        node->membership->members_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
         lead_look(node, now_ns);
         members_look(node, now_ns);
     }
-    if (node->hold_until_ns == 0) {
+    if (core_held_until(node) == 0) {
         core_entries_release(node);
     }
 }

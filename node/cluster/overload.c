@@ -11,10 +11,20 @@ static const char *const PART = "load";
 
 enum { OVERLOAD_LOG_MS = 10000 }; /* between two lines */
 
+struct overload {
+    uint64_t count;     /* rejected requests that the log has reported */
+    uint64_t logged_ns; /* 0: never */
+};
+
+void overload_open(struct node *node)
+{
+    node->overload = node_state_new(node, sizeof(*node->overload));
+}
+
 static void reason_write(const struct node *node, char *text, size_t size)
 {
     const struct admission *admission = &node->admission;
-    if (pace_is_short(&node->pace)) {
+    if (handover_is_stalled(node)) {
         (void)snprintf(text, size, "this node lacks CPU time or memory");
     } else if (atomic_load(&admission->full)) {
         (void)snprintf(text, size, "this node is behind in applying the log");
@@ -34,15 +44,15 @@ static void reason_write(const struct node *node, char *text, size_t size)
 void overload_look(struct node *node, uint64_t now_ns)
 {
     const uint64_t count = metric_get(&node->metrics, METRIC_OVERLOADED);
-    const bool told = node->overload_told_ns != 0 &&
-                      now_ns - node->overload_told_ns < (uint64_t)OVERLOAD_LOG_MS * 1000000;
-    if (count == node->overload_count || told) {
+    const bool told = node->overload->logged_ns != 0 &&
+                      now_ns - node->overload->logged_ns < (uint64_t)OVERLOAD_LOG_MS * 1000000;
+    if (count == node->overload->count || told) {
         return;
     }
     char reason[128];
     reason_write(node, reason, sizeof(reason));
     log_warn(PART, "requests rejected as overloaded: %llu: %s",
-             (unsigned long long)(count - node->overload_count), reason);
-    node->overload_count = count;
-    node->overload_told_ns = now_ns;
+             (unsigned long long)(count - node->overload->count), reason);
+    node->overload->count = count;
+    node->overload->logged_ns = now_ns;
 }

@@ -8,6 +8,7 @@
  * Where a peer's rows are fine, this ledger is damaged. While nobody can say, the node goes on
  * asking; one that found it at its start takes no part meanwhile.
  */
+#include "node/recovery/poll.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
@@ -26,12 +27,51 @@ enum {
     ROUNDS_LOG = 20      /* between two lines of the log */
 };
 
+/* A peer's finding, which a thread of libuv's pool looks for in this ledger. */
+struct finding_question {
+    uv_work_t work;
+    struct node *node; /* NULL: no search is under way */
+    uint64_t taken_ns; /* monotonic; 0: never */
+    uint32_t peer;
+    uint64_t ticket;
+    struct scrub_finding finding;
+    enum scrub_verdict verdict;
+};
+
+enum contradiction_state { CONTRADICTION_NONE, CONTRADICTION_NEW, CONTRADICTION_ASKED };
+
+struct contradiction {
+    _Atomic int state;            /* the scrub sets NEW, and the core loop the others */
+    struct scrub_finding finding; /* written before the state becomes NEW */
+    struct scrub_known known;
+    bool holds; /* found at the start: this node takes no part */
+    struct peer_poll poll;
+    uint32_t rounds; /* how often the peers were asked */
+    uint64_t deadline_ns;
+    struct finding_question questions[NODES_MAX]; /* in the places of node->peers */
+};
+
+void contradiction_open(struct node *node)
+{
+    node->contradiction = node_state_new(node, sizeof(*node->contradiction));
+}
+
+bool contradiction_holds(const struct node *node)
+{
+    return node->contradiction->holds;
+}
+
+struct scrub_known *contradiction_known(struct node *node)
+{
+    return &node->contradiction->known;
+}
+
 /* ---- this node's finding ------------------------------------------------------------------- */
 
 bool contradiction_doubted(void *data, const struct scrub_finding *finding)
 {
     struct node *node = data;
-    struct contradiction *contradiction = &node->contradiction;
+    struct contradiction *contradiction = node->contradiction;
     if (scrub_is_known(&contradiction->known, finding->what)) {
         return false;
     }
@@ -45,33 +85,14 @@ bool contradiction_doubted(void *data, const struct scrub_finding *finding)
 void contradiction_hold(struct node *node, const struct scrub_finding *finding)
 {
     (void)contradiction_doubted(node, finding);
-    node->contradiction.holds = true;
+    node->contradiction->holds = true;
     atomic_store(&node->admission.doubted, true);
-}
-
-static void ask(struct node *node, uint64_t now_ns)
-{
-    struct contradiction *contradiction = &node->contradiction;
-    contradiction->rounds++;
-    contradiction->deadline_ns = now_ns + (uint64_t)ASK_MS * 1000000;
-    const struct link_item item = {.kind = LINK_FINDING_ASK,
-                                   .ticket = contradiction->ticket,
-                                   .finding = contradiction->finding};
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        const uint32_t voice = (uint32_t)1 << i;
-        if (contradiction->verdicts[i] == SCRUB_UNCLEAR) {
-            contradiction->answered &= ~voice; /* it may have been behind */
-        }
-        if ((contradiction->answered & voice) == 0) {
-            peer_item(node, node->peers[i].id, &item);
-        }
-    }
 }
 
 /* All nodes have it. */
 static void pass_over(struct node *node, uint32_t same)
 {
-    struct contradiction *contradiction = &node->contradiction;
+    struct contradiction *contradiction = node->contradiction;
     struct scrub_known *known = &contradiction->known;
     const uint32_t count = atomic_load(&known->count);
     log_error(PART,
@@ -94,19 +115,14 @@ static void pass_over(struct node *node, uint32_t same)
 
 static void decide(struct node *node)
 {
-    const struct contradiction *contradiction = &node->contradiction;
-    const bool all = (uint32_t)__builtin_popcount(contradiction->answered) == node->peers_count;
-    uint32_t same = 1;
-    uint32_t fine = 0;
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        const bool heard = (contradiction->answered >> i & 1) != 0;
-        same += heard && contradiction->verdicts[i] == SCRUB_SAME;
-        fine += heard && contradiction->verdicts[i] == SCRUB_FINE;
-    }
-    if (same >= node_voters(node) / 2 + 1) {
-        pass_over(node, same);
+    const struct contradiction *contradiction = node->contradiction;
+    const struct peer_poll *poll = &contradiction->poll;
+    if (poll_has_quorum(node, poll, POLL_SAME)) {
+        pass_over(node, poll_count(node, poll, POLL_SAME));
         return;
     }
+    const bool all = poll_count(node, poll, POLL_SILENT) == 0;
+    const uint32_t fine = poll_count(node, poll, POLL_OTHER);
     const uint32_t rounds_max = fine > 0 ? ROUNDS_FINE : ROUNDS_UNCLEAR;
     if ((all && fine > 0) || ((all || fine > 0) && contradiction->rounds >= rounds_max)) {
         node_damaged(node, ledger_damage(node->ledger));
@@ -115,14 +131,16 @@ static void decide(struct node *node)
 
 void contradiction_tick(struct node *node, uint64_t now_ns)
 {
-    struct contradiction *contradiction = &node->contradiction;
+    struct contradiction *contradiction = node->contradiction;
     const int state = atomic_load(&contradiction->state);
     if (state == CONTRADICTION_NEW) {
-        contradiction->ticket++;
-        contradiction->rounds = 0;
-        contradiction->answered = 0;
+        const struct link_item question = {.kind = LINK_FINDING_ASK,
+                                           .ticket = contradiction->poll.question.ticket + 1,
+                                           .finding = contradiction->finding};
+        contradiction->rounds = 1;
+        contradiction->deadline_ns = now_ns + (uint64_t)ASK_MS * 1000000;
         atomic_store(&contradiction->state, CONTRADICTION_ASKED);
-        ask(node, now_ns);
+        poll_begin(node, &contradiction->poll, &question);
         return;
     }
     if (state != CONTRADICTION_ASKED || now_ns < contradiction->deadline_ns) {
@@ -137,19 +155,21 @@ void contradiction_tick(struct node *node, uint64_t now_ns)
                 ledger_damage(node->ledger),
                 contradiction->holds ? "; this node does not participate until then" : "");
         }
-        ask(node, now_ns);
+        contradiction->rounds++;
+        contradiction->deadline_ns = now_ns + (uint64_t)ASK_MS * 1000000;
+        poll_repeat(node, &contradiction->poll);
     }
 }
 
 void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_item *item)
 {
-    struct contradiction *contradiction = &node->contradiction;
-    const struct peer_state *state = node_peer(node, peer);
-    assert(state != NULL);
+    struct contradiction *contradiction = node->contradiction;
+    const enum poll_vote vote = item->verdict == SCRUB_SAME   ? POLL_SAME
+                                : item->verdict == SCRUB_FINE ? POLL_OTHER
+                                                              : POLL_UNCLEAR;
     if (atomic_load(&contradiction->state) == CONTRADICTION_ASKED &&
-        item->ticket == contradiction->ticket) {
-        contradiction->answered |= (uint32_t)1 << (state - node->peers);
-        contradiction->verdicts[state - node->peers] = item->verdict;
+        item->ticket == contradiction->poll.question.ticket &&
+        poll_vote(node, &contradiction->poll, peer, vote)) {
         decide(node);
     }
 }
@@ -181,7 +201,7 @@ void contradiction_on_ask(struct node *node, uint32_t peer, const struct link_it
 {
     const struct peer_state *state = node_peer(node, peer);
     assert(state != NULL);
-    struct finding_question *question = &node->questions[state - node->peers];
+    struct finding_question *question = &node->contradiction->questions[state - node->peers];
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
     if (question->node != NULL ||
         (question->taken_ns != 0 &&

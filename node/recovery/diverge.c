@@ -4,6 +4,7 @@
  * continues. Against a quorum it preserves its ledger and restarts to fetch another. Until there is
  * a quorum it keeps asking and stays in Raft, so that a returning node can catch up and decide.
  */
+#include "node/recovery/poll.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
@@ -18,6 +19,28 @@ enum {
     PEER_DOUBT_MS = 300000, /* a single peer can pause requests once in this time */
     WAIT_LOG_ROUNDS = 15,   /* of ASK_MS_MAX between two log lines */
 };
+
+struct divergence {
+    struct diverge_status status;
+    bool against_leader;   /* if a quorum agrees with this node, the leader's results were wrong */
+    uint64_t settled_seq;  /* a quorum has confirmed this ledger up to here */
+    struct peer_poll poll; /* its question has the seq and this node's digest */
+    struct digest theirs;  /* the first other digest; the votes for it are POLL_OTHER */
+    uint64_t asked_ns;
+    uint64_t deadline_ns;
+    uint64_t peer_asked_ns[NODES_MAX];    /* when each peer last asked for a digest; 0: never */
+    uint64_t peer_differed_ns[NODES_MAX]; /* when its digest last paused requests */
+};
+
+void diverge_open(struct node *node)
+{
+    node->diverge = node_state_new(node, sizeof(*node->diverge));
+}
+
+struct diverge_status diverge_status(const struct node *node)
+{
+    return node->diverge->status;
+}
 
 static bool too_soon(uint64_t last_ns, uint64_t now_ns, uint32_t rest_ms)
 {
@@ -50,16 +73,16 @@ static void repair_try(struct node *node, bool last)
 
 void diverge_outvoted(struct node *node, const char *what)
 {
-    struct divergence *divergence = &node->divergence;
-    if (divergence->outvoted) {
+    struct divergence *divergence = node->diverge;
+    if (divergence->status.outvoted) {
         return;
     }
     log_error(PART,
               "%s differs from the majority's: restarting to fetch the ledger from a peer. Check "
               "this machine's disk and memory",
               what);
-    divergence->asking = true;
-    divergence->outvoted = true;
+    divergence->status.asking = true;
+    divergence->status.outvoted = true;
     divergence->deadline_ns = clock_monotonic_ns(node->clock) + (uint64_t)ASK_MS_MAX * 1000000;
     atomic_store(&node->admission.comparing, true);
     repair_try(node, false);
@@ -67,56 +90,43 @@ void diverge_outvoted(struct node *node, const char *what)
 
 static void decide(struct node *node)
 {
-    struct divergence *divergence = &node->divergence;
-    const uint32_t majority = node_voters(node) / 2 + 1;
-    if (divergence->agreed >= majority) {
+    struct divergence *divergence = node->diverge;
+    if (poll_has_quorum(node, &divergence->poll, POLL_OTHER)) {
         diverge_outvoted(node, "this node's ledger");
         return;
     }
-    if (divergence->same < majority) {
+    if (!poll_has_quorum(node, &divergence->poll, POLL_SAME)) {
         return;
     }
     log_warn(PART, "digest at seq %llu: this node agrees with the majority and continues",
-             (unsigned long long)divergence->seq);
+             (unsigned long long)divergence->poll.question.seq);
     if (divergence->against_leader) {
         metric_set(&node->metrics, METRIC_WRONG_RESULT_TIME,
                    (uint64_t)clock_wall_ns(node->clock) / 1000000000);
     }
-    *divergence = (struct divergence){.settled_seq = divergence->seq};
+    divergence->status = (struct diverge_status){0};
+    divergence->against_leader = false;
+    divergence->settled_seq = divergence->poll.question.seq;
     atomic_store(&node->admission.comparing, false);
-}
-
-static void ask_again(struct node *node, uint64_t now_ns)
-{
-    struct divergence *divergence = &node->divergence;
-    const struct link_item item = {
-        .kind = LINK_DIGEST_ASK, .seq = divergence->seq, .digest = divergence->ours};
-    divergence->asked_ns = now_ns;
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        if ((divergence->answered >> i & 1) == 0) {
-            peer_item(node, node->peers[i].id, &item);
-        }
-    }
 }
 
 static void ask(struct node *node, uint64_t seq, const struct digest *ours)
 {
-    struct divergence *divergence = &node->divergence;
+    struct divergence *divergence = node->diverge;
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
-    *divergence = (struct divergence){.asking = true,
-                                      .against_leader = divergence->against_leader,
-                                      .rounds = divergence->rounds + 1,
-                                      .seq = seq,
-                                      .ours = *ours,
-                                      .same = 1,
-                                      .deadline_ns = now_ns + (uint64_t)ASK_MS_MAX * 1000000};
-    ask_again(node, now_ns);
+    const struct link_item question = {.kind = LINK_DIGEST_ASK, .seq = seq, .digest = *ours};
+    divergence->status.asking = true;
+    divergence->status.rounds++;
+    divergence->settled_seq = 0;
+    divergence->asked_ns = now_ns;
+    divergence->deadline_ns = now_ns + (uint64_t)ASK_MS_MAX * 1000000;
+    poll_begin(node, &divergence->poll, &question);
     decide(node);
 }
 
 static bool is_settled(const struct node *node, uint64_t seq)
 {
-    return seq != 0 && seq <= node->divergence.settled_seq;
+    return seq != 0 && seq <= node->diverge->settled_seq;
 }
 
 void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours)
@@ -124,9 +134,9 @@ void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours)
     if (is_settled(node, seq)) {
         return;
     }
-    node->divergence.against_leader = true;
+    node->diverge->against_leader = true;
     atomic_store(&node->admission.comparing, true);
-    if (!node->divergence.asking) {
+    if (!node->diverge->status.asking) {
         log_error(PART, "the state at seq %llu differs from the leader's: comparing with the peers",
                   (unsigned long long)seq);
         ask(node, seq, ours);
@@ -138,16 +148,16 @@ static void peer_differs(struct node *node, struct peer_state *peer, uint64_t se
                          const struct digest *ours)
 {
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
-    if (node->divergence.asking || is_settled(node, seq)) {
+    if (node->diverge->status.asking || is_settled(node, seq)) {
         return;
     }
-    if (!too_soon(peer->doubted_ns, now_ns, PEER_DOUBT_MS)) {
-        peer->doubted_ns = now_ns;
+    if (!too_soon(node->diverge->peer_differed_ns[peer - node->peers], now_ns, PEER_DOUBT_MS)) {
+        node->diverge->peer_differed_ns[peer - node->peers] = now_ns;
         atomic_store(&node->admission.comparing, true);
     }
     log_warn(PART, "node %u has a different digest at seq %llu: comparing with all peers", peer->id,
              (unsigned long long)seq);
-    node->divergence.against_leader = peer->id == node->leader;
+    node->diverge->against_leader = peer->id == node->leader;
     ask(node, seq, ours);
 }
 
@@ -156,10 +166,10 @@ void diverge_on_ask(struct node *node, uint32_t id, const struct link_item *item
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
     struct peer_state *peer = node_peer(node, id);
     assert(peer != NULL);
-    if (too_soon(peer->asked_ns, now_ns, PEER_ASK_MS)) {
+    if (too_soon(node->diverge->peer_asked_ns[peer - node->peers], now_ns, PEER_ASK_MS)) {
         return;
     }
-    peer->asked_ns = now_ns;
+    node->diverge->peer_asked_ns[peer - node->peers] = now_ns;
     ledger_thread_ask_digest(node->ledger_thread, item->seq, id, &item->digest);
 }
 
@@ -188,31 +198,23 @@ void diverge_on_status(struct node *node, uint32_t id, const struct link_status 
 
 void diverge_on_tell(struct node *node, uint32_t peer, const struct link_item *item)
 {
-    struct divergence *divergence = &node->divergence;
-    if (!divergence->asking || divergence->outvoted || item->seq != divergence->seq ||
-        !item->known) {
+    struct divergence *divergence = node->diverge;
+    if (!divergence->status.asking || divergence->status.outvoted ||
+        item->seq != divergence->poll.question.seq || !item->known) {
         return;
     }
-    /* An answer to an earlier question about the same seq may come now. */
-    const struct peer_state *state = node_peer(node, peer);
-    assert(state != NULL);
-    const uint32_t voice = (uint32_t)1 << (state - node->peers);
-    if ((divergence->answered & voice) != 0) {
-        return;
-    }
-    divergence->answered |= voice;
-    bool same = digest_equal(&item->digest, &divergence->ours);
-    if (divergence->rounds <= 1) {
-        log_warn(PART, "node %u has %s digest at seq %llu", peer, same ? "the same" : "a different",
-                 (unsigned long long)item->seq);
-    }
-    divergence->same += same ? 1 : 0;
-    divergence->other += same ? 0 : 1;
-    if (!same && divergence->other == 1) {
+    const bool same = digest_equal(&item->digest, &divergence->poll.question.digest);
+    if (poll_count(node, &divergence->poll, POLL_OTHER) == 0) {
         divergence->theirs = item->digest;
     }
-    if (!same && digest_equal(&item->digest, &divergence->theirs)) {
-        divergence->agreed++;
+    const enum poll_vote other =
+        digest_equal(&item->digest, &divergence->theirs) ? POLL_OTHER : POLL_THIRD;
+    if (!poll_vote(node, &divergence->poll, peer, same ? POLL_SAME : other)) {
+        return; /* a second answer, perhaps to an earlier question about the same seq */
+    }
+    if (divergence->status.rounds <= 1) {
+        log_warn(PART, "node %u has %s digest at seq %llu", peer, same ? "the same" : "a different",
+                 (unsigned long long)item->seq);
     }
     decide(node);
 }
@@ -220,19 +222,23 @@ void diverge_on_tell(struct node *node, uint32_t peer, const struct link_item *i
 /* A node that lacks entries must not ask about its own position: others may lack them too. */
 static void no_majority(struct node *node)
 {
-    const struct divergence *divergence = &node->divergence;
-    if (divergence->seq > 0 && digest_equal(&divergence->ours, &(struct digest){0})) {
+    const struct divergence *divergence = node->diverge;
+    if (divergence->poll.question.seq > 0 &&
+        digest_equal(&divergence->poll.question.digest, &(struct digest){0})) {
         fail_stop(EXIT_DIVERGED, PART,
                   "this ledger has not reached seq %llu, which the log contains, and no majority "
                   "agrees on it: stopping. No ledger is replaced until enough nodes are up",
-                  (unsigned long long)divergence->seq);
+                  (unsigned long long)divergence->poll.question.seq);
     }
-    if (divergence->rounds % WAIT_LOG_ROUNDS == 1) {
+    if (divergence->status.rounds % WAIT_LOG_ROUNDS == 1) {
         log_error(
             PART,
             "the state at seq %llu differs between nodes, and no majority agrees (same=%u "
             "other=%u): start all nodes so that they can decide (docs/operations/recovery.md)",
-            (unsigned long long)divergence->seq, divergence->same, divergence->other);
+            (unsigned long long)divergence->poll.question.seq,
+            poll_count(node, &divergence->poll, POLL_SAME),
+            poll_count(node, &divergence->poll, POLL_OTHER) +
+                poll_count(node, &divergence->poll, POLL_THIRD));
     }
     const struct position position = ledger_thread_position(node->ledger_thread);
     ask(node, position.seq, &position.digest);
@@ -240,15 +246,16 @@ static void no_majority(struct node *node)
 
 void diverge_tick(struct node *node, uint64_t now_ns)
 {
-    const struct divergence *divergence = &node->divergence;
-    if (!divergence->asking) {
+    struct divergence *divergence = node->diverge;
+    if (!divergence->status.asking) {
         return;
     }
-    if (divergence->outvoted) {
+    if (divergence->status.outvoted) {
         repair_try(node, now_ns >= divergence->deadline_ns);
     } else if (now_ns >= divergence->deadline_ns) {
         no_majority(node);
     } else if (!too_soon(divergence->asked_ns, now_ns, ASK_AGAIN_MS)) {
-        ask_again(node, now_ns);
+        divergence->asked_ns = now_ns;
+        poll_repeat(node, &divergence->poll);
     }
 }

@@ -24,22 +24,34 @@ static const struct {
              {"/ledger/data.mdb", false},
              {"/ledger/lock.mdb", false}};
 
-static_assert(ARRAY_COUNT(FILES) == WATCHED_FILES, "each file has its inode in struct node");
+struct watched_file {
+    uint64_t device, inode; /* inode 0: not seen yet */
+};
+
+struct watched_files {
+    struct watched_file seen[ARRAY_COUNT(FILES)];
+    uint64_t look_at_ns;
+};
+
+void files_open(struct node *node)
+{
+    node->files = node_state_new(node, sizeof(*node->files));
+}
 
 void files_tick(struct node *node, uint64_t now_ns)
 {
-    if (now_ns < node->files_at_ns) {
+    if (now_ns < node->files->look_at_ns) {
         return;
     }
-    node->files_at_ns = now_ns + (uint64_t)FILES_WATCH_MS * 1000000;
-    for (size_t i = 0; i < WATCHED_FILES; i++) {
+    node->files->look_at_ns = now_ns + (uint64_t)FILES_WATCH_MS * 1000000;
+    for (size_t i = 0; i < ARRAY_COUNT(FILES); i++) {
         char path[PATH_BYTES_MAX + sizeof("/ledger/data.mdb")];
         (void)snprintf(path, sizeof(path), "%s%s", datadir_path(node->dir), FILES[i].name);
         struct stat file = {0};
         if (stat(path, &file) != 0 && errno != ENOENT && errno != ENOTDIR) {
             continue; /* a failing disk is reported by the next write */
         }
-        struct watched_file *seen = &node->files[i];
+        struct watched_file *seen = &node->files->seen[i];
         if (seen->inode == 0) {
             *seen = (struct watched_file){.device = file.st_dev, .inode = file.st_ino};
         }

@@ -5,6 +5,7 @@
 #include "node/state/internal.h"
 
 /* ---- told.c */
+void told_open(struct node *node);
 /* This node hears its peers, and they may count on it. */
 bool told_takes_part(const struct node *node);
 /* Two processes have the peer's identity. */
@@ -22,14 +23,25 @@ void told_on_cut(void *data, const struct consensus_end *end);
 void node_pause_peers(struct node *node);
 
 /* ---- torn.c: called by told.c */
+void torn_open(struct node *node);
+/* The last term that this process led, and its last index in that term. */
+struct consensus_end torn_led(const struct node *node);
 void torn_begin(struct node *node);
 void torn_tick(struct node *node);
 
 /* ---- files.c */
+void files_open(struct node *node);
 /* Does not return if a file of the data directory is gone or replaced. */
 void files_tick(struct node *node, uint64_t now_ns);
 
 /* ---- diverge.c */
+struct diverge_status {
+    bool asking;     /* the node is comparing its digest with its peers' */
+    bool outvoted;   /* it restarts as soon as its ledger is flushed */
+    uint32_t rounds; /* questions of this comparison so far */
+};
+void diverge_open(struct node *node);
+struct diverge_status diverge_status(const struct node *node);
 /* The log contradicts this ledger, whose digest at seq is `ours`: zeros if it has none. */
 void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours);
 /* A quorum contradicts `what`. The process restarts to fetch the state, now or at a later tick. */
@@ -61,6 +73,11 @@ enum exit_status damage_look(struct node *node);
 void damage_check(struct node *node);
 
 /* ---- contradiction.c */
+void contradiction_open(struct node *node);
+/* True while a finding of the startup check keeps this node out of the cluster. */
+bool contradiction_holds(const struct node *node);
+/* The findings that a quorum shares, and that the scrub therefore skips. */
+struct scrub_known *contradiction_known(struct node *node);
 /* As the scrubber's `doubted`; its data is the node. Any thread, one at a time. */
 bool contradiction_doubted(void *data, const struct scrub_finding *finding);
 /* Found at a start: the node takes no part before it is clear. */

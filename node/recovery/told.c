@@ -27,6 +27,20 @@ static const char *const PART = "doubt";
 /* To what an old connection still had to say, and back, are two. */
 enum { RUNS_RETURNS = 4 };
 
+struct told {
+    struct consensus_end loaded; /* the end of the log when this process started */
+    bool unheard;                /* Raft's streams are paused until the peers have reported */
+    uint32_t unheard_ticks;
+    bool accused; /* they are paused because one peer reports that this disk lost writes */
+    uint32_t accused_ticks;
+};
+
+void told_open(struct node *node)
+{
+    node->told = node_state_new(node, sizeof(*node->told));
+    torn_open(node);
+}
+
 /* Where `format` or `restore` left the logs of this cluster. */
 static uint64_t first_index(const struct node *node)
 {
@@ -42,12 +56,12 @@ static void farther(struct consensus_end *end, struct consensus_end other)
 
 bool told_takes_part(const struct node *node)
 {
-    return !node->unheard && !node->accused && !node->contradiction.holds;
+    return !node->told->unheard && !node->told->accused && !contradiction_holds(node);
 }
 
 void node_pause_peers(struct node *node)
 {
-    consensus_pause(node->consensus, node->peers_paused || !told_takes_part(node));
+    consensus_pause(node->consensus, atomic_load(&node->admission.full) || !told_takes_part(node));
 }
 
 static void peers_noted_read(struct node *node)
@@ -101,9 +115,9 @@ void told_begin(struct node *node)
     membership_learn(node);
     peers_noted_read(node);
     torn_begin(node);
-    node->loaded = consensus_stored_end(node->consensus);
-    node->unheard = node->peers_count > 0 && !MUTANT("votes-unheard");
-    node->unheard_ticks = 0;
+    node->told->loaded = consensus_stored_end(node->consensus);
+    node->told->unheard = node->peers_count > 0 && !MUTANT("votes-unheard");
+    node->told->unheard_ticks = 0;
     node_pause_peers(node);
 }
 
@@ -131,7 +145,7 @@ static void heed(struct node *node)
 static struct consensus_end own_end(const struct node *node)
 {
     /* Where raft did not wait for this peer, it may count what was acknowledged since. */
-    return node->unheard ? node->loaded : consensus_stored_end(node->consensus);
+    return node->told->unheard ? node->told->loaded : consensus_stored_end(node->consensus);
 }
 
 static void condemn(struct node *node, const struct consensus_end *told, uint32_t peer)
@@ -140,8 +154,9 @@ static void condemn(struct node *node, const struct consensus_end *told, uint32_
               "the log ends at term=%llu index=%llu, but this node reported to node %u that it had "
               "term=%llu index=%llu: its disk was rolled back, reformatted, or lost flushed "
               "writes. The node must not vote with this log",
-              (unsigned long long)node->loaded.term, (unsigned long long)node->loaded.index, peer,
-              (unsigned long long)told->term, (unsigned long long)told->index);
+              (unsigned long long)node->told->loaded.term,
+              (unsigned long long)node->told->loaded.index, peer, (unsigned long long)told->term,
+              (unsigned long long)told->index);
     doubt_raise(node);
 }
 
@@ -208,9 +223,9 @@ static void accusers_look(struct node *node)
     if (first != NULL && is_followed(node, first->id, now_ns)) {
         condemn(node, &first->log.accuses, first->id);
     }
-    if (first != NULL && !node->accused) {
-        node->accused = true;
-        node->accused_ticks = 0;
+    if (first != NULL && !node->told->accused) {
+        node->told->accused = true;
+        node->told->accused_ticks = 0;
         node_pause_peers(node);
         accusation_tell(node, first);
     }
@@ -235,15 +250,15 @@ static void accused_tick(struct node *node)
             others = others || (peer_reachable(peer, now_ns) && peer->log.attests);
         }
     }
-    node->accused_ticks += others ? 1 : 0;
-    if ((uint64_t)node->accused_ticks * TICK_MS <
+    node->told->accused_ticks += others ? 1 : 0;
+    if ((uint64_t)node->told->accused_ticks * TICK_MS <
         (uint64_t)RAFT_HEED_TIMEOUTS * node->config->election_timeout_ms) {
         return;
     }
     for (uint32_t i = 0; i < node->peers_count; i++) {
         node->peers[i].log.accuses = (struct consensus_end){0};
     }
-    node->accused = false;
+    node->told->accused = false;
     node_pause_peers(node);
     log_error(PART,
               "no other node confirms what node %u reported about this node's log: continuing. "
@@ -260,7 +275,7 @@ static void judge(struct node *node, struct peer_state *peer, const struct conse
     if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
         fail_stop(EXIT_DATA, PART, "the marker file `log-cut` is corrupt: replace this node");
     }
-    peer->log.attests = !consensus_end_before(told, &node->loaded);
+    peer->log.attests = !consensus_end_before(told, &node->told->loaded);
     /* That a log has begun is noted without a term, and a restored one begins in a late term. */
     const bool lacks =
         end.index == first_index(node) ? end.index < told->index : consensus_end_before(&end, told);
@@ -279,19 +294,19 @@ void told_tick(struct node *node)
     }
     heed(node);
     torn_tick(node);
-    if (node->accused) {
+    if (node->told->accused) {
         accused_tick(node);
     }
-    if (!node->unheard) {
+    if (!node->told->unheard) {
         return;
     }
     bool all = true;
     for (uint32_t i = 0; i < node->peers_count; i++) {
         all = all && (node->peers[i].log.judged || node->peers[i].is_guest);
     }
-    node->unheard_ticks++;
-    if (all || node->unheard_ticks * TICK_MS >= 2 * node->config->election_timeout_ms) {
-        node->unheard = false;
+    node->told->unheard_ticks++;
+    if (all || node->told->unheard_ticks * TICK_MS >= 2 * node->config->election_timeout_ms) {
+        node->told->unheard = false;
         node_pause_peers(node);
     }
 }
@@ -310,7 +325,7 @@ void told_send(struct node *node, const struct peer_state *peer)
                 .committed = consensus_committed_end(node->consensus),
                 .members_index = members.settled ? members.index : 0,
                 .is_member = consensus_is_member(&members, peer->log.raft_id),
-                .led = node->torn.led}};
+                .led = torn_led(node)}};
     peer_item(node, peer->id, &item);
 }
 

@@ -18,6 +18,22 @@
 static const char *const PART = "torn";
 static const char *const MARKER = "raft/" SEGMENT_TORN_MARKER;
 
+struct torn_tail {
+    uint64_t term;             /* no lost entry has a later one */
+    struct consensus_end safe; /* a log that reaches it has all committed entries; {0}: not torn */
+    struct consensus_end led;  /* the last term that this process led, and its last index in it */
+};
+
+void torn_open(struct node *node)
+{
+    node->torn = node_state_new(node, sizeof(*node->torn));
+}
+
+struct consensus_end torn_led(const struct node *node)
+{
+    return node->torn->led;
+}
+
 static bool is_marked(const struct node *node)
 {
     return faccessat(datadir_fd(node->dir), MARKER, F_OK, 0) == 0 || errno != ENOENT;
@@ -43,7 +59,7 @@ static bool can_lead(const struct peer_state *peer, uint64_t now_ns)
 /* Uses the voters' reports. Returns a node that has to come back, or 0 if none has to. */
 static uint32_t reports_use(struct node *node)
 {
-    struct torn_tail *torn = &node->torn;
+    struct torn_tail *torn = node->torn;
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
     struct consensus_members members;
     consensus_members(node->consensus, &members);
@@ -83,16 +99,16 @@ void torn_begin(struct node *node)
     if (!is_marked(node) || MUTANT("torn-votes")) {
         return;
     }
-    node->torn.term = consensus_term(node->consensus);
-    node->torn.safe = (struct consensus_end){.term = node->torn.term + 1};
-    consensus_restrict_vote(node->consensus, node->torn.safe);
+    node->torn->term = consensus_term(node->consensus);
+    node->torn->safe = (struct consensus_end){.term = node->torn->term + 1};
+    consensus_restrict_vote(node->consensus, node->torn->safe);
     log_warn(PART, "the Raft log had a torn tail: this node votes only for a leader that cannot "
                    "lack the lost entries (docs/operations/recovery.md#torn-log)");
 }
 
 void torn_tick(struct node *node)
 {
-    struct torn_tail *torn = &node->torn;
+    struct torn_tail *torn = node->torn;
     const uint64_t term = consensus_term(node->consensus);
     if (consensus_role(node->consensus) == ROLE_LEADER || torn->led.term == term) {
         torn->led = (struct consensus_end){term, consensus_last_index(node->consensus)};

@@ -11,6 +11,7 @@
 #include "node/request/request.h"
 
 #include "base/system/log.h"
+#include "gateway/methods/recheck.h"
 #include "node/request/confirm.h"
 
 #include <stdlib.h>
@@ -21,6 +22,25 @@ enum { SLOT_NONE = FORWARDS_MAX, SLOT_BITS = 16, PEER_OUT_BYTES = 256 * 1024 };
 
 static_assert(FORWARDS_MAX <= 1 << SLOT_BITS, "a ticket has room for the slot");
 
+/* A request that was forwarded to the leader and has no answer yet. */
+struct forward_slot {
+    struct job *job;     /* NULL: free */
+    uint64_t generation; /* of its present use; kept when it is free */
+    uint32_t next_free;
+    uint32_t peer;
+};
+
+struct forwards {
+    struct forward_slot *slots; /* FORWARDS_MAX */
+    uint64_t generation;        /* of a slot's first use */
+    uint32_t used;              /* slots from here on were never used */
+    uint32_t free_first;        /* of the others */
+    struct list deadlines;      /* jobs by deadline_node */
+    struct json_scan recheck;   /* for what other nodes forward */
+    uint64_t damaged_at_ns;     /* when the log was last told of a damaged one; 0: never */
+    bool given_up[NODES_MAX];   /* by peer: it is silent and another node leads */
+};
+
 static const uint64_t generation_mask = UINT64_MAX >> SLOT_BITS;
 
 static uint32_t slot_of_ticket(uint64_t ticket)
@@ -30,14 +50,14 @@ static uint32_t slot_of_ticket(uint64_t ticket)
 
 enum status forward_open(struct node *node)
 {
-    struct forwards *forwards = &node->forwards;
+    struct forwards *forwards = node_state_new(node, sizeof(*forwards));
+    node->forward = forwards;
     forwards->slots = calloc(FORWARDS_MAX, sizeof(*forwards->slots));
     if (forwards->slots == NULL) {
         return STATUS_NO_MEMORY;
     }
     random_bytes(&forwards->generation, sizeof(forwards->generation));
     forwards->generation &= generation_mask;
-    forwards->used = 0;
     forwards->free_first = SLOT_NONE;
     list_init(&forwards->deadlines);
     recheck_init(&forwards->recheck);
@@ -46,9 +66,9 @@ enum status forward_open(struct node *node)
 
 void forward_close(struct node *node)
 {
-    json_scan_deinit(&node->forwards.recheck);
-    free(node->forwards.slots);
-    node->forwards.slots = NULL;
+    json_scan_deinit(&node->forward->recheck);
+    free(node->forward->slots);
+    node->forward->slots = NULL;
 }
 
 /* Freed ones first, then those that never were used: pages of the table that are not needed stay
@@ -71,12 +91,12 @@ static uint32_t slot_take(struct forwards *forwards)
 
 static void slot_free(struct node *node, uint32_t number)
 {
-    struct forward_slot *slot = &node->forwards.slots[number];
+    struct forward_slot *slot = &node->forward->slots[number];
     assert(slot->job != NULL);
     slot->job = NULL;
     slot->generation = (slot->generation + 1) & generation_mask;
-    slot->next_free = node->forwards.free_first;
-    node->forwards.free_first = number;
+    slot->next_free = node->forward->free_first;
+    node->forward->free_first = number;
 }
 
 /* The job that waits for the answer of a peer to a ticket; NULL: none does any more. */
@@ -86,7 +106,7 @@ static struct job *slot_job(const struct node *node, uint32_t peer, uint64_t tic
     if (number >= FORWARDS_MAX) {
         return NULL;
     }
-    const struct forward_slot *slot = &node->forwards.slots[number];
+    const struct forward_slot *slot = &node->forward->slots[number];
     bool waits = slot->generation == ticket >> SLOT_BITS && slot->peer == peer;
     return waits ? slot->job : NULL;
 }
@@ -185,7 +205,7 @@ void peer_item(struct node *node, uint32_t id, const struct link_item *item)
  * hear of it early. */
 void forward_send(struct node *node, struct job *job, uint32_t id)
 {
-    struct forwards *forwards = &node->forwards;
+    struct forwards *forwards = node->forward;
     struct peer_state *peer = node_peer(node, id);
     assert(peer != NULL && peer->link_up);
     uint32_t number = slot_take(forwards);
@@ -244,12 +264,12 @@ void forward_link_down(struct node *node, uint32_t peer)
 {
     peer_drop(node, node_peer(node, peer), CODE_NO_LEADER);
     confirm_link_down(node, peer);
-    struct list *item = node->forwards.deadlines.next;
-    while (item != &node->forwards.deadlines) {
+    struct list *item = node->forward->deadlines.next;
+    while (item != &node->forward->deadlines) {
         struct list *next = item->next;
         struct job *job = CONTAINER_OF(item, struct job, deadline_node);
         uint32_t number = slot_of_ticket(job->ticket_out);
-        if (node->forwards.slots[number].peer == peer) {
+        if (node->forward->slots[number].peer == peer) {
             slot_free(node, number);
             forward_end(node, job, CODE_UNKNOWN);
         }
@@ -263,16 +283,16 @@ void forward_look(struct node *node, uint64_t now_ns)
         struct peer_state *peer = &node->peers[i];
         const bool replaced = node->leader != 0 && node->leader != peer->id;
         const bool given_up = replaced && !peer_reachable(peer, now_ns);
-        if (given_up && !peer->given_up) {
+        if (given_up && !node->forward->given_up[i]) {
             forward_link_down(node, peer->id);
         }
-        peer->given_up = given_up;
+        node->forward->given_up[i] = given_up;
     }
 }
 
 void forward_tick(struct node *node, uint64_t now_ns)
 {
-    struct list *deadlines = &node->forwards.deadlines;
+    struct list *deadlines = &node->forward->deadlines;
     while (!list_empty(deadlines)) {
         struct job *job = CONTAINER_OF(deadlines->next, struct job, deadline_node);
         if (job->deadline_ns > now_ns) {
@@ -310,7 +330,7 @@ static enum code request_refusal(struct node *node, enum request_mode mode, uint
 /* A broken node may send as many as the wire takes: the log gets one line a second. */
 static void refusal_log(struct node *node, uint32_t peer, uint64_t now_ns, const char *what)
 {
-    uint64_t *logged_ns = &node->forwards.damaged_at_ns;
+    uint64_t *logged_ns = &node->forward->damaged_at_ns;
     if (*logged_ns == 0 || now_ns - *logged_ns >= (uint64_t)PEER_REFUSAL_LOG_MS * 1000000) {
         *logged_ns = now_ns;
         log_warn(PART, "node %u forwarded a request that %s", peer, what);
@@ -348,7 +368,7 @@ void forward_on_request(struct node *node, uint32_t peer, const struct link_item
         request_refuse(node, peer, item->ticket, refusal);
         return;
     }
-    if (!request_recheck(&node->forwards.recheck, peer, item->bytes)) {
+    if (!request_recheck(&node->forward->recheck, peer, item->bytes)) {
         request_damaged(node, peer, item, now_ns, "no client could have sent");
         return;
     }

@@ -1,6 +1,7 @@
 #include "tests/simulation/health.h"
 
 #include "base/check.h"
+#include "node/recovery/recovery.h"
 #include "tests/simulation/stale.h"
 
 enum { TERMS_MAX = 1 << 16 };
@@ -34,7 +35,7 @@ void health_watch(struct process *process, struct oracle_figures *figures)
     if (metric_get(metrics, METRIC_ENTRIES_VOID) != 0) {
         world_fail("node %u: a void entry", process->id);
     }
-    if (process->node->divergence.asking) {
+    if (diverge_status(process->node).asking) {
         world_fail("node %u: the digest in the log is not its own", process->id);
     }
 }

@@ -159,7 +159,7 @@ void __wrap_fail_stop(enum exit_status status, const char *part, const char *for
 
 void node_restart(struct node *node)
 {
-    if (node->divergence.outvoted && !stale_is(process_current)) {
+    if (diverge_status(node).outvoted && !stale_is(process_current)) {
         world_fail("node %u is outvoted without a fault", node->id);
     }
     process_current->restart = true;
@@ -249,10 +249,10 @@ static void tick_run(void *data)
     uint64_t period = TICK_MS + dice_below(&world.dice, TICK_SPREAD_MS);
     world_after(process_delay(process, period * MILLISECONDS), process, tick_run, process);
     node_tick(process->node, clock_monotonic_ns(&process->clock));
-    if (process->node->removed && !joins_removed(process)) {
+    if (membership_is_removed(process->node) && !joins_removed(process)) {
         world_fail("node %u takes itself for removed", process->id);
     }
-    if (process->node->removed) {
+    if (membership_is_removed(process->node)) {
         process->held = true;
         process_die(DEATH_STOP, "removed");
     }

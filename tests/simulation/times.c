@@ -1,6 +1,7 @@
 #include "tests/simulation/times.h"
 
 #include "base/check.h"
+#include "node/cluster/cluster.h"
 
 #define SECOND INT64_C(1000000000)
 #define DAY    (86400 * SECOND)
@@ -86,7 +87,7 @@ bool times_settled(void)
     if (!times.sound || leader == NULL) {
         return !times.sound;
     }
-    const struct log_clock *clock = &leader->node->log_clock;
+    const struct log_clock *clock = clocks_log(leader->node);
     const int64_t ahead_ns = (int64_t)clock_boot_ns(&leader->clock) + clock->offset_ns - true_now();
     return clock->state == LOG_CLOCK_SURE && ahead_ns <= AHEAD && -ahead_ns <= AHEAD;
 }

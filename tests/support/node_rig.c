@@ -2,6 +2,7 @@
 
 #include "consensus/raft/internal.h"
 #include "gateway/methods/method.h"
+#include "node/cluster/cluster.h"
 #include "node/request/request.h"
 #include "node/wiring.h"
 #include "tests/support/check.h"
@@ -75,7 +76,7 @@ int node_rig_set_up(void **state)
     rig->node.role = ROLE_FOLLOWER;
     rig->node.term = 1;
     rig->node.leader = 2;
-    log_clock_hear(&rig->node.log_clock, 1, true, LOG_CLOCK_SURE, WALL_OFFSET_NS);
+    log_clock_hear(clocks_log(&rig->node), 1, true, LOG_CLOCK_SURE, WALL_OFFSET_NS);
     *state = rig;
     return 0;
 }
@@ -116,14 +117,8 @@ int node_rig_tear_down(void **state)
     }
     assert_int_equal(atomic_load(&node->admission.bytes), 0);
     ledger_close(node->ledger);
-    forward_close(node);
-    queue_deinit(&node->inbox);
-    queue_deinit(&node->events);
+    node_release(node);
     queue_deinit(&rig->worker.answers);
-    pthread_mutex_destroy(&node->status_lock);
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        buffer_deinit(&node->peers[i].out);
-    }
     datadir_close(node->dir);
     test_dir_remove(rig->root);
     free(rig);

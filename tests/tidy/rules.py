@@ -131,6 +131,8 @@ WITHOUT_TEST = {
     "gateway/methods/params.c": "tests/cluster/test_missing.py",
     "ledger/archive/recall.c": "tests/cluster/test_missing.py",
     "ledger/rules/seen.c": "tests/unit/ledger/engine/test_classify.c",
+    "node/state/module_state.c": "tests/unit/node/recovery/test_diverge.c",
+    "node/recovery/poll.c": "tests/unit/node/recovery/test_diverge.c",
     "node/state/peers.c": "tests/unit/node/cluster/test_membership.c",
     "node/state/restart.c": "tests/cluster/test_lagging.py",
     "node/transfer/copy_asked.c": "tests/cluster/test_lagging.py",

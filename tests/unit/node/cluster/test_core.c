@@ -113,11 +113,11 @@ static void no_epoch_begins_without_a_clock(void **state)
 {
     struct stage *stage = *state;
     struct node *node = &stage->rig->node;
-    const struct log_clock known = node->log_clock;
-    node->log_clock = (struct log_clock){0};
+    const struct log_clock known = *clocks_log(node);
+    *clocks_log(node) = (struct log_clock){0};
     trio_run_until(stage->trio, tried_twice, stage->rig, 20000, "two barriers are applied");
     assert_false(node->epoch_runs);
-    node->log_clock = known;
+    *clocks_log(node) = known;
     await_epoch(stage);
     check_pays(stage, "EUR");
 }
@@ -136,7 +136,7 @@ static bool epoch_runs_among_clocks(struct trio *trio, void *data)
 static void the_first_time_of_an_epoch_is_that_of_a_majority(void **state)
 {
     struct stage *stage = *state;
-    stage->rig->node.log_clock.offset_ns += INT64_C(31536000000000000);
+    clocks_log(&stage->rig->node)->offset_ns += INT64_C(31536000000000000);
     trio_run_until(stage->trio, epoch_runs_among_clocks, stage->rig, 20000, "an epoch begins");
     check_pays(stage, "EUR");
     assert_true(ledger_thread_position(stage->rig->node.ledger_thread).time_ns <=
@@ -163,13 +163,14 @@ static void an_outcome_that_differed_before_the_epoch_costs_one_barrier(void **s
     struct node *node = &stage->rig->node;
     await_epoch(stage);
     event_send(stage->rig, LEDGER_EVENT_DIFFERENT);
-    while (!node->barrier_waits) {
+    const uint64_t proposed = metric_get(&node->metrics, METRIC_ENTRIES_PROPOSED);
+    while (metric_get(&node->metrics, METRIC_ENTRIES_PROPOSED) == proposed) {
         stage->rig->now_ns += UINT64_C(1000000);
         core_tick(node, stage->rig->now_ns);
     }
     event_send(stage->rig, LEDGER_EVENT_DIFFERENT); /* the barrier under way counts no more */
-    assert_false(node->barrier_waits);
     await_epoch(stage);
+    assert_true(metric_get(&node->metrics, METRIC_ENTRIES_PROPOSED) >= proposed + 2);
     assert_int_equal(node->epoch, 2);
 }
 
@@ -179,7 +180,8 @@ static void a_follower_takes_no_notice_of_an_outcome(void **state)
     struct node *node = &stage->rig->node;
     assert_int_equal(node->role, ROLE_FOLLOWER);
     event_send(stage->rig, LEDGER_EVENT_DIFFERENT);
-    assert_int_equal(node->barrier_retry_at_ns, 0);
+    core_tick(node, stage->rig->now_ns + UINT64_C(1000000000));
+    assert_int_equal(metric_get(&node->metrics, METRIC_ENTRIES_PROPOSED), 0);
 }
 
 /* raft takes no more for now: what was verified is not proposed, and an epoch follows. */

@@ -13,6 +13,7 @@ static void memory_and_open_files_are_told(void **state)
     struct node_rig *rig = *state;
     struct node *node = &rig->node;
     enum { REQUESTS_BYTES = 4096 };
+    footprint_open(node);
     assert_int_equal(uv_loop_init(&node->loop), 0);
     atomic_fetch_add(&node->admission.bytes, REQUESTS_BYTES);
     footprint_tick(node, rig->now_ns);
@@ -24,9 +25,9 @@ static void memory_and_open_files_are_told(void **state)
     assert_in_range(value(rig, METRIC_MEMORY_OTHER), 1, value(rig, METRIC_MEMORY_LIMIT));
     assert_true(value(rig, METRIC_MEMORY_FILE) > 0);
     footprint_tick(node, rig->now_ns + UINT64_C(4999000000));
-    assert_false(node->footprint.reads);
+    assert_false(uv_loop_alive(&node->loop));
     footprint_tick(node, rig->now_ns + UINT64_C(5000000000));
-    assert_true(node->footprint.reads);
+    assert_true(uv_loop_alive(&node->loop));
     assert_int_equal(uv_run(&node->loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&node->loop), 0);
     atomic_fetch_sub(&node->admission.bytes, REQUESTS_BYTES);

@@ -1,6 +1,7 @@
 /* What nodes tell of themselves, and what cluster.status makes of it. */
 #include "consensus/raft/internal.h"
 #include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 
@@ -128,7 +129,9 @@ static void a_node_is_ready_when_it_can_serve(void **state)
     hear(rig);
     expect_ready(rig, "the node is catching up with the leader");
     node_peer(node, 2)->status.index = 1;
-    node->lag = (struct lag){0};
+    node->leader = 0; /* without a leader the node forgets how far behind it was */
+    gossip_refresh(node);
+    node->leader = 2;
     expect_ready(rig, "");
     rig->now_ns += (uint64_t)PEER_SILENT_MS * 1000000;
     expect_ready(rig, "the leader is not responding"); /* its connection may hang */
@@ -147,7 +150,7 @@ static void a_node_is_ready_when_it_can_serve(void **state)
     expect_ready(rig, "the leader has just been elected");
     node_rig_lead(rig);
     expect_ready(rig, "");
-    node->divergence.asking = true;
+    diverge_begin(node, 1, &(struct digest){{1}});
     expect_ready(rig, "the node is comparing its state with its peers");
     node->stop = STOP_DRAIN;
     expect_ready(rig, "the node is stopping");
@@ -175,9 +178,10 @@ static void a_node_whose_threads_hang_is_not_ready(void **state)
     expect_hanging(rig, true); /* the ledger's thread */
     node_rig_step(rig);
     expect_hanging(rig, false);
-    atomic_store(&rig->node.ticked_ns, rig->now_ns - most_ns - 1);
+    rig->node.gossip_at_ns = UINT64_MAX;
+    gossip_tick(&rig->node, rig->now_ns - most_ns - 1);
     expect_hanging(rig, true); /* the core's */
-    atomic_store(&rig->node.ticked_ns, rig->now_ns);
+    gossip_tick(&rig->node, rig->now_ns);
     expect_hanging(rig, false);
 }
 

@@ -66,10 +66,10 @@ static void a_leader_without_room_hands_over_to_one_that_has_it(void **state)
     assert_true(transfers == 2 && !refuses(rig));
     rig->node.role = ROLE_FOLLOWER;
     look_after(rig, 20 * SECOND, ROOM_ENOUGH);
-    assert_true(transfers == 2 && !refuses(rig) && rig->node.room == ROOM_SHORT);
+    assert_true(transfers == 2 && !refuses(rig) && rig->node.storage.room == ROOM_SHORT);
     rig->config.disk_reserve_bytes = 0;
     look_after(rig, SECOND, ROOM_ENOUGH);
-    assert_int_equal(rig->node.room, ROOM_ENOUGH);
+    assert_int_equal(rig->node.storage.room, ROOM_ENOUGH);
 }
 
 static void where_nobody_has_room_payments_are_refused(void **state)
@@ -78,7 +78,7 @@ static void where_nobody_has_room_payments_are_refused(void **state)
     node_rig_lead(rig);
     rig->config.disk_reserve_bytes = UINT64_MAX;
     look_after(rig, SECOND, ROOM_SHORT);
-    assert_true(transfers == 0 && refuses(rig) && rig->node.room == ROOM_REFUSES);
+    assert_true(transfers == 0 && refuses(rig) && rig->node.storage.room == ROOM_REFUSES);
     static struct cluster_status status;
     rig->node.leader = 1;
     gossip_refresh(&rig->node);
@@ -202,7 +202,7 @@ static void live_in_turns(struct node_rig *rig, uint64_t stopped_ns, uint64_t sp
     for (uint64_t end_ns = rig->now_ns + span_ns; rig->now_ns < end_ns;) {
         rig->now_ns += stopped_ns;
         for (int i = 0; i < 10; i++) {
-            pace_look(&rig->node.pace, rig->now_ns += SECOND / 100);
+            handover_tick(&rig->node, rig->now_ns += SECOND / 100);
         }
         look_after(rig, 0, room);
     }

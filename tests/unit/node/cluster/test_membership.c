@@ -27,23 +27,31 @@ static void a_wish_goes_to_the_leader(void **state)
     assert_false(node_rig_sent(rig, 2, &item));
 }
 
+static bool members_pending(struct node_rig *rig)
+{
+    struct cluster_status status;
+    node_status(&rig->node, &status);
+    return status.members_pending;
+}
+
 /* What is verified while a node gets its vote is proposed afterwards, in its order. */
 static void entries_wait_for_a_moment(void **state)
 {
     struct node_rig *rig = *state;
     struct node *node = &rig->node;
     node_rig_lead(rig);
-    node->hold_until_ns = rig->now_ns + (uint64_t)MEMBERS_HOLD_MS * 1000000;
+    core_hold(node, rig->now_ns + (uint64_t)MEMBERS_HOLD_MS * 1000000);
     struct ledger_event *event = calloc(1, sizeof(*event));
     assert_non_null(event);
-    event->queued.kind = LEDGER_EVENT_ENTRY; /* of an epoch that is over: it is dropped */
+    event->queued.kind = LEDGER_EVENT_ENTRY;
+    event->epoch = node->epoch; /* the rig has no Raft leader, so proposing it ends the epoch */
     queue_push_always(&node->events, &event->queued.node, 0);
     core_events(node);
-    assert_false(list_empty(&node->entries_held));
+    assert_true(node->epoch_runs);
     pass(rig, MEMBERS_HOLD_MS / 2);
-    assert_false(list_empty(&node->entries_held));
+    assert_true(node->epoch_runs);
     pass(rig, MEMBERS_HOLD_MS / 2);
-    assert_true(list_empty(&node->entries_held));
+    assert_false(node->epoch_runs);
 }
 
 static void the_status_tells_of_uncommitted_members(void **state)
@@ -51,10 +59,10 @@ static void the_status_tells_of_uncommitted_members(void **state)
     struct node_rig *rig = *state;
     rig->node.consensus->raft->configuration_uncommitted_index = 7;
     gossip_refresh(&rig->node);
-    assert_true(rig->node.status.members_pending);
+    assert_true(members_pending(rig));
     rig->node.consensus->raft->configuration_uncommitted_index = 0;
     gossip_refresh(&rig->node);
-    assert_false(rig->node.status.members_pending);
+    assert_false(members_pending(rig));
 }
 
 /* As a peer says it, whose members are newer than this node's. */
@@ -80,16 +88,16 @@ static void a_node_that_was_removed_ends(void **state)
     hear(rig, 2, false);
     hear(rig, 3, false);
     pass(rig, STATUS_PERIOD_MS);
-    assert_false(node->removed); /* it never was one: it waits to be taken in */
+    assert_false(membership_is_removed(node)); /* it never was one: it waits to be taken in */
     raft->configuration_committed = (struct raft_configuration){.servers = &self, .n = 1};
     hear(rig, 2, false);
     hear(rig, 3, true);
     pass(rig, STATUS_PERIOD_MS);
-    assert_false(node->removed);
+    assert_false(membership_is_removed(node));
     hear(rig, 2, false);
     hear(rig, 3, false);
     pass(rig, STATUS_PERIOD_MS);
-    assert_true(node->removed);
+    assert_true(membership_is_removed(node));
     raft->configuration_committed = (struct raft_configuration){0};
 }
 

@@ -14,6 +14,8 @@ static char program[] = "test";
 static char restarted[] = "restarted";
 static char *restart_arguments[] = {program, restarted, NULL};
 
+enum { FIRST_TICKET = 1 };
+
 static const struct scrub_finding odd = {.seq = 3, .table = TABLE_META, .what = "it is odd"};
 
 static void next_round(struct node_rig *rig)
@@ -31,7 +33,7 @@ static bool asked(struct node_rig *rig, uint32_t peer, struct link_item *item)
 static void tell(struct node_rig *rig, uint32_t peer, enum scrub_verdict verdict)
 {
     const struct link_item item = {
-        .kind = LINK_FINDING_TELL, .ticket = rig->node.contradiction.ticket, .verdict = verdict};
+        .kind = LINK_FINDING_TELL, .ticket = FIRST_TICKET, .verdict = verdict};
     contradiction_on_tell(&rig->node, peer, &item);
 }
 
@@ -68,7 +70,9 @@ static void nobody_is_answered_before_it_is_clear_at_a_start(void **state)
     assert_false(admission_has_room(&node->admission, 0));
     assert_false(admission_reads(&node->admission, READ_STALE, 0));
     gossip_refresh(node);
-    assert_false(node->status.ready);
+    struct cluster_status status;
+    node_status(node, &status);
+    assert_false(status.ready);
     contradiction_tick(node, rig->now_ns);
     assert_true(asked(rig, 2, &item) && asked(rig, 3, &item));
     tell(rig, 2, SCRUB_UNCLEAR);

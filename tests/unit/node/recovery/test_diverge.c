@@ -17,7 +17,17 @@ static int setup(void **state)
     for (uint32_t i = 0; i < node.peers_count; i++) {
         node.peers[i].id = i + 2;
     }
-    node.divergence = (struct divergence){.asking = true, .seq = SEQ, .ours = ours, .same = 1};
+    node.clock = clock_system();
+    list_init(&node.states);
+    diverge_open(&node);
+    diverge_begin(&node, SEQ, &ours);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    node_states_free(&node);
     return 0;
 }
 
@@ -32,9 +42,9 @@ static void a_majority_with_the_same_digest_lets_the_node_go_on(void **state)
 {
     (void)state;
     tell(2, true);
-    assert_true(node.divergence.asking);
+    assert_true(diverge_status(&node).asking);
     tell(3, true);
-    assert_false(node.divergence.asking);
+    assert_false(diverge_status(&node).asking);
 }
 
 static void a_peer_that_answers_twice_counts_once(void **state)
@@ -42,20 +52,21 @@ static void a_peer_that_answers_twice_counts_once(void **state)
     (void)state;
     tell(2, true);
     tell(2, true);
-    assert_true(node.divergence.asking);
+    assert_true(diverge_status(&node).asking);
     tell(4, false);
     tell(4, false);
     tell(5, false);
-    assert_true(node.divergence.asking);
+    assert_true(diverge_status(&node).asking);
     tell(3, true);
-    assert_false(node.divergence.asking);
+    assert_false(diverge_status(&node).asking);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(a_majority_with_the_same_digest_lets_the_node_go_on, setup),
-        cmocka_unit_test_setup(a_peer_that_answers_twice_counts_once, setup),
+        cmocka_unit_test_setup_teardown(a_majority_with_the_same_digest_lets_the_node_go_on, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_peer_that_answers_twice_counts_once, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { SEQ = 40, LONG_NS = 10 };
+enum { SEQ = 40, ASK_NS = 2000000000 };
 
 static const struct digest ours = {{1}};
 static const struct digest other = {{2}};
@@ -23,7 +23,7 @@ static void tell(struct node_rig *rig, uint32_t peer, bool known, const struct d
 
 static uint64_t past_the_deadline(const struct node_rig *rig)
 {
-    return rig->node.divergence.deadline_ns + 1;
+    return rig->now_ns + ASK_NS;
 }
 
 static void all_peers_are_asked_and_nothing_new_is_taken(void **state)
@@ -36,12 +36,13 @@ static void all_peers_are_asked_and_nothing_new_is_taken(void **state)
         assert_int_equal(item.kind, LINK_DIGEST_ASK);
         assert_true(item.seq == SEQ && digest_equal(&item.digest, &ours));
     }
-    assert_true(rig->node.divergence.asking);
+    assert_true(diverge_status(&rig->node).asking);
     assert_false(admission_has_room(&rig->node.admission, 1));
     struct link_item item;
     diverge_begin(&rig->node, SEQ + 1, &ours); /* one question at a time */
     assert_false(node_rig_sent(rig, 2, &item));
-    assert_true(rig->node.divergence.seq == SEQ);
+    tell(rig, 2, true, &ours);
+    assert_false(diverge_status(&rig->node).asking);
 }
 
 static void with_the_majority_the_node_goes_on(void **state)
@@ -49,9 +50,9 @@ static void with_the_majority_the_node_goes_on(void **state)
     struct node_rig *rig = *state;
     diverge_begin(&rig->node, SEQ, &ours);
     tell(rig, 2, true, &other);
-    assert_true(rig->node.divergence.asking);
+    assert_true(diverge_status(&rig->node).asking);
     tell(rig, 3, true, &ours);
-    assert_false(rig->node.divergence.asking);
+    assert_false(diverge_status(&rig->node).asking);
     assert_true(admission_has_room(&rig->node.admission, 1));
     diverge_tick(&rig->node, past_the_deadline(rig)); /* over */
 }
@@ -64,11 +65,9 @@ static void answers_to_another_question_do_not_count(void **state)
     const struct link_item item = {
         .kind = LINK_DIGEST_TELL, .seq = SEQ + 1, .known = true, .digest = ours};
     diverge_on_tell(&rig->node, 2, &item);
-    assert_true(rig->node.divergence.asking);
-    assert_int_equal(rig->node.divergence.same, 1);
-    assert_int_equal(rig->node.divergence.other, 0);
-    diverge_tick(&rig->node, rig->node.divergence.deadline_ns - LONG_NS);
-    assert_true(rig->node.divergence.asking);
+    assert_true(diverge_status(&rig->node).asking);
+    diverge_tick(&rig->node, past_the_deadline(rig) - 1);
+    assert_true(diverge_status(&rig->node).asking);
 }
 
 static void an_own_digest_is_told_and_a_difference_looked_into(void **state)
@@ -82,11 +81,11 @@ static void an_own_digest_is_told_and_a_difference_looked_into(void **state)
     diverge_on_digest(&rig->node, 3, SEQ, false, &ours, &other);
     assert_true(node_rig_sent(rig, 3, &item));
     assert_false(item.known);
-    assert_false(rig->node.divergence.asking);
+    assert_false(diverge_status(&rig->node).asking);
     diverge_on_digest(&rig->node, 3, SEQ, true, &ours, &other);
     assert_true(node_rig_sent(rig, 3, &item));
     assert_true(item.kind == LINK_DIGEST_TELL && item.known);
-    assert_true(rig->node.divergence.asking);
+    assert_true(diverge_status(&rig->node).asking);
 }
 
 /* While the third node is down one forged question must not end the others. */
@@ -94,21 +93,22 @@ static void a_peer_alone_ends_nobody(void **state)
 {
     struct node_rig *rig = *state;
     struct node *node = &rig->node;
+    struct link_item question;
     diverge_on_digest(node, 2, SEQ, true, &ours, &other);
     for (uint32_t i = 0; i < 3; i++) {
+        assert_true(node_rig_sent(rig, 3, &question));
         const struct link_item lie = {
-            .kind = LINK_DIGEST_TELL, .seq = node->divergence.seq, .known = true, .digest = other};
+            .kind = LINK_DIGEST_TELL, .seq = question.seq, .known = true, .digest = other};
         diverge_on_tell(node, 2, &lie);
         assert_false(admission_has_room(&node->admission, 1));
         diverge_tick(node, past_the_deadline(rig));
-        assert_true(node->divergence.asking);
+        assert_true(diverge_status(node).asking);
     }
-    const struct link_item truth = {.kind = LINK_DIGEST_TELL,
-                                    .seq = node->divergence.seq,
-                                    .known = true,
-                                    .digest = node->divergence.ours};
+    assert_true(node_rig_sent(rig, 3, &question));
+    const struct link_item truth = {
+        .kind = LINK_DIGEST_TELL, .seq = question.seq, .known = true, .digest = question.digest};
     diverge_on_tell(node, 2, &truth);
-    assert_false(node->divergence.asking);
+    assert_false(diverge_status(node).asking);
     assert_true(admission_has_room(&node->admission, 1));
 }
 
@@ -190,7 +190,7 @@ static void where_no_majority_agrees_the_node_waits(void **state)
     diverge_begin(node, SEQ, &ours);
     tell(rig, 2, true, &other);
     diverge_tick(node, past_the_deadline(rig));
-    assert_true(node->divergence.asking);
+    assert_true(diverge_status(node).asking);
     assert_true(metric_get(&node->metrics, METRIC_WRONG_RESULT_TIME) == 0);
     /* The end of another reason to reject requests does not end this one. */
     atomic_store(&node->admission.full, false);
@@ -216,7 +216,7 @@ static void a_peer_that_was_behind_is_asked_again(void **state)
     assert_true(node_rig_sent(rig, 2, &item) && node_rig_sent(rig, 3, &item));
     tell(rig, 2, true, &other);
     tell(rig, 3, false, &ours);
-    diverge_tick(&rig->node, rig->node.divergence.deadline_ns - LONG_NS);
+    diverge_tick(&rig->node, past_the_deadline(rig) - 1);
     assert_true(!node_rig_sent(rig, 2, &item) && node_rig_sent(rig, 3, &item) && item.seq == SEQ);
     tell(rig, 3, true, &ours);
     assert_true(metric_get(&rig->node.metrics, METRIC_WRONG_RESULT_TIME) > 0);
@@ -227,10 +227,10 @@ static void a_status_with_another_digest_starts_a_comparison(void **state)
     struct node_rig *rig = *state;
     struct link_status status = {.seq = 1, .digest = other};
     diverge_on_status(&rig->node, 2, &status);
-    assert_false(rig->node.divergence.asking);
+    assert_false(diverge_status(&rig->node).asking);
     status.seq = 0;
     diverge_on_status(&rig->node, 2, &status);
-    assert_true(rig->node.divergence.asking);
+    assert_true(diverge_status(&rig->node).asking);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)

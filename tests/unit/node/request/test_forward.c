@@ -189,7 +189,7 @@ static void a_link_that_breaks_under_a_request_ends_the_older_ones(void **state)
         older[i] = submit(rig, &item);
     }
     call = submit(rig, &item);
-    assert_int_equal(rig->node.forwards.used, 4);
+    assert_in_range(item.ticket & UINT16_MAX, 0, 3); /* the slot */
     forward_link_down(&rig->node, 2);
     for (int i = 0; i < 3; i++) {
         expect_code(rig, older[i], CODE_UNKNOWN);
