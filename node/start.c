@@ -1,7 +1,6 @@
 /*
- * Decides with which state a node begins: wait for the network -> bring the ledger into this
- * program's format -> fetch the state if a note says so -> ledger and its thread -> raft, or where
- * it can not vouch for its log, a new life.
+ * The start of a node, as one table of states (START_STATES, at the end). A running node never
+ * repairs itself in place: it writes a marker file and restarts, and the marker selects the states.
  */
 #include "node/start.h"
 
@@ -14,6 +13,16 @@
 #include "node/wiring.h"
 
 static const char *const PART = "node";
+
+/* What the earlier states of this start have found. */
+struct start {
+    struct node *node;
+    struct consensus_options *options;
+    enum status need; /* STATUS_OK: `wanted` must be fetched. STATUS_NOT_FOUND: nothing must. */
+    struct consensus_manifest wanted; /* index 0: any state, because the own ledger is corrupt */
+    bool is_offered;                  /* it is only an offer, which may be dropped */
+    bool must_rejoin;                 /* the Raft log may have lost writes */
+};
 
 enum exit_status start_exit(enum status status)
 {
@@ -34,8 +43,9 @@ enum exit_status start_exit(enum status status)
     }
 }
 
-static enum exit_status ledger_start(struct node *node)
+static enum exit_status ledger_start(struct start *start)
 {
+    struct node *node = start->node;
     char error[512];
     struct ledger_options options = {.path = datadir_ledger_path(node->dir),
                                      .map_bytes = node->config->map_bytes,
@@ -147,8 +157,9 @@ static bool leader_seek(struct node *node)
 }
 
 /* Returns only where the node shall stop, or has no peers. */
-static enum exit_status new_life_await(struct node *node)
+static enum exit_status rejoin_await(struct start *start)
 {
+    struct node *node = start->node;
     if (node->peers_count == 0) {
         log_error(PART,
                   "cannot rejoin: the cluster has no other node. To continue with this ledger, use "
@@ -169,27 +180,41 @@ static enum exit_status new_life_await(struct node *node)
     return EXIT_DONE;
 }
 
-static enum exit_status consensus_start(struct node *node, struct consensus_options *options)
+/* A corrupt or missing Raft log leads to a rejoin. Any other failure ends the start. */
+static enum exit_status log_failed(struct start *start, enum status status, const char *error)
+{
+    log_error(PART, "%s", error);
+    start->must_rejoin = status == STATUS_CORRUPT || status == STATUS_NOT_FOUND;
+    return start->must_rejoin ? EXIT_DONE : start_exit(status);
+}
+
+static enum exit_status log_audit(struct start *start)
 {
     char error[DATADIR_ERROR_BYTES];
-    enum status status = doubt_audit(node, error, sizeof(error));
-    if (doubt_look(node)) {
-        return new_life_await(node);
+    const enum status status = doubt_audit(start->node, error, sizeof(error));
+    start->must_rejoin = doubt_look(start->node);
+    if (start->must_rejoin) {
+        return EXIT_DONE;
     }
-    probe_tell(node->port.probe, "the node is starting: loading the Raft log");
-    options->applied_index = doubt_applied_index(node);
-    if (status == STATUS_OK) {
-        status = consensus_open(&node->consensus, options, error, sizeof(error));
-    }
+    probe_tell(start->node->port.probe, "the node is starting: loading the Raft log");
+    start->options->applied_index = doubt_applied_index(start->node);
+    return status == STATUS_OK ? EXIT_DONE : log_failed(start, status, error);
+}
+
+static enum exit_status raft_start(struct start *start)
+{
+    struct node *node = start->node;
+    char error[DATADIR_ERROR_BYTES];
+    const enum status status =
+        consensus_open(&node->consensus, start->options, error, sizeof(error));
     if (status != STATUS_OK) {
-        log_error(PART, "%s", error);
-        return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND ? new_life_await(node)
-                                                                      : start_exit(status);
+        return log_failed(start, status, error);
     }
     if (!node_log_is_whole(node)) {
         consensus_close(node->consensus, NULL, NULL); /* before the loop lets it hear anybody */
         node->consensus = NULL;
-        return new_life_await(node);
+        start->must_rejoin = true;
+        return EXIT_DONE;
     }
     const bool seemed_alone = node->peers_count == 0;
     told_begin(node);
@@ -219,8 +244,9 @@ static uint64_t index_peek(struct node *node)
     return index;
 }
 
-static enum exit_status format_fit(struct node *node)
+static enum exit_status format_fit(struct start *start)
 {
+    struct node *node = start->node;
     char error[DATADIR_ERROR_BYTES];
     probe_tell(node->port.probe, "the node is starting: opening the ledger, and converting it "
                                  "if it has another store format");
@@ -241,41 +267,100 @@ static enum exit_status format_fit(struct node *node)
     return status == STATUS_OK ? EXIT_DONE : start_exit(status);
 }
 
-static enum exit_status state_fetch(struct node *node, const struct consensus_options *options)
+static enum exit_status network_await(struct start *start)
 {
-    struct consensus_manifest manifest;
-    const enum exit_status looked = damage_look(node);
-    if (looked != EXIT_DONE) {
-        return looked;
+    return await_network(start->node);
+}
+
+static enum exit_status markers_read(struct start *start)
+{
+    const enum exit_status status = damage_look(start->node);
+    if (status == EXIT_DONE) {
+        start->need = offer_or_need(start->node, &start->wanted, &start->is_offered);
     }
-    bool offered = false;
-    enum status status = offer_or_need(node, &manifest, &offered);
-    const bool is_damaged = status == STATUS_OK && manifest.index == 0;
-    const enum exit_status fitted = is_damaged ? EXIT_DONE : format_fit(node);
-    if (fitted != EXIT_DONE) {
-        return fitted;
-    }
-    if (status == STATUS_NOT_FOUND) {
-        copy_left_remove(node);
-        return EXIT_DONE;
-    }
-    if (status != STATUS_OK) {
-        log_error(PART, "the marker file needs-state is corrupt: %s", status_text(status));
+    return status;
+}
+
+static enum exit_status state_fetch(struct start *start)
+{
+    if (start->need != STATUS_OK) {
+        log_error(PART, "the marker file needs-state is corrupt: %s", status_text(start->need));
         return EXIT_DATA;
     }
-    status = copy_fetch(node, options, &manifest, offered);
-    return status == STATUS_OK || status == STATUS_CLOSED || offered ? EXIT_DONE : EXIT_DISK;
+    const enum status status =
+        copy_fetch(start->node, start->options, &start->wanted, start->is_offered);
+    return status == STATUS_OK || status == STATUS_CLOSED || start->is_offered ? EXIT_DONE
+                                                                               : EXIT_DISK;
 }
+
+static enum exit_status transfer_remove(struct start *start)
+{
+    copy_left_remove(start->node);
+    return EXIT_DONE;
+}
+
+static bool always(const struct start *start)
+{
+    (void)start;
+    return true;
+}
+
+static bool trusts_ledger(const struct start *start)
+{
+    return start->need != STATUS_OK || start->wanted.index != 0;
+}
+
+static bool needs_state(const struct start *start)
+{
+    return start->need != STATUS_NOT_FOUND;
+}
+
+static bool has_state(const struct start *start)
+{
+    return !needs_state(start);
+}
+
+static bool trusts_log(const struct start *start)
+{
+    return !start->must_rejoin;
+}
+
+static bool doubts_log(const struct start *start)
+{
+    return start->must_rejoin;
+}
+
+/*
+ * A start goes through these states in order, and skips those that do not apply. The comments name
+ * the marker files that a state reads. docs/internals/architecture.md has the same table, with the
+ * causes of each restart, and a test compares the two.
+ */
+static const struct start_state {
+    const char *name;
+    bool (*applies)(const struct start *start);
+    enum exit_status (*run)(struct start *start);
+} START_STATES[] = {
+    {"network", always, network_await},
+    {"markers", always, markers_read}, /* damaged, offered, needs-state */
+    {"convert", trusts_ledger, format_fit},
+    {"transfer", needs_state, state_fetch},
+    {"cleanup", has_state, transfer_remove},
+    {"ledger", always, ledger_start},
+    {"audit", always, log_audit},     /* doubt, identity, log-cut */
+    {"raft", trusts_log, raft_start}, /* copy-index, log-index, log-cut, peers */
+    {"rejoin", doubts_log, rejoin_await},
+};
 
 enum exit_status start_state(struct node *node, struct consensus_options *options)
 {
-    enum exit_status status = await_network(node);
-    if (status == EXIT_DONE && node->stop == STOP_NO) {
-        status = state_fetch(node, options);
+    struct start start = {.node = node, .options = options, .need = STATUS_NOT_FOUND};
+    enum exit_status status = EXIT_DONE;
+    for (size_t i = 0;
+         i < ARRAY_COUNT(START_STATES) && status == EXIT_DONE && node->stop == STOP_NO; i++) {
+        if (START_STATES[i].applies(&start)) {
+            log_debug(PART, "start state: %s", START_STATES[i].name);
+            status = START_STATES[i].run(&start);
+        }
     }
-    if (status != EXIT_DONE || node->stop != STOP_NO) {
-        return status;
-    }
-    status = ledger_start(node);
-    return status == EXIT_DONE ? consensus_start(node, options) : status;
+    return status;
 }

@@ -118,3 +118,11 @@ async def cited_tests_exist(_run):
     assert len(names) > 10, names
     missing = [name for name in names - cases if not Path(TREE, "tests", name + ".c").exists()]
     assert not missing, f"the manual cites tests that do not exist: {missing}"
+
+
+@case()
+async def start_states(_run):
+    documented = [row[0].strip("`") for row in rows("docs/internals/architecture.md")
+                  if re.fullmatch("`[a-z]+`", row[0])]
+    real = re.findall(r'^    \{"(\w+)", ', page_text("node/start.c"), re.MULTILINE)
+    assert real and documented == real, (documented, real)
