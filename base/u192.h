@@ -41,6 +41,12 @@ static inline struct u192 u192_sum(struct u192 a, struct u192 b)
         .words = {(uint64_t)low, (uint64_t)(low >> 64), a.words[2] + b.words[2] + carry}};
 }
 
+/* In two's complement, for sums that may be negative. */
+static inline struct u192 u192_negated(struct u192 a)
+{
+    return u192_sum((struct u192){.words = {~a.words[0], ~a.words[1], ~a.words[2]}}, u192_of(1));
+}
+
 /* a is not below it. */
 static inline struct u192 u192_minus(struct u192 a, u128 value)
 {

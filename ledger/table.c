@@ -76,6 +76,22 @@ static enum status digest_decode(struct text key, struct text row, void *value)
     return STATUS_OK;
 }
 
+static size_t sum_encode(const void *value, uint8_t *row)
+{
+    memcpy(row, value, sizeof(struct u192));
+    return sizeof(struct u192);
+}
+
+static enum status sum_decode(struct text key, struct text row, void *value)
+{
+    (void)key;
+    if (row.size != sizeof(struct u192)) {
+        return STATUS_CORRUPT;
+    }
+    memcpy(value, row.data, row.size);
+    return STATUS_OK;
+}
+
 static size_t user_encode(const void *value, uint8_t *row)
 {
     return user_row_write(row, value);
@@ -246,6 +262,14 @@ const struct table_kind table_kinds[] = {
                            .encode = number_encode,
                            .decode = number_decode,
                            .scrub = scrub_account_due},
+    /* Balances by effective time (ledger/dates/dates.h). */
+    [TABLE_ACCOUNT_DATES] = {.name = "account_dates",
+                             .key = KEY_BYTES,
+                             .once = true,
+                             .value_bytes = sizeof(struct u192),
+                             .encode = sum_encode,
+                             .decode = sum_decode,
+                             .scrub = scrub_account_date},
     [TABLE_ID_RUNS] = {.name = "id_runs", .key = KEY_BYTES},
     [TABLE_OLD_IDS] = {.name = "old_ids", .key = KEY_BYTES},
     [TABLE_REFERENCE_RUNS] = {.name = "reference_runs", .key = KEY_BYTES},

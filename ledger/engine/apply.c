@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/system/log.h"
+#include "ledger/dates/dates.h"
 #include "ledger/rules/group.h"
 #include "ledger/rules/void.h"
 #include "ledger/storage/store_parties.h"
@@ -64,6 +65,9 @@ void records_add(struct ledger *ledger, const struct command *command,
     struct view *view = &ledger->store_view.view;
     assert(code_stored(decision->code));
     account_events_put(view, command, decision);
+    if (command_is_dated(command)) {
+        dates_put(&ledger->store_view, &command->payment, decision);
+    }
     hasher_add(ledger->hasher, view->record.data, view->record.size);
     const bool one_leg = decision->sides_count == 2;
     tail_add(ledger->tail,

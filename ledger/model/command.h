@@ -218,6 +218,12 @@ static inline bool payment_holds(const struct payment *payment)
     return payment->kind != KIND_PLAIN && payment->kind != KIND_REFUND;
 }
 
+/* Does it move money if it is accepted? */
+static inline bool payment_posts(const struct payment *payment)
+{
+    return !payment_holds(payment) || payment->kind == KIND_CAPTURE;
+}
+
 /* Does it add its amounts to what is held? */
 static inline bool payment_reserves(const struct payment *payment)
 {

@@ -30,6 +30,7 @@ enum table {
     TABLE_IN_FORCE,
     TABLE_ACCOUNT_EVENTS,
     TABLE_ACCOUNT_DUE,
+    TABLE_ACCOUNT_DATES,
     TABLE_COUNT,
     /* The store keeps parts of the tables above in these. Only ledger/storage/ uses them. */
     TABLE_ID_RUNS = TABLE_COUNT,
@@ -131,6 +132,7 @@ enum status scrub_due(struct scrub *scrub, const struct store_row *row, const vo
 enum status scrub_account_event(struct scrub *scrub, const struct store_row *row,
                                 const void *value);
 enum status scrub_account_due(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_account_date(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_held(struct scrub *scrub);
 enum status scrub_user(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_user_id(struct scrub *scrub, const struct store_row *row, const void *value);

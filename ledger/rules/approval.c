@@ -115,6 +115,8 @@ static bool is_step_of(const struct payment *step, const struct payment *first)
 {
     bool same = step->kind == first->kind && step->force == first->force &&
                 step->legs_count == first->legs_count &&
+                step->has_effective_at == first->has_effective_at &&
+                step->effective_at_ns == first->effective_at_ns &&
                 IMPLIES(payment_follows(first), uuid_equal(&step->original, &first->original));
     for (uint32_t i = 0; same && i < first->legs_count; i++) {
         same = step->legs[i].debit.number == first->legs[i].debit.number &&

@@ -74,6 +74,8 @@ enum status MUST_CHECK scrub_events_indexed(struct scrub *scrub, const struct st
                                             uint64_t seq);
 enum status MUST_CHECK scrub_due_indexed(struct scrub *scrub, const struct store_row *row,
                                          int64_t ends_ns);
+/* Of the payment in `record` and `command`: does it have its rows in account_dates? */
+enum status MUST_CHECK scrub_dates_indexed(struct scrub *scrub, const struct store_row *row);
 /* Of the payment in `record` and `command`: have the counters that it moved come so far? */
 enum status MUST_CHECK scrub_counted(struct scrub *scrub, const struct store_row *row);
 

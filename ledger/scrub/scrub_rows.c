@@ -245,8 +245,10 @@ enum status payment_create_scrub(struct scrub *scrub, const struct store_row *ro
     if (!decision_recorded(&scrub->record.decision)) {
         return STATUS_OK; /* aborted with its batch: its id may be another payment's */
     }
-    enum status status =
-        payment_waited(scrub->record.decision.wait.status) ? scrub_wait(scrub, row) : STATUS_OK;
+    enum status status = payment->has_effective_at ? scrub_dates_indexed(scrub, row) : STATUS_OK;
+    if (status == STATUS_OK && payment_waited(scrub->record.decision.wait.status)) {
+        status = scrub_wait(scrub, row);
+    }
     if (status != STATUS_OK || payment->step != STEP_NONE) {
         return status == STATUS_OK ? sides_reached(scrub, row) : status;
     }

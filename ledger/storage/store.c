@@ -18,9 +18,9 @@
 static_assert(sizeof(size_t) == 8, "numbers are MDB_INTEGERKEY keys of 8 bytes");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "keys are little-endian on disk");
 
-/* Format 11 has 29 tables. Each further one makes a new format by itself: else an older file, which
- * lacks it, would be taken for damaged. */
-enum { STORE_FORMAT_VERSION = 11 + (STORE_TABLE_COUNT - 29) + NEXT_FORMATS };
+enum { STORE_FORMAT_VERSION = 12 + NEXT_FORMATS };
+/* An older file lacks a new table, and would be reported as corrupt. */
+static_assert(STORE_TABLE_COUNT == 30, "a new table needs a store format that no release has");
 enum { STORE_FILE_MODE = 0600, NEEDS_BYTES = 80, PAGE_BYTES = 4096 };
 
 struct store_sizes store_sizes = {.small_run_keys = KEY_SMALL_RUN_KEYS,
@@ -381,9 +381,9 @@ uint64_t store_write_pages(struct store *store)
         return 0;
     }
     static const enum table scattered[] = {
-        TABLE_ACCOUNTS,    TABLE_ACCOUNT_IDS,    TABLE_PAYMENT_IDS,
-        TABLE_REFERENCES,  TABLE_OLD_IDS,        TABLE_OLD_REFERENCES,
-        TABLE_ORDERED_IDS, TABLE_ACCOUNT_EVENTS, TABLE_ACCOUNT_DUE};
+        TABLE_ACCOUNTS,    TABLE_ACCOUNT_IDS,    TABLE_PAYMENT_IDS, TABLE_REFERENCES,
+        TABLE_OLD_IDS,     TABLE_OLD_REFERENCES, TABLE_ORDERED_IDS, TABLE_ACCOUNT_EVENTS,
+        TABLE_ACCOUNT_DUE, TABLE_ACCOUNT_DATES};
     uint64_t pages = 0;
     for (size_t i = 0; i < ARRAY_COUNT(scattered); i++) {
         const enum table table = scattered[i];

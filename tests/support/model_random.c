@@ -165,7 +165,7 @@ static struct model_payment *payment_make(struct model_world *world)
     payment->reference =
         model_one_in(world, 8) ? (int)model_below(world, MODEL_REFERENCES) : MODEL_NONE;
     payment->valid_until_ns = model_one_in(world, 10) ? random_time(world) : 0;
-    payment->effective_at_ns = model_one_in(world, 10) ? random_time(world) : 0;
+    payment->effective_at_ns = model_one_in(world, 5) ? model_random_date(world) : 0;
     payment->hold_seconds = model_one_in(world, 5) ? 1 + model_below(world, 20) : 0;
     if (world->model.level >= 2 && model_one_in(world, 5)) {
         random_extras(world, payment);

@@ -123,6 +123,11 @@ void model_compare_holds(struct model_world *world);
 /* What followed a payment: of many. */
 void model_check_followers(struct model_world *world);
 
+/* ---- model_dates.c ------------------------------------------------------------------------- */
+
+/* Near ledger time, on and beside the boundaries of slots, or in the first or last year. */
+int64_t model_random_date(struct model_world *world);
+
 /* ---- model_events.c ------------------------------------------------------------------------- */
 
 /* Balances kept from the follower's events alone. */

@@ -1,0 +1,46 @@
+/*
+ * The table `account_dates`: each record owns its rows, and each row equals the row before it plus
+ * the record's amount. The end of the pass finds rows without an owner by their number.
+ */
+#include "ledger/scrub/scrub_internal.h"
+
+#include "ledger/dates/dates.h"
+
+static enum status change_check(struct scrub *scrub, const struct store_row *row,
+                                struct date_change *change)
+{
+    uint8_t key[DATE_KEY_BYTES];
+    struct u192 stored;
+    struct u192 before;
+    scrub_owns(scrub, TABLE_ACCOUNT_DATES, change->key.seq);
+    enum status status =
+        store_value(scrub->txn, TABLE_ACCOUNT_DATES, date_key_write(&change->key, key), &stored);
+    if (status != STATUS_OK) {
+        return scrub_referred(scrub, row, status, "it is not in account_dates");
+    }
+    change->key.seq--;
+    status = dates_sum(scrub->txn, &change->key, &before);
+    return status == STATUS_OK && !u192_equal(stored, u192_sum(before, change->amount))
+               ? scrub_wrong(scrub, row, "its sum in account_dates is wrong")
+               : status;
+}
+
+enum status scrub_dates_indexed(struct scrub *scrub, const struct store_row *row)
+{
+    struct date_change changes[DATE_ROWS_MAX];
+    const uint32_t count = dates_changes(&scrub->command.payment, &scrub->record.decision, changes);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        status = change_check(scrub, row, &changes[i]);
+    }
+    return status;
+}
+
+enum status scrub_account_date(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    (void)value;
+    struct date_key key;
+    return date_key_read(row->key, &key) && key.seq <= scrub->now.seq
+               ? STATUS_OK
+               : scrub_wrong(scrub, row, "the row makes no sense");
+}
