@@ -97,7 +97,7 @@ static const struct field_spec payment_fields[] = {
     {"release", TYPE_UUID, false, "id of a hold to release", FIELD_RELEASE,
      offsetof(struct payment, original), .has = offsetof(struct payment, kind), .is = KIND_RELEASE},
     {"force", TYPE_BOOLEAN, false,
-     "with refund: ignore freezes and overdraft limits; administrators only", FIELD_FORCE,
+     "with refund: ignore freezes and overdraft limits; needs admin, or force in may", FIELD_FORCE,
      offsetof(struct payment, force)},
     {"up_to", TYPE_BOOLEAN, false, "short form: amount is a ceiling; take what the source has",
      FIELD_UP_TO, offsetof(struct payment, up_to), .shorthand = true,
@@ -145,6 +145,8 @@ static const struct field_spec user_create_fields[] = {
      .has = offsetof(struct user_create, has_fingerprint)},
     {"rate", TYPE_INTEGER, false, "requests per second at each node; 0: no limit", FIELD_RATE,
      offsetof(struct user_create, rate), .has = offsetof(struct user_create, has_rate)},
+    {"may", TYPE_CHOICES, false, "further permissions of a pay user, on its own accounts",
+     FIELD_MAY, offsetof(struct user_create, may), .level = LEVEL_WALLET, .choices = may_names},
 };
 
 static const struct field_spec user_update_fields[] = {
@@ -161,6 +163,9 @@ static const struct field_spec user_update_fields[] = {
      .has = offsetof(struct user_update, has_if_seq), .retry_free = true},
     {"rate", TYPE_INTEGER, false, "requests per second at each node; 0: no limit", FIELD_RATE,
      offsetof(struct user_update, rate), .has = offsetof(struct user_update, has_rate)},
+    {"may", TYPE_CHOICES, false, "replaces the further permissions of a pay user; empty: none",
+     FIELD_MAY, offsetof(struct user_update, may), .has = offsetof(struct user_update, has_may),
+     .level = LEVEL_WALLET, .choices = may_names},
 };
 
 static const struct field_spec key_create_fields[] = {

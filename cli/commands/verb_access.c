@@ -166,9 +166,9 @@ enum client_exit whoami_run(struct console *console)
         return end;
     }
     const struct text user = member_text(reply.result, "user");
-    const struct text role = member_text(reply.result, "role");
-    (void)fprintf(console->out, "%.*s (%.*s), by ", (int)user.size, user.data, (int)role.size,
-                  role.data);
+    char role[USER_ROLE_TEXT_BYTES];
+    user_role_format(reply.result, role);
+    (void)fprintf(console->out, "%.*s (%s), by ", (int)user.size, user.data, role);
     if (member(reply.result, "key_number") != NULL) {
         (void)fprintf(console->out, "key %lld",
                       (long long)member_integer(reply.result, "key_number"));

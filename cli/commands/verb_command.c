@@ -165,7 +165,7 @@ void patterns_write(struct json_writer *writer, const char *name, const char *va
 {
     json_key(writer, name);
     json_array_open(writer);
-    for (const char *at = value; at != NULL;) {
+    for (const char *at = value[0] != '\0' ? value : NULL; at != NULL;) {
         const size_t size = strcspn(at, ",");
         json_text(writer, (struct text){.data = at, .size = size});
         at = at[size] == ',' ? at + size + 1 : NULL;
@@ -184,7 +184,7 @@ static enum client_exit value_write(struct console *console, struct json_writer 
     if (field->type == TYPE_BOOLEAN &&
         (strcmp(value, "true") == 0 || strcmp(value, "false") == 0)) {
         json_field_boolean(writer, field->name, value[0] == 't');
-    } else if (field->type == TYPE_PATTERNS) {
+    } else if (field->type == TYPE_PATTERNS || field->type == TYPE_CHOICES) {
         patterns_write(writer, field->name, value);
     } else if (field->type == TYPE_METADATA) {
         json_key(writer, field->name);

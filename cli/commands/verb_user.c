@@ -138,6 +138,9 @@ enum client_exit user_create_run(struct console *console)
     if (accounts != NULL) {
         patterns_write(&writer, "accounts", accounts);
     }
+    if (args_has(&console->args, "--may")) {
+        patterns_write(&writer, "may", args_value(&console->args, "--may", 0));
+    }
     if (args_has(&console->args, "--rate")) {
         json_field_unsigned(&writer, "rate", rate);
     }
@@ -152,19 +155,32 @@ enum client_exit user_create_run(struct console *console)
     return new_key_end(console, &key, end, &reply);
 }
 
+static void words_append(char *text, size_t size, const struct value *words, const char *separator)
+{
+    for (const struct value *one = value_first(words); one != NULL; one = value_next(one)) {
+        const size_t used = strlen(text);
+        (void)snprintf(text + used, size - used, "%s%.*s", used > 0 ? separator : "",
+                       (int)value_text(one).size, value_text(one).data);
+    }
+}
+
+void user_role_format(const struct value *user, char text[USER_ROLE_TEXT_BYTES])
+{
+    const struct text role = member_text(user, "role");
+    (void)snprintf(text, USER_ROLE_TEXT_BYTES, "%.*s", (int)role.size, role.data);
+    words_append(text, USER_ROLE_TEXT_BYTES, member(user, "may"), "+");
+}
+
 static void user_row(void *data, const struct value *user)
 {
     struct table *table = data;
     char accounts[USER_PATTERNS_MAX * (ACCOUNT_ID_BYTES_MAX + 1)] = "";
     char keys[USER_KEYS_MAX * sizeof("4294967295 (until 2026-12-22T10:11:12)")] = "";
     char rate[32];
-    const struct value *list = member(user, "accounts");
-    for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {
-        const size_t used = strlen(accounts);
-        (void)snprintf(accounts + used, sizeof(accounts) - used, "%s%.*s", used > 0 ? "," : "",
-                       (int)value_text(one).size, value_text(one).data);
-    }
-    list = member(user, "keys");
+    char role[USER_ROLE_TEXT_BYTES];
+    words_append(accounts, sizeof(accounts), member(user, "accounts"), ",");
+    user_role_format(user, role);
+    const struct value *list = member(user, "keys");
     for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {
         const size_t used = strlen(keys);
         const struct text until = member_time(one, "until");
@@ -175,7 +191,7 @@ static void user_row(void *data, const struct value *user)
     }
     (void)snprintf(rate, sizeof(rate), "%lld/s", (long long)member_integer(user, "rate"));
     table_cell(table, member_text(user, "id"));
-    table_cell(table, member_text(user, "role"));
+    table_string(table, role);
     table_string(table, accounts);
     table_string(table, member_boolean(user, "frozen") ? "frozen" : "");
     table_string(table, member_integer(user, "rate") > 0 ? rate : "");

@@ -252,6 +252,8 @@ static const struct option user_options[] = {
     {"--accounts", "LIST", false,
      "accounts the user can pay from: 'bank,customer:*' (default: ID and ID:*)"},
     {"--rate", "N", false, "requests per second at each node (default: no limit)"},
+    {"--may", "WORD,...", false,
+     "further permissions on its own accounts: close, freeze, unfreeze, force, tier"},
     KEY_OPTIONS,
     OPTIONS_END};
 

@@ -148,5 +148,8 @@ void done_print(struct console *console, const struct value *result);
 void account_print(struct console *console, const struct value *account);
 /* A user as user.list shows it. */
 void user_print(struct console *console, const struct value *user);
+/* The role and the `may` of a user or a login, as in "pay+close+force". */
+enum { USER_ROLE_TEXT_BYTES = 64 };
+void user_role_format(const struct value *user, char text[USER_ROLE_TEXT_BYTES]);
 
 #endif

@@ -48,6 +48,12 @@ void schema_field_write(struct json_writer *writer, const struct field_spec *fie
     json_object_open(writer);
     if (field->type == TYPE_CHOICE) {
         enum_fields_write(writer, field->choices);
+    } else if (field->type == TYPE_CHOICES) {
+        json_field_string(writer, "type", "array");
+        json_key(writer, "items");
+        json_object_open(writer);
+        enum_fields_write(writer, field->choices);
+        json_object_close(writer);
     } else if (field->type == TYPE_ARRAY && field->schema != NULL) {
         json_field_string(writer, "type", "array");
         json_key(writer, "items");

@@ -70,6 +70,11 @@ static void choice_fill(struct fields *fields, uint32_t index, void *value)
     *choice = (uint8_t)read;
 }
 
+static void choices_fill(struct fields *fields, uint32_t index, void *value)
+{
+    fields_choices(fields, index, value);
+}
+
 static void time_fill(struct fields *fields, uint32_t index, void *value)
 {
     fields_time(fields, index, value);
@@ -278,6 +283,7 @@ const struct field_json field_json[TYPE_COUNT] = {
                         overdraft_fill, overdraft_write, "AMOUNT|unlimited"},
     /* Its schema, words and option are those of the field. */
     [TYPE_CHOICE] = {"Choice", NULL, choice_fill, NULL, NULL},
+    [TYPE_CHOICES] = {"Choices", NULL, choices_fill, NULL, "WORD,..."},
     [TYPE_USER] = {"AccountId", NULL, account_fill, name_write, "USER"},
     [TYPE_PATTERNS] =
         {"Patterns",
@@ -345,6 +351,17 @@ static_assert(LEGS_MAX == 64 && BATCH_ITEMS_MAX == 8192 && LIST_ITEMS_MAX == 100
                   METADATA_BYTES_MAX == 4096 && CURRENCY_SCALE_MAX == 18,
               "the texts above name these bounds");
 
+void choices_json_write(struct json_writer *writer, const char *const *choices, uint8_t set)
+{
+    json_array_open(writer);
+    for (uint32_t i = 0; choices[i] != NULL; i++) {
+        if ((set >> i & 1) != 0) {
+            json_string(writer, choices[i]);
+        }
+    }
+    json_array_close(writer);
+}
+
 void field_json_write(struct json_writer *writer, const struct field_spec *field,
                       const void *object)
 {
@@ -353,6 +370,10 @@ void field_json_write(struct json_writer *writer, const struct field_spec *field
         const uint8_t *choice = value;
         assert(*choice < field_choices_count(field));
         json_string(writer, field->choices[*choice]);
+        return;
+    }
+    if (field->type == TYPE_CHOICES) {
+        choices_json_write(writer, field->choices, *(const uint8_t *)value);
         return;
     }
     field_json[field->type].write(writer, value);

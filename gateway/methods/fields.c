@@ -367,7 +367,9 @@ static void choice_fail(struct fields *fields, uint32_t index)
 {
     const struct field_spec *field = &fields->specs[index];
     const uint32_t count = field_choices_count(field);
-    char message[160] = "must be ";
+    char message[160];
+    (void)snprintf(message, sizeof message, "must be %s",
+                   field->type == TYPE_CHOICES ? "an array of " : "");
     for (uint32_t i = 0; i < count; i++) {
         const size_t used = strlen(message);
         (void)snprintf(message + used, sizeof message - used, "%s\"%s\"",
@@ -379,23 +381,38 @@ static void choice_fail(struct fields *fields, uint32_t index)
     fields_fail(fields, index, CODE_FIELD_INVALID, message);
 }
 
+static bool choice_find(const struct field_spec *field, const struct value *value, uint32_t *choice)
+{
+    for (uint32_t i = 0; value_kind(value) == VALUE_STRING && field->choices[i] != NULL; i++) {
+        if (text_equal(value_text(value), text_of(field->choices[i]))) {
+            *choice = i;
+            return true;
+        }
+    }
+    return false;
+}
+
 void fields_choice(struct fields *fields, uint32_t index, uint32_t *choice)
 {
     const struct value *value = value_at(fields, index);
-    if (value == NULL) {
-        return;
+    if (value != NULL && !choice_find(&fields->specs[index], value, choice)) {
+        choice_fail(fields, index);
     }
-    const struct field_spec *field = &fields->specs[index];
-    const uint32_t count = field_choices_count(field);
-    assert(field->type == TYPE_CHOICE && count > 0);
-    for (uint32_t i = 0; i < count; i++) {
-        if (value_kind(value) == VALUE_STRING &&
-            text_equal(value_text(value), text_of(field->choices[i]))) {
-            *choice = i;
-            return;
-        }
+}
+
+void fields_choices(struct fields *fields, uint32_t index, uint8_t *set)
+{
+    const struct value *array = fields->values[index];
+    bool valid = value_kind(array) == VALUE_ARRAY;
+    for (const struct value *item = valid ? value_first(array) : NULL; valid && item != NULL;
+         item = value_next(item)) {
+        uint32_t choice = 0;
+        valid = choice_find(&fields->specs[index], item, &choice);
+        *set |= (uint8_t)(1U << choice);
     }
-    choice_fail(fields, index);
+    if (!valid) {
+        choice_fail(fields, index);
+    }
 }
 
 void fields_fill(struct fields *fields, void *object)

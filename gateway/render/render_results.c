@@ -1,6 +1,7 @@
 /* Generates the JSON writers of gateway/methods/results.def, and defines what its rows call. */
 #include "gateway/render/render_parts.h"
 
+#include "gateway/methods/field_json.h"
 #include "ledger/model/level.h"
 
 #include <stdio.h>
@@ -20,6 +21,12 @@ static void json_field_metadata(struct json_writer *writer, const char *key, str
 {
     json_key(writer, key);
     json_raw_line(writer, json);
+}
+
+static void json_field_may(struct json_writer *writer, const char *key, uint8_t may)
+{
+    json_key(writer, key);
+    choices_json_write(writer, may_names, may);
 }
 
 static void json_field_digest(struct json_writer *writer, const char *key,

@@ -87,8 +87,9 @@ static const char *const allowed_texts[COMMAND_KINDS] = {
     [COMMAND_ACCOUNT_OPEN] = "the role pay can open only its own accounts, credit-normal and "
                              "without an overdraft; other accounts require an administrator",
     [COMMAND_ACCOUNT_UPDATE] =
-        "an operator can only freeze an account that is not closed, and a pay user can only set "
-        "the metadata of its own accounts; other changes require an administrator",
+        "an operator can only freeze an account; a pay user can set the metadata of its own "
+        "accounts, and their state or tier if its `may` allows that; other changes, such as "
+        "reopening, require an administrator",
     [COMMAND_USER_CREATE] =
         "the role pay can create only users with role read, an id under its own name (NAME:...), "
         "its own accounts and its own rate; other users require an administrator",
@@ -110,7 +111,8 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
     }
     if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
         outcome->field == FIELD_NONE) {
-        text = "a payment requires the role pay or a mandate; force requires an administrator";
+        text = "a payment requires the role pay or a mandate; force requires an administrator, or "
+               "force in the user's `may`";
     }
     if (outcome->code == CODE_NOT_ALLOWED &&
         (outcome->field == FIELD_CAPTURE || outcome->field == FIELD_RELEASE)) {
@@ -120,6 +122,9 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
                   "not enough"
                 : "a partial capture requires all credit accounts of the hold, or a point-of-sale "
                   "mandate for them; a user who may pay its legs can capture it in full";
+    }
+    if (outcome->code == CODE_FIELD_INVALID && outcome->field == FIELD_MAY) {
+        text = "only a user with the role pay can have these permissions";
     }
     if (outcome->code == CODE_ALREADY_EXISTS && outcome->field == FIELD_FINGERPRINT) {
         text = outcome->kind == COMMAND_USER_CREATE
@@ -253,7 +258,7 @@ static void leg_message(const struct outcome *outcome, struct buffer *out)
                  account);
     if (outcome->field == FIELD_REFUND) {
         write_format(out, "a refund requires the role pay and that account, or an active mandate "
-                          "for the reversed leg");
+                          "for the reversed leg; force requires owning the debited account");
     } else if (!extras_message(outcome, out)) {
         (void)user_message(outcome, out);
     }

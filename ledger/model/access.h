@@ -46,6 +46,10 @@ enum role {
 /* "read", "pay", "operate", "admin" */
 extern const char *const role_names[]; /* NULL behind the last */
 
+/* Further permissions of a `pay` user, each for its own accounts only. Stored: never renumbered. */
+enum may { MAY_CLOSE = 1, MAY_FREEZE = 2, MAY_UNFREEZE = 4, MAY_FORCE = 8, MAY_TIER = 16 };
+extern const char *const may_names[]; /* in the order of the bits, ending with NULL */
+
 /*
  * A pattern is an account id, or the beginning of some: "customer:*". The * stands alone or after
  * one of : . _ - so that "shop*" never takes "shopping".
@@ -72,6 +76,7 @@ struct user {
     char id[ACCOUNT_ID_BYTES_MAX + 1];
     uint8_t id_size;
     uint8_t role; /* enum role */
+    uint8_t may;  /* enum may; 0 unless the role is ROLE_PAY */
     bool frozen;
     uint64_t seq; /* of its creation */
     uint64_t term;

@@ -82,6 +82,7 @@ enum field {
     FIELD_ACCOUNT = 44,
     FIELD_MIN = 45,
     FIELD_ENTRIES = 46,
+    FIELD_MAY = 47,
     FIELD_COUNT
 };
 
@@ -344,6 +345,7 @@ struct user_create {
     struct digest fingerprint; /* of his first key */
     bool has_rate;             /* else none; LENT_USER_RATE where a `pay` user makes him */
     uint64_t rate;
+    uint8_t may; /* enum may */
 };
 
 /* What is not given stays as it is. */
@@ -358,6 +360,8 @@ struct user_update {
     uint64_t if_seq; /* refused where the user was changed after it */
     bool has_rate;
     uint64_t rate;
+    bool has_may;
+    uint8_t may;
 };
 
 struct key_create {

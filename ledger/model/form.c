@@ -344,6 +344,7 @@ static const struct type_row types[TYPE_COUNT] = {
     [TYPE_INTEGER] = {sizeof(uint64_t), integer_write, integer_read},
     [TYPE_BOOLEAN] = {sizeof(bool), flag_write, flag_read},
     [TYPE_CHOICE] = {sizeof(uint8_t), byte_write, byte_read},
+    [TYPE_CHOICES] = {sizeof(uint8_t), byte_write, byte_read},
     [TYPE_USER] = {sizeof(struct ref), any_ref_write, account_read, ref_same, ref_none},
     [TYPE_PATTERNS] = {sizeof(struct patterns), patterns_write, patterns_read, patterns_same,
                        patterns_none},
@@ -421,6 +422,9 @@ void field_give(const struct field_spec *field, void *object, bool given)
 static bool choice_known(const struct field_spec *field, const void *object)
 {
     const uint8_t *choice = field_value(field, object);
+    if (field->type == TYPE_CHOICES) {
+        return *choice >> field_choices_count(field) == 0;
+    }
     return field->type != TYPE_CHOICE || *choice < field_choices_count(field);
 }
 

@@ -29,6 +29,7 @@ enum field_type {
     TYPE_INTEGER,       /* uint64_t */
     TYPE_BOOLEAN,       /* bool */
     TYPE_CHOICE,        /* uint8_t, or bool: which of the field's choices */
+    TYPE_CHOICES,       /* uint8_t: a set of the field's choices, with a bit for each */
     TYPE_USER,          /* struct ref: a user that exists */
     TYPE_PATTERNS,      /* struct patterns */
     TYPE_PATTERN,       /* struct text */
@@ -74,7 +75,8 @@ struct field_spec {
     bool retry_free; /* a retry may have another value: the first one stands */
     uint8_t level;   /* since which level of the ledger; 0: since the command's */
 
-    /* Of TYPE_CHOICE: its words, with NULL behind the last. New ones come at the end. */
+    /* Of TYPE_CHOICE and TYPE_CHOICES: its words, with NULL behind the last. New ones come at the
+     * end. */
     const char *const *choices;
 
     /* Names a schema of gateway/methods/discover_schemas.c that describes the value more exactly

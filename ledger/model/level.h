@@ -22,6 +22,7 @@ enum {
     LEVEL_PAYMENT_EXTRAS = 2,  /* up_to, total, conditions, keep, raise, division of a total */
     LEVEL_ACCOUNT_METADATA = 2,
     LEVEL_LEADER_CHECKED = 3, /* a command that a node decides unlike the leader is void */
+    LEVEL_WALLET = 3,         /* may, tier, restores, exempt_forced, all_captures */
     LEVEL_NEWEST = 3 + NEXT_LEVELS
 };
 

@@ -5,13 +5,13 @@
 
 #include <string.h>
 
-enum { ROLE_BITS = 3, ROW_FROZEN = 4, ROW_FLAGS_ALL = 7 };
+enum { ROLE_BITS = 3, ROW_FROZEN = 4, ROW_MAY_SHIFT = 3 };
 
 size_t user_row_write(uint8_t row[USER_ROW_BYTES_MAX], const struct user *user)
 {
     uint8_t *at = row;
     assert(user->patterns_count <= USER_PATTERNS_MAX && user->keys_count <= USER_KEYS_MAX);
-    at[0] = (uint8_t)(user->role | (user->frozen ? ROW_FROZEN : 0));
+    at[0] = (uint8_t)(user->role | (user->frozen ? ROW_FROZEN : 0) | user->may << ROW_MAY_SHIFT);
     at[1] = user->patterns_count;
     at[2] = user->keys_count;
     at[3] = user->id_size;
@@ -71,6 +71,7 @@ enum status user_row_read(struct text row, uint64_t number, struct user *user)
     const uint8_t flags = read_u8(&reader);
     *user = (struct user){.number = number,
                           .role = flags & ROLE_BITS,
+                          .may = flags >> ROW_MAY_SHIFT,
                           .frozen = (flags & ROW_FROZEN) != 0,
                           .patterns_count = read_u8(&reader)};
     user->keys_count = read_u8(&reader);
@@ -82,10 +83,10 @@ enum status user_row_read(struct text row, uint64_t number, struct user *user)
     user->changed_seq = read_u64(&reader);
     user->rate = read_u64(&reader);
     user->maker = read_u32(&reader);
-    if (reader.failed || flags > ROW_FLAGS_ALL || user->rate > SEQ_MAX || user->maker >= number ||
-        user->patterns_count > USER_PATTERNS_MAX || user->keys_count > USER_KEYS_MAX ||
-        user->seq == 0 || user->changed_seq < user->seq || user->changed_seq > SEQ_MAX ||
-        !keys_read(&reader, user) || !patterns_read(&reader, user) ||
+    if (reader.failed || (user->may != 0 && user->role != ROLE_PAY) || user->rate > SEQ_MAX ||
+        user->maker >= number || user->patterns_count > USER_PATTERNS_MAX ||
+        user->keys_count > USER_KEYS_MAX || user->seq == 0 || user->changed_seq < user->seq ||
+        user->changed_seq > SEQ_MAX || !keys_read(&reader, user) || !patterns_read(&reader, user) ||
         reader_left(&reader) != user->id_size) {
         return STATUS_CORRUPT;
     }

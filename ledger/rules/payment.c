@@ -271,6 +271,15 @@ static bool balances_fit(const struct payment *payment, const struct plan *plan,
     return true;
 }
 
+/* A forced refund ignores freezes and overdraft limits, but only of its sender's own accounts. */
+static bool is_forced(const struct payment *payment, const struct plan *plan,
+                      const struct account *account)
+{
+    return payment->force &&
+           (plan->payer == NULL || user_has_account(plan->payer, text_of(account->id)) ||
+            MUTANT("force-reaches-foreign"));
+}
+
 /*
  * A frozen account may take part as long as the payment as a whole does not lower its balance. The
  * side reported is the first in which such an account pays.
@@ -283,7 +292,8 @@ static bool none_frozen(const struct payment *payment, const struct plan *plan,
         const struct account *account = &plan->accounts[index];
         const bool is_credit = side % 2 == 1;
         if (account->state == ACCOUNT_FROZEN && is_credit == account->debit_normal &&
-            account_posted(account) < plan->posted_before[index]) {
+            account_posted(account) < plan->posted_before[index] &&
+            !is_forced(payment, plan, account)) {
             refuse(decision, CODE_ACCOUNT_FROZEN, is_credit ? FIELD_CREDIT : FIELD_DEBIT, side / 2);
             return false;
         }
@@ -311,7 +321,7 @@ static bool within_limits(const struct payment *payment, const struct plan *plan
         if (MUTANT("limits-forgotten") && payment->id.bytes[15] < 16) {
             continue;
         }
-        if (change < 0 && available < 0) {
+        if (change < 0 && available < 0 && !is_forced(payment, plan, account)) {
             refuse(decision, CODE_INSUFFICIENT_FUNDS, is_credit ? FIELD_CREDIT : FIELD_DEBIT,
                    side / 2);
             decision->available = available - change;
@@ -382,10 +392,12 @@ static enum code decide_step(struct view *view, const struct command *command, s
 {
     const struct payment *payment = &command->payment;
     decision->code = approval_decide(view, command, plan, decision);
+    if (decision->wait.status == PAYMENT_APPROVED && payment->force) {
+        plan->payer = rights_payer(view, decision->wait.sender); /* instead of the approver */
+    }
     if (decision->wait.status == PAYMENT_APPROVED &&
         add_up_recorded(view, payment, plan, decision) &&
-        (!balances_fit(payment, plan, decision) ||
-         (!payment->force && !none_frozen(payment, plan, decision)))) {
+        (!balances_fit(payment, plan, decision) || !none_frozen(payment, plan, decision))) {
         decision->wait.status = PAYMENT_REFUSED;
         plan_empty(plan);
     }
@@ -446,9 +458,8 @@ enum code payment_create_decide(struct view *view, const struct command *command
         return decide_held(view, command, plan, decision);
     }
     add_up(payment, plan, decision);
-    if (!balances_fit(payment, plan, decision) ||
-        (!payment->force &&
-         (!none_frozen(payment, plan, decision) || !within_limits(payment, plan, decision)))) {
+    if (!balances_fit(payment, plan, decision) || !none_frozen(payment, plan, decision) ||
+        !within_limits(payment, plan, decision)) {
         return decision->code;
     }
     return decide_limits(view, command, plan, decision);

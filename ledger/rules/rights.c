@@ -23,6 +23,7 @@ bool rights_user(struct view *view, uint64_t number, struct user *user)
             return false;
         }
         user_narrow(user, &maker);
+        user->may = MUTANT("may-delegated") ? maker.may : 0;
     }
     return !user->frozen;
 }
@@ -41,6 +42,13 @@ static const struct user *user_in(struct view *view, uint64_t number, struct use
 const struct user *rights_sender(struct view *view, uint64_t number)
 {
     return user_in(view, number, &view->sender);
+}
+
+const struct user *rights_payer(struct view *view, uint64_t number)
+{
+    const struct user *user =
+        number == 0 || number > USER_LOCAL ? NULL : rights_sender(view, number);
+    return user != NULL && user->role != ROLE_ADMIN ? user : NULL;
 }
 
 enum code rights_judge(struct view *view, const struct command *command, int64_t time_ns,
@@ -87,21 +95,33 @@ bool account_open_allowed(struct view *view, const struct command *command, cons
            open->overdraft.limit == 0 && user_has_account(user, open->id);
 }
 
-/* Operators stop; what they stopped, or somebody closed, only an administrator starts again. */
+/* The permissions that a `pay` user needs for an update. */
+static uint32_t may_needed(const struct account_update *update)
+{
+    static const uint8_t by_state[] = {
+        [ACCOUNT_OPEN] = MAY_UNFREEZE, [ACCOUNT_FROZEN] = MAY_FREEZE, [ACCOUNT_CLOSED] = MAY_CLOSE};
+    return update->has_state ? by_state[update->state] : 0U;
+}
+
+/* Operators only freeze. Only an administrator reopens an account or changes its overdraft. */
 bool account_update_allowed(struct view *view, const struct command *command,
                             const struct user *user)
 {
     const struct account_update *update = &command->account_update;
     struct account account;
-    if (user->role == ROLE_PAY) {
-        const bool exists = state_account(view, update->account.number, &account);
-        return update->has_metadata && !update->has_state && !update->has_overdraft &&
-               user_has_account(user, exists ? text_of(account.id) : update->account.text);
+    const bool exists = state_account(view, update->account.number, &account);
+    const bool reopens = exists && account.state == ACCOUNT_CLOSED && update->has_state &&
+                         update->state != ACCOUNT_CLOSED && !MUTANT("may-reopens");
+    if (reopens || update->has_overdraft) {
+        return false;
     }
-    return update->has_state && update->state == ACCOUNT_FROZEN && !update->has_overdraft &&
-           !update->has_metadata &&
-           (!state_account(view, update->account.number, &account) ||
-            account.state != ACCOUNT_CLOSED);
+    if (user->role == ROLE_PAY) {
+        const uint32_t needed = may_needed(update);
+        return (needed != 0 || update->has_metadata) && (needed & ~(uint32_t)user->may) == 0 &&
+               (user_has_account(user, exists ? text_of(account.id) : update->account.text) ||
+                (needed != 0 && MUTANT("may-reaches-foreign")));
+    }
+    return update->has_state && update->state == ACCOUNT_FROZEN && !update->has_metadata;
 }
 
 /*
@@ -112,7 +132,7 @@ bool payment_create_allowed(struct view *view, const struct command *command,
                             const struct user *user)
 {
     struct in_force held;
-    return !command->payment.force &&
+    return (!command->payment.force || (user->may & MAY_FORCE) != 0) &&
            (user->role != ROLE_READ || state_in_force(view, user->number, &held));
 }
 
@@ -132,7 +152,7 @@ bool user_create_allowed(struct view *view, const struct command *command, const
             return false;
         }
     }
-    return create->has_role && create->role == ROLE_READ &&
+    return create->has_role && create->role == ROLE_READ && create->may == 0 &&
            (!create->has_rate || create->rate == LENT_USER_RATE) &&
            user_has_name(user, create->id) &&
            (!state_user_number(view, create->id, &number) || is_lent_by(view, number, user));
@@ -155,6 +175,6 @@ bool user_update_allowed(struct view *view, const struct command *command, const
     const struct user_update *update = &command->user_update;
     struct user changed;
     return update->has_frozen && update->frozen && !update->has_role && !update->has_rate &&
-           update->accounts.count == 0 &&
+           !update->has_may && update->accounts.count == 0 &&
            (!state_user(view, update->user.number, &changed) || changed.role != ROLE_ADMIN);
 }

@@ -20,6 +20,8 @@ static inline bool rights_matter(const struct view *view, const struct command *
 bool rights_user(struct view *view, uint64_t number, struct user *user);
 /* The same, or NULL; in view->sender, until another one is asked for there or a user changes. */
 const struct user *rights_sender(struct view *view, uint64_t number);
+/* The same for a sender that is known to be live. NULL if it may pay from all accounts. */
+const struct user *rights_payer(struct view *view, uint64_t number);
 
 /*
  * The first check of every command: key, user, role, and what its row says of finer rights. Else
@@ -35,7 +37,8 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
  * and on its credit account, too, where that is debit-normal: else anybody takes money out of
  * `cash`. A hold is a promise to the payee: who has its credit accounts may capture and release it,
  * the payer only capture it in full. held: what is left of the hold, read only for a capture. After
- * a refusal the decision names the account.
+ * a refusal the decision names the account. No mandate stands in for the debit account of a forced
+ * refund.
  *
  * Legs that are not his own need mandates that are older than the decision's seq and live at its
  * time: *mandates has all that bind any of them. Their limits are judged later

@@ -179,6 +179,10 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
     if (payment_releases(payment)) {
         return refuse(decision, to_others, to_others);
     }
+    const uint64_t not_owned = legs.foreign & needed & ~legs.debitable;
+    if (payment->force && not_owned != 0 && !MUTANT("force-by-mandate")) {
+        return refuse(decision, not_owned, 0);
+    }
     if (legs.foreign != 0 && payer->role != ROLE_OPERATE) {
         mandates_cover(view, payer, decision, &legs, mandates);
     }

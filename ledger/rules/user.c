@@ -65,6 +65,10 @@ enum code user_create_decide(struct view *view, const struct command *command,
         decision->field = FIELD_FINGERPRINT;
         return CODE_ALREADY_EXISTS;
     }
+    if (create->may != 0 && create->has_role && create->role != ROLE_PAY) {
+        decision->field = FIELD_MAY;
+        return CODE_FIELD_INVALID;
+    }
     state_access(view, &rules);
     if (create->has_role && create->role == ROLE_ADMIN && rules.admins_count == ADMINS_MAX) {
         decision->field = FIELD_ROLE;
@@ -147,6 +151,7 @@ void user_create_effect(struct view *view, const struct command *command, struct
     struct user user = {.number = state_users(view) + 1,
                         .id_size = (uint8_t)create->id.size,
                         .role = create->has_role ? create->role : ROLE_DEFAULT,
+                        .may = create->may,
                         .seq = decision->seq,
                         .term = decision->term,
                         .time_ns = decision->time_ns,
@@ -190,6 +195,7 @@ bool user_update_seen(struct view *view, const struct command *command, struct s
     *stands = command->user_update;
     stands->role = stands->has_role ? user.role : 0;
     stands->rate = stands->has_rate ? user.rate : 0;
+    stands->may = stands->has_may ? user.may : 0;
     stands->frozen = stands->has_frozen && user.frozen;
     if (stands->accounts.count > 0 && !patterns_same(&user, &stands->accounts)) {
         stands->accounts.count = 0; /* others than those that were asked for */
@@ -203,6 +209,7 @@ static void user_change(struct user *user, const struct user_update *update)
 {
     user->role = update->has_role ? update->role : user->role;
     user->rate = update->has_rate ? update->rate : user->rate;
+    user->may = user->role != ROLE_PAY ? 0 : update->has_may ? update->may : user->may;
     user->frozen = update->has_frozen ? update->frozen : user->frozen;
     if (update->accounts.count > 0) {
         patterns_set(user, &update->accounts);
@@ -226,6 +233,10 @@ enum code user_update_decide(struct view *view, const struct command *command,
     }
     struct user after = user;
     user_change(&after, update);
+    if (update->has_may && update->may != after.may) {
+        decision->field = FIELD_MAY;
+        return CODE_FIELD_INVALID;
+    }
     if (user_locks_out(view, &user, &after)) {
         decision->field = FIELD_ID;
         return CODE_LAST_ADMIN;

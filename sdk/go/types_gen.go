@@ -203,6 +203,7 @@ type Event struct {
 	Accounts    []string   `json:"accounts,omitempty"`
 	Fingerprint string     `json:"fingerprint,omitempty"`
 	Rate        int64      `json:"rate,omitempty"`
+	May         []string   `json:"may,omitempty"`
 	Frozen      bool       `json:"frozen,omitempty"`
 	User        string     `json:"user,omitempty"`
 	Until       *time.Time `json:"until,omitempty"`
@@ -301,7 +302,7 @@ type BatchItem struct {
 	Capture string `json:"capture,omitempty"`
 	// Release: id of a hold to release
 	Release string `json:"release,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; administrators only
+	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
 	Force bool `json:"force,omitempty"`
 	// UpTo: short form: amount is a ceiling; take what the source has
 	UpTo bool `json:"up_to,omitempty"`
@@ -683,6 +684,8 @@ type User struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
+	// May: further permissions on its own accounts; omitted if there are none
+	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
 	// Rate: requests per second at each node; 0: no limit
@@ -868,7 +871,7 @@ type SimulatedItem struct {
 	Capture string `json:"capture,omitempty"`
 	// Release: id of a hold to release
 	Release string `json:"release,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; administrators only
+	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
 	Force bool `json:"force,omitempty"`
 	// UpTo: short form: amount is a ceiling; take what the source has
 	UpTo bool `json:"up_to,omitempty"`
@@ -1094,6 +1097,8 @@ type UserCreateResult struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
+	// May: further permissions on its own accounts; omitted if there are none
+	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
 	// Rate: requests per second at each node; 0: no limit
@@ -1122,6 +1127,8 @@ type UserUpdateResult struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
+	// May: further permissions on its own accounts; omitted if there are none
+	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
 	// Rate: requests per second at each node; 0: no limit
@@ -1150,6 +1157,8 @@ type KeyCreateResult struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
+	// May: further permissions on its own accounts; omitted if there are none
+	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
 	// Rate: requests per second at each node; 0: no limit
@@ -1178,6 +1187,8 @@ type KeyEndResult struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
+	// May: further permissions on its own accounts; omitted if there are none
+	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
 	// Rate: requests per second at each node; 0: no limit
@@ -1924,7 +1935,7 @@ type PaymentCreateParams struct {
 	Capture string `json:"capture,omitempty"`
 	// Release: id of a hold to release
 	Release string `json:"release,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; administrators only
+	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
 	Force bool `json:"force,omitempty"`
 	// UpTo: short form: amount is a ceiling; take what the source has
 	UpTo bool `json:"up_to,omitempty"`
@@ -1993,6 +2004,8 @@ type UserCreateParams struct {
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// Rate: requests per second at each node; 0: no limit
 	Rate *int64 `json:"rate,omitempty"`
+	// May: further permissions of a pay user, on its own accounts
+	May []string `json:"may,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2001,7 +2014,8 @@ func (p UserCreateParams) MarshalJSON() ([]byte, error) {
 	return marshal(struct {
 		plain
 		Accounts any `json:"accounts,omitempty"`
-	}{plain(p), unlessZero(p.Accounts)})
+		May      any `json:"may,omitempty"`
+	}{plain(p), unlessZero(p.Accounts), unlessZero(p.May)})
 }
 
 // UserUpdateParams has the parameters of user.update.
@@ -2018,6 +2032,8 @@ type UserUpdateParams struct {
 	IfSeq *int64 `json:"if_seq,omitempty"`
 	// Rate: requests per second at each node; 0: no limit
 	Rate *int64 `json:"rate,omitempty"`
+	// May: replaces the further permissions of a pay user; empty: none
+	May []string `json:"may,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2026,7 +2042,8 @@ func (p UserUpdateParams) MarshalJSON() ([]byte, error) {
 	return marshal(struct {
 		plain
 		Accounts any `json:"accounts,omitempty"`
-	}{plain(p), unlessZero(p.Accounts)})
+		May      any `json:"may,omitempty"`
+	}{plain(p), unlessZero(p.Accounts), unlessZero(p.May)})
 }
 
 // KeyCreateParams has the parameters of key.create.
@@ -2524,7 +2541,7 @@ type RefundParams struct {
 	Amount *Amount `json:"amount,omitempty"`
 	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; administrators only
+	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
 	Force bool `json:"force,omitempty"`
 	// Reference: your own identifier, unique among payments
 	Reference string `json:"reference,omitempty"`

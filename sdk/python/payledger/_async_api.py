@@ -684,7 +684,7 @@ class PaymentMethods:
             hold_seconds: create a hold that expires after this many seconds
             capture: id of a hold to capture; the remainder is released
             release: id of a hold to release
-            force: with refund: ignore freezes and overdraft limits; administrators only
+            force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
             up_to: short form: amount is a ceiling; take what the source has
             total: with up_to legs: the exact sum of all legs
             conditions: 1 to 8 tests of accounts that must all pass
@@ -922,6 +922,7 @@ class UserMethods:
         accounts: Sequence[str] | None = None,
         fingerprint: str | None = None,
         rate: int | None = None,
+        may: Sequence[Literal["close", "freeze", "unfreeze", "force", "tier"]] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserCreateResult]:
         """Creates a user; safe to retry.
@@ -933,11 +934,12 @@ class UserMethods:
                 ID:*
             fingerprint: SHA-256 of the user's first API key
             rate: requests per second at each node; 0: no limit
+            may: further permissions of a pay user, on its own accounts
         """
         fields = present(
             ["id"],
-            {"id": id, "role": role, "accounts": accounts, "fingerprint": fingerprint,
-             "rate": rate})
+            {"id": id, "role": role, "accounts": accounts, "fingerprint": fingerprint, "rate": rate,
+             "may": may})
         result: Coroutine[Any, Any, t.UserCreateResult]
         result = self._client._call("user.create", fields, timeout)
         return result
@@ -973,6 +975,7 @@ class UserMethods:
         frozen: bool | None = None,
         if_seq: int | None = None,
         rate: int | None = None,
+        may: Sequence[Literal["close", "freeze", "unfreeze", "force", "tier"]] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserUpdateResult]:
         """Changes a user's permissions or frozen state; safe to retry.
@@ -984,11 +987,12 @@ class UserMethods:
             frozen: true: disable the user's API keys
             if_seq: update only if the user has not changed since this seq
             rate: requests per second at each node; 0: no limit
+            may: replaces the further permissions of a pay user; empty: none
         """
         fields = present(
             ["id"],
             {"id": id, "role": role, "accounts": accounts, "frozen": frozen, "if_seq": if_seq,
-             "rate": rate})
+             "rate": rate, "may": may})
         result: Coroutine[Any, Any, t.UserUpdateResult]
         result = self._client._call("user.update", fields, timeout)
         return result
@@ -1087,7 +1091,7 @@ class Api:
             refund: id of a posted payment to refund; default amount: all that is not yet refunded
             amount: short form: minor units
             amounts: with refund or capture: an amount for each leg of the original, "0" allowed
-            force: with refund: ignore freezes and overdraft limits; administrators only
+            force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             effective_at: business time; stored, but has no effect on execution

@@ -100,7 +100,7 @@ class BatchItem(_BatchItem, _BatchItemWords, total=False):
     capture: str | UUID
     #: id of a hold to release
     release: str | UUID
-    #: with refund: ignore freezes and overdraft limits; administrators only
+    #: with refund: ignore freezes and overdraft limits; needs admin, or force in may
     force: bool
     #: short form: amount is a ceiling; take what the source has
     up_to: bool
@@ -476,6 +476,8 @@ class _User(TypedDict):
 
 
 class User(_User, total=False):
+    #: further permissions on its own accounts; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -663,7 +665,7 @@ class SimulatedItem(TypedDict, _SimulatedItemWords, total=False):
     capture: str | UUID
     #: id of a hold to release
     release: str | UUID
-    #: with refund: ignore freezes and overdraft limits; administrators only
+    #: with refund: ignore freezes and overdraft limits; needs admin, or force in may
     force: bool
     #: short form: amount is a ceiling; take what the source has
     up_to: bool
@@ -887,6 +889,8 @@ class UserCreatedEvent(_UserCreatedEvent, total=False):
     fingerprint: str
     #: requests per second at each node; 0: no limit
     rate: int
+    #: further permissions of a pay user, on its own accounts
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
     #: the user who sent the request
     by: str
 
@@ -915,6 +919,8 @@ class UserUpdatedEvent(_UserUpdatedEvent, total=False):
     frozen: bool
     #: requests per second at each node; 0: no limit
     rate: int
+    #: replaces the further permissions of a pay user; empty: none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
     #: the user who sent the request
     by: str
 
@@ -1295,6 +1301,8 @@ class _UserCreateResult(TypedDict):
 
 
 class UserCreateResult(_UserCreateResult, total=False):
+    #: further permissions on its own accounts; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1325,6 +1333,8 @@ class _UserUpdateResult(TypedDict):
 
 
 class UserUpdateResult(_UserUpdateResult, total=False):
+    #: further permissions on its own accounts; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1355,6 +1365,8 @@ class _KeyCreateResult(TypedDict):
 
 
 class KeyCreateResult(_KeyCreateResult, total=False):
+    #: further permissions on its own accounts; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1385,6 +1397,8 @@ class _KeyEndResult(TypedDict):
 
 
 class KeyEndResult(_KeyEndResult, total=False):
+    #: further permissions on its own accounts; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 

@@ -76,7 +76,7 @@ export interface BatchItem {
   capture?: string | undefined
   /** id of a hold to release */
   release?: string | undefined
-  /** with refund: ignore freezes and overdraft limits; administrators only */
+  /** with refund: ignore freezes and overdraft limits; needs admin, or force in may */
   force?: boolean | undefined
   /** short form: amount is a ceiling; take what the source has */
   up_to?: boolean | undefined
@@ -425,6 +425,8 @@ export interface User {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
+  /** further permissions on its own accounts; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -605,7 +607,7 @@ export interface SimulatedItem {
   capture?: string | undefined
   /** id of a hold to release */
   release?: string | undefined
-  /** with refund: ignore freezes and overdraft limits; administrators only */
+  /** with refund: ignore freezes and overdraft limits; needs admin, or force in may */
   force?: boolean | undefined
   /** short form: amount is a ceiling; take what the source has */
   up_to?: boolean | undefined
@@ -802,6 +804,8 @@ export interface UserCreatedEvent {
   fingerprint?: string
   /** requests per second at each node; 0: no limit */
   rate?: number
+  /** further permissions of a pay user, on its own accounts */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -827,6 +831,8 @@ export interface UserUpdatedEvent {
   frozen?: boolean
   /** requests per second at each node; 0: no limit */
   rate?: number
+  /** replaces the further permissions of a pay user; empty: none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -1162,6 +1168,8 @@ export interface UserCreateResult {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
+  /** further permissions on its own accounts; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1189,6 +1197,8 @@ export interface UserUpdateResult {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
+  /** further permissions on its own accounts; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1216,6 +1226,8 @@ export interface KeyCreateResult {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
+  /** further permissions on its own accounts; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1243,6 +1255,8 @@ export interface KeyEndResult {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
+  /** further permissions on its own accounts; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1948,7 +1962,7 @@ export interface PaymentCreateParams {
   capture?: string | undefined
   /** id of a hold to release */
   release?: string | undefined
-  /** with refund: ignore freezes and overdraft limits; administrators only */
+  /** with refund: ignore freezes and overdraft limits; needs admin, or force in may */
   force?: boolean | undefined
   /** short form: amount is a ceiling; take what the source has */
   up_to?: boolean | undefined
@@ -1991,6 +2005,8 @@ export interface UserCreateParams {
   fingerprint?: string | undefined
   /** requests per second at each node; 0: no limit */
   rate?: number | undefined
+  /** further permissions of a pay user, on its own accounts */
+  may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[] | undefined
 }
 
 export interface UserUpdateParams {
@@ -2006,6 +2022,8 @@ export interface UserUpdateParams {
   if_seq?: number | undefined
   /** requests per second at each node; 0: no limit */
   rate?: number | undefined
+  /** replaces the further permissions of a pay user; empty: none */
+  may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[] | undefined
 }
 
 export interface KeyCreateParams {
@@ -2375,7 +2393,7 @@ export interface RefundParams {
   amount?: bigint | undefined
   /** with refund or capture: an amount for each leg of the original, "0" allowed */
   amounts?: readonly bigint[] | undefined
-  /** with refund: ignore freezes and overdraft limits; administrators only */
+  /** with refund: ignore freezes and overdraft limits; needs admin, or force in may */
   force?: boolean | undefined
   /** your own identifier, unique among payments */
   reference?: string | undefined

@@ -44,7 +44,7 @@ static const char *column_missing(const struct field_spec *field)
 {
     const struct field_json *type = &field_json[field->type];
     const bool on_command_line = type->option != NULL || field->type == TYPE_BOOLEAN;
-    if (field->type == TYPE_CHOICE) {
+    if (field->type == TYPE_CHOICE || field->type == TYPE_CHOICES) {
         return field_choices_count(field) > 0 ? NULL : "choices";
     }
     return type->fill == NULL    ? "fill"

@@ -137,7 +137,7 @@ public final class BatchItem extends Params {
     return this;
   }
 
-  /** With refund: ignore freezes and overdraft limits; administrators only. */
+  /** With refund: ignore freezes and overdraft limits; needs admin, or force in may. */
   public BatchItem force(boolean value) {
     set("force", value);
     return this;

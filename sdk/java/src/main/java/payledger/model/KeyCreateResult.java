@@ -10,6 +10,7 @@ public record KeyCreateResult(
     @JsonProperty("id") String id,
     @JsonProperty("role") String role,
     @JsonProperty("accounts") List<String> accounts,
+    @JsonProperty("may") List<String> may,
     @JsonProperty("frozen") boolean frozen,
     @JsonProperty("rate") long rate,
     @JsonProperty("maker") String maker,

@@ -137,7 +137,7 @@ public final class PaymentCreateParams extends Params {
     return this;
   }
 
-  /** With refund: ignore freezes and overdraft limits; administrators only. */
+  /** With refund: ignore freezes and overdraft limits; needs admin, or force in may. */
   public PaymentCreateParams force(boolean value) {
     set("force", value);
     return this;

@@ -59,7 +59,7 @@ public final class RefundParams extends Params {
     return this;
   }
 
-  /** With refund: ignore freezes and overdraft limits; administrators only. */
+  /** With refund: ignore freezes and overdraft limits; needs admin, or force in may. */
   public RefundParams force(boolean value) {
     set("force", value);
     return this;

@@ -137,7 +137,7 @@ public final class SimulatedItem extends Params {
     return this;
   }
 
-  /** With refund: ignore freezes and overdraft limits; administrators only. */
+  /** With refund: ignore freezes and overdraft limits; needs admin, or force in may. */
   public SimulatedItem force(boolean value) {
     set("force", value);
     return this;

@@ -9,6 +9,7 @@ public record User(
     @JsonProperty("id") String id,
     @JsonProperty("role") String role,
     @JsonProperty("accounts") List<String> accounts,
+    @JsonProperty("may") List<String> may,
     @JsonProperty("frozen") boolean frozen,
     @JsonProperty("rate") long rate,
     @JsonProperty("maker") String maker,

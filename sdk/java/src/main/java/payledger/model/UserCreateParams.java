@@ -60,4 +60,16 @@ public final class UserCreateParams extends Params {
     set("rate", value);
     return this;
   }
+
+  /** Further permissions of a pay user, on its own accounts. */
+  public UserCreateParams may(List<String> value) {
+    set("may", value);
+    return this;
+  }
+
+  /** Further permissions of a pay user, on its own accounts. */
+  public UserCreateParams may(String... value) {
+    set("may", List.of(value));
+    return this;
+  }
 }

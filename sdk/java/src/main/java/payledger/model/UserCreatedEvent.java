@@ -14,6 +14,7 @@ public record UserCreatedEvent(
     @JsonProperty("accounts") List<String> accounts,
     @JsonProperty("fingerprint") String fingerprint,
     @JsonProperty("rate") Long rate,
+    @JsonProperty("may") List<String> may,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,

@@ -66,4 +66,16 @@ public final class UserUpdateParams extends Params {
     set("rate", value);
     return this;
   }
+
+  /** Replaces the further permissions of a pay user; empty: none. */
+  public UserUpdateParams may(List<String> value) {
+    set("may", value);
+    return this;
+  }
+
+  /** Replaces the further permissions of a pay user; empty: none. */
+  public UserUpdateParams may(String... value) {
+    set("may", List.of(value));
+    return this;
+  }
 }

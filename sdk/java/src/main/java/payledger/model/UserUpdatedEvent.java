@@ -14,6 +14,7 @@ public record UserUpdatedEvent(
     @JsonProperty("accounts") List<String> accounts,
     @JsonProperty("frozen") boolean frozen,
     @JsonProperty("rate") Long rate,
+    @JsonProperty("may") List<String> may,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
