@@ -1,6 +1,6 @@
 /*
  * The development node. Its configuration exists only in memory, because the kernel chooses the
- * ports; certificates and data are in a temporary directory.
+ * ports. Its certificates are in a temporary directory, and so is its data without --data.
  *
  * advance_to adds the same shift to the wall clock and the boot clock. To the rest of the node this
  * looks like a machine that was suspended, so the rules against clock jumps have nothing to object
@@ -10,6 +10,7 @@
 
 #include "base/net/certificate.h"
 #include "node/cluster/cluster.h"
+#include "node/dev_data.h"
 #include "node/node.h"
 #include "node/request/request.h"
 
@@ -35,6 +36,9 @@ struct dev {
     uint32_t origins_count;
     bool exit_with_stdin;
     bool insecure_open;
+    bool has_admin;
+    struct digest admin;
+    struct dev_data data;
 
     char dir[PATH_BYTES_MAX];
     struct clock clock;
@@ -84,16 +88,20 @@ void dev_backend(struct gateway_backend *backend)
     backend->clock_is_movable = true;
 }
 
+static void clock_advance(struct node *node, int64_t to_ns)
+{
+    const int64_t now_ns = (int64_t)clock_boot_ns(node->clock) + clocks_log(node)->offset_ns;
+    if (node->stop == STOP_NO && to_ns > now_ns) {
+        atomic_fetch_add(&node->config->dev->shift_ns, to_ns - now_ns);
+        gossip_refresh(node);
+    }
+}
+
 /* Moves the clock, then passes the call on as a read. Its barrier carries the new time into the
  * ledger, which begins to expire what is due. */
 static void advance(struct node *node, struct call *call)
 {
-    struct dev *dev = node->config->dev;
-    const int64_t now_ns = (int64_t)clock_boot_ns(node->clock) + clocks_log(node)->offset_ns;
-    if (node->stop == STOP_NO && call->rpc.advance_to_ns > now_ns) {
-        atomic_fetch_add(&dev->shift_ns, call->rpc.advance_to_ns - now_ns);
-        gossip_refresh(node);
-    }
+    clock_advance(node, call->rpc.advance_to_ns);
     const enum status status = node_submit(node, call);
     if (status != STATUS_OK) {
         call->code = status == STATUS_CLOSED ? CODE_SHUTTING_DOWN : CODE_OVERLOADED;
@@ -127,8 +135,25 @@ static bool stdin_has_ended(void)
     return size == 0 || (size < 0 && errno != EAGAIN && errno != EINTR);
 }
 
-static void next_steps_print(const char *address)
+/* Before the node's loop runs, the stop signals are blocked. */
+static bool stop_is_due(void *data)
 {
+    const struct dev *dev = data;
+    const sigset_t held = signals_held();
+    return sigtimedwait(&held, NULL, &(struct timespec){0}) > 0 ||
+           (dev->exit_with_stdin && stdin_has_ended());
+}
+
+static void next_steps_print(const struct dev *dev, const char *address)
+{
+    if (dev->data.keep != NULL || dev->data.from != NULL) {
+        (void)fprintf(stderr,
+                      "\nThe development node is ready. Its payments reach no other ledger.\n"
+                      "The console is at http://%s/\nPress Ctrl-C to stop the node and %s its "
+                      "ledger.\n",
+                      address, dev->data.keep != NULL ? "keep" : "delete");
+        return;
+    }
     (void)fprintf(stderr,
                   "\nThe development node is ready. Its ledger is empty and needs no API key.\n"
                   "Make a first payment from another terminal:\n\n"
@@ -152,6 +177,8 @@ static void announce(struct node *node)
     expiry_set(&node->expiry, &(struct tls_ends){.own_s = never_s, .ca_s = never_s},
                &node->metrics);
     (void)uv_signal_start(&node->hangup, on_hangup, SIGHUP);
+    /* An earlier run may have moved the clock. */
+    clock_advance(node, ledger_thread_position(node->ledger_thread).time_ns);
     gossip_refresh(node);
     dev->announced = true;
 
@@ -161,7 +188,7 @@ static void announce(struct node *node)
         log_error("dev", "cannot print the URL, so the node stops: %s", strerror(errno));
         stop();
     } else if (isatty(STDERR_FILENO)) {
-        next_steps_print(address);
+        next_steps_print(dev, address);
     }
 }
 
@@ -210,6 +237,14 @@ static const char *value_take(struct dev *dev, const char *name, const char *val
     if (strcmp(name, "--listen") == 0) {
         return listen_parse(dev, value) ? NULL : "must be HOST:PORT; port 0 picks a free port";
     }
+    if (strcmp(name, "--admin") == 0) {
+        dev->has_admin = digest_parse(text_of(value), &dev->admin);
+        return dev->has_admin ? NULL : "must be the SHA-256 of an API key, 64 hexadecimal digits";
+    }
+    if (strcmp(name, "--origin") != 0) {
+        *(strcmp(name, "--data") == 0 ? &dev->data.keep : &dev->data.from) = value;
+        return value[0] != '\0' ? NULL : "must be a directory";
+    }
     if (!config_origin_valid(value)) {
         return "must be a scheme, a host and an optional port, such as http://localhost:5173";
     }
@@ -229,7 +264,9 @@ static bool options_take(struct dev *dev, const struct args *args)
         const char *value = args->options[i].value;
         const char *wrong = value != NULL ? value_take(dev, name, value) : NULL;
         if (wrong != NULL) {
-            (void)fprintf(stderr, "payledgerd: %s %s: %s\n", name, value, wrong);
+            const bool is_secret = strcmp(name, "--admin") == 0; /* perhaps the key itself */
+            (void)fprintf(stderr, "payledgerd: %s %s: %s\n", name, is_secret ? "..." : value,
+                          wrong);
             return false;
         }
     }
@@ -294,6 +331,8 @@ static void config_apply(struct config *config, struct dev *dev)
     memcpy(config->origins, dev->origins, sizeof dev->origins);
     config->origins_count = dev->origins_count;
     config->insecure_open = dev->insecure_open;
+    config->has_admin = dev->has_admin;
+    config->admin = dev->admin;
     config->dev = dev;
 }
 
@@ -305,19 +344,23 @@ static enum exit_status prepare_and_run(struct dev *dev, char **argv)
     (void)snprintf(path, sizeof path, "%s/cluster.conf", dev->dir);
     if (config_parse(&config, text_of(CONFIG), path, 1, error, sizeof error) != STATUS_OK ||
         certificate_make_ca(dev->dir, error, sizeof error) != STATUS_OK ||
-        certificate_make_node(dev->dir, 1, NULL, 0, error, sizeof error) != STATUS_OK ||
-        datadir_format(&config, error, sizeof error) != STATUS_OK) {
+        certificate_make_node(dev->dir, 1, NULL, 0, error, sizeof error) != STATUS_OK) {
         (void)fprintf(stderr, "payledgerd: cannot set up the development node: %s\n", error);
         return EXIT_DISK;
     }
-    config_apply(&config, dev);
     log_set_level(config.log);
+    enum exit_status status = EXIT_DONE;
+    if (!dev_data_prepare(&dev->data, &config, &status)) {
+        return status;
+    }
+    config_apply(&config, dev);
     return node_run(&config, argv);
 }
 
 enum exit_status dev_run(const struct args *args, char **argv)
 {
     static struct dev dev = {.host = "127.0.0.1",
+                             .data = {.stop_is_due = stop_is_due, .context = &dev},
                              .clock = {.data = &dev,
                                        .monotonic_ns = monotonic_ns,
                                        .wall_ns = shifted_wall_ns,

@@ -1,5 +1,5 @@
 /*
- * payledgerd dev: the real node as a temporary cluster of one, with a clock that clients can move
+ * payledgerd dev: the real node as a cluster of one, with a clock that clients can move
  * forward. node.c calls the hooks below only if config->dev is set.
  */
 #ifndef NODE_DEV_H
@@ -26,7 +26,7 @@ void dev_backend(struct gateway_backend *backend);
 /* Announces the URL, moves the clock and watches standard input. Every TICK_MS, on the loop. */
 void dev_tick(struct node *node);
 
-/* Removes the temporary directory. */
+/* Removes the temporary directory, but not that of --data. */
 void dev_remove(const struct dev *dev);
 
 #endif

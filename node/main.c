@@ -31,7 +31,8 @@ static const char *const USAGE =
     "run a node:\n"
     "  payledgerd dev [--listen HOST:PORT] [--origin URL]... [--exit-with-stdin] "
     "[--insecure-open]\n"
-    "      run a temporary one-node ledger for development and tests\n"
+    "                 [--from BACKUP] [--data DIR] [--admin FINGERPRINT]\n"
+    "      run a one-node ledger for development and tests, temporary without --data\n"
     "  payledgerd start --config FILE --node N\n"
     "      run the node until SIGTERM, logging to standard error\n"
     "\n"
@@ -283,7 +284,8 @@ static const struct verb {
      dev,
      false,
      OPTIONS(OPTION("--listen", "HOST:PORT"), OPTION("--origin", "URL"),
-             OPTION("--exit-with-stdin", NULL), OPTION("--insecure-open", NULL)),
+             OPTION("--exit-with-stdin", NULL), OPTION("--insecure-open", NULL),
+             OPTION("--from", "BACKUP"), OPTION("--data", "DIR"), OPTION("--admin", "FINGERPRINT")),
      {NULL}},
     {"import",
      import,

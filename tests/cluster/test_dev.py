@@ -5,9 +5,11 @@ import datetime
 import hashlib
 import json
 import os
+import pathlib
 import pty
 import re
 import shlex
+import shutil
 import signal
 import socket
 import subprocess
@@ -15,9 +17,10 @@ import tempfile
 import urllib.error
 import urllib.request
 
+from backups import Backup
 from book import Book
 from client import Client, payment
-from cluster import slow
+from cluster import slow, wait_until
 from harness import case
 
 KEY = "plk1_" + "A" * 43
@@ -149,6 +152,9 @@ async def bad_arguments_are_rejected_with_the_cause(run):
             (["--listen"], "--listen needs a value"),
             (["--origin", "http://localhost/app"], "must be a scheme, a host"),
             (["--origin", "http://localhost"] * 17, "too many origins"),
+            (["--admin", KEY], "--admin ...: must be the SHA-256"),
+            (["--data", ""], "must be a directory"),
+            (["--data", "d/" * 4000], "too long"),
             (["--config", "cluster.conf"], "unknown option '--config'")):
         async with dev(run, *arguments) as node:
             assert cause in await node.ended(64), arguments
@@ -267,3 +273,115 @@ async def a_started_node_never_moves_its_clock(run):
                                  "not_allowed")
     assert "payledgerd dev" in error.text
     assert (await client.call("cluster.clock"))["time"] < "2090"
+
+
+def contents(folder):
+    """Every name below a directory, with the hash of each file."""
+    return {path: path.is_file() and hashlib.sha256(path.read_bytes()).digest()
+            for path in pathlib.Path(folder).rglob("*")}
+
+
+@case()
+async def a_kept_ledger_survives_a_stop_a_kill_and_a_copy(run):
+    with tempfile.TemporaryDirectory() as folder:
+        data, start = f"{folder}/new/data", next_noon() + 30 * DAY
+        async with dev(run, "--data", data) as node:
+            client = await (await node.ready()).client()
+            await advance(client, start)
+            book = await Book.make(client)
+            shop = await book.customer(client)
+            async with dev(run, "--data", data) as second:
+                assert "in use" in await second.ended(65)
+            node.process.terminate()
+            await node.ended()
+        for count, path in enumerate((data, data, f"{folder}/copy"), 1):
+            if path != data:
+                shutil.copytree(data, path)
+            async with dev(run, "--data", path) as node:  # it ends with SIGKILL
+                client = await (await node.ready()).client()
+                paid = await client.call("payment.create", payment(book.bank, shop, 1))
+                assert paid["balances"][1]["posted"] == str(count), paid
+                assert text(start) < paid["time"] < text(start + DAY), paid
+                hold = payment(book.bank, shop, 1, hold_seconds=1)
+                await client.call("payment.create", hold)
+
+                async def expired():
+                    found = await client.call("payment.get", {"id": hold["id"]})
+                    return found["status"] == "expired"
+                await wait_until("the moved clock to run on", 20, expired)
+
+
+@case(120)
+async def staging_starts_from_a_backup_and_touches_nothing_of_production(run):
+    cluster = await run.started(nodes=1)
+    production = await run.client(cluster)
+    book = await Book.make(production)
+    shop = await book.customer(production)
+    await production.call("payment.create", payment(book.bank, shop, 500))
+    await production.call("user.create", {
+        "id": "boss", "role": "admin", "fingerprint": hashlib.sha256(KEY.encode()).hexdigest()})
+    await production.call("session.login", {"key": KEY})
+    await production.call("access.set", {"closed": True})
+    backup = Backup(cluster)
+    _, digest = await backup.reach(1, (await production.call("ledger.info"))["seq"])
+    cluster.kill(1)
+    live, kept = cluster.data_dir(1), os.path.join(cluster.dir, "staging")
+    before, key = (contents(backup.dir), contents(live)), "plk1_" + "E" * 43
+    options = ("--from", backup.dir, "--admin", hashlib.sha256(key.encode()).hexdigest())
+
+    for more, posted in (((), "501"), (("--data", kept), "501"), (("--data", kept), "502")):
+        async with dev(run, *options, *more) as node:
+            client = await (await node.ready()).client()
+            await client.refused("ledger.info", {}, "login_required")
+            await client.call("session.login", {"key": key})
+            assert (await client.call("ledger.digest"))["digest"] == digest \
+                or posted == "502"
+            assert (await client.call("cluster.status"))["cluster"] == "dev"
+            paid = await client.call("payment.create", payment(book.bank, shop, 1))
+            assert paid["balances"][1]["posted"] == posted, paid
+            node.process.terminate()
+            assert ("is not read" in await node.ended()) == (posted == "502")
+
+    os.mkdir(linked := os.path.join(cluster.dir, "linked"))
+    os.symlink(live, f"{linked}/payledger-dev")
+    os.symlink(f"{live}/raft", f"{cluster.dir}/shortcut")
+    for path in (live, f"{live}/ledger/a/b", f"{cluster.dir}/shortcut/a", linked, cluster.dir,
+                 backup.dir, f"{backup.dir}/staging", f"{kept}/payledger-dev"):
+        async with dev(run, *options, "--data", path) as node:
+            assert "--data needs a new directory" in await node.ended(65), path
+    async with dev(run, "--from", live) as node:
+        assert "contains no backup" in await node.ended(65)
+    assert (contents(backup.dir), contents(live)) == before
+
+    os.rename(live, f"{live}.aside")
+    for path in (f"{kept}/payledger-dev", kept):
+        os.rename(path, live)
+        done = cluster.daemon("start", "--config", cluster.config, "--node", "1")
+        assert done.returncode == 65, done
+        os.rename(live, path)
+    os.rename(f"{live}.aside", live)
+
+
+@case()
+async def a_stop_during_the_restore_is_prompt_and_the_next_start_continues(run):
+    cluster = await run.started(nodes=1)
+    production = await run.client(cluster)
+    book = await Book.make(production)
+    backup, kept = Backup(cluster), os.path.join(cluster.dir, "staging")
+    await backup.reach(1, (await production.call("ledger.info"))["seq"])
+    file = max(pathlib.Path(backup.dir).glob("*.ledger"))
+    saved = file.read_bytes()
+    file.unlink()
+    os.mkfifo(file)  # the restore waits here
+    async with dev(run, "--from", backup.dir, "--data", kept) as node:
+        async def begun():
+            return os.path.exists(f"{kept}/payledger-dev/standby")
+        await wait_until("the restore to begin", 20, begun)
+        node.process.terminate()
+        await node.ended()
+    async with dev(run, "--data", kept) as node:
+        assert "add --from" in await node.ended(65)
+    file.unlink()
+    file.write_bytes(saved)
+    async with dev(run, "--from", backup.dir, "--data", kept) as node:
+        await (await (await node.ready()).client()).call("account.get", {"id": book.bank})

@@ -103,6 +103,7 @@ WITHOUT_TEST = {
     "node/apply/ledger_answer.c": "tests/unit/node/apply/test_ledger_thread.c",
     "node/tools/join.c": "tests/cluster/test_members.py",
     "node/dev.c": "tests/cluster/test_dev.py",
+    "node/dev_data.c": "tests/cluster/test_dev.py",
     "node/main.c": "tests/cluster/test_start_stop.py",
     "node/node.c": "tests/cluster/test_start_stop.py",
     "node/wiring.c": "tests/cluster/test_forwarding.py",
