@@ -14,14 +14,23 @@ from example_programs import addresses, example
 from harness import TREE, case
 
 
-@case(60)
-async def the_marketplace_passes_its_tests(run):
+async def passes_its_tests(run, folder):
     done = await asyncio.to_thread(
         subprocess.run, [sys.executable, "-m", "unittest"], capture_output=True, text=True,
-        cwd=os.path.join(TREE, "examples/marketplace"), check=False,
+        cwd=os.path.join(TREE, "examples", folder), check=False,
         env={"PYTHONPATH": f"{TREE}/sdk/python",
              "PAYLEDGERD": os.path.abspath(run.binary("payledgerd"))})
     assert done.returncode == 0 and "Ran 0 " not in done.stderr, done.stderr
+
+
+@case(60)
+async def the_marketplace_passes_its_tests(run):
+    await passes_its_tests(run, "marketplace")
+
+
+@case(60)
+async def the_recipes_pass_their_tests(run):
+    await passes_its_tests(run, "recipes")
 
 
 def balance(path, account):
