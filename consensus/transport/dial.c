@@ -25,6 +25,7 @@ struct dial {
     uint64_t connect_ms;   /* when the present address was tried */
     uint32_t tried;        /* addresses */
     bool begun;
+    bool greeted;  /* TLS is up at the present address, and the handshake frame is sent */
     bool finished; /* done has been called, or never will be */
     bool timer_closed;
     size_t answer_size;
@@ -82,6 +83,7 @@ static void dial_on_open(struct stream *stream, void *data)
     if (dial->finished) {
         return;
     }
+    dial->greeted = true;
     struct handshake hello = endpoint_handshake(dial->endpoint, dial->kind, dial->to);
     uint8_t frame[HANDSHAKE_BYTES];
     handshake_encode(&hello, frame);
@@ -185,6 +187,7 @@ static void dial_connect(struct dial *dial, const char *address)
     dial->tried++;
     dial->connect_ms = uv_now(dial->endpoint->loop);
     dial->answer_size = 0;
+    dial->greeted = false;
     struct stream_options options = endpoint_stream_options(dial->endpoint, false);
     options.callbacks = (struct stream_callbacks){
         .on_open = dial_on_open,
@@ -277,7 +280,9 @@ void dial_hurry(struct dial *dial)
         return;
     }
     const uint64_t age_ms = uv_now(dial->endpoint->loop) - dial->connect_ms;
-    if (dial->stream != NULL && age_ms >= DIAL_STALE_MS) {
+    /* A greeting hurries the peer's dial. If that could end a dial that has greeted, two slow dials
+     * would end each other for ever. */
+    if (dial->stream != NULL && !dial->greeted && age_ms >= DIAL_STALE_MS) {
         stream_close(dial->stream, STATUS_TIMEOUT, 0);
     }
 }

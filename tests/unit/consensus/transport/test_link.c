@@ -112,6 +112,22 @@ static void link_reports_loss_and_comes_back(void **state)
     trio_close(trio);
 }
 
+static bool links_are_up_after_a_delay(struct trio *trio, void *data)
+{
+    uv_sleep(200); /* each step of a handshake takes as long as between distant regions */
+    return all_links_are_up(trio, data);
+}
+
+/* Each node's greeting arrives while its peer still waits for the answer to its own. */
+static void two_slow_handshakes_do_not_end_each_other(void **state)
+{
+    (void)state;
+    struct trio *trio = trio_open(2);
+    trio_start_all(trio);
+    trio_run_until(trio, links_are_up_after_a_delay, NULL, 20000, "all links are up");
+    trio_close(trio);
+}
+
 static void unknown_peers_and_oneself_have_no_link(void **state)
 {
     (void)state;
@@ -386,6 +402,7 @@ int main(void)
         cmocka_unit_test(messages_arrive_in_order_from_each_peer),
         cmocka_unit_test(largest_frame_passes_and_small_ones_behind_it),
         cmocka_unit_test(link_reports_loss_and_comes_back),
+        cmocka_unit_test(two_slow_handshakes_do_not_end_each_other),
         cmocka_unit_test(unknown_peers_and_oneself_have_no_link),
         cmocka_unit_test(newer_link_of_a_peer_replaces_the_older),
         cmocka_unit_test(a_peer_that_connects_anew_was_lost),
