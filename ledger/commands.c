@@ -242,6 +242,13 @@ static const struct field_spec level_raise_fields[] = {
      offsetof(struct level_raise, to)},
 };
 
+static const struct field_spec metadata_erase_fields[] = {
+    {"record", TYPE_INTEGER, true, "seq of the event whose metadata is erased", FIELD_RECORD,
+     offsetof(struct metadata_erase, record)},
+    {"record_time", TYPE_TIME, true, "time of that event", FIELD_RECORD_TIME,
+     offsetof(struct metadata_erase, record_ns)},
+};
+
 static const struct command_row rows[] = {
     [COMMAND_CURRENCY_CREATE] = {.method = "currency.create",
                                  .level = 1,
@@ -434,6 +441,19 @@ static const struct command_row rows[] = {
                           .decide = rule_end_decide,
                           .effect = rule_end_effect,
                           .scrub = rule_end_scrub},
+    [COMMAND_METADATA_ERASE] = {.method = "metadata.erase",
+                                .event = "metadata.erased",
+                                .level = LEVEL_ERASURE,
+                                .summary =
+                                    "Erases the metadata of a record permanently; safe to retry",
+                                .fields = metadata_erase_fields,
+                                .fields_count = ARRAY_COUNT(metadata_erase_fields),
+                                .shown = SHOWN_ERASURE,
+                                .does = DOES_CHANGE,
+                                .seen = metadata_erase_seen,
+                                .decide = metadata_erase_decide,
+                                .effect = metadata_erase_effect,
+                                .scrub = metadata_erase_scrub},
     NEXT_ROW /* only where upgrades are tested */
 };
 static_assert(ARRAY_COUNT(rows) == COMMAND_KINDS, "each kind has its row");

@@ -89,6 +89,7 @@ struct ledger_request {
     struct buffer outcomes; /* outcome forms; init by ledger_submit, deinit by the caller */
     /* private to the ledger */
     bool simulated;
+    bool checked; /* it repeats the leader's decision (check.c) */
     bool raises_level;
     enum request_mode mode;
     uint32_t count;
@@ -107,6 +108,16 @@ struct ledger_entry {
     bool proposed; /* set by the proposer once raft has taken it: then only apply or
                       `unknown` may follow */
 };
+
+/*
+ * The source of the ids of new log entries. Salts derive from them, so whoever can guess an id can
+ * confirm a guess at erased metadata. Without a source, an id is the term and a counter.
+ */
+struct entry_ids {
+    void (*draw)(void *data, struct uuid *id);
+    void *data;
+};
+void ledger_entry_ids_set(struct ledger *ledger, struct entry_ids ids);
 
 /* Sets the feature level without a journal record (level.h). The next commit stores it. */
 void ledger_level_set(struct ledger *ledger, uint32_t level);

@@ -508,8 +508,9 @@ static bool verb_matches(const struct verb *verb, char *const *words, int count,
 
 /* Commands that one of the rows sends: `pay`, limits, and where a key is drawn or kept. */
 static const bool has_row[COMMAND_KINDS] = {
-    [COMMAND_PAYMENT] = true,    [COMMAND_USER_CREATE] = true,    [COMMAND_KEY_CREATE] = true,
-    [COMMAND_ACCESS_SET] = true, [COMMAND_MANDATE_CREATE] = true, [COMMAND_RULE_CREATE] = true,
+    [COMMAND_PAYMENT] = true,        [COMMAND_USER_CREATE] = true,    [COMMAND_KEY_CREATE] = true,
+    [COMMAND_ACCESS_SET] = true,     [COMMAND_MANDATE_CREATE] = true, [COMMAND_RULE_CREATE] = true,
+    [COMMAND_METADATA_ERASE] = true,
 };
 
 const struct verb *verb_at(uint32_t i, struct command_verb *made)

@@ -294,6 +294,9 @@ static void command_event_add(struct members *members, const struct command_row 
             struct field_spec *member = members_add(members, &row->fields[i], 1);
             member->required = member->required || field_has_default(member);
         }
+        if (row->fields[i].type == TYPE_METADATA) {
+            (void)members_add(members, &(struct field_spec)FIELD_METADATA_ERASED, 1);
+        }
     }
     (void)members_add(members, end, ARRAY_COUNT(end));
 }

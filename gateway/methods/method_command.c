@@ -39,6 +39,13 @@ static const struct field_spec level_results[] = {
     {"replayed", TYPE_BOOLEAN, true, "the ledger was already at this level"},
 };
 
+static const struct field_spec erasure_results[] = {
+    {"record", TYPE_INTEGER, true, "as given in the request"},
+    {"record_time", TYPE_TIME, true, "as given in the request"},
+    FIELDS_POSITION,
+    {"replayed", TYPE_BOOLEAN, true, "always false: a repeated erasure takes a new seq"},
+};
+
 static const struct {
     const struct field_spec *fields;
     uint32_t count;
@@ -50,6 +57,7 @@ static const struct {
     [SHOWN_LEVEL] = {level_results, ARRAY_COUNT(level_results)},
     [SHOWN_USER] = {change_results, ARRAY_COUNT(change_results), user_schema},
     [SHOWN_ACCESS] = {change_results, ARRAY_COUNT(change_results), access_schema},
+    [SHOWN_ERASURE] = {erasure_results, ARRAY_COUNT(erasure_results)},
     [SHOWN_MANDATE] = {change_results, ARRAY_COUNT(change_results), mandate_schema},
     [SHOWN_RULE] = {change_results, ARRAY_COUNT(change_results), rule_schema},
 };

@@ -348,6 +348,7 @@ static const struct field_spec get_results[] = {
     {"effective_at", TYPE_TIME, false, "as given in the request"},
     {"reference", TYPE_REFERENCE, false, "as given in the request"},
     {"metadata", TYPE_METADATA, false, "as given in the request"},
+    FIELD_METADATA_ERASED,
 };
 
 static enum code get_parse(const struct value *params, struct call *call, bool *immediate,

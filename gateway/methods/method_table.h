@@ -105,6 +105,11 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
 /* Call it after the points and the read mode are read, and before the cursor. */
 void fields_final(struct fields *fields, struct call *call);
 
+#define FIELD_METADATA_ERASED                                                                      \
+    {                                                                                              \
+        "metadata_erased", TYPE_BOOLEAN, false, "true in place of metadata that was erased"        \
+    }
+
 /* Fields of the state that was read, or of an outcome's entry. */
 #define FIELDS_POSITION                                                                            \
     {"seq", TYPE_INTEGER, true, "sequence number"}, {"term", TYPE_INTEGER, true, "Raft term"},     \

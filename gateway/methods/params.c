@@ -7,7 +7,10 @@
 static void field_write(struct json_writer *writer, const struct field_spec *field,
                         const void *object, bool always)
 {
-    if (always || field->required || field_given(field, object)) {
+    if (field->type == TYPE_METADATA && field_given(field, object) &&
+        metadata_is_erased(field_text(field, object))) {
+        json_field_boolean(writer, "metadata_erased", true);
+    } else if (always || field->required || field_given(field, object)) {
         json_key(writer, field->name);
         field_json_write(writer, field, object);
     }

@@ -6,6 +6,7 @@
 #include "gateway/methods/method_table.h"
 #include "gateway/methods/request_about.h"
 #include "gateway/render/render_parts.h"
+#include "ledger/model/codec.h"
 #include "ledger/rules/hold.h"
 
 #include <stdio.h>
@@ -189,6 +190,10 @@ static bool changed_object_render(struct json_writer *writer, enum shown shown,
         return rule_render(writer, reader, &cursor);
     case SHOWN_ACCESS:
         return access_render(writer, reader);
+    case SHOWN_ERASURE:
+        json_field_unsigned(writer, "record", read_varint(reader));
+        json_field_time(writer, "record_time", read_time(reader));
+        return !reader->failed;
     case SHOWN_PAYMENT:
         break;
     }

@@ -102,7 +102,9 @@ static void payment_tail_write(struct json_writer *writer, const struct payment 
     if (payment->has_reference) {
         json_field_text(writer, "reference", payment->reference);
     }
-    if (payment->has_metadata && payment->metadata.size > 0) {
+    if (payment->has_metadata && metadata_is_erased(payment->metadata)) {
+        json_field_boolean(writer, "metadata_erased", true);
+    } else if (payment->has_metadata) {
         json_key(writer, "metadata");
         json_raw_line(writer, payment->metadata);
     }

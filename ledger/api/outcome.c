@@ -25,7 +25,7 @@ enum {
 enum { ROW_HAS_REST = 1, ROW_UNLIMITED = 2, ROW_FLAGS_ALL = 3 };
 
 /* Beside an account's state. Nodes of feature level 1 never meet it. */
-enum { ACCOUNT_HAS_METADATA = 128 };
+enum { ACCOUNT_HAS_METADATA = 128, ACCOUNT_METADATA_ERASED = 64 };
 
 /* An account id, a currency code, or a reference. */
 enum { SUBJECT_BYTES_MAX = REFERENCE_BYTES_MAX };
@@ -308,7 +308,8 @@ void account_shown_write(struct buffer *out, const struct account_shown *view)
     write_text(out, view->id);
     write_text(out, view->currency);
     write_u8(out, view->scale);
-    write_u8(out, (uint8_t)(view->state | (view->metadata_seq != 0 ? ACCOUNT_HAS_METADATA : 0U)));
+    write_u8(out, (uint8_t)(view->state | (view->metadata_seq != 0 ? ACCOUNT_HAS_METADATA : 0U) |
+                            (view->metadata_erased ? ACCOUNT_METADATA_ERASED : 0U)));
     if (view->metadata_seq != 0) {
         write_varint(out, view->metadata_seq);
         write_text(out, view->metadata);
@@ -339,8 +340,10 @@ enum status account_shown_read(struct reader *reader, struct account_shown *view
     }
     read.scale = read_u8(reader);
     const uint8_t flags = read_u8(reader);
-    const unsigned state = flags & ~(unsigned)ACCOUNT_HAS_METADATA;
+    unsigned state = flags & ~(unsigned)ACCOUNT_HAS_METADATA;
     if (state != flags) {
+        read.metadata_erased = (state & ACCOUNT_METADATA_ERASED) != 0;
+        state &= ~(unsigned)ACCOUNT_METADATA_ERASED;
         if (!read_number(reader, SEQ_MAX, &read.metadata_seq) || read.metadata_seq == 0) {
             return STATUS_INVALID;
         }

@@ -96,7 +96,8 @@ struct account_shown {
     uint64_t changed_seq;  /* of the newest change of state or terms; first that of its opening */
     uint64_t metadata_seq; /* 0: it never had any */
     struct text metadata;  /* empty: none */
-    uint64_t seq;          /* of its opening */
+    bool metadata_erased;
+    uint64_t seq; /* of its opening */
     uint64_t term;
     int64_t time_ns;
 };

@@ -278,6 +278,10 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
     } else if (outcome->code == CODE_NOT_APPROVED && outcome->subject.size > 0) {
         write_format(out, "the payment was rejected by %.*s", (int)outcome->subject.size,
                      outcome->subject.data);
+    } else if (outcome->code == CODE_NOT_FOUND && outcome->kind == COMMAND_METADATA_ERASE) {
+        write_format(out, outcome->field == FIELD_RECORD_TIME
+                              ? "the record with this seq has another time"
+                              : "there is no record with metadata at this seq");
     } else if (outcome->code == CODE_NOT_FOUND && outcome->kind == COMMAND_PAYMENT) {
         write_format(out, "there is no such payment");
     } else if (!extras_message(outcome, out) && !rule_message(outcome, out) &&

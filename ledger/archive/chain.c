@@ -29,7 +29,7 @@ void chain_add(struct chain *chain, struct text record, int64_t time_ns)
         chain->open = true;
         chain->time_ns = time_ns;
     }
-    hasher_add(chain->hasher, record.data, record.size);
+    record_hash(chain->hasher, record);
 }
 
 static enum status record_add(struct chain *chain, struct text bytes, uint64_t seq)
@@ -70,8 +70,8 @@ static enum status records_chain(struct chain *chain, struct store_txn *txn, uin
     return STATUS_OK;
 }
 
-/* Records never change, so each slice has a transaction of its own: a peer chooses `seq`, and one
- * long transaction would keep a running ledger from reusing its pages. */
+/* Erased forms never change, so each slice has a transaction of its own: a peer chooses `seq`, and
+ * one long transaction would keep a running ledger from reusing its pages. */
 static enum status slices_chain(struct chain *chain, struct store *store, uint64_t seq,
                                 uint64_t seq_last)
 {
@@ -126,6 +126,12 @@ bool ledger_has_entry(struct ledger *ledger, uint64_t seq, uint64_t term, int64_
     return has;
 }
 
+static bool records_same(struct text one, struct text other)
+{
+    char rooms[2][RECORD_BYTES_MAX];
+    return text_equal(record_erased(one, rooms[0]), record_erased(other, rooms[1]));
+}
+
 void ledger_differences(struct ledger *ledger, struct ledger *other, uint64_t count,
                         bool (*visit)(void *data, uint64_t seq, const struct uuid *id), void *data)
 {
@@ -139,7 +145,7 @@ void ledger_differences(struct ledger *ledger, struct ledger *other, uint64_t co
         struct text their = {0};
         struct record record;
         if (store_record_bytes(ours, seq, &own) == STATUS_OK &&
-            (store_record_bytes(theirs, seq, &their) != STATUS_OK || !text_equal(own, their)) &&
+            (store_record_bytes(theirs, seq, &their) != STATUS_OK || !records_same(own, their)) &&
             record_read(own, seq, &record) == STATUS_OK &&
             record.decision.kind == COMMAND_PAYMENT) {
             more = visit(data, seq, &record.id);

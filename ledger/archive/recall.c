@@ -4,6 +4,15 @@
 #include "ledger/model/record.h"
 #include "ledger/read/read.h"
 
+/* A request cannot say that its metadata is erased, so it is repeated without any. */
+static void erased_drop(struct command *command)
+{
+    const struct text *metadata = command_metadata(command);
+    if (metadata != NULL && metadata_is_erased(*metadata)) {
+        command_metadata_set(command, NULL);
+    }
+}
+
 enum status ledger_recall(struct ledger *ledger, uint64_t seq, recall_use use, void *data)
 {
     struct store_txn *txn = NULL;
@@ -18,6 +27,7 @@ enum status ledger_recall(struct ledger *ledger, uint64_t seq, recall_use use, v
         status = recall_names(txn, &command);
     }
     if (status == STATUS_OK) {
+        erased_drop(&command);
         use(data, &record.decision, &command);
     }
     store_read_end(txn);
@@ -33,6 +43,10 @@ enum status ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text
     if (record_read_full(bytes, seq, &record, &command) != STATUS_OK) {
         return STATUS_CORRUPT;
     }
+    if (command.kind == COMMAND_METADATA_ERASE &&
+        command.metadata_erase.record > ledger->written.seq) {
+        return STATUS_NOT_FOUND;
+    }
     enum status status = store_read_begin(ledger->store, &txn);
     if (status != STATUS_OK) {
         return status;
@@ -42,6 +56,7 @@ enum status ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text
                  ? store_value(txn, TABLE_GIVEN_IDS, command.rule_end.id, &made)
                  : command_named(txn, &command);
     if (status == STATUS_OK) {
+        erased_drop(&command);
         use(data, &record.decision, &command);
     }
     store_read_end(txn);

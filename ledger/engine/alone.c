@@ -57,6 +57,7 @@ enum status ledger_execute_alone(struct ledger *ledger, int64_t time_ns, enum re
     const struct execution execution = {.term = position->term, .time_ns = time_ns};
     struct item item = {.request = request};
     ledger->applying_ns = time_ns;
+    view->entry_id = entry_id_make(ledger);
     classify(view, &command, &item);
     status = view->error != STATUS_OK            ? view->error
              : item.disposition == ITEM_IN_ENTRY ? execute_new(ledger, &execution, &command, &item)

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "ledger/api/user_shown.h"
+#include "ledger/model/codec.h"
 #include "ledger/read/read.h"
 #include "ledger/read/read_rules.h"
 #include "ledger/read/read_wait.h"
@@ -104,7 +105,7 @@ static bool answer_account(struct view *view, const struct item *item,
         object_add(item, decision, account.seq, account.term, account.time_ns);
     }
     account_shown_of(&account, &currency, &shown);
-    shown.metadata = state_account_metadata(view, &account);
+    shown.metadata = state_account_metadata(view, &account, &shown.metadata_erased);
     account_shown_write(&item->request->outcomes, &shown);
     return view->error == STATUS_OK;
 }
@@ -181,6 +182,21 @@ static bool answer_level(struct ledger *ledger, const struct item *item,
     return true;
 }
 
+/* An erasure is never a replay, so it has a decision. */
+static bool answer_erasure(struct view *view, const struct item *item,
+                           const struct decision *decision)
+{
+    struct command command;
+    assert(decision != NULL);
+    if (!state_command(view, decision->seq, &command)) {
+        return false;
+    }
+    object_add(item, decision, 0, 0, 0);
+    write_varint(&item->request->outcomes, command.metadata_erase.record);
+    write_time(&item->request->outcomes, command.metadata_erase.record_ns);
+    return true;
+}
+
 /* Shows what the command made or changed, as it stands now. */
 static enum status answer_object(struct ledger *ledger, const struct item *item,
                                  const struct decision *decision)
@@ -202,6 +218,9 @@ static enum status answer_object(struct ledger *ledger, const struct item *item,
         break;
     case SHOWN_ACCESS:
         found = answer_access(ledger, item, decision);
+        break;
+    case SHOWN_ERASURE:
+        found = answer_erasure(view, item, decision);
         break;
     case SHOWN_MANDATE:
     case SHOWN_RULE:

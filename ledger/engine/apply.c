@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "base/system/log.h"
 #include "ledger/dates/dates.h"
+#include "ledger/model/record.h"
 #include "ledger/rules/group.h"
 #include "ledger/rules/void.h"
 #include "ledger/storage/store_parties.h"
@@ -68,7 +69,11 @@ void records_add(struct ledger *ledger, const struct command *command,
     if (command_is_dated(command)) {
         dates_put(&ledger->store_view, &command->payment, decision);
     }
-    hasher_add(ledger->hasher, view->record.data, view->record.size);
+    record_hash(ledger->hasher, text_in(&view->record));
+    if (command->kind == COMMAND_METADATA_ERASE) {
+        tail_erase(ledger->tail, command->metadata_erase.record, decision->seq);
+        ledger->erasure_seq = decision->seq;
+    }
     const bool one_leg = decision->sides_count == 2;
     tail_add(ledger->tail,
              (struct text){.data = (const char *)view->record.data, .size = view->record.size},
@@ -204,7 +209,8 @@ static void execute_check(struct application *application, const struct entry_it
 {
     struct ledger *ledger = application->ledger;
     const struct execution execution = {.term = application->execution.term,
-                                        .time_ns = application->execution.time_ns};
+                                        .time_ns = application->execution.time_ns,
+                                        .replicated = true};
     uint32_t verdict = 0;
     const enum status status = simulate_check(ledger, &execution, check->request, &verdict);
     view_fail(&ledger->store_view.view, status);
@@ -386,8 +392,9 @@ enum status ledger_apply(struct ledger *ledger, uint64_t index, const void *data
     if (status != STATUS_OK) {
         return status;
     }
-    application.execution =
-        (struct execution){.term = application.header.term, .time_ns = application.header.time_ns};
+    application.execution = (struct execution){
+        .term = application.header.term, .time_ns = application.header.time_ns, .replicated = true};
+    ledger->store_view.view.entry_id = application.header.id;
     if (MUTANT("apply-not-determined")) {
         application.execution.time_ns += (int64_t)((uintptr_t)ledger & 0xfff0);
     }

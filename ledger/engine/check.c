@@ -29,13 +29,25 @@ uint32_t check_verdict(struct view *view, const struct item *items, uint32_t cou
     return verdict;
 }
 
+/* Checks do not compare metadata, which a node may have erased, so they cannot confirm these. */
+static bool rests_on_metadata(const struct item *items, uint32_t count)
+{
+    bool found = false;
+    for (const struct item *item = items; item < items + count && !found; item++) {
+        found = item->field == FIELD_METADATA ||
+                (item->code == CODE_CHANGED_MEANWHILE && item->leg == ACCOUNT_PART_METADATA);
+    }
+    return found;
+}
+
 bool check_append(struct ledger *ledger, struct pending *pending, uint32_t first,
                   enum request_mode mode, struct text commands)
 {
     struct view *view = &ledger->overlay.view;
     struct buffer *bytes = &pending->entry.bytes;
     if (!ledger->logs_checks || view_level(view) < LEVEL_LEADER_CHECKED ||
-        pending->items[first].code == CODE_OVERLOADED) {
+        pending->items[first].code == CODE_OVERLOADED ||
+        rests_on_metadata(&pending->items[first], pending->items_count - first)) {
         return true;
     }
     if (commands.size + ENTRY_CHECK_BYTES_MAX > ENTRY_BYTES_MAX - bytes->size) {

@@ -4,6 +4,7 @@
 #include "ledger/engine/internal.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/rules/approval.h"
 #include "ledger/rules/compare.h"
 #include "ledger/rules/original.h"
@@ -44,6 +45,16 @@ static void resolve_new(struct view *view, struct command *command)
     }
 }
 
+/* The other fields decide about a retry if its original's text is erased, or may be on some node.
+ */
+static bool ignores_metadata(const struct item *item, const struct command *seen)
+{
+    const struct text *metadata = command_metadata(seen);
+    return (item->request != NULL && item->request->checked) ||
+           (metadata != NULL && metadata_is_erased(*metadata) &&
+            command_row(seen->kind)->does != DOES_CHANGE && !MUTANT("retry-compares-erased"));
+}
+
 void classify(struct view *view, struct command *command, struct item *item)
 {
     const struct command_row *row = command_row(command->kind);
@@ -61,6 +72,9 @@ void classify(struct view *view, struct command *command, struct item *item)
         return;
     }
     seen.command.kind = command->kind;
+    if (ignores_metadata(item, &seen.command)) {
+        command_metadata_set(&seen.command, command_metadata(command));
+    }
     const struct difference difference = compare_command(view, command, &seen.command);
     if (difference.field != FIELD_NONE && row->does == DOES_CHANGE) {
         return;

@@ -75,6 +75,8 @@ struct ledger {
     struct position written;
     _Atomic uint64_t access; /* for other threads (login.c) */
     uint64_t uncommitted_bytes;
+    uint64_t erasure_seq; /* of the newest erasure; 0: none since the ledger was opened */
+    struct entry_ids ids;
     /* The newest void record that an entry in flight may not know of; 0: none. */
     uint64_t void_seq;
     bool void_seq_known;
@@ -138,6 +140,9 @@ bool check_append(struct ledger *ledger, struct pending *pending, uint32_t first
                   enum request_mode mode, struct text commands);
 
 /* ---- verify.c ------------------------------------------------------------------------------ */
+
+/* The id of the next log entry. */
+struct uuid entry_id_make(const struct ledger *ledger);
 
 /* Reads and validates request->bytes, before any part of it is executed. */
 enum code request_judge(struct ledger *ledger, struct ledger_request *request);

@@ -180,7 +180,9 @@ struct position ledger_written(const struct ledger *ledger)
 
 uint64_t ledger_uncommitted_bytes(const struct ledger *ledger)
 {
-    return store_news_many(ledger->store) ? COMMIT_ENTRY_BYTES_MAX : ledger->uncommitted_bytes;
+    /* Lists read the file, so they show erased text until the commit. */
+    const bool urgent = store_news_many(ledger->store) || ledger->erasure_seq > ledger->written.seq;
+    return urgent ? COMMIT_ENTRY_BYTES_MAX : ledger->uncommitted_bytes;
 }
 
 uint64_t ledger_uncommitted_pages(const struct ledger *ledger)

@@ -144,7 +144,7 @@ enum status simulate_check(struct ledger *ledger, const struct execution *execut
     }
     struct ledger *scratch = &simulator->ledger;
     struct pending *pending = simulator->pending;
-    struct ledger_request asked = {.bytes = request};
+    struct ledger_request asked = {.bytes = request, .checked = true};
     enum place place = PLACE_REFUSED;
     state_reset(simulator, ledger);
     if (request_judge(scratch, &asked) == CODE_OK && asked.count > 0) {

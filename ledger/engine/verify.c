@@ -167,6 +167,7 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
     request->outcomes_count = 0;
     request->replays_count = 0;
     request->simulated = false;
+    request->checked = false;
     if (!ledger->in_epoch) {
         answer_whole(ledger, request, CODE_LEADERSHIP_LOST, answered);
         return;
@@ -207,12 +208,19 @@ struct ledger_backlog ledger_backlog(const struct ledger *ledger)
     return backlog;
 }
 
-/* Unique without any randomness: a term has one leader, and a leader counts its entries. */
-static struct uuid entry_id_make(uint64_t term, uint64_t tag)
+void ledger_entry_ids_set(struct ledger *ledger, struct entry_ids ids)
+{
+    ledger->ids = ids;
+}
+
+struct uuid entry_id_make(const struct ledger *ledger)
 {
     struct uuid id;
-    put_u64(id.bytes, term);
-    put_u64(id.bytes + sizeof(term), tag);
+    put_u64(id.bytes, ledger->term);
+    put_u64(id.bytes + sizeof(ledger->term), ledger->tag);
+    if (ledger->ids.draw != NULL && !MUTANT("entry-id-counted")) {
+        ledger->ids.draw(ledger->ids.data, &id);
+    }
     return id;
 }
 
@@ -283,7 +291,7 @@ enum status ledger_verify(struct ledger *ledger, int64_t now_ns, struct ledger_e
     struct entry_header header = {.term = ledger->term,
                                   .first_seq = ledger->next_seq,
                                   .time_ns = execution.time_ns,
-                                  .id = entry_id_make(ledger->term, pending->tag),
+                                  .id = entry_id_make(ledger),
                                   .digest_seq = ledger->position.seq,
                                   .digest = ledger->position.digest};
     entry_begin(&pending->entry.bytes);

@@ -56,9 +56,6 @@ const struct payment_kind_row payment_kinds[KIND_COUNT] = {
 /* Of terms: an account's side and its overdraft. */
 enum { ACCOUNT_DEBIT_NORMAL = 1, ACCOUNT_UNLIMITED = 2, ACCOUNT_FLAGS_ALL = 3 };
 
-/* "{}" */
-enum { METADATA_BYTES_MIN = 2 };
-
 /* The currency of a leg: 0 for the accounts' own, 1 for a text that follows, else the number + 1.
  */
 enum { CURRENCY_OWN = 0, CURRENCY_TEXT = 1 };
@@ -209,7 +206,7 @@ static void payment_base_write(struct buffer *out, const struct payment *payment
         write_text(out, payment->reference);
     }
     if (payment->has_metadata) {
-        assert(payment->metadata.size >= METADATA_BYTES_MIN);
+        assert(metadata_size_valid(payment->metadata));
         assert(payment->metadata.size <= METADATA_BYTES_MAX);
         write_text(out, payment->metadata);
     }
@@ -278,7 +275,7 @@ static enum status payment_head_read(struct reader *reader, struct payment *paym
     payment->reference = payment->has_reference ? read_text(reader, REFERENCE_BYTES_MAX) : TEXT("");
     payment->metadata = payment->has_metadata ? read_text(reader, METADATA_BYTES_MAX) : TEXT("");
     return !reader->failed && (!payment->has_reference || payment->reference.size >= 1) &&
-                   (!payment->has_metadata || payment->metadata.size >= METADATA_BYTES_MIN)
+                   (!payment->has_metadata || metadata_size_valid(payment->metadata))
                ? STATUS_OK
                : STATUS_INVALID;
 }

@@ -83,6 +83,8 @@ enum field {
     FIELD_MIN = 45,
     FIELD_ENTRIES = 46,
     FIELD_MAY = 47,
+    FIELD_RECORD = 48,
+    FIELD_RECORD_TIME = 49,
     FIELD_COUNT
 };
 
@@ -102,6 +104,7 @@ enum command_kind {
     COMMAND_MANDATE_END = 12,
     COMMAND_RULE_CREATE = 13,
     COMMAND_RULE_END = 14,
+    COMMAND_METADATA_ERASE = 15,
     NEXT_KIND COMMAND_KINDS /* one more than the last */
 };
 
@@ -416,6 +419,12 @@ struct level_raise {
     uint64_t to; /* 0, of requests that the gateway has not completed yet: the newest */
 };
 
+/* The seq and the time of the record to erase. */
+struct metadata_erase {
+    uint64_t record;
+    int64_t record_ns;
+};
+
 struct command {
     enum command_kind kind;
     struct sender sender;
@@ -431,6 +440,7 @@ struct command {
         struct rule_create rule_create;
         struct rule_end rule_end;
         struct level_raise level_raise;
+        struct metadata_erase metadata_erase;
         struct payment payment;
     };
 };
@@ -440,6 +450,23 @@ static inline void *command_body(struct command *command)
 {
     return &command->payment;
 }
+
+/* The metadata of a command of any kind; NULL if it has none. */
+static inline const struct text *command_metadata(const struct command *command)
+{
+    if (command->kind == COMMAND_PAYMENT) {
+        return command->payment.has_metadata ? &command->payment.metadata : NULL;
+    }
+    if (command->kind == COMMAND_ACCOUNT_UPDATE) {
+        return command->account_update.has_metadata ? &command->account_update.metadata : NULL;
+    }
+    return command->kind == COMMAND_ACCOUNT_OPEN && command->account_open.has_metadata
+               ? &command->account_open.metadata
+               : NULL;
+}
+
+/* Replaces the metadata of a command whose kind can have some. NULL removes it. */
+void command_metadata_set(struct command *command, const struct text *metadata);
 
 /* The head of a request; then write `count` commands. */
 void request_write_head(struct buffer *out, enum request_mode mode, uint32_t count);

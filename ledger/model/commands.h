@@ -25,6 +25,7 @@ enum shown {
     SHOWN_LEVEL,
     SHOWN_USER,
     SHOWN_ACCESS,
+    SHOWN_ERASURE,
     SHOWN_MANDATE,
     SHOWN_RULE
 };
@@ -35,10 +36,11 @@ enum shown {
  */
 struct plan {
     const struct user
-        *payer;     /* NULL: he may pay from all (ledger/rules/rights.h); for decide only */
-    bool atomic;    /* an item of an atomic batch can not wait for approval */
-    bool posted;    /* they are, and the decision's sides are made */
-    uint8_t states; /* of all accounts, or-ed; 0: all are open */
+        *payer;      /* NULL: he may pay from all (ledger/rules/rights.h); for decide only */
+    bool atomic;     /* an item of an atomic batch can not wait for approval */
+    bool replicated; /* as in struct execution */
+    bool posted;     /* they are, and the decision's sides are made */
+    uint8_t states;  /* of all accounts, or-ed; 0: all are open */
     uint32_t accounts_count;
     uint32_t currencies_count;
     uint8_t side_account[2 * LEGS_MAX]; /* index into accounts */
@@ -198,6 +200,12 @@ enum code access_set_decide(struct view *view, const struct command *command,
 void access_set_effect(struct view *view, const struct command *command, struct decision *decision,
                        struct plan *plan);
 enum status access_set_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
+bool metadata_erase_seen(struct view *view, const struct command *command, struct seen *seen);
+enum code metadata_erase_decide(struct view *view, const struct command *command,
+                                struct decision *decision, struct plan *plan);
+void metadata_erase_effect(struct view *view, const struct command *command,
+                           struct decision *decision, struct plan *plan);
+enum status metadata_erase_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
 /* Of mandates and rules alike. */
 bool rule_create_seen(struct view *view, const struct command *command, struct seen *seen);
 enum code rule_create_decide(struct view *view, const struct command *command,

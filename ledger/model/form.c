@@ -11,9 +11,6 @@
 
 #include <string.h>
 
-/* "{}" */
-enum { METADATA_BYTES_MIN = 2 };
-
 /* ---- one value ----------------------------------------------------------------------------- */
 
 static void uuid_write(struct buffer *out, const void *value)
@@ -53,7 +50,7 @@ static bool metadata_read(struct reader *reader, void *value)
 {
     struct text *text = value;
     *text = read_text(reader, METADATA_BYTES_MAX);
-    return text->size >= METADATA_BYTES_MIN;
+    return metadata_size_valid(*text);
 }
 
 void ref_write(struct buffer *out, const struct ref *ref)

@@ -105,6 +105,17 @@ struct overdraft {
     u128 limit;
 };
 
+/* Metadata that was given and has been erased is an empty text. No client can send one. */
+static inline bool metadata_is_erased(struct text metadata)
+{
+    return metadata.size == 0;
+}
+
+static inline bool metadata_size_valid(struct text metadata)
+{
+    return metadata.size >= sizeof("{}") - 1 || metadata_is_erased(metadata);
+}
+
 /* What stands in the legs of a payment has no value by itself. */
 static inline bool field_in_legs(const struct field_spec *field)
 {

@@ -6,6 +6,7 @@
 #include "ledger/model/record.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/codec.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/extras.h"
@@ -27,8 +28,14 @@ enum {
     RECORD_OF_POSTED = 48,
     RECORD_HAS_MORE = 128 /* a third byte follows, with further flags */
 };
-/* The third byte has exactly one of them. MORE_KEEPS_ID has no part. */
+/*
+ * The third byte has at most one of these, and may have an enum metadata_form as well.
+ * MORE_KEEPS_ID has no part.
+ */
 enum { MORE_HAS_WAIT = 1, MORE_KEEPS_ID = 2 };
+
+/* The salt or the hash follows the third byte directly. */
+enum { MORE_AT = 2, SALT_AT = 3, METADATA_FORMS = METADATA_READABLE | METADATA_ERASED };
 
 /* The longest entry form: head, reference, metadata, 64 legs with texts. */
 enum {
@@ -40,7 +47,7 @@ enum {
 /* Balances take up to 19 bytes, the three numbers up to 10 each; the head less than 96. */
 enum { SIDE_BYTES_MAX = 68 };
 static_assert(FORM_BYTES_MAX + 2 * LEGS_MAX * SIDE_BYTES_MAX + WAIT_BYTES_MAX + COUNTED_BYTES_MAX +
-                      96 <=
+                      96 + DIGEST_BYTES <=
                   RECORD_BYTES_MAX,
               "every record fits its buffer");
 
@@ -111,9 +118,20 @@ static bool counted_fits(const struct covers *counted, const struct command *com
     return true;
 }
 
+static size_t salt_size(enum metadata_form form)
+{
+    return form == METADATA_READABLE ? SALT_BYTES : form == METADATA_ERASED ? DIGEST_BYTES : 0;
+}
+
+static uint8_t more_of(const struct decision *decision)
+{
+    return (uint8_t)(decision->metadata_form | (decision->keeps_id ? MORE_KEEPS_ID : 0U) |
+                     (payment_waited(decision->wait.status) ? MORE_HAS_WAIT : 0U));
+}
+
 static uint8_t flags_of(const struct decision *decision)
 {
-    const bool has_more = payment_waited(decision->wait.status) || decision->keeps_id;
+    const bool has_more = more_of(decision) != 0;
     const unsigned of_all = (decision->together ? RECORD_TOGETHER : 0) |
                             (sides_hold(decision) ? RECORD_HAS_HELD : 0) |
                             (has_more ? RECORD_HAS_MORE : 0);
@@ -152,7 +170,8 @@ void record_write(struct buffer *out, struct text form, const struct decision *d
     write_u8(out, (uint8_t)decision->code);
     write_u8(out, flags);
     if ((flags & RECORD_HAS_MORE) != 0) {
-        write_u8(out, decision->keeps_id ? MORE_KEEPS_ID : MORE_HAS_WAIT);
+        write_u8(out, more_of(decision));
+        write_bytes(out, decision->salt.bytes, salt_size(decision->metadata_form));
     }
     write_varint(out, decision->term);
     write_time(out, decision->time_ns);
@@ -229,13 +248,33 @@ static bool parts_read(struct reader *reader, uint8_t flags, struct decision *de
     return (flags & RECORD_HAS_PAYMENT) == 0 || read_uuid(reader, &decision->payment);
 }
 
+/* Takes the form of the metadata out of the third byte, and reads its salt or hash. */
+static bool salt_read(struct reader *reader, uint8_t *more, struct decision *decision)
+{
+    decision->metadata_form = (enum metadata_form)(*more & METADATA_FORMS);
+    if (decision->metadata_form == METADATA_PLAIN) {
+        return true;
+    }
+    *more &= (uint8_t)~METADATA_FORMS;
+    const size_t size = salt_size(decision->metadata_form);
+    const uint8_t *salt = read_bytes(reader, size);
+    if (size == 0 || salt == NULL) {
+        return false;
+    }
+    memcpy(decision->salt.bytes, salt, size);
+    return true;
+}
+
 bool record_head_read(struct reader *reader, uint64_t seq, struct decision *decision,
                       struct text *form)
 {
     const uint8_t code = read_u8(reader);
     const uint8_t flags = read_u8(reader);
-    const bool has_more = (flags & RECORD_HAS_MORE) != 0;
-    const uint8_t more = has_more ? read_u8(reader) : 0;
+    uint8_t more = (flags & RECORD_HAS_MORE) != 0 ? read_u8(reader) : 0;
+    if (((flags & RECORD_HAS_MORE) != 0 && more == 0) || !salt_read(reader, &more, decision)) {
+        return false;
+    }
+    const bool has_more = more != 0;
     const bool waited = more == MORE_HAS_WAIT;
     decision->keeps_id = more == MORE_KEEPS_ID && code == CODE_BATCH_ABORTED;
     if (reader->failed || !code_stored((enum code)code) ||
@@ -329,7 +368,7 @@ enum status record_read_full(struct text bytes, uint64_t seq, struct record *rec
     struct reader form_reader = reader_of(record->form.data, record->form.size);
     struct text form;
     if (command_read(&form_reader, command, &form) != STATUS_OK || reader_left(&form_reader) != 0 ||
-        !counted_fits(&decision->counted, command)) {
+        !counted_fits(&decision->counted, command) || !record_metadata_take(decision, command)) {
         return STATUS_INVALID;
     }
     if (decision->kind != COMMAND_PAYMENT) {
@@ -371,4 +410,99 @@ enum status record_read(struct text bytes, uint64_t seq, struct record *record)
 {
     struct command command;
     return record_read_full(bytes, seq, record, &command);
+}
+
+/* ---- erasable metadata --------------------------------------------------------------------- */
+
+void command_metadata_set(struct command *command, const struct text *metadata)
+{
+    const struct command_row *row = command_row(command->kind);
+    for (const struct field_spec *field = row->fields; field < row->fields + row->fields_count;
+         field++) {
+        if (field->type == TYPE_METADATA) {
+            const struct text text = metadata != NULL ? *metadata : TEXT("");
+            field_give(field, command_body(command), metadata != NULL);
+            *(struct text *)field_at(field, command_body(command)) = text;
+        }
+    }
+}
+
+bool record_metadata_take(const struct decision *decision, struct command *command)
+{
+    if (decision->metadata_form == METADATA_PLAIN) {
+        return true;
+    }
+    const struct text *metadata = command_metadata(command);
+    if (metadata == NULL || metadata_is_erased(*metadata)) {
+        return false;
+    }
+    if (decision->metadata_form == METADATA_ERASED) {
+        command_metadata_set(command, &TEXT(""));
+    }
+    return true;
+}
+
+bool record_is_readable(struct text record)
+{
+    return record.size > SALT_AT && (record.data[1] & RECORD_HAS_MORE) != 0 &&
+           (record.data[MORE_AT] & METADATA_READABLE) != 0;
+}
+
+static struct digest metadata_hash(const uint8_t salt[SALT_BYTES], struct text metadata)
+{
+    uint8_t salted[SALT_BYTES + METADATA_BYTES_MAX];
+    memcpy(salted, salt, SALT_BYTES);
+    memcpy(salted + SALT_BYTES, metadata.data, metadata.size);
+    struct digest hash = digest_of(salted, SALT_BYTES + metadata.size);
+    if (MUTANT("salt-survives")) {
+        memcpy(hash.bytes, salt, SALT_BYTES);
+    }
+    return MUTANT("digest-omits-hash") ? (struct digest){0} : hash;
+}
+
+struct text record_erased(struct text record, char room[RECORD_BYTES_MAX])
+{
+    enum { GROWTH = DIGEST_BYTES - SALT_BYTES, REST_AT = SALT_AT + SALT_BYTES };
+    struct reader reader = reader_of(record.data, record.size);
+    struct decision decision;
+    struct command command;
+    struct text form;
+    if (!record_is_readable(record) || record.size > RECORD_BYTES_MAX - GROWTH ||
+        !record_head_read(&reader, SEQ_MAX, &decision, &form)) {
+        return record;
+    }
+    reader = reader_of(form.data, form.size);
+    const struct text *text =
+        command_read(&reader, &command, NULL) == STATUS_OK ? command_metadata(&command) : NULL;
+    if (text == NULL || metadata_is_erased(*text)) {
+        return record;
+    }
+    const struct text metadata = *text;
+    const struct digest hash = metadata_hash(decision.salt.bytes, metadata);
+    memcpy(room, record.data, SALT_AT);
+    room[MORE_AT] ^= METADATA_FORMS;
+    memcpy(room + SALT_AT, hash.bytes, DIGEST_BYTES);
+    memcpy(room + REST_AT + GROWTH, record.data + REST_AT, record.size - REST_AT);
+    char *blank = room + GROWTH + (metadata.data - record.data);
+    memset(blank, ' ', metadata.size);
+    blank[0] = '{';
+    blank[metadata.size - 1] = '}';
+    return (struct text){room, record.size + GROWTH};
+}
+
+/* Separate, so that a record without metadata does not pay for the large stack frame. */
+static __attribute__((noinline)) void erased_hash(struct hasher *hasher, struct text record)
+{
+    char room[RECORD_BYTES_MAX];
+    const struct text erased = record_erased(record, room);
+    hasher_add(hasher, erased.data, erased.size);
+}
+
+void record_hash(struct hasher *hasher, struct text record)
+{
+    if (record_is_readable(record) && !MUTANT("digest-covers-text")) {
+        erased_hash(hasher, record);
+    } else {
+        hasher_add(hasher, record.data, record.size);
+    }
 }

@@ -128,7 +128,8 @@ static bool payment_at(struct view *view, uint64_t seq, struct payment_seen *see
                                   .now_seq = seq,
                                   .code = decision.code,
                                   .time_ns = decision.time_ns,
-                                  .command = form};
+                                  .command = form,
+                                  .erased = decision.metadata_form == METADATA_ERASED};
     return !payment_waited(decision.wait.status) || waited_at(view, seen);
 }
 
@@ -204,7 +205,8 @@ bool state_command(struct view *view, uint64_t seq, struct command *command)
         return false;
     }
     struct reader reader = reader_of(form.data, form.size);
-    if (command_read(&reader, command, NULL) != STATUS_OK) {
+    if (command_read(&reader, command, NULL) != STATUS_OK ||
+        !record_metadata_take(&decision, command)) {
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
@@ -290,19 +292,18 @@ void state_payment_id_put(struct view *view, const struct uuid *id, uint64_t seq
     view_put(view, TABLE_PAYMENT_IDS, key_of_uuid(id), &seq);
 }
 
-struct text state_account_metadata(struct view *view, const struct account *account)
+struct text state_account_metadata(struct view *view, const struct account *account, bool *erased)
 {
     struct command command;
+    *erased = false;
     if (account->metadata_seq == 0 || !state_command(view, account->metadata_seq, &command)) {
         return TEXT("");
     }
-    const bool updates = command.kind == COMMAND_ACCOUNT_UPDATE;
-    if (updates ? !command.account_update.has_metadata
-                : command.kind != COMMAND_ACCOUNT_OPEN || !command.account_open.has_metadata) {
+    const struct text *text = command_metadata(&command);
+    if (text == NULL || command.kind == COMMAND_PAYMENT) {
         view_fail(view, STATUS_CORRUPT);
         return TEXT("");
     }
-    const struct text text =
-        updates ? command.account_update.metadata : command.account_open.metadata;
-    return json_same(text, TEXT("{}")) ? TEXT("") : text;
+    *erased = metadata_is_erased(*text);
+    return json_same(*text, TEXT("{}")) ? TEXT("") : *text;
 }

@@ -16,6 +16,7 @@ struct payment_seen {
     enum code code;   /* now; CODE_APPROVAL_NEEDED while it waits */
     int64_t time_ns;
     struct text command; /* entry form, borrowed until the next call on the view */
+    bool erased;         /* the metadata in `command` */
 };
 
 /* What others took of a payment afterwards (ledger/rules/original.h). */
@@ -76,6 +77,15 @@ static inline void covers_add(struct covers *covers, uint64_t seq, uint64_t legs
     covers->list[covers->count++] = (struct cover){.seq = seq, .legs = legs};
 }
 
+/* How a record stores its metadata. The values are flags of the record's third byte. */
+enum metadata_form {
+    METADATA_PLAIN = 0,    /* it has none, or was written before LEVEL_ERASURE */
+    METADATA_READABLE = 4, /* the text and a salt */
+    METADATA_ERASED = 8    /* spaces, and the SHA-256 of the salt and the text */
+};
+
+enum { SALT_BYTES = 16 };
+
 /* What execution decided about a command, complete: what the store records and outcomes show. */
 struct decision {
     enum code code;
@@ -94,6 +104,8 @@ struct decision {
     int64_t ends_ns; /* of an accepted raise: the new end of its hold; else 0 */
     bool shares_id;  /* payment_shares_id */
     bool keeps_id;   /* batch_aborted, yet its id is consumed: only in imports of store format 3 */
+    enum metadata_form metadata_form;
+    struct digest salt; /* readable: the first SALT_BYTES; erased: the hash */
     struct wait wait;
     uint32_t sides_count;                  /* 2 * legs or 0: payment_makes_entries */
     struct entry_side sides[2 * LEGS_MAX]; /* leg 0 debit, leg 0 credit, leg 1 debit ... */
@@ -127,8 +139,8 @@ bool state_reference(struct view *view, struct text reference, uint64_t *seq);
 /* What was asked for at a seq that a row names; texts are borrowed until the next call on the view.
  */
 bool state_command(struct view *view, uint64_t seq, struct command *command);
-/* Empty if it has none; borrowed in the same way. */
-struct text state_account_metadata(struct view *view, const struct account *account);
+/* Empty if it has none, or if it is *erased; borrowed in the same way. */
+struct text state_account_metadata(struct view *view, const struct account *account, bool *erased);
 /* Of the payment that took seq, with so many legs (0: not known): all zero where nothing followed
  * it. */
 void state_followed(struct view *view, uint64_t seq, uint32_t legs_count,

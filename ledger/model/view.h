@@ -30,6 +30,8 @@ struct view_functions {
     /* False where there is no such row, which the rows beside its place have then proved. */
     bool (*get)(struct view *view, enum table table, struct text key, void *value);
     void (*put)(struct view *view, enum table table, struct text key, const void *value);
+    /* Replaces the record at seq, which exists, with its erased form. */
+    void (*erase)(struct view *view, uint64_t seq, struct text erased);
     /* The row is there. Only where table_kinds says `ordered`. */
     void (*delete)(struct view *view, enum table table, struct text key);
     /* The first row behind *key, which it moves there; false at the end, *key is then undefined.
@@ -48,6 +50,8 @@ struct view {
     /* Rows of tables with dense keys, and of those written `once`; of others: 0 if it is empty. */
     uint64_t count[TABLE_COUNT];
     struct buffer record; /* the record that was written last (ledger/model/state.h) */
+    /* Of the log entry that is being applied; salts derive from it. Nil in speculation. */
+    struct uuid entry_id;
     /* Who was asked for last, as he counts now (rights_sender): commands come in runs of one
      * sender. Number 0: nobody, as after each change of any user, and whenever the view begins
      * anew. */

@@ -10,6 +10,7 @@
 #include "ledger/read/read_internal.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/access.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/record.h"
@@ -501,6 +502,11 @@ static enum status event_look_beyond(struct run *run, struct trail *trail, uint6
 
 static enum status oldest_first(struct run *run, struct trail *trail, struct event_cursor *last)
 {
+    if (run->query->live && tail_awaits_erasure(run->tail, last->seq, run->position->seq) &&
+        !MUTANT("ring-serves-erased")) {
+        run->head.cursor = last->seq;
+        return STATUS_OK;
+    }
     enum status status = STATUS_OK;
     const uint64_t until_seq = run->query->live ? run->query->until_seq : SEQ_MAX;
     const uint64_t end = run->head.seq < until_seq ? run->head.seq : until_seq;

@@ -63,7 +63,7 @@ static enum status account_add(struct run *run, uint64_t number)
     struct account_shown view;
     account_shown_of(&account, &currency, &view);
     if (account.metadata_seq != 0) {
-        view.metadata = state_account_metadata(run_view(run), &account);
+        view.metadata = state_account_metadata(run_view(run), &account, &view.metadata_erased);
     }
     const size_t size_before = run->answer->size;
     account_shown_write(run->answer, &view);

@@ -5,12 +5,15 @@
 #include "base/mutant.h"
 #include "base/text/json_same.h"
 #include "ledger/model/commands.h"
+#include "ledger/model/level.h"
 #include "ledger/model/state.h"
 
+/* Erased metadata is empty, and so differs from that of every request. */
 static struct text metadata_of(struct view *view, const struct account *account)
 {
-    const struct text metadata = state_account_metadata(view, account);
-    return metadata.size > 0 ? metadata : TEXT("{}");
+    bool erased = false;
+    const struct text metadata = state_account_metadata(view, account, &erased);
+    return metadata.size > 0 || erased ? metadata : TEXT("{}");
 }
 
 /* Metadata has its own seq: else a stolen key could make every freeze with if_seq fail. */
@@ -55,7 +58,6 @@ static bool is_empty(const struct account *account)
 enum code account_update_decide(struct view *view, const struct command *command,
                                 struct decision *decision, struct plan *plan)
 {
-    (void)plan;
     const struct account_update *update = &command->account_update;
     struct account account;
     if (!state_account(view, update->account.number, &account)) {
@@ -71,7 +73,10 @@ enum code account_update_decide(struct view *view, const struct command *command
         decision->field = FIELD_IF_SEQ;
         return CODE_CHANGED_MEANWHILE;
     }
-    if (update->has_if_seq && update->has_metadata && account.metadata_seq > update->if_seq &&
+    const bool compares = !plan->replicated || view_level(view) < LEVEL_ERASURE ||
+                          MUTANT("update-compares-when-applied");
+    if (compares && update->has_if_seq && update->has_metadata &&
+        account.metadata_seq > update->if_seq &&
         !json_same(update->metadata, metadata_of(view, &account))) {
         decision->field = FIELD_IF_SEQ;
         decision->leg = ACCOUNT_PART_METADATA;

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/model/commands.h"
+#include "ledger/model/level.h"
 #include "ledger/rules/rights.h"
 #include "ledger/rules/void.h"
 
@@ -176,8 +177,25 @@ static void plan_begin(struct plan *plan)
     plan_empty(plan);
 }
 
-void ledger_record(struct view *view, const struct command *command, struct text form,
-                   const struct decision *decision)
+/* Makes new metadata erasable. A speculative record is never stored, so its salt is zero. */
+static void salt_choose(const struct view *view, const struct command *command,
+                        struct decision *decision)
+{
+    const struct text *metadata = command_metadata(command);
+    decision->metadata_form = METADATA_PLAIN;
+    if (metadata == NULL || metadata_is_erased(*metadata) || view_level(view) < LEVEL_ERASURE) {
+        return;
+    }
+    uint8_t source[sizeof(view->entry_id) + sizeof(decision->seq)];
+    memcpy(source, view->entry_id.bytes, sizeof(view->entry_id));
+    put_u64(source + sizeof(view->entry_id), decision->seq);
+    decision->metadata_form = METADATA_READABLE;
+    decision->salt =
+        uuid_valid(&view->entry_id) ? digest_of(source, sizeof(source)) : (struct digest){0};
+}
+
+static void record_put(struct view *view, const struct command *command, struct text form,
+                       const struct decision *decision)
 {
     assert(decision->kind == command->kind);
     if (MUTANT("payments-dropped") && decision->seq % 1000 == 0) {
@@ -191,6 +209,13 @@ void ledger_record(struct view *view, const struct command *command, struct text
     }
 }
 
+void ledger_record(struct view *view, const struct command *command, struct text form,
+                   struct decision *decision)
+{
+    salt_choose(view, command, decision);
+    record_put(view, command, form, decision);
+}
+
 void ledger_execute(struct view *view, const struct execution *execution, uint64_t seq,
                     const struct command *command, struct text form, struct decision *decision)
 {
@@ -198,6 +223,7 @@ void ledger_execute(struct view *view, const struct execution *execution, uint64
     struct plan plan;
     plan_begin(&plan);
     plan.atomic = execution->atomic;
+    plan.replicated = execution->replicated;
     decision_begin(decision, execution, seq, command);
     if (execution->claim != NULL && !void_command_fits(view, execution->claim, command)) {
         decision->code = CODE_INTERNAL;
@@ -233,7 +259,7 @@ void ledger_do(struct view *view, const struct command *command, struct text for
     if (decision_has_effect(decision)) {
         command_row(command->kind)->effect(view, command, decision, &plan);
     }
-    ledger_record(view, command, form, decision);
+    record_put(view, command, form, decision);
 }
 
 void ledger_refuse(struct view *view, const struct execution *execution, uint64_t seq,

@@ -26,6 +26,8 @@ struct execution {
     int64_t time_ns;
     bool together; /* it came with the command before it, in one atomic batch */
     bool atomic;   /* it is an item of one */
+    /* Every node decides it. Metadata text is then not compared, as some may have erased it. */
+    bool replicated;
     /* It comes from a committed entry, and the leader's state may have been wrong (void.h). */
     const struct claim *claim;
 };
@@ -55,9 +57,9 @@ void ledger_refuse(struct view *view, const struct execution *execution, uint64_
 /*
  * Records a decision that was made on another view (the trial run of an atomic batch). A payment's
  * id is burnt only where the code is `recorded`: those that were aborted with others may come
- * again.
+ * again. Sets the form of the decision's metadata, and its salt.
  */
 void ledger_record(struct view *view, const struct command *command, struct text form,
-                   const struct decision *decision);
+                   struct decision *decision);
 
 #endif

@@ -41,6 +41,9 @@ bool payment_create_seen(struct view *view, const struct command *command, struc
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
+    if (recorded.erased) {
+        seen->command.payment.metadata = TEXT("");
+    }
     payment_as_asked(&seen->command.payment);
     seen->number = recorded.seq;
     seen->code = recorded.code;

@@ -30,7 +30,9 @@ static bool changes_nothing(struct view *view, const struct command *command)
 {
     const struct command_row *row = command_row(command->kind);
     struct seen seen;
-    if (row->does != DOES_CHANGE || row->shown == SHOWN_LEVEL || !row->seen(view, command, &seen)) {
+    /* Metadata cannot be compared, because some nodes may have erased theirs already. */
+    if (row->does != DOES_CHANGE || row->shown == SHOWN_LEVEL ||
+        command_metadata(command) != NULL || !row->seen(view, command, &seen)) {
         return false;
     }
     seen.command.kind = command->kind;

@@ -17,9 +17,12 @@ enum {
     ENTRY_RECORDS_BYTES_MAX =
         ENTRY_BYTES_MAX + (64 + 2 * 8 + COUNTED_BYTES_MAX + WAIT_BYTES_MAX) * ENTRY_COMMANDS_MAX +
         (136 + 32 + 16) * (ENTRY_BYTES_MAX / 5),
+    /* Erased records in flight. Further commands wait until some of them are applied. */
+    OVERLAY_ERASURES_MAX = 1024,
     /* A chunk may stay open at both ends, and a record that does not fit leaves room behind. */
     OVERLAY_CHUNKS_MAX =
-        (ENTRIES_IN_FLIGHT_MAX + 2) * 2 * (ENTRY_RECORDS_BYTES_MAX / ARENA_CHUNK_BYTES)
+        (ENTRIES_IN_FLIGHT_MAX + 2) * 2 * (ENTRY_RECORDS_BYTES_MAX / ARENA_CHUNK_BYTES) +
+        2 * OVERLAY_ERASURES_MAX * RECORD_BYTES_MAX / ARENA_CHUNK_BYTES
 };
 
 static struct overlay *overlay_of(struct view *view)
@@ -58,6 +61,11 @@ static bool is_deleted(enum table table, void *held)
 
 static bool record_get(struct overlay *overlay, struct text key, void *value)
 {
+    const struct text *erased = map_find(&overlay->maps[TABLE_PAYMENTS], key.data, key.size);
+    if (erased != NULL) {
+        *(struct text *)value = *erased;
+        return true;
+    }
     return ring_get(&overlay->records, get_u64((const uint8_t *)key.data), value) ||
            below(overlay, view_get(overlay->base, TABLE_PAYMENTS, key, value));
 }
@@ -135,6 +143,14 @@ static void put(struct view *view, enum table table, struct text key, const void
     }
 }
 
+static void erase(struct view *view, uint64_t seq, struct text erased)
+{
+    struct text *held = held_for(overlay_of(view), TABLE_PAYMENTS, key_of_number(&seq));
+    if (held != NULL) {
+        text_put(overlay_of(view), held, &erased);
+    }
+}
+
 static void delete (struct view *view, enum table table, struct text key)
 {
     void *held = held_for(overlay_of(view), table, key);
@@ -176,8 +192,12 @@ static uint32_t account_currency(struct view *view, uint64_t number)
     return below(overlay, true) ? currency : 0;
 }
 
-static const struct view_functions overlay_functions = {
-    .get = get, .put = put, .delete = delete, .next = next, .account_currency = account_currency};
+static const struct view_functions overlay_functions = {.get = get,
+                                                        .put = put,
+                                                        .erase = erase,
+                                                        .delete = delete,
+                                                        .next = next,
+                                                        .account_currency = account_currency};
 
 static void overlay_reset_view(struct overlay *overlay, struct view *base)
 {
@@ -203,9 +223,6 @@ void overlay_init(struct overlay *overlay, struct view *base)
     for (int i = 0; i < TABLE_COUNT; i++) {
         const enum table table = (enum table)i;
         const struct table_kind *kind = &table_kinds[table];
-        if (table == TABLE_PAYMENTS) {
-            continue; /* records have their ring */
-        }
         const uint32_t key_bytes_max = table == TABLE_PAYMENT_IDS ? (uint32_t)sizeof(struct uuid)
                                        : kind->key == KEY_BYTES   ? (uint32_t)KEY_BYTES_MAX
                                                                   : (uint32_t)sizeof(uint64_t);
@@ -256,7 +273,8 @@ void overlay_release(struct overlay *overlay, uint64_t tag)
 
 bool overlay_has_room(const struct overlay *overlay, uint32_t accounts, uint32_t counters)
 {
-    return overlay->maps[TABLE_ACCOUNTS].count + accounts <= OVERLAY_KEYS_MAX &&
+    return overlay->maps[TABLE_PAYMENTS].count < OVERLAY_ERASURES_MAX &&
+           overlay->maps[TABLE_ACCOUNTS].count + accounts <= OVERLAY_KEYS_MAX &&
            overlay->maps[TABLE_COUNTERS].count + counters <= OVERLAY_KEYS_MAX;
 }
 

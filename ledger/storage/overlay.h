@@ -20,7 +20,7 @@ struct overlay {
     struct view *base;
     uint64_t tag;
     struct map maps[TABLE_COUNT];
-    struct ring records; /* in the place of a map for payments: their keys come in order */
+    struct ring records; /* new ones, whose keys come in order; their map has the erased ones */
     struct arena texts;  /* of records */
 };
 

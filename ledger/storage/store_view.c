@@ -128,6 +128,13 @@ static void store_view_put(struct view *view, enum table table, struct text key,
     }
 }
 
+static void store_view_erase(struct view *view, uint64_t seq, struct text erased)
+{
+    if (view->error == STATUS_OK) {
+        view_fail(view, store_put(txn_of(view), TABLE_PAYMENTS, store_number_key(&seq), erased, 0));
+    }
+}
+
 static void store_view_delete(struct view *view, enum table table, struct text key)
 {
     assert(table_kinds[table].ordered && key_valid(table, key));
@@ -165,6 +172,7 @@ static uint32_t store_view_account_currency(struct view *view, uint64_t number)
 
 static const struct view_functions store_view_functions = {.get = store_view_get,
                                                            .put = store_view_put,
+                                                           .erase = store_view_erase,
                                                            .delete = store_view_delete,
                                                            .next = store_view_next,
                                                            .account_currency =

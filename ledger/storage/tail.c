@@ -27,9 +27,11 @@ struct opened {
 
 struct tail {
     pthread_mutex_t lock;
-    _Atomic uint64_t seq;   /* told */
-    uint64_t first_seq;     /* the first that may be there */
-    uint64_t first_account; /* the same of accounts */
+    _Atomic uint64_t seq;         /* told */
+    _Atomic uint64_t erasure_seq; /* of the newest erasure */
+    _Atomic uint64_t erased_seq;  /* the highest that any erasure has named */
+    uint64_t first_seq;           /* the first that may be there */
+    uint64_t first_account;       /* the same of accounts */
     uint64_t accounts_count;
     uint64_t offset;               /* behind the newest record */
     struct buffer staged_records;  /* each behind its u32 size and two u16 marks */
@@ -99,6 +101,19 @@ void tail_add(struct tail *tail, struct text record, uint64_t debit, uint64_t cr
     write_u16(&tail->staged_records, mark_of(debit));
     write_u16(&tail->staged_records, mark_of(credit));
     write_bytes(&tail->staged_records, record.data, record.size);
+}
+
+void tail_erase(struct tail *tail, uint64_t record, uint64_t erasure)
+{
+    if (record > atomic_load(&tail->erased_seq)) {
+        atomic_store(&tail->erased_seq, record);
+    }
+    atomic_store(&tail->erasure_seq, erasure);
+}
+
+bool tail_awaits_erasure(const struct tail *tail, uint64_t after, uint64_t written)
+{
+    return written < atomic_load(&tail->erasure_seq) && after < atomic_load(&tail->erased_seq);
 }
 
 void tail_add_account(struct tail *tail, const struct account *account)

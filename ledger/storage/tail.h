@@ -32,6 +32,8 @@ void tail_begin(struct tail *tail, uint64_t seq, uint64_t accounts_count);
  * numbers of the only two accounts that the record is about; 0: it may be about any. */
 void tail_add(struct tail *tail, struct text record, uint64_t debit, uint64_t credit);
 void tail_add_account(struct tail *tail, const struct account *account);
+/* The command at seq `erasure` has erased the metadata of `record`. */
+void tail_erase(struct tail *tail, uint64_t record, uint64_t erasure);
 /* Shows what was added since: it ends at this seq, and with so many accounts. */
 void tail_tell(struct tail *tail, uint64_t seq, uint64_t accounts_count);
 
@@ -39,6 +41,12 @@ void tail_tell(struct tail *tail, uint64_t seq, uint64_t accounts_count);
 
 /* The newest seq that was told. */
 uint64_t tail_seq(const struct tail *tail);
+
+/*
+ * Whether a record after `after` may be erased, but still readable in the ring or in a file that
+ * ends at `written`. The reader must then wait for the next commit.
+ */
+bool tail_awaits_erasure(const struct tail *tail, uint64_t after, uint64_t written);
 
 /* Of the ring of records, as far as it was ever written to. */
 uint64_t tail_bytes(struct tail *tail);

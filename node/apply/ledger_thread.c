@@ -179,6 +179,12 @@ static void work_digest(struct ledger_thread *thread, const struct work *work)
     ledger_event_send(thread, event);
 }
 
+static void entry_id_draw(void *data, struct uuid *id)
+{
+    (void)data;
+    random_bytes(id->bytes, sizeof(id->bytes));
+}
+
 static void work_do(struct ledger_thread *thread, struct list *item, struct list *answered)
 {
     struct queued *queued = CONTAINER_OF(item, struct queued, node);
@@ -197,6 +203,7 @@ static void work_do(struct ledger_thread *thread, struct list *item, struct list
         break;
     case WORK_EPOCH_BEGIN:
         assert(!thread->in_epoch);
+        ledger_entry_ids_set(thread->options.ledger, (struct entry_ids){.draw = entry_id_draw});
         ledger_epoch_begin(thread->options.ledger, work->epoch, work->term);
         thread->epoch = work->epoch;
         thread->in_epoch = true;

@@ -391,6 +391,11 @@ static void write_use(void *data, const struct decision *decision, const struct 
         refused_print(requests, command);
     } else if (command->kind == COMMAND_PAYMENT) {
         posted_use(requests, decision->seq, command);
+    } else if (command->kind == COMMAND_METADATA_ERASE) {
+        /* A lost record comes back without its erased metadata, and under another seq. */
+        if (command->metadata_erase.record <= requests->common) {
+            command_print(requests, command);
+        }
     } else if (is_decided_anew(command->kind)) {
         change_tell(requests, decision->seq, command);
     } else {

@@ -14,6 +14,7 @@ type Services struct {
 	Key      KeyService
 	Ledger   LedgerService
 	Mandate  MandateService
+	Metadata MetadataService
 	Payment  PaymentService
 	RPC      RPCService
 	Rule     RuleService
@@ -30,6 +31,7 @@ func newServices(c *Client) Services {
 		KeyService{c},
 		LedgerService{c},
 		MandateService{c},
+		MetadataService{c},
 		PaymentService{c},
 		RPCService{c},
 		RuleService{c},
@@ -230,6 +232,14 @@ func (s MandateService) List(ctx context.Context, params MandateListParams) *Lis
 	return newList(ctx, s.client, "mandate.list", params, func(page *MandateListResult) ([]Mandate, string, bool) {
 		return page.Mandates, page.Cursor, page.Cursor == ""
 	})
+}
+
+// MetadataService has the methods metadata.*.
+type MetadataService struct{ client *Client }
+
+// Erase calls metadata.erase. Erases the metadata of a record permanently; safe to retry.
+func (s MetadataService) Erase(ctx context.Context, params MetadataEraseParams) (*MetadataEraseResult, error) {
+	return invoke[MetadataEraseResult](ctx, s.client, "metadata.erase", params)
 }
 
 // PaymentService has the methods payment.*.

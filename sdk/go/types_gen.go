@@ -88,6 +88,7 @@ const (
 	CodeNotAllowed           ErrorCode = "not_allowed"
 	CodeTooMany              ErrorCode = "too_many"
 	CodePointNotReached      ErrorCode = "point_not_reached"
+	CodeNotErasable          ErrorCode = "not_erasable"
 	CodeAccountNotFound      ErrorCode = "account_not_found"
 	CodeCurrencyMismatch     ErrorCode = "currency_mismatch"
 	CodeSameAccount          ErrorCode = "same_account"
@@ -137,6 +138,7 @@ const (
 	EventMandateEnded    EventType = "mandate.ended"
 	EventRuleCreated     EventType = "rule.created"
 	EventRuleEnded       EventType = "rule.ended"
+	EventMetadataErased  EventType = "metadata.erased"
 	EventPaymentHeld     EventType = "payment.held"
 	EventPaymentReleased EventType = "payment.released"
 	EventPaymentExpired  EventType = "payment.expired"
@@ -158,9 +160,9 @@ var eventTypes = map[EventType]bool{
 	"currency.created": true, "account.opened": true, "payment.posted": true, "cluster.upgraded": true,
 	"account.updated": true, "user.created": true, "user.updated": true, "key.created": true,
 	"key.ended": true, "access.changed": true, "mandate.created": true, "mandate.ended": true,
-	"rule.created": true, "rule.ended": true, "payment.held": true, "payment.released": true,
-	"payment.expired": true, "payment.refused": true, "payment.pending": true,
-	"payment.approved": true, "payment.raised": true,
+	"rule.created": true, "rule.ended": true, "metadata.erased": true, "payment.held": true,
+	"payment.released": true, "payment.expired": true, "payment.refused": true,
+	"payment.pending": true, "payment.approved": true, "payment.raised": true,
 }
 
 // Event is a change of the ledger. Its Type says which members are set.
@@ -179,6 +181,7 @@ type Event struct {
 	Normal            string        `json:"normal,omitempty"`
 	Overdraft         Overdraft     `json:"overdraft,omitempty"`
 	Metadata          Metadata      `json:"metadata,omitempty"`
+	MetadataErased    bool          `json:"metadata_erased,omitempty"`
 	Kind              PaymentKind   `json:"kind,omitempty"`
 	Original          string        `json:"original,omitempty"`
 	Force             bool          `json:"force,omitempty"`
@@ -214,10 +217,12 @@ type Event struct {
 	Credit      string     `json:"credit,omitempty"`
 	Max         *Amount    `json:"max,omitempty"`
 	// Per: one of payment, day, month, total
-	Per           string   `json:"per,omitempty"`
-	Approvers     []string `json:"approvers,omitempty"`
-	Need          int64    `json:"need,omitempty"`
-	WithinSeconds int64    `json:"within_seconds,omitempty"`
+	Per           string     `json:"per,omitempty"`
+	Approvers     []string   `json:"approvers,omitempty"`
+	Need          int64      `json:"need,omitempty"`
+	WithinSeconds int64      `json:"within_seconds,omitempty"`
+	Record        int64      `json:"record,omitempty"`
+	RecordTime    *time.Time `json:"record_time,omitempty"`
 	// Raw is the event as the ledger sent it, with any newer members.
 	Raw json.RawMessage `json:"-"`
 }
@@ -670,6 +675,8 @@ type Account struct {
 	MetadataSeq int64 `json:"metadata_seq,omitempty"`
 	// Metadata: as given; omitted if it is empty
 	Metadata Metadata `json:"metadata,omitempty"`
+	// MetadataErased: true in place of metadata that was erased
+	MetadataErased bool `json:"metadata_erased,omitempty"`
 	// OpenedSeq: seq of its opening
 	OpenedSeq int64 `json:"opened_seq"`
 	// OpenedAt: ledger time of its opening
@@ -803,6 +810,8 @@ type Payment struct {
 	Reference string `json:"reference,omitempty"`
 	// Metadata: as given in the request
 	Metadata Metadata `json:"metadata,omitempty"`
+	// MetadataErased: true in place of metadata that was erased
+	MetadataErased bool `json:"metadata_erased,omitempty"`
 }
 
 // BatchResult is an object of the protocol.
@@ -977,6 +986,8 @@ type AccountOpenResult struct {
 	MetadataSeq int64 `json:"metadata_seq,omitempty"`
 	// Metadata: as given; omitted if it is empty
 	Metadata Metadata `json:"metadata,omitempty"`
+	// MetadataErased: true in place of metadata that was erased
+	MetadataErased bool `json:"metadata_erased,omitempty"`
 	// OpenedSeq: seq of its opening
 	OpenedSeq int64 `json:"opened_seq"`
 	// OpenedAt: ledger time of its opening
@@ -1075,6 +1086,8 @@ type AccountUpdateResult struct {
 	MetadataSeq int64 `json:"metadata_seq,omitempty"`
 	// Metadata: as given; omitted if it is empty
 	Metadata Metadata `json:"metadata,omitempty"`
+	// MetadataErased: true in place of metadata that was erased
+	MetadataErased bool `json:"metadata_erased,omitempty"`
 	// OpenedSeq: seq of its opening
 	OpenedSeq int64 `json:"opened_seq"`
 	// OpenedAt: ledger time of its opening
@@ -1373,6 +1386,22 @@ type RuleEndResult struct {
 	Replayed bool `json:"replayed"`
 }
 
+// MetadataEraseResult is the result of metadata.erase.
+type MetadataEraseResult struct {
+	// Record: as given in the request
+	Record int64 `json:"record"`
+	// RecordTime: as given in the request
+	RecordTime time.Time `json:"record_time"`
+	// Seq: sequence number
+	Seq int64 `json:"seq"`
+	// Term: Raft term
+	Term int64 `json:"term"`
+	// Time: ledger time
+	Time time.Time `json:"time"`
+	// Replayed: always false: a repeated erasure takes a new seq
+	Replayed bool `json:"replayed"`
+}
+
 // CurrencyListResult is the result of currency.list.
 type CurrencyListResult struct {
 	// Currencies: currencies with code, scale, accounts, created_seq, created_at
@@ -1465,6 +1494,8 @@ type AccountGetResult struct {
 	MetadataSeq int64 `json:"metadata_seq,omitempty"`
 	// Metadata: as given; omitted if it is empty
 	Metadata Metadata `json:"metadata,omitempty"`
+	// MetadataErased: true in place of metadata that was erased
+	MetadataErased bool `json:"metadata_erased,omitempty"`
 	// OpenedSeq: seq of its opening
 	OpenedSeq int64 `json:"opened_seq"`
 	// OpenedAt: ledger time of its opening
@@ -1685,6 +1716,8 @@ type PaymentGetResult struct {
 	Reference string `json:"reference,omitempty"`
 	// Metadata: as given in the request
 	Metadata Metadata `json:"metadata,omitempty"`
+	// MetadataErased: true in place of metadata that was erased
+	MetadataErased bool `json:"metadata_erased,omitempty"`
 }
 
 // PaymentListResult is the result of payment.list.
@@ -2151,6 +2184,23 @@ func (p RuleCreateParams) MarshalJSON() ([]byte, error) {
 type RuleEndParams struct {
 	// ID: the id that it was created with
 	ID string `json:"id"`
+}
+
+// MetadataEraseParams has the parameters of metadata.erase.
+type MetadataEraseParams struct {
+	// Record: seq of the event whose metadata is erased
+	Record int64 `json:"record"`
+	// RecordTime: time of that event
+	RecordTime time.Time `json:"record_time"`
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p MetadataEraseParams) MarshalJSON() ([]byte, error) {
+	type plain MetadataEraseParams
+	return marshal(struct {
+		plain
+		RecordTime any `json:"record_time"`
+	}{plain(p), unlessZero(p.RecordTime)})
 }
 
 // CurrencyListParams has the parameters of currency.list.

@@ -69,6 +69,16 @@ const struct payment *sent_as_asked(const struct payment *logged)
     return &asked;
 }
 
+int sent_currency(struct text code)
+{
+    for (int i = 0; i < MODEL_CURRENCIES; i++) {
+        if (text_equal(code, text_of(model_currency_name(i)))) {
+            return i;
+        }
+    }
+    world_fail("an entry names an unknown currency");
+}
+
 int sent_reference(const struct payment *payment)
 {
     for (int i = 0; payment->has_reference && i < MODEL_REFERENCES; i++) {

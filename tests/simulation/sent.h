@@ -14,4 +14,7 @@ void sent_extras_take(const struct payment *from, struct model_payment *payment)
 /* The model's number of its reference, or MODEL_NONE. */
 int sent_reference(const struct payment *payment);
 
+/* The model's index of a currency. Fails the run if it has none. */
+int sent_currency(struct text code);
+
 #endif

@@ -44,6 +44,7 @@ void model_init(struct model *model, uint64_t ids_max)
 
 void model_deinit(struct model *model)
 {
+    model_texts_free(model);
     for (uint64_t i = 0; i < model->records_count; i++) {
         model_outcome_free(&model->records[i].outcome);
     }
@@ -490,15 +491,25 @@ void model_run_payment(struct model *model, const struct model_command *command,
     model_record(model, payment, outcome);
 }
 
+static void run_atomic(struct model *model, const struct model_command *commands, uint32_t count,
+                       uint64_t term, int64_t time_ns, struct model_outcome *outcomes)
+{
+    uint64_t noted = model->seq;
+    model_run_atomic(model, commands, count, term, time_ns, outcomes);
+    for (uint32_t i = 0; i < count; i++) {
+        if (outcomes[i].seq > noted) {
+            model_text_note(model, &commands[i], ++noted, time_ns);
+        }
+        model_veil(model, &commands[i], &outcomes[i]);
+    }
+}
+
 void model_run(struct model *model, const struct model_command *commands, uint32_t count,
                bool atomic, uint64_t term, int64_t time_ns, struct model_outcome *outcomes)
 {
     memset(outcomes, 0, count * sizeof(*outcomes));
     if (atomic) {
-        model_run_atomic(model, commands, count, term, time_ns, outcomes);
-        for (uint32_t i = 0; i < count; i++) {
-            model_veil(model, &commands[i], &outcomes[i]);
-        }
+        run_atomic(model, commands, count, term, time_ns, outcomes);
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -508,7 +519,11 @@ void model_run(struct model *model, const struct model_command *commands, uint32
         if (outcomes[i].code != CODE_OK) {
             continue;
         }
+        const uint64_t seq_before = model->seq;
         switch (commands[i].kind) {
+        case COMMAND_METADATA_ERASE:
+            model_run_erase(model, &commands[i], term, time_ns, &outcomes[i]);
+            break;
         case COMMAND_CURRENCY_CREATE:
             model_run_currency(model, &commands[i], term, time_ns, &outcomes[i]);
             break;
@@ -550,6 +565,9 @@ void model_run(struct model *model, const struct model_command *commands, uint32
             break;
         case COMMAND_KINDS:
             assert(false);
+        }
+        if (model->seq > seq_before) {
+            model_text_note(model, &commands[i], model->seq, time_ns);
         }
         if (commands[i].kind != COMMAND_PAYMENT && commands[i].change.user < MODEL_USERS) {
             outcomes[i].user = model->users.users[commands[i].change.user];

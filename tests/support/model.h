@@ -62,7 +62,8 @@ struct model_command {
     bool has_state, has_overdraft, has_if_seq;
     enum account_state state;
     uint64_t if_seq;
-    int metadata;                  /* 0: not given; else as in model_metadata */
+    int metadata; /* 0: not given; else as in model_metadata */
+    struct metadata_erase erase;
     struct model_payment *payment; /* kept by the caller for as long as the model lives */
 };
 
@@ -172,7 +173,17 @@ struct model_record {
     bool is_hold, is_refundable, has_one_payer;
 };
 
+/* The metadata of the record at one seq (model_erasure.c). */
+struct model_text {
+    bool exists, erasable, erased;
+    int64_t time_ns;
+    const struct model_payment *payment; /* NULL: it is an account's */
+    struct model_payment *without;       /* owned: the payment after its erasure */
+};
+
 struct model {
+    struct model_text *texts; /* by seq */
+    uint64_t texts_count;
     struct model_books books;
     struct model_users users;
     struct model_rules rules;
@@ -203,8 +214,14 @@ const char *model_account_name(int account);
 const char *model_currency_name(int currency);
 const char *model_reference_name(int reference);
 /* Of accounts. The empty one is {}, and 0 is no text. */
-enum { MODEL_METADATA_EMPTY = 1, MODEL_METADATA_LAST = 3 };
+enum { MODEL_METADATA_ERASED = -1, MODEL_METADATA_EMPTY = 1, MODEL_METADATA_LAST = 3 };
 const char *model_metadata(int metadata);
+
+/* Notes the metadata of a command that has taken `seq`. model_run does so itself. */
+void model_text_note(struct model *model, const struct model_command *command, uint64_t seq,
+                     int64_t time_ns);
+/* An erasure of a recent record with metadata, if there is one; sometimes a wrong one. */
+struct metadata_erase model_erasure_draw(const struct model *model, uint64_t random);
 
 i128 model_posted(const struct model_account *account);
 enum payment_status model_status(const struct model *model, uint64_t id);

@@ -63,9 +63,19 @@ static void keep(const struct event_shown *event)
     }
 }
 
+static void erasure_compare(const struct model *model, const struct event_shown *event)
+{
+    const struct payment *payment = &event->payment.payment;
+    const struct text *metadata = !event_is_payment(event->type) ? command_metadata(&event->command)
+                                  : payment->has_metadata        ? &payment->metadata
+                                                                 : NULL;
+    assert_int_equal(metadata != NULL && metadata_is_erased(*metadata),
+                     event->seq < model->texts_count && model->texts[event->seq].erased);
+}
+
 /* All events of a page; false where it has none. */
-static bool page_keep(struct ledger *ledger, struct query *query, struct buffer *answer,
-                      uint64_t *seq)
+static bool page_keep(const struct model *model, struct ledger *ledger, struct query *query,
+                      struct buffer *answer, uint64_t *seq)
 {
     struct answer_head head;
     static struct event_shown event;
@@ -79,6 +89,7 @@ static bool page_keep(struct ledger *ledger, struct query *query, struct buffer 
         (*seq)++;
         assert_true(event.seq == *seq);
         keep(&event);
+        erasure_compare(model, &event);
         assert_true(read_varint(&reader) == 1 && read_varint(&reader) == 0);
     }
     query->has_after = true;
@@ -100,7 +111,7 @@ void model_check_events(struct model_world *world)
     kept_count = 0;
     buffer_init(&answer, ANSWER_BYTES_MAX);
     check_ok(ledger_commit(ledger));
-    while (page_keep(ledger, &query, &answer, &seq)) {
+    while (page_keep(&world->model, ledger, &query, &answer, &seq)) {
     }
     buffer_deinit(&answer);
     assert_true(seq == world->model.seq);

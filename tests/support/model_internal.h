@@ -13,6 +13,9 @@ void model_begin(struct model *model, uint64_t term, int64_t time_ns,
 
 void model_run_currency(struct model *model, const struct model_command *command, uint64_t term,
                         int64_t time_ns, struct model_outcome *outcome);
+void model_run_erase(struct model *model, const struct model_command *command, uint64_t term,
+                     int64_t time_ns, struct model_outcome *outcome);
+void model_texts_free(struct model *model);
 void model_run_level(struct model *model, const struct model_command *command, uint64_t term,
                      int64_t time_ns, struct model_outcome *outcome);
 void model_run_account(struct model *model, const struct model_command *command, uint64_t term,

@@ -39,7 +39,7 @@ void model_run_level(struct model *model, const struct model_command *command, u
 const char *model_metadata(int metadata)
 {
     static const char *const texts[MODEL_METADATA_LAST + 1] = {"", "{}", "{\"a\":1}", "{\"a\":2}"};
-    return texts[metadata];
+    return metadata == MODEL_METADATA_ERASED ? "" : texts[metadata];
 }
 
 /* What an account shows of it. */
@@ -134,7 +134,8 @@ void model_run_account(struct model *model, const struct model_command *command,
             outcome->field = FIELD_OVERDRAFT;
             return;
         }
-        if (account->metadata_first != metadata_kept(command->metadata)) {
+        if (account->metadata_first != MODEL_METADATA_ERASED &&
+            account->metadata_first != metadata_kept(command->metadata)) {
             outcome->field = FIELD_METADATA;
             return;
         }

@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "tests/support/check.h"
 
-enum { OPERATIONS_AT_LEVEL_1 = 2000 };
+enum { OPERATIONS_AT_LEVEL_1 = 1000, OPERATIONS_BELOW_LEVEL_3 = 2000 };
 
 uint64_t model_below(struct model_world *world, uint64_t bound)
 {
@@ -435,14 +435,29 @@ static struct model_command random_other(struct model_world *world)
     }
     return model_one_in(world, 8)
                ? (struct model_command){.kind = COMMAND_LEVEL_RAISE,
-                                        .level = model_below(
-                                            world,
-                                            world->operations > OPERATIONS_AT_LEVEL_1 ? 3 : 2)}
+                                        .level = model_below(world, world->model.level + 1)}
                : model_random_change(world);
 }
 
 struct model_command model_random_command(struct model_world *world)
 {
+    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_3 ? 3
+                           : world->operations > OPERATIONS_AT_LEVEL_1  ? 2
+                                                                        : 1;
+    if (level > world->model.level && model_one_in(world, 50)) {
+        return (struct model_command){
+            .kind = COMMAND_LEVEL_RAISE, .level = level, .sender = MODEL_LOCAL};
+    }
+    if (world->model.level >= 3 && model_one_in(world, 30)) {
+        struct model_command erase = {
+            .kind = COMMAND_METADATA_ERASE,
+            .sender = MODEL_LOCAL,
+            .erase = model_erasure_draw(&world->model, test_random(&world->random))};
+        if (model_one_in(world, 4)) {
+            model_random_sender(world, &erase);
+        }
+        return erase;
+    }
     if (model_one_in(world, 40)) {
         return model_random_rule(world);
     }

@@ -201,6 +201,9 @@ void model_real_command(const struct model *model, const struct model_command *c
     case COMMAND_LEVEL_RAISE:
         real->level_raise.to = command->level;
         break;
+    case COMMAND_METADATA_ERASE:
+        real->metadata_erase = command->erase;
+        break;
     case COMMAND_PAYMENT:
         real_payment(command->payment, real);
         break;

@@ -101,7 +101,8 @@ bool model_differ(const struct model_books *books, const struct model_payment *n
         outcome->field = FIELD_REFERENCE;
         return true;
     }
-    if (now->metadata_value != then->metadata_value) {
+    if (then->metadata_value != MODEL_METADATA_ERASED &&
+        now->metadata_value != then->metadata_value) {
         outcome->field = FIELD_METADATA;
         return true;
     }

@@ -88,6 +88,7 @@ WITHOUT_TEST = {
     "ledger/rules/payment.c": "tests/unit/ledger/rules/test_execute.c",
     "ledger/rules/condition.c": "tests/unit/ledger/model/test_extras.c",
     "ledger/engine/check.c": "tests/unit/ledger/rules/test_void.c",
+    "ledger/scrub/scrub_erasure.c": "tests/unit/ledger/rules/test_erasure.c",
     "ledger/rules/divide.c": "tests/unit/ledger/model/test_extras.c",
     "ledger/rules/sweep.c": "tests/unit/ledger/model/test_extras.c",
     "gateway/methods/payment_conditions.c": "tests/cluster/test_payment_extras.py",

@@ -598,6 +598,30 @@ class MandateMethods:
         return result
 
 
+class MetadataMethods:
+    def __init__(self, client: Api) -> None:
+        self._client = client
+
+    def erase(
+        self, *,
+        record: int,
+        record_time: str | datetime,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.MetadataEraseResult]:
+        """Erases the metadata of a record permanently; safe to retry.
+
+        Args:
+            record: seq of the event whose metadata is erased
+            record_time: time of that event
+        """
+        fields = present(
+            ["record", "record_time"],
+            {"record": record, "record_time": record_time})
+        result: Coroutine[Any, Any, t.MetadataEraseResult]
+        result = self._client._call("metadata.erase", fields, timeout)
+        return result
+
+
 class PaymentMethods:
     def __init__(self, client: Api) -> None:
         self._client = client
@@ -1008,6 +1032,7 @@ class Api:
         self.key = KeyMethods(self)
         self.ledger = LedgerMethods(self)
         self.mandate = MandateMethods(self)
+        self.metadata = MetadataMethods(self)
         self.payment = PaymentMethods(self)
         self.rpc = RpcMethods(self)
         self.rule = RuleMethods(self)

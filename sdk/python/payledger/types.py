@@ -25,7 +25,7 @@ ErrorCode = Literal[
     "cursor_invalid", "not_found", "idempotency_mismatch", "already_exists", "currency_not_found",
     "too_many_currencies", "changed_meanwhile", "cursor_foreign", "account_not_empty", "last_admin",
     "too_many_subscriptions", "login_required", "key_unknown", "not_allowed", "too_many",
-    "point_not_reached", "account_not_found", "currency_mismatch", "same_account",
+    "point_not_reached", "not_erasable", "account_not_found", "currency_mismatch", "same_account",
     "reference_conflict", "payment_expired", "overflow", "insufficient_funds", "batch_aborted",
     "payment_not_found", "original_differs", "hold_ended", "exceeds_original", "account_frozen",
     "account_closed", "limit_exceeded", "approval_needed", "not_approved", "condition_failed",
@@ -456,6 +456,8 @@ class Account(_Account, total=False):
     metadata_seq: int
     #: as given; omitted if it is empty
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
 
 
 class _User(TypedDict):
@@ -593,6 +595,8 @@ class Payment(_Payment, total=False):
     reference: str
     #: as given in the request
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
 
 
 class _BatchResult(TypedDict):
@@ -708,8 +712,9 @@ class Simulated(_Simulated, total=False):
 EventType = Literal[
     "currency.created", "account.opened", "payment.posted", "cluster.upgraded", "account.updated",
     "user.created", "user.updated", "key.created", "key.ended", "access.changed", "mandate.created",
-    "mandate.ended", "rule.created", "rule.ended", "payment.held", "payment.released",
-    "payment.expired", "payment.refused", "payment.pending", "payment.approved", "payment.raised"]
+    "mandate.ended", "rule.created", "rule.ended", "metadata.erased", "payment.held",
+    "payment.released", "payment.expired", "payment.refused", "payment.pending", "payment.approved",
+    "payment.raised"]
 
 
 class _CurrencyCreatedEvent(TypedDict):
@@ -758,6 +763,8 @@ class _AccountOpenedEvent(TypedDict):
 class AccountOpenedEvent(_AccountOpenedEvent, total=False):
     #: any JSON object, stored as given
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
     #: the user who sent the request
     by: str
 
@@ -817,6 +824,8 @@ class PaymentEvent(_PaymentEvent, total=False):
     reference: str
     #: as given in the request
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
 
 
 class _ClusterUpgradedEvent(TypedDict):
@@ -861,6 +870,8 @@ class AccountUpdatedEvent(_AccountUpdatedEvent, total=False):
     overdraft: int | Literal["unlimited"]
     #: replaces all of its metadata; {} removes it
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
     #: the user who sent the request
     by: str
 
@@ -1101,10 +1112,33 @@ class RuleEndedEvent(_RuleEndedEvent, total=False):
     by: str
 
 
+class _MetadataErasedEvent(TypedDict):
+    #: continues after this event
+    cursor: str
+    #: what happened
+    type: Literal["metadata.erased"]
+    #: seq of the event whose metadata is erased
+    record: int
+    #: time of that event
+    record_time: str
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+
+
+class MetadataErasedEvent(_MetadataErasedEvent, total=False):
+    #: the user who sent the request
+    by: str
+
+
 Event = Union[
     CurrencyCreatedEvent, AccountOpenedEvent, PaymentEvent, ClusterUpgradedEvent,
     AccountUpdatedEvent, UserCreatedEvent, UserUpdatedEvent, KeyCreatedEvent, KeyEndedEvent,
-    AccessChangedEvent, MandateCreatedEvent, MandateEndedEvent, RuleCreatedEvent, RuleEndedEvent]
+    AccessChangedEvent, MandateCreatedEvent, MandateEndedEvent, RuleCreatedEvent, RuleEndedEvent,
+    MetadataErasedEvent]
 
 
 class CurrencyCreateResult(TypedDict):
@@ -1172,6 +1206,8 @@ class AccountOpenResult(_AccountOpenResult, total=False):
     metadata_seq: int
     #: as given; omitted if it is empty
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
 
 
 class _PaymentCreateResult(TypedDict):
@@ -1273,6 +1309,8 @@ class AccountUpdateResult(_AccountUpdateResult, total=False):
     metadata_seq: int
     #: as given; omitted if it is empty
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
 
 
 class _UserCreateResult(TypedDict):
@@ -1574,6 +1612,21 @@ class RuleEndResult(_RuleEndResult, total=False):
     within_seconds: int
 
 
+class MetadataEraseResult(TypedDict):
+    #: as given in the request
+    record: int
+    #: as given in the request
+    record_time: str
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+    #: always false: a repeated erasure takes a new seq
+    replayed: bool
+
+
 class CurrencyListResult(TypedDict):
     #: currencies with code, scale, accounts, created_seq, created_at
     currencies: List[Currency]
@@ -1674,6 +1727,8 @@ class AccountGetResult(_AccountGetResult, total=False):
     metadata_seq: int
     #: as given; omitted if it is empty
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
     #: true: a point is not reached, so the result can change
     provisional: bool
     #: with provisional: the reason, for people
@@ -1891,6 +1946,8 @@ class PaymentGetResult(_PaymentGetResult, total=False):
     reference: str
     #: as given in the request
     metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
 
 
 class _PaymentListResult(TypedDict):

@@ -47,6 +47,7 @@ static bool first_field_fits(const struct command_row *row)
         return type == TYPE_CURRENCY || type == TYPE_CURRENCY_CODE;
     case SHOWN_PAYMENT:
         return type == TYPE_UUID;
+    case SHOWN_ERASURE:
     case SHOWN_LEVEL:
     case SHOWN_ACCESS:
         break;

@@ -162,6 +162,13 @@ export abstract class Api {
       this.list('mandate.list', 'mandates', params, options),
   }
 
+  readonly metadata = {
+    /** Erases the metadata of a record permanently; safe to retry. */
+    erase: (params: t.MetadataEraseParams, options?: CallOptions):
+    Promise<t.MetadataEraseResult> =>
+      this.call('metadata.erase', params, options) as Promise<t.MetadataEraseResult>,
+  }
+
   readonly payment = {
     /** Approves a pending payment; the last required approval posts it. */
     approve: (params: t.PaymentApproveParams, options?: CallOptions):

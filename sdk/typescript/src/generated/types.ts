@@ -14,12 +14,13 @@ export type ErrorCode = 'malformed_json' | 'duplicate_key' | 'nesting_too_deep' 
   'batch_too_large' | 'cursor_invalid' | 'not_found' | 'idempotency_mismatch' | 'already_exists' |
   'currency_not_found' | 'too_many_currencies' | 'changed_meanwhile' | 'cursor_foreign' |
   'account_not_empty' | 'last_admin' | 'too_many_subscriptions' | 'login_required' | 'key_unknown' |
-  'not_allowed' | 'too_many' | 'point_not_reached' | 'account_not_found' | 'currency_mismatch' |
-  'same_account' | 'reference_conflict' | 'payment_expired' | 'overflow' | 'insufficient_funds' |
-  'batch_aborted' | 'payment_not_found' | 'original_differs' | 'hold_ended' | 'exceeds_original' |
-  'account_frozen' | 'account_closed' | 'limit_exceeded' | 'approval_needed' | 'not_approved' |
-  'condition_failed' | 'overloaded' | 'no_leader' | 'leadership_lost' | 'storage_full' |
-  'shutting_down' | 'read_timeout' | 'unknown' | 'internal' | 'not_now' | 'not_supported_yet'
+  'not_allowed' | 'too_many' | 'point_not_reached' | 'not_erasable' | 'account_not_found' |
+  'currency_mismatch' | 'same_account' | 'reference_conflict' | 'payment_expired' | 'overflow' |
+  'insufficient_funds' | 'batch_aborted' | 'payment_not_found' | 'original_differs' | 'hold_ended' |
+  'exceeds_original' | 'account_frozen' | 'account_closed' | 'limit_exceeded' | 'approval_needed' |
+  'not_approved' | 'condition_failed' | 'overloaded' | 'no_leader' | 'leadership_lost' |
+  'storage_full' | 'shutting_down' | 'read_timeout' | 'unknown' | 'internal' | 'not_now' |
+  'not_supported_yet'
 
 export interface Leg {
   /** account to debit */
@@ -412,6 +413,8 @@ export interface Account {
   metadata_seq?: number
   /** as given; omitted if it is empty */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
   /** seq of its opening */
   opened_seq: number
   /** ledger time of its opening */
@@ -541,6 +544,8 @@ export interface Payment {
   reference?: string
   /** as given in the request */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
 }
 
 export interface BatchResult {
@@ -649,8 +654,8 @@ export interface Simulated {
 export type EventType = 'currency.created' | 'account.opened' | 'payment.posted' |
   'cluster.upgraded' | 'account.updated' | 'user.created' | 'user.updated' | 'key.created' |
   'key.ended' | 'access.changed' | 'mandate.created' | 'mandate.ended' | 'rule.created' |
-  'rule.ended' | 'payment.held' | 'payment.released' | 'payment.expired' | 'payment.refused' |
-  'payment.pending' | 'payment.approved' | 'payment.raised'
+  'rule.ended' | 'metadata.erased' | 'payment.held' | 'payment.released' | 'payment.expired' |
+  'payment.refused' | 'payment.pending' | 'payment.approved' | 'payment.raised'
 
 export interface CurrencyCreatedEvent {
   /** continues after this event */
@@ -686,6 +691,8 @@ export interface AccountOpenedEvent {
   overdraft: bigint | 'unlimited'
   /** any JSON object, stored as given */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -747,6 +754,8 @@ export interface PaymentEvent {
   reference?: string
   /** as given in the request */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
 }
 
 export interface ClusterUpgradedEvent {
@@ -779,6 +788,8 @@ export interface AccountUpdatedEvent {
   overdraft?: bigint | 'unlimited'
   /** replaces all of its metadata; {} removes it */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -998,9 +1009,29 @@ export interface RuleEndedEvent {
   time: string
 }
 
+export interface MetadataErasedEvent {
+  /** continues after this event */
+  cursor: string
+  /** what happened */
+  type: 'metadata.erased'
+  /** seq of the event whose metadata is erased */
+  record: number
+  /** time of that event */
+  record_time: string
+  /** the user who sent the request */
+  by?: string
+  /** sequence number */
+  seq: number
+  /** Raft term */
+  term: number
+  /** ledger time */
+  time: string
+}
+
 export type Event = CurrencyCreatedEvent | AccountOpenedEvent | PaymentEvent | ClusterUpgradedEvent
   | AccountUpdatedEvent | UserCreatedEvent | UserUpdatedEvent | KeyCreatedEvent | KeyEndedEvent |
-  AccessChangedEvent | MandateCreatedEvent | MandateEndedEvent | RuleCreatedEvent | RuleEndedEvent
+  AccessChangedEvent | MandateCreatedEvent | MandateEndedEvent | RuleCreatedEvent | RuleEndedEvent |
+  MetadataErasedEvent
 
 export interface CurrencyCreateResult {
   /** code of the currency */
@@ -1052,6 +1083,8 @@ export interface AccountOpenResult {
   metadata_seq?: number
   /** as given; omitted if it is empty */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
   /** seq of its opening */
   opened_seq: number
   /** ledger time of its opening */
@@ -1147,6 +1180,8 @@ export interface AccountUpdateResult {
   metadata_seq?: number
   /** as given; omitted if it is empty */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
   /** seq of its opening */
   opened_seq: number
   /** ledger time of its opening */
@@ -1436,6 +1471,21 @@ export interface RuleEndResult {
   replayed: boolean
 }
 
+export interface MetadataEraseResult {
+  /** as given in the request */
+  record: number
+  /** as given in the request */
+  record_time: string
+  /** sequence number */
+  seq: number
+  /** Raft term */
+  term: number
+  /** ledger time */
+  time: string
+  /** always false: a repeated erasure takes a new seq */
+  replayed: boolean
+}
+
 export interface CurrencyListResult {
   /** currencies with code, scale, accounts, created_seq, created_at */
   currencies: Currency[]
@@ -1523,6 +1573,8 @@ export interface AccountGetResult {
   metadata_seq?: number
   /** as given; omitted if it is empty */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
   /** seq of its opening */
   opened_seq: number
   /** ledger time of its opening */
@@ -1735,6 +1787,8 @@ export interface PaymentGetResult {
   reference?: string
   /** as given in the request */
   metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
 }
 
 export interface PaymentListResult {
@@ -2095,6 +2149,13 @@ export interface RuleCreateParams {
 export interface RuleEndParams {
   /** the id that it was created with */
   id: string
+}
+
+export interface MetadataEraseParams {
+  /** seq of the event whose metadata is erased */
+  record: number
+  /** time of that event */
+  record_time: string | Date
 }
 
 export interface CurrencyListParams {

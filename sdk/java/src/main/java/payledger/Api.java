@@ -68,6 +68,9 @@ import payledger.model.MandateEndResult;
 import payledger.model.MandateEndedEvent;
 import payledger.model.MandateListParams;
 import payledger.model.MandateListResult;
+import payledger.model.MetadataEraseParams;
+import payledger.model.MetadataEraseResult;
+import payledger.model.MetadataErasedEvent;
 import payledger.model.PayParams;
 import payledger.model.Payment;
 import payledger.model.PaymentApproveParams;
@@ -137,7 +140,8 @@ public abstract class Api {
       Map.entry("mandate.created", MandateCreatedEvent.class),
       Map.entry("mandate.ended", MandateEndedEvent.class),
       Map.entry("rule.created", RuleCreatedEvent.class),
-      Map.entry("rule.ended", RuleEndedEvent.class));
+      Map.entry("rule.ended", RuleEndedEvent.class),
+      Map.entry("metadata.erased", MetadataErasedEvent.class));
 
   /** POSTED: a payment that is not posted fails. CONTINUED: the cursor is followed to its end. */
   enum Mode { PLAIN, POSTED, CONTINUED }
@@ -621,6 +625,26 @@ public abstract class Api {
     /** Fetches one page without blocking. Pass its cursor to get the next. */
     public CompletableFuture<MandateListResult> listAsync(MandateListParams params) {
       return invokeAsync("mandate.list", params, MandateListResult.class, Mode.PLAIN);
+    }
+  }
+
+  /** Returns the methods of the group metadata. */
+  public MetadataMethods metadata() {
+    return new MetadataMethods();
+  }
+
+  /** The methods of the group metadata. */
+  public final class MetadataMethods {
+    private MetadataMethods() {}
+
+    /** Erases the metadata of a record permanently; safe to retry. */
+    public MetadataEraseResult erase(MetadataEraseParams params) {
+      return invoke("metadata.erase", params, MetadataEraseResult.class, Mode.PLAIN);
+    }
+
+    /** Like erase, without blocking. */
+    public CompletableFuture<MetadataEraseResult> eraseAsync(MetadataEraseParams params) {
+      return invokeAsync("metadata.erase", params, MetadataEraseResult.class, Mode.PLAIN);
     }
   }
 

@@ -26,5 +26,6 @@ public record Account(
     @JsonProperty("changed_seq") Long changedSeq,
     @JsonProperty("metadata_seq") Long metadataSeq,
     @JsonProperty("metadata") ObjectNode metadata,
+    @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("opened_seq") long openedSeq,
     @JsonProperty("opened_at") Instant openedAt) {}

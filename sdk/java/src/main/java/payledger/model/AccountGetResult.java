@@ -26,6 +26,7 @@ public record AccountGetResult(
     @JsonProperty("changed_seq") Long changedSeq,
     @JsonProperty("metadata_seq") Long metadataSeq,
     @JsonProperty("metadata") ObjectNode metadata,
+    @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("opened_seq") long openedSeq,
     @JsonProperty("opened_at") Instant openedAt,
     @JsonProperty("seq") long seq,

@@ -27,6 +27,7 @@ public record AccountUpdateResult(
     @JsonProperty("changed_seq") long changedSeq,
     @JsonProperty("metadata_seq") Long metadataSeq,
     @JsonProperty("metadata") ObjectNode metadata,
+    @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("opened_seq") long openedSeq,
     @JsonProperty("opened_at") Instant openedAt,
     @JsonProperty("seq") long seq,

@@ -14,6 +14,7 @@ public record AccountUpdatedEvent(
     @JsonProperty("state") String state,
     @JsonProperty("overdraft") Overdraft overdraft,
     @JsonProperty("metadata") ObjectNode metadata,
+    @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,

@@ -38,6 +38,7 @@ public final class ErrorCode {
   public static final String NOT_ALLOWED = "not_allowed";
   public static final String TOO_MANY = "too_many";
   public static final String POINT_NOT_REACHED = "point_not_reached";
+  public static final String NOT_ERASABLE = "not_erasable";
   public static final String ACCOUNT_NOT_FOUND = "account_not_found";
   public static final String CURRENCY_MISMATCH = "currency_mismatch";
   public static final String SAME_ACCOUNT = "same_account";

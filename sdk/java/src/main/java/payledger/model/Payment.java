@@ -32,4 +32,5 @@ public record Payment(
     @JsonProperty("valid_until") Instant validUntil,
     @JsonProperty("effective_at") Instant effectiveAt,
     @JsonProperty("reference") String reference,
-    @JsonProperty("metadata") ObjectNode metadata) {}
+    @JsonProperty("metadata") ObjectNode metadata,
+    @JsonProperty("metadata_erased") boolean metadataErased) {}

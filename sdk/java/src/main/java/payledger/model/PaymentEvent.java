@@ -33,4 +33,5 @@ public record PaymentEvent(
     @JsonProperty("valid_until") Instant validUntil,
     @JsonProperty("effective_at") Instant effectiveAt,
     @JsonProperty("reference") String reference,
-    @JsonProperty("metadata") ObjectNode metadata) implements Event {}
+    @JsonProperty("metadata") ObjectNode metadata,
+    @JsonProperty("metadata_erased") boolean metadataErased) implements Event {}
