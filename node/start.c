@@ -7,6 +7,7 @@
 #include "node/await.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/fault.h"
+#include "node/datadir/replay_marker.h"
 #include "node/recovery/recovery.h"
 #include "node/transfer/copy_question.h"
 #include "node/transfer/transfer.h"
@@ -272,6 +273,13 @@ static enum exit_status network_await(struct start *start)
     return await_network(start->node);
 }
 
+static enum exit_status replay_finish(struct start *start)
+{
+    /* If it discards a new ledger, the following states fetch another. */
+    (void)transfer_replay(start->node);
+    return EXIT_DONE;
+}
+
 static enum exit_status markers_read(struct start *start)
 {
     const enum exit_status status = damage_look(start->node);
@@ -295,7 +303,7 @@ static enum exit_status state_fetch(struct start *start)
 
 static enum exit_status transfer_remove(struct start *start)
 {
-    copy_left_remove(start->node);
+    transfer_leftovers_tidy(start->node);
     return EXIT_DONE;
 }
 
@@ -303,6 +311,11 @@ static bool always(const struct start *start)
 {
     (void)start;
     return true;
+}
+
+static bool was_replaying(const struct start *start)
+{
+    return replay_marker_exists(datadir_fd(start->node->dir));
 }
 
 static bool trusts_ledger(const struct start *start)
@@ -341,7 +354,8 @@ static const struct start_state {
     enum exit_status (*run)(struct start *start);
 } START_STATES[] = {
     {"network", always, network_await},
-    {"markers", always, markers_read}, /* damaged, offered, needs-state */
+    {"replay", was_replaying, replay_finish}, /* replay, damaged */
+    {"markers", always, markers_read},        /* damaged, offered, needs-state */
     {"convert", trusts_ledger, format_fit},
     {"transfer", needs_state, state_fetch},
     {"cleanup", has_state, transfer_remove},

@@ -29,6 +29,7 @@ static void modules_open(struct node *node)
     membership_open(node);
     overload_open(node);
     told_open(node);
+    transfer_open(node);
 }
 
 enum status node_prepare(struct node *node, const struct config *config, const struct clock *clock,
@@ -42,7 +43,6 @@ enum status node_prepare(struct node *node, const struct config *config, const s
     admission_init(&node->admission);
     list_init(&node->epoch_jobs);
     list_init(&node->barrier_reads);
-    list_init(&node->copies);
     for (uint32_t i = 0; i < config->nodes_count; i++) {
         if (config->nodes[i].id != node->id) {
             struct peer_state *peer = node_meet(node, config->nodes[i].id);

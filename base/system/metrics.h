@@ -58,6 +58,8 @@
            "State transfers received from a peer")                                                 \
     METRIC(COPIES_SERVED, "payledger_copies_served_total", COUNTER,                                \
            "State transfers sent to a peer")                                                       \
+    METRIC(TRANSFER_RECORDS, "payledger_transfer_records_total", COUNTER,                          \
+           "Journal records replayed by state transfers")                                          \
     METRIC(FLUSHES, "payledger_flushes_total", COUNTER, "LMDB commits")                            \
     METRIC(LOG_APPENDS, "payledger_log_appends_total", COUNTER,                                    \
            "Appends to the Raft log; several may share one flush")                                 \

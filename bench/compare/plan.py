@@ -9,7 +9,7 @@ class Settings:
     rounds: int
     seconds: int
     warmup: int
-    payments: int  # stored for recovery, replace, backup and restore
+    payments: int  # stored for recovery, missed, replace, backup and restore
     many_accounts: int  # of recovery
     fill_s: int  # storing ends there, however much is stored
     idle: int  # connections that do nothing

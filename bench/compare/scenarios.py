@@ -3,7 +3,7 @@
 import dataclasses
 import time
 
-from . import costs, figures, holds, machine, report, rounds, speed, state, upkeep
+from . import costs, figures, holds, machine, missed, report, rounds, speed, state, upkeep
 from .context import Skipped
 from .workspace import Failed, Unsupported, Wrong
 
@@ -37,9 +37,10 @@ ALL = (
              costs.key),
     Scenario("holds", "1,000,000 open holds, of which 100,000 end in one second",
              "p99 of payments meanwhile at most 3 x", holds.holds),
-    Scenario("recovery", "restart of a node, and state transfer to one",
-             "ready within 3 s; 100 MB/s or more with the leader's p99 within 2 x",
-             state.recovery),
+    Scenario("recovery", "restart of a node", "ready within 3 s", state.recovery),
+    Scenario("missed", "a follower missed 100,000 orders and a snapshot",
+             "votes within 10 s and 1.5 x the time on a tenth of the ledger; at most 50 MB; p99 of "
+             "payments meanwhile at most 2.5 x", missed.missed),
     Scenario("replace", "a node on an empty disk, until it votes", "within 2 minutes",
              upkeep.replace),
     Scenario("backup", "the whole ledger is backed up beside the leader",

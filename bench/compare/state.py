@@ -1,7 +1,6 @@
 """Measures idle connections, slow nodes and recovery."""
 
 import asyncio
-import concurrent.futures
 import contextlib
 import os
 import resource
@@ -11,7 +10,7 @@ import time
 
 from . import figures, payledger, plan, workspace
 from .context import SINGLE, Skipped, middle
-from .speed import Outcome, ms, rate, rates, seconds_of
+from .speed import Outcome, ms, rate, rates
 
 sys.path.insert(0, os.path.join(payledger.ROOT, "tests", "cluster"))
 
@@ -25,11 +24,8 @@ SLOW_LINK_BYTES_PER_S = 1_000_000
 SLOW_DISK_MS = 200
 SLOW_ROUNDS_MAX = 2  # each has four loads, for each of three faults
 READY_POLL_S = 0.02
-SNAPSHOTS_AWAY = 3  # snapshots that the leader takes meanwhile: the log before them is gone
-FILL_STEP = 100_000
 COPY_WAIT_S = 600
 COPY_RATE = 1000  # payments/s meanwhile
-COPY_LOAD_S = 60  # longer than a copy takes
 SETTLE_S = 5
 
 
@@ -255,23 +251,13 @@ def recovery(context):
     stored = system.stored()
     follower = asyncio.run(system.cluster.follower())
     system.cluster.kill(follower)
-    ready_s = time_to_ready(system, follower)
     try:
-        transfer = state_transfer(context, system)
+        ready_s = time_to_ready(system, follower)
     finally:
-        # It is not what it was: a scenario that follows fills another one.
-        context.big = None
-        system.close()
-    times = transfer["p99_us"] / transfer["calm_p99_us"]
-    text = (f"{stored:,} payments: ready {ready_s:.1f} s after a restart; state transfer of "
-            f"{transfer['bytes'] / 1e6:,.0f} MB: there after {transfer['come_s']:.1f} s, "
-            f"{transfer['come_mb_per_s']:.0f} MB/s, checked after {transfer['seconds']:.1f} s, "
-            f"{transfer['mb_per_s']:.0f} MB/s; with {COPY_RATE:,} payments/s meanwhile p99 "
-            f"{transfer['p99_us'] / 1000:.1f} ms in the median second, "
-            f"{figures.ratio_text(times)} x that before")
-    reached = ready_s <= 3 and transfer["come_mb_per_s"] >= 100 and times <= 2
-    return Outcome(text, reached and stored >= context.settings.payments,
-                   {"ready_s": ready_s, "stored": stored, **transfer})
+        system.pause()
+    return Outcome(f"{stored:,} payments: ready {ready_s:.1f} s after a restart",
+                   ready_s <= 3 and stored >= context.settings.payments,
+                   {"ready_s": ready_s, "stored": stored})
 
 
 def time_to_ready(system, number: int) -> float:
@@ -285,75 +271,8 @@ def time_to_ready(system, number: int) -> float:
     return time.monotonic() - begin
 
 
-def cut_log_soon(system):
-    """Restarts the nodes with small snapshots: the log of 100,000 payments more than fills one."""
-    system.cluster.raft = "snapshot_mb = 4  snapshot_trailing = 32"
-    system.cluster.write_config()
-    for number in system.cluster.nodes:
-        system.cluster.kill(number)
-        system.cluster.start(number)
-        system.ready()
-
-
-def state_transfer(context, system):
-    """A follower comes back after more log than anybody keeps; its own log says how long the copy
-    took. Meanwhile the others are paid through: as much as leaves two cores room for it."""
-    cut_log_soon(system)
-    follower = asyncio.run(system.cluster.follower())
-    system.cluster.kill(follower)
-    system.only = [n for n in system.cluster.nodes if n != follower]
-    leader = system.ready()
-    wanted = snapshots(system, leader) + SNAPSHOTS_AWAY
-    deadline = time.monotonic() + COPY_WAIT_S
-    while snapshots(system, leader) < wanted:
-        if time.monotonic() > deadline:
-            raise workspace.Failed(f"no {SNAPSHOTS_AWAY} snapshots within {COPY_WAIT_S} s")
-        system.fill(system.stored() + FILL_STEP, context.settings.many_accounts)
-    settle_disk(system)
-    calm = context.open_loop(system, COPY_RATE, COPY_LOAD_S)
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        load = pool.submit(context.open_loop, system, COPY_RATE, COPY_LOAD_S)
-        time.sleep(context.warmup + 1)
-        system.cluster.start(follower)
-        begin, come, end, size = copy_seen(system, follower)
-        during = load.result()
-    loaded_s = figures.time_s(during["started_at"]) + context.warmup
-    # The seconds of the copy, and one on either side: the two clocks do not begin together.
-    seen = [row["p99_us"] for row in seconds_of(during)
-            if begin - 1 <= loaded_s + row["second"] <= end + 1]
-    if not seen or loaded_s + COPY_LOAD_S < end:
-        raise workspace.Failed(f"the copy took longer than its load of {COPY_LOAD_S} s")
-    return {"bytes": size, "come_s": come - begin, "check_s": end - come, "seconds": end - begin,
-            "come_mb_per_s": size / 1e6 / (come - begin),
-            "mb_per_s": size / 1e6 / (end - begin), "rate": COPY_RATE,
-            "p99_us": figures.median(seen), "p99_max_us": max(seen),
-            "calm_p99_us": figures.median([row["p99_us"] for row in seconds_of(calm)])}
-
-
 def settle_disk(system):
     """What storing so much has left to write is not what is measured."""
     settle(system)
     os.sync()
     time.sleep(SETTLE_S)
-
-
-def snapshots(system, number):
-    return system.metrics(number)["payledger_snapshots_taken_total"]
-
-
-def copy_seen(system, number):
-    """When a node's log says that a copy began, that all had come, and that it was sound, in
-    seconds since 1970; and its bytes."""
-    deadline = time.monotonic() + COPY_WAIT_S
-    while True:
-        text = system.cluster.log_text(number).rpartition("--- start of node")[2]
-        lines = text.splitlines()
-        begun = [line for line in lines if "starting a state transfer from" in line]
-        come = [line for line in lines if "state transfer received" in line]
-        ended = [line for line in lines if "the transferred ledger is intact" in line]
-        if begun and come and ended:
-            return (*(figures.time_s(found[-1].split(" ", 1)[0])
-                      for found in (begun, come, ended)), int(come[-1].rpartition("bytes=")[2]))
-        if time.monotonic() > deadline or not system.cluster.nodes[number].alive():
-            raise workspace.Failed(f"node {number} did not fetch the state:\n{text[-600:]}")
-        time.sleep(0.1)

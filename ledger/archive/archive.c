@@ -61,8 +61,10 @@ static enum status record_add(struct writing *writing, struct store_txn *txn)
     if (!time_read(record, writing->next, &time_ns)) {
         return STATUS_CORRUPT;
     }
+    const size_t enough = writing->piece->bytes_enough;
     if ((time_ns != writing->chain.time_ns || MUTANT("piece-ends-anywhere")) &&
-        writing->out->size - writing->begin >= ARCHIVE_PIECE_BYTES) {
+        writing->next > writing->piece->first &&
+        writing->out->size - writing->begin >= (enough != 0 ? enough : ARCHIVE_PIECE_BYTES)) {
         writing->whole = true;
         return STATUS_OK;
     }

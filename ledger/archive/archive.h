@@ -21,6 +21,7 @@ struct archive_piece {
     uint32_t level;           /* what a program must know to read it */
     uint64_t first, last;
     struct digest digest; /* after the last */
+    size_t bytes_enough;  /* for archive_write: in place of ARCHIVE_PIECE_BYTES, unless 0 */
     struct text records;  /* borrowed from what was read: a text each */
 };
 

@@ -129,6 +129,11 @@ enum status ledger_replay_piece(struct ledger *ledger, const struct archive_piec
     return status == STATUS_OK ? entry_end_replay(ledger) : status;
 }
 
+void ledger_replay_detach(struct ledger *ledger)
+{
+    ledger->position.index = 0;
+}
+
 enum status ledger_replay_sync(struct ledger *ledger)
 {
     return ledger_replay_end(ledger, ledger->position.index);

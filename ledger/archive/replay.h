@@ -25,6 +25,10 @@ enum status MUST_CHECK ledger_replay_piece(struct ledger *ledger, const struct a
 enum status MUST_CHECK ledger_replay_next(struct ledger *ledger, struct ledger *source,
                                           archive_rest rest, void *data);
 
+/* Later commits store Raft index 0 until ledger_replay_finish. A ledger with records and that index
+ * is thus known to be at no entry of any log. */
+void ledger_replay_detach(struct ledger *ledger);
+
 /* Makes the records replayed so far durable. More may follow. */
 enum status MUST_CHECK ledger_replay_sync(struct ledger *ledger);
 

@@ -500,28 +500,6 @@ static void leader_watch(struct node *node, uint64_t now_ns)
              silent[0] != '\0' ? "unreachable peers: " : "all peers are reachable", silent);
 }
 
-/*
- * While any node copies its state to a peer, the log after it must stay. Past the bound admission
- * slows, so that the copy can catch up; past twice the bound, or on a disk that is below its
- * reserve, the log is cut after all.
- */
-static void snapshots_hold(struct node *node, uint64_t now_ns)
-{
-    bool active = copy_active(node, now_ns);
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        active = active ||
-                 (peer_reachable(&node->peers[i], now_ns) && node->peers[i].status.copy_active);
-    }
-    uint64_t bytes = consensus_log_bytes(node->consensus);
-    uint64_t bound = node->config->copy_hold_bytes;
-    bool hold = active && bytes < 2 * bound && !node->storage.disk_short;
-    atomic_store(&node->admission.slow, hold && bytes >= bound);
-    if (hold != node->snapshots_held) {
-        node->snapshots_held = hold;
-        consensus_hold_snapshots(node->consensus, hold);
-    }
-}
-
 void gossip_tick(struct node *node, uint64_t now_ns)
 {
     atomic_store(&node->gossip->ticked_ns, now_ns);
@@ -536,6 +514,6 @@ void gossip_tick(struct node *node, uint64_t now_ns)
     forward_look(node, now_ns);
     handover_look(node, now_ns);
     overload_look(node, now_ns);
-    snapshots_hold(node, now_ns);
+    transfer_tick(node, now_ns);
     gossip_refresh(node);
 }

@@ -58,8 +58,8 @@ static void repair_try(struct node *node, bool last)
     ledger_thread_stop(node->ledger_thread);
     node_give_up(node);
     struct position position = ledger_thread_position(node->ledger_thread);
-    struct consensus_manifest manifest = {
-        .index = position.index, .seq = position.seq, .digest = position.digest};
+    /* Without a seq, the transfer builds a new ledger: this one's rows may be wrong. */
+    struct consensus_manifest manifest = {.index = position.index};
     /* The log of a node whose state was copied may have another entry there, not committed. */
     if (consensus_last_applied(node->consensus) >= position.index) {
         manifest.term = consensus_term_at(node->consensus, position.index);

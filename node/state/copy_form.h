@@ -1,11 +1,19 @@
 /*
- * The bytes of a state copy (docs/internals/formats.md), after the peers' handshake of kind "copy":
+ * The bytes of a state transfer (docs/internals/formats.md), after the peers' handshake of kind
+ * "copy". A receiver asks for the journal records that it lacks:
+ *
+ *   receiver -> sender  u32 magic, and the fields of struct journal_request in their order
+ *   sender -> receiver  u8 verdict as below; after 0 the sender's position (replay_marker.h), and
+ *                       then u32 size and the bytes of each backup file up to that position
+ *   receiver -> sender  its end of the connection, once it has replayed the records
+ *
+ * Releases up to 0.2.0 close the connection instead. They send and ask for a copy of LMDB:
  *
  *   fetcher -> server   u32 magic, u64 raft index that the copy must reach, u64 term of the
  *                       entry there (0: not known): it is committed; u32 store format that the
  *                       fetcher writes
  *   server -> fetcher   u8 verdict (0: it follows; 1: not reached here, ask another node; 2: this
- *                       node leads, ask another one first)
+ *                       node leads, ask another one first; 7: ask for the journal)
  *                       then chunks: u32 size, bytes; a chunk of size 0 ends them
  *                       then u64 bytes in all, 32 bytes SHA-256 of them
  *   fetcher -> server   its end of the connection, once it has checked the copy
@@ -35,6 +43,17 @@ enum {
     COPY_MAGIC_FOLLOWER = 0x46594350, /* "PCYF": from a node that does not lead */
     COPY_MAGIC_CONFIRM = 0x43594350,  /* "PCYC": is this state yours, too? */
     COPY_MAGIC_LEADS = 0x4c594350,    /* "PCYL": do you lead without me? */
+    COPY_MAGIC_JOURNAL = 0x4a594350,  /* "PCYJ": the journal records after a seq */
+    COPY_JOURNAL_BYTES = 77,
+    /* A receiver that writes this store format, or a later one, can ask for the journal. */
+    COPY_JOURNAL_FORMAT = 12,
+    /* A journal file ends after the entry that brings it to this size. An interruption loses one.
+     */
+    TRANSFER_FILE_BYTES = 4 * 1024 * 1024,
+    /* A replay flushes the ledger, and deletes the replayed files, after so many records. */
+    TRANSFER_STEP_RECORDS = 100000,
+    /* A longer round is followed by another, so that the peers retain their logs only briefly. */
+    TRANSFER_SHORT_RECORDS = 1000000,
     COPY_ASK_BYTES = 24,
     COPY_CONFIRM_BYTES = 64,
     COPY_BEHIND_BYTES = 1 + 8 + 32, /* the answer of a node that has not reached the state */
@@ -75,7 +94,8 @@ enum copy_verdict {
     COPY_RUNS_TWICE = 3,
     COPY_CONFIRMED = 4,
     COPY_DENIED = 5,
-    COPY_AHEAD = 6
+    COPY_AHEAD = 6,
+    COPY_HAS_JOURNAL = 7
 };
 
 #endif

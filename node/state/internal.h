@@ -27,10 +27,9 @@
 #include <signal.h>
 
 enum {
-    TICK_MS = 10,          /* the core's timer: deadlines, retries, marks */
-    EPOCH_RETRY_MS = 50,   /* a leader whose proposal was refused tries a new barrier after this */
-    BOUNCES_MAX = 3,       /* how often a job may be routed anew when leadership moves */
-    COPIES_OF_PEER_MAX = 2 /* the copy that a peer fetches, and its last one, which ends */
+    TICK_MS = 10,        /* the core's timer: deadlines, retries, marks */
+    EPOCH_RETRY_MS = 50, /* a leader whose proposal was refused tries a new barrier after this */
+    BOUNCES_MAX = 3,     /* how often a job may be routed anew when leadership moves */
 };
 
 /* What this node remembers of another one's log (told.c). */
@@ -69,15 +68,11 @@ struct peer_state {
     struct link_status status;
     struct lag lag;
     struct peer_log log;
-    uint64_t rests_until_ms; /* monotonic: no state is taken from it, since it gave a wrong one */
-    bool is_newer;           /* it gave one of a newer program */
     char client_address[ADDRESS_TEXT_BYTES];
     char peer_address[ADDRESS_TEXT_BYTES];
     char version[VERSION_BYTES_MAX + 1]; /* of its program; "": not heard yet */
     struct buffer out;                   /* items for it, not yet handed to the link */
 };
-
-struct copy_job;
 
 enum node_stop { STOP_NO, STOP_DRAIN, STOP_TRANSFER, STOP_CLOSE };
 
@@ -155,15 +150,8 @@ struct node {
     struct overload *overload;
     struct told *told;
     struct torn_tail *torn;
-    struct list states; /* the allocations of node_state_new */
-
-    /* snapshots and copies */
-    struct list copies; /* copy_serve.c */
-    uint64_t copy_tickets;
-    uint64_t copies_until_ns; /* copy_active is told until then */
-    bool snapshots_held;
-    uint64_t offered_at_ms;    /* a state is offered since then; 0: none is */
-    uint64_t offered_position; /* raft index of the ledger then */
+    struct transfer_state *transfer; /* node/transfer/state.h */
+    struct list states;              /* the allocations of node_state_new */
 };
 
 /* ---- admin.c: for the gateway, any thread */

@@ -10,6 +10,7 @@
 #include "node/datadir/convert.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
+#include "node/datadir/replay_marker.h"
 #include "node/tools/survivor.h"
 
 #include <errno.h>
@@ -167,6 +168,10 @@ enum exit_status check_run(const struct config *config, bool full, struct positi
     if (status != STATUS_OK) {
         return datadir_exit(status);
     }
+    if (replay_marker_refuse(datadir_fd(dir), config->data, error, error_size) != STATUS_OK) {
+        datadir_close(dir);
+        return EXIT_AGAIN;
+    }
     fault_watch();
     fault_suspect(true);
     const enum exit_status result = ledger_check(config, dir, full, position, error, error_size);
@@ -187,6 +192,9 @@ enum exit_status check_moved(const struct config *config, const struct datadir *
     char what[512];
     struct ledger *ledger = NULL;
     struct position position = {0};
+    if (replay_marker_refuse(datadir_fd(dir), config->data, error, error_size) != STATUS_OK) {
+        return EXIT_AGAIN;
+    }
     fault_watch();
     fault_suspect(true);
     if (ledger_open(&ledger, &options, what, sizeof(what)) == STATUS_OK) {

@@ -16,6 +16,7 @@
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
+#include "node/datadir/replay_marker.h"
 #include "node/legacy/legacy.h"
 #include "node/tools/backup_process.h"
 
@@ -383,7 +384,7 @@ enum status survivor_fill(void *data, const char *path, struct position *end, ch
                        survivor->path);
         status = STATUS_LOCKED;
     } else {
-        status = STATUS_OK;
+        status = replay_marker_refuse(fd, survivor->path, error, error_size);
     }
     if (status == STATUS_OK) {
         status = ledger_make(survivor, is_legacy, path, error, error_size);

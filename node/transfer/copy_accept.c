@@ -6,6 +6,7 @@
 #include "base/system/log.h"
 #include "ledger/archive/chain.h"
 #include "node/datadir/directory.h"
+#include "node/transfer/journal_files.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -65,8 +66,7 @@ static void remove_lock(const char *dir)
 void copy_left_remove(struct node *node)
 {
     char dir[FILE_BYTES_MAX];
-    (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR, datadir_path(node->dir));
-    directory_remove_ledger(dir);
+    journal_files_remove(node);
     (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR ".remade", datadir_path(node->dir));
     directory_remove_ledger(dir);
 }

@@ -1,72 +1,28 @@
 /*
- * The fetching side of a state copy. It runs at start, before raft: this node neither votes nor
- * acknowledges anything until its ledger is whole again.
+ * The receiver of a state transfer. It runs at the start, before Raft, so the node neither votes
+ * nor acknowledges anything until its ledger is complete.
  *
- * Peers are asked in turn until one has reached the wanted index. The bytes go to ledger.new/, are
- * judged (copy_judge.c), and only then exchanged with ledger/ in one rename. A copy that breaks off
- * is begun anew; what is there already stays untouched until the exchange. Writing waits for the
- * disk in this loop, which has nothing else to do: TCP slows the other side down.
+ * Peers are asked in turn until one has reached the wanted index. Its journal records are stored
+ * (journal_download.h), confirmed by the other nodes (copy_judge.c) and replayed (replay_run.c). A
+ * peer of an earlier release sends a copy of LMDB instead (copy_receive.c). Writes block this loop,
+ * which has nothing else to do: TCP slows the sender down.
  *
- * Where nobody gives a state, all may wait for one. A node that gave its ledger up for its damage
- * then checks it as it would a copy: a crash, or a flipped bit in memory, may have left it whole.
- * Only if that check fails does it accept a copy that is older than its own ledger.
- *
- * Where the disk is full the rest of the copy is only counted: then it is known how much room is
- * missing, and no peer is asked again before there is as much.
+ * If no peer sends anything, all may be waiting. A node whose ledger counts as corrupt then checks
+ * it in full, because a crash or a flipped bit in memory may have left it intact. Only if that
+ * check fails does the node accept a state that is older than its own.
  */
 #include "node/transfer/transfer.h"
 
+#include "base/mutant.h"
 #include "base/system/log.h"
-#include "node/state/copy_form.h"
-#include "node/transfer/copy_file.h"
+#include "node/transfer/fetch.h"
+#include "node/transfer/journal_replay.h"
+#include "node/transfer/state.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 static const char *const PART = "fetch";
-
-enum fetch_state {
-    FETCH_IDLE,
-    FETCH_CONNECTING,
-    FETCH_VERDICT,
-    FETCH_CHUNK_SIZE,
-    FETCH_CHUNK,
-    FETCH_TRAILER,
-    FETCH_DONE
-};
-
-struct fetch {
-    struct node *node;
-    const struct consensus_options *options;
-    uint64_t wanted_index;
-    uint64_t wanted_term;
-    enum fetch_state state;
-    uint32_t next_peer; /* index into node->peers */
-    uint32_t peer;
-    uint32_t tries;
-    uint32_t slow; /* a bit for each peer, by its index: it was left once since it is slow */
-    struct stream *stream;
-    uint8_t head[COPY_TRAILER_BYTES]; /* verdict, size or trailer, as far as it has come */
-    size_t head_size;
-    size_t chunk_left;
-    struct copy_file *copy; /* NULL: none is open, or there is no room for it */
-    uint64_t came_bytes;
-    uint64_t paced_bytes;  /* as many had come */
-    uint64_t paced_at_ms;  /* then */
-    uint64_t needed_bytes; /* so much room a copy takes that did not fit; 0: it is not known */
-    bool needs_map;        /* map_mb is too small, and only a restart changes it */
-    uint64_t heard_at_ms;
-    uint64_t retry_at_ms;
-    uint64_t given_at_ms; /* until then somebody gave it; or the start */
-    bool own_looked;      /* at the own ledger: it is damaged */
-    char dir[PATH_BYTES_MAX + 16];
-    char file[PATH_BYTES_MAX + 32];
-};
 
 /* The next peer is asked after a pause, or at once. */
 static void fetch_give_up(struct fetch *fetch, uint32_t pause_ms)
@@ -78,162 +34,134 @@ static void fetch_give_up(struct fetch *fetch, uint32_t pause_ms)
     }
 }
 
-static void fetch_fail(struct fetch *fetch, const char *why)
+void fetch_fail(struct fetch *fetch, const char *why)
 {
     if (fetch->state != FETCH_DONE) {
         log_warn(PART, "state transfer from node %u: %s", fetch->peer, why);
-        if (fetch->state >= FETCH_CHUNK_SIZE) {
+        if (fetch->state >= FETCH_JOURNAL) {
             fetch->given_at_ms = clock_monotonic_ms(fetch->node->clock);
         }
         fetch_give_up(fetch, COPY_RETRY_MS);
     }
 }
 
-/* ---- the file ------------------------------------------------------------------------------ */
-
-static void fetch_remove(struct fetch *fetch)
+void fetch_complete(struct fetch *fetch)
 {
-    copy_file_close(fetch->copy);
-    fetch->copy = NULL;
-    copy_left_remove(fetch->node);
+    log_info(PART, "state transfer received, verifying it: bytes=%llu",
+             (unsigned long long)fetch->came_bytes);
+    fetch->state = FETCH_DONE;
+    /* The connection stays open, and its end unread: the peer retains its log for that long. */
+    stream_pause(fetch->stream);
 }
 
-/* Returns only where the disk is full: without the file. */
-static void disk_failed(struct fetch *fetch)
+static void sender_rest(struct fetch *fetch, uint32_t for_ms)
 {
-    if (errno != ENOSPC) {
-        fail_stop(EXIT_DISK, PART, "%s: %s", fetch->file, strerror(errno));
-    }
-    fetch_remove(fetch);
+    transfer_peer(fetch->node, fetch->peer)->rests_until_ms =
+        clock_monotonic_ms(fetch->node->clock) + for_ms;
 }
 
-static void fetch_file_open(struct fetch *fetch)
-{
-    fetch_remove(fetch);
-    fetch->came_bytes = 0;
-    fetch->paced_bytes = 0;
-    fetch->paced_at_ms = clock_monotonic_ms(fetch->node->clock);
-    if (mkdir(fetch->dir, 0700) != 0 || copy_file_open(&fetch->copy, fetch->file) != STATUS_OK) {
-        disk_failed(fetch);
-    }
-}
+/* ---- disk space ---------------------------------------------------------------------------- */
 
-/* Is there room for a copy, as far as that is known? */
-static bool fetch_has_room(const struct fetch *fetch, uint64_t *free_bytes)
+uint64_t fetch_free_bytes(const struct node *node)
 {
     struct statvfs disk;
-    if (statvfs(datadir_path(fetch->node->dir), &disk) != 0) {
-        return true; /* the next write says what is wrong */
+    if (statvfs(datadir_path(node->dir), &disk) != 0) {
+        return INT64_MAX; /* the next write says what is wrong */
     }
-    *free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    return *free_bytes >= fetch->needed_bytes;
+    return (uint64_t)disk.f_bavail * disk.f_frsize;
+}
+
+void fetch_space_log(const struct node *node, uint64_t needed_bytes)
+{
+    log_error(PART,
+              "not enough disk space for the state transfer: it needs %llu MB, and %s has %llu. "
+              "Free disk space; this node keeps retrying",
+              (unsigned long long)(needed_bytes / 1000000 + 1), datadir_path(node->dir),
+              (unsigned long long)(fetch_free_bytes(node) / 1000000));
+}
+
+void fetch_space_show(struct node *node, uint64_t needed_bytes)
+{
+    client_port_waits(&node->port,
+                      "waiting for disk space to copy the ledger: %llu MB needed, %llu MB free",
+                      (unsigned long long)(needed_bytes / 1000000) + 1,
+                      (unsigned long long)(fetch_free_bytes(node) / 1000000));
+}
+
+/* The file system needs some space to record where the bytes are. */
+static uint64_t with_overhead(uint64_t bytes)
+{
+    return bytes + bytes / 64 + FETCH_SLACK_BYTES;
+}
+
+void fetch_no_room(struct fetch *fetch, uint64_t bytes)
+{
+    const uint64_t free_bytes = fetch_free_bytes(fetch->node);
+    fetch->needed_bytes = with_overhead(bytes);
+    if (free_bytes >= fetch->needed_bytes) {
+        fail_stop(EXIT_DISK, PART, "%s: no space left, although %llu MB are free", fetch->dir,
+                  (unsigned long long)(free_bytes / 1000000));
+    }
+    fetch_space_log(fetch->node, fetch->needed_bytes);
+    fetch_give_up(fetch, COPY_RETRY_MS);
 }
 
 /* ---- the stream ---------------------------------------------------------------------------- */
 
-static void fetch_verdict(struct fetch *fetch)
+static void fetch_verdict(struct fetch *fetch, uint8_t verdict)
 {
-    if (fetch->head[0] == COPY_LEADS) {
+    if (verdict == COPY_LEADS) {
         log_info(PART, "node %u is the leader: trying the followers first for the state transfer",
                  fetch->peer);
         fetch_give_up(fetch, 0);
         return;
     }
-    if (fetch->head[0] != COPY_FOLLOWS) {
-        fetch_fail(fetch, "that node has not reached the required index");
+    if (verdict != COPY_FOLLOWS) {
+        fetch_fail(fetch, verdict == COPY_HAS_JOURNAL
+                              ? "that node can send its journal after all"
+                              : "that node has not reached the required index");
         return;
     }
-    log_info(PART, "starting a state transfer from node %u", fetch->peer);
-    fetch_file_open(fetch);
-    fetch->state = FETCH_CHUNK_SIZE;
-}
-
-static void fetch_chunk_size(struct fetch *fetch)
-{
-    const uint32_t size = get_u32(fetch->head);
-    if (size > COPY_CHUNK_BYTES_MAX) {
-        fetch_fail(fetch, "a chunk is too long");
+    fetch->came_bytes = 0;
+    fetch->paced_bytes = 0;
+    fetch->paced_at_ms = clock_monotonic_ms(fetch->node->clock);
+    if (fetch->wants_copy) {
+        log_info(PART, "starting a state transfer from node %u: a whole copy of its ledger",
+                 fetch->peer);
+        copy_receive_begin(fetch);
         return;
     }
-    fetch->chunk_left = size;
-    fetch->state = size > 0 ? FETCH_CHUNK : FETCH_TRAILER;
+    log_info(PART, "starting a state transfer from node %u: the journal after seq %llu",
+             fetch->peer, (unsigned long long)fetch->download.end.seq);
+    fetch->state = FETCH_JOURNAL;
 }
 
-static void fetch_chunk(struct fetch *fetch, struct reader *from)
+static void journal_receive(struct fetch *fetch, struct reader *from)
 {
     const size_t left = reader_left(from);
-    const size_t size = left < fetch->chunk_left ? left : fetch->chunk_left;
-    const uint8_t *bytes = read_bytes(from, size);
-    fetch->came_bytes += size;
-    if (fetch->copy != NULL && copy_file_write(fetch->copy, bytes, size) != STATUS_OK) {
-        disk_failed(fetch);
+    const enum download_result result = download_feed(&fetch->download, fetch->peer, from);
+    fetch->came_bytes += left - reader_left(from);
+    switch (result) {
+    case DOWNLOAD_MORE:
+        return;
+    case DOWNLOAD_COMPLETE:
+        fetch_complete(fetch);
+        return;
+    case DOWNLOAD_FULL:
+        fetch_no_room(fetch, fetch->download.needed_bytes);
+        return;
+    case DOWNLOAD_AGAIN:
+        fetch->given_at_ms = clock_monotonic_ms(fetch->node->clock);
+        break;
+    case DOWNLOAD_NEWER:
+        copy_newer_found(fetch->node, fetch->peer);
+        sender_rest(fetch, COPY_REST_MS);
+        break;
+    case DOWNLOAD_REJECTED:
+        sender_rest(fetch, COPY_REST_MS);
+        break;
     }
-    fetch->chunk_left -= size;
-    if (fetch->chunk_left == 0) {
-        fetch->state = FETCH_CHUNK_SIZE;
-    }
-}
-
-/* All has come, and it did not fit, or its conversion to this version's store format did not. */
-static void fetch_no_room(struct fetch *fetch, bool converts)
-{
-    uint64_t free_bytes = 0;
-    const uint64_t bytes = fetch->came_bytes * (converts ? 2 : 1);
-    fetch_remove(fetch);
-    /* The file system needs some to know where the bytes are. */
-    fetch->needed_bytes = bytes + bytes / 64 + 1024 * 1024;
-    const bool has_room = fetch_has_room(fetch, &free_bytes);
-    if (has_room && converts) {
-        /* The converted ledger is larger than the copy, by an unknown amount. */
-        fetch->needed_bytes = free_bytes + fetch->came_bytes / 2 + 1024 * 1024;
-    } else if (has_room) {
-        fail_stop(EXIT_DISK, PART, "%s: no space left, although %llu MB are free", fetch->file,
-                  (unsigned long long)(free_bytes / 1000000));
-    }
-    log_error(PART,
-              "not enough disk space for the state transfer: it needs %llu MB, and %s has %llu. "
-              "Free disk space; this node keeps retrying",
-              (unsigned long long)(fetch->needed_bytes / 1000000 + 1),
-              datadir_path(fetch->node->dir), (unsigned long long)(free_bytes / 1000000));
     fetch_give_up(fetch, COPY_RETRY_MS);
-}
-
-static void fetch_trailer(struct fetch *fetch)
-{
-    struct digest digest;
-    uint64_t bytes = 0;
-    if (fetch->copy != NULL && copy_file_end(fetch->copy, &bytes, &digest) != STATUS_OK) {
-        disk_failed(fetch);
-    }
-    if (fetch->copy == NULL) {
-        fetch_no_room(fetch, false);
-        return;
-    }
-    if (get_u64(fetch->head) != bytes || memcmp(fetch->head + 8, digest.bytes, DIGEST_BYTES) != 0) {
-        fetch_fail(fetch, "the transferred ledger has a wrong checksum");
-        return;
-    }
-    log_info(PART, "state transfer received, verifying it: bytes=%llu", (unsigned long long)bytes);
-    fetch->state = FETCH_DONE;
-    /* It stays open, and its end unread, until the copy is checked: the peer keeps the log as long.
-     */
-    stream_pause(fetch->stream);
-}
-
-/* Gathers a head of so many bytes; true once it is whole. */
-static bool fetch_gather(struct fetch *fetch, struct reader *from, size_t wanted)
-{
-    assert(wanted <= sizeof(fetch->head) && fetch->head_size < wanted);
-    const size_t missing = wanted - fetch->head_size;
-    const size_t left = reader_left(from);
-    const size_t size = left < missing ? left : missing;
-    memcpy(fetch->head + fetch->head_size, read_bytes(from, size), size);
-    fetch->head_size += size;
-    if (fetch->head_size < wanted) {
-        return false;
-    }
-    fetch->head_size = 0;
-    return true;
 }
 
 static void fetch_on_data(struct stream *stream, void *data, const uint8_t *bytes, size_t size)
@@ -242,18 +170,12 @@ static void fetch_on_data(struct stream *stream, void *data, const uint8_t *byte
     struct fetch *fetch = data;
     struct reader from = reader_of(bytes, size);
     while (reader_left(&from) > 0 && fetch->state != FETCH_IDLE && fetch->state != FETCH_DONE) {
-        if (fetch->state == FETCH_CHUNK) {
-            fetch_chunk(fetch, &from);
-        } else if (fetch->state == FETCH_CHUNK_SIZE) {
-            if (fetch_gather(fetch, &from, 4)) {
-                fetch_chunk_size(fetch);
-            }
-        } else if (fetch->state == FETCH_TRAILER) {
-            if (fetch_gather(fetch, &from, COPY_TRAILER_BYTES)) {
-                fetch_trailer(fetch);
-            }
-        } else if (fetch_gather(fetch, &from, 1)) {
-            fetch_verdict(fetch);
+        if (fetch->state == FETCH_VERDICT) {
+            fetch_verdict(fetch, read_u8(&from));
+        } else if (fetch->state == FETCH_JOURNAL) {
+            journal_receive(fetch, &from);
+        } else {
+            copy_receive(fetch, &from);
         }
     }
     /* After the writing, which may have waited for the disk. */
@@ -265,15 +187,36 @@ static void fetch_on_close(struct stream *stream, void *data, enum status status
     (void)stream;
     struct fetch *fetch = data;
     fetch->stream = NULL;
-    if (fetch->state != FETCH_IDLE) {
+    if (fetch->state == FETCH_VERDICT && !fetch->wants_copy) {
+        log_info(PART,
+                 "node %u closed the connection, as earlier releases do: asking it for a whole "
+                 "copy next",
+                 fetch->peer);
+        transfer_peer(fetch->node, fetch->peer)->is_earlier = true;
+        fetch->tries--; /* this does not count as asking a follower */
+        fetch_give_up(fetch, 0);
+    } else if (fetch->state != FETCH_IDLE) {
         fetch_fail(fetch, status_text(status));
     }
 }
 
-/* Each peer is asked once whether it can give the state without leading; then anyone may. */
-static uint32_t fetch_magic(const struct fetch *fetch)
+/* Returns the request's size. Each peer is asked once as a follower; then the leader may send. */
+static size_t request_make(struct fetch *fetch, uint8_t ask[COPY_JOURNAL_BYTES])
 {
-    return fetch->tries < fetch->options->peers_count ? COPY_MAGIC_FOLLOWER : COPY_MAGIC;
+    const bool wants_follower = fetch->tries < fetch->options->peers_count;
+    const struct journal_request request = download_request(&fetch->download, wants_follower);
+    struct transfer_peer *peer = transfer_peer(fetch->node, fetch->peer);
+    fetch->wants_copy = peer->is_earlier;
+    peer->is_earlier = false; /* it may be upgraded at any time */
+    if (!fetch->wants_copy) {
+        journal_request_put(ask, &request);
+        return COPY_JOURNAL_BYTES;
+    }
+    put_u32(ask, wants_follower ? COPY_MAGIC_FOLLOWER : COPY_MAGIC);
+    put_u64(ask + 4, request.index);
+    put_u64(ask + 12, request.term);
+    put_u32(ask + 20, ledger_store_format());
+    return COPY_ASK_BYTES;
 }
 
 static void fetch_on_open(void *data, struct stream *stream, enum status status)
@@ -288,14 +231,11 @@ static void fetch_on_open(void *data, struct stream *stream, enum status status)
     fetch->stream = stream;
     stream_set_callbacks(stream, &callbacks, fetch);
     fetch->head_size = 0;
-    uint8_t ask[COPY_ASK_BYTES];
-    put_u32(ask, fetch_magic(fetch));
-    put_u64(ask + 4, fetch->wanted_index);
-    put_u64(ask + 12, fetch->wanted_term);
-    put_u32(ask + 20, ledger_store_format());
+    uint8_t ask[COPY_JOURNAL_BYTES];
+    const size_t size = request_make(fetch, ask);
     fetch->state = FETCH_VERDICT;
     fetch->heard_at_ms = clock_monotonic_ms(fetch->node->clock);
-    if (stream_write(stream, ask, sizeof(ask)) != STATUS_OK) {
+    if (stream_write(stream, ask, size) != STATUS_OK) {
         fetch_fail(fetch, "cannot send the request");
     }
 }
@@ -305,10 +245,10 @@ static bool fetch_next_peer(struct fetch *fetch, uint64_t now_ms)
 {
     struct node *node = fetch->node;
     for (uint32_t i = 0; i < node->peers_count; i++) {
-        const struct peer_state *peer = &node->peers[fetch->next_peer];
+        const uint32_t peer = node->peers[fetch->next_peer].id;
         fetch->next_peer = (fetch->next_peer + 1) % node->peers_count;
-        if (now_ms >= peer->rests_until_ms) {
-            fetch->peer = peer->id;
+        if (now_ms >= transfer_peer(node, peer)->rests_until_ms) {
+            fetch->peer = peer;
             return true;
         }
     }
@@ -320,6 +260,9 @@ static void fetch_try(struct fetch *fetch, uint64_t now_ms)
     const struct consensus_options *options = fetch->options;
     if (!fetch_next_peer(fetch, now_ms)) {
         return;
+    }
+    if (fetch->copy != NULL) {
+        copy_receive_remove(fetch);
     }
     fetch->tries++;
     fetch->state = FETCH_CONNECTING;
@@ -339,51 +282,55 @@ static void fetch_pace(struct fetch *fetch, uint64_t now_ms)
         return;
     }
     const uint64_t bytes = fetch->came_bytes - fetch->paced_bytes;
-    struct peer_state *peer = node_peer(fetch->node, fetch->peer);
-    const uint32_t giver = 1U << (peer - fetch->node->peers);
+    const uint32_t giver = 1U << (node_peer(fetch->node, fetch->peer) - fetch->node->peers);
     fetch->paced_at_ms = now_ms;
     fetch->paced_bytes = fetch->came_bytes;
     if (bytes < COPY_STALL_BYTES && (fetch->slow & giver) == 0) {
         fetch->slow |= giver;
-        peer->rests_until_ms = now_ms + COPY_SLOW_REST_MS;
+        sender_rest(fetch, COPY_SLOW_REST_MS);
         fetch_fail(fetch, "too slow: trying the other nodes");
     }
 }
 
-/* For /readyz. The sender does not say how large the copy is. */
+/* For /readyz. The sender of a copy does not say how large it is. */
 static void fetch_show(const struct fetch *fetch)
 {
     struct client_port *port = &fetch->node->port;
-    uint64_t free_bytes = 0;
-    if (fetch->state >= FETCH_CHUNK_SIZE) {
+    const struct download *download = &fetch->download;
+    if (fetch->state >= FETCH_JOURNAL && download->target.seq > 0) {
+        client_port_waits(
+            port, "copying the ledger from node %u: %llu bytes received, at seq %llu of %llu",
+            fetch->peer, (unsigned long long)fetch->came_bytes,
+            (unsigned long long)download->end.seq, (unsigned long long)download->target.seq);
+    } else if (fetch->state >= FETCH_JOURNAL) {
         client_port_waits(port, "copying the ledger from node %u: %llu bytes received", fetch->peer,
                           (unsigned long long)fetch->came_bytes);
     } else if (fetch->needs_map) {
         client_port_waits(port, "cannot copy the ledger: raise map_mb and restart this node");
-    } else if (fetch->needed_bytes != 0 && !fetch_has_room(fetch, &free_bytes)) {
-        client_port_waits(port,
-                          "waiting for disk space to copy the ledger: %llu MB needed, %llu MB free",
-                          (unsigned long long)(fetch->needed_bytes / 1000000) + 1,
-                          (unsigned long long)(free_bytes / 1000000));
+    } else if (fetch->needed_bytes != 0) {
+        fetch_space_show(fetch->node, fetch->needed_bytes);
     } else {
         client_port_waits(port, "waiting for a peer to copy the ledger from: %u attempts so far",
                           fetch->tries);
     }
 }
 
-static void fetch_round(struct fetch *fetch)
+static void fetch_poll(struct fetch *fetch)
 {
     uint64_t now_ms = clock_monotonic_ms(fetch->node->clock);
     bool busy = fetch->state != FETCH_IDLE && fetch->state != FETCH_DONE;
     if (busy && now_ms - fetch->heard_at_ms > COPY_STALL_MS) {
         fetch_fail(fetch, "timed out waiting for data");
-    } else if (busy && fetch->state >= FETCH_CHUNK_SIZE) {
+    } else if (busy && fetch->state >= FETCH_JOURNAL) {
         fetch_pace(fetch, now_ms);
     }
-    uint64_t free_bytes = 0;
     if (fetch->state == FETCH_IDLE && fetch->stream == NULL && now_ms >= fetch->retry_at_ms) {
         fetch->retry_at_ms = now_ms + COPY_RETRY_MS;
-        if (!fetch->needs_map && fetch_has_room(fetch, &free_bytes)) {
+        if (fetch->needed_bytes != 0 && fetch_free_bytes(fetch->node) >= fetch->needed_bytes) {
+            fetch->needed_bytes = 0;
+            fetch->given_at_ms = now_ms;
+        }
+        if (!fetch->needs_map && fetch->needed_bytes == 0) {
             fetch_try(fetch, now_ms);
         }
     }
@@ -391,22 +338,36 @@ static void fetch_round(struct fetch *fetch)
     (void)uv_run(&fetch->node->loop, UV_RUN_ONCE);
 }
 
-/* All has come: may it take the ledger's place? Else its giver rests. */
-static bool fetch_judge(struct fetch *fetch, const struct position *own, uint64_t *index)
+/* The copy fitted, but its conversion to this version's store format did not. */
+static void conversion_no_room(struct fetch *fetch)
+{
+    const uint64_t free_bytes = fetch_free_bytes(fetch->node);
+    const uint64_t twice = 2 * fetch->came_bytes;
+    /* The converted ledger is larger than the copy, by an unknown amount. */
+    fetch_no_room(fetch,
+                  free_bytes < with_overhead(twice) ? twice : free_bytes + fetch->came_bytes / 2);
+}
+
+/* Checks a complete copy, and puts it in place of the ledger. */
+static bool copy_install(struct fetch *fetch)
 {
     struct node *node = fetch->node;
     const struct copy_come copy = {.options = fetch->options,
                                    .dir = fetch->dir,
                                    .giver = fetch->peer,
-                                   .wanted_index = fetch->wanted_index,
-                                   .own = own};
+                                   .wanted_index = fetch->download.request.index,
+                                   .own = &fetch->download.options.own};
     client_port_waits(&node->port, "copying the ledger from node %u: checking all %llu bytes",
                       fetch->peer, (unsigned long long)fetch->came_bytes);
-    const enum status status = copy_judge(node, &copy, index);
+    uint64_t index = 0;
+    const enum status status = copy_judge(node, &copy, &index);
+    if (status == STATUS_OK) {
+        copy_exchange(node, fetch->dir, index, fetch->own_is_readable);
+    }
+    copy_receive_remove(fetch);
     if (status == STATUS_FULL) {
-        fetch_no_room(fetch, true);
+        conversion_no_room(fetch);
     } else if (status == STATUS_MAP_FULL) {
-        fetch_remove(fetch);
         fetch->needs_map = true;
         log_error(PART,
                   "the transferred ledger of %llu MB does not fit into map_mb = %llu when it is "
@@ -414,22 +375,38 @@ static bool fetch_judge(struct fetch *fetch, const struct position *own, uint64_
                   (unsigned long long)(fetch->came_bytes / 1000000 + 1),
                   (unsigned long long)(node->config->map_bytes >> 20));
     } else if (status != STATUS_OK) {
-        node_peer(node, fetch->peer)->rests_until_ms =
-            clock_monotonic_ms(node->clock) + COPY_REST_MS;
+        sender_rest(fetch, COPY_REST_MS);
     }
-    fetch_give_up(fetch, COPY_RETRY_MS);
     return status == STATUS_OK;
 }
 
-/* Leaves *own alone if the ledger cannot be read. False if trying to read it would crash. */
-static bool own_position(struct node *node, struct position *own)
+/* Has a complete download confirmed, and replays it. */
+static bool journal_install(struct fetch *fetch)
+{
+    struct node *node = fetch->node;
+    struct download *download = &fetch->download;
+    const struct copy_come copy = {
+        .options = fetch->options, .download = download, .giver = fetch->peer};
+    const bool confirmed =
+        MUTANT("replay-before-confirmation") ||
+        copy_confirm(node, &copy, &download->target, download_continues_own(download));
+    if (confirmed && !journal_replay_begin(node, &download->target, download->base.seq == 0)) {
+        fetch_no_room(fetch, TRANSFER_FILE_BYTES);
+        return false;
+    }
+    const bool done = confirmed && transfer_replay(node) == STATUS_OK;
+    if (!done && node->stop == STOP_NO) {
+        download_discard(download);
+        sender_rest(fetch, COPY_REST_MS);
+    }
+    return done;
+}
+
+bool fetch_own_opens(struct node *node)
 {
     const enum exit_status found = copy_own_opens(node);
     if (found != EXIT_DONE && found != EXIT_DATA && node->stop == STOP_NO) {
         fail_stop(EXIT_DISK, PART, "cannot examine the local ledger before it is replaced");
-    }
-    if (found == EXIT_DONE) {
-        (void)copy_position(node, datadir_ledger_path(node->dir), own);
     }
     return found == EXIT_DONE;
 }
@@ -448,63 +425,106 @@ static bool own_is_whole(struct fetch *fetch)
         return false;
     }
     fetch->own_looked = true;
-    fetch->wanted_index = 0; /* from now on, an older copy is better than none */
+    fetch->download.options.wanted.index = 0; /* from now on, an older copy is better than none */
     /* A ledger that failed the audit may be intact and yet belong to another history. */
-    return !datadir_is_doubted(fetch->node->dir) && copy_own_is_whole(fetch->node);
+    return !fetch->own_is_partial && !datadir_is_doubted(fetch->node->dir) &&
+           copy_own_is_whole(fetch->node);
+}
+
+/* False: the node is to stop. */
+static bool fetch_open(struct fetch *fetch, struct download_options *options)
+{
+    struct node *node = fetch->node;
+    (void)snprintf(fetch->dir, sizeof(fetch->dir), "%s/" COPY_DIR, datadir_path(node->dir));
+    (void)snprintf(fetch->file, sizeof(fetch->file), "%s/data.mdb", fetch->dir);
+    struct position own = {0};
+    fetch->own_is_readable = fetch_own_opens(node);
+    if (node->stop != STOP_NO) {
+        return false;
+    }
+    if (fetch->own_is_readable) {
+        (void)copy_position(node, datadir_ledger_path(node->dir), &own);
+    }
+    fetch->own_is_partial = own.index == 0 && own.seq > 0;
+    /* A corrupt ledger only says how recent the state should be, not what it must contain. */
+    options->own = options->wanted.index == 0 ? (struct position){0} : own;
+    if (options->wanted.index == 0 || (options->offered && options->wanted.index < own.index)) {
+        options->wanted = (struct consensus_manifest){.index = own.index};
+    }
+    download_open(&fetch->download, node, options);
+    fetch->given_at_ms = clock_monotonic_ms(node->clock);
+    return true;
+}
+
+static void fetch_close(struct fetch *fetch)
+{
+    /* What still closes must not touch the fetch any more. */
+    while (fetch->stream != NULL || fetch->state == FETCH_CONNECTING) {
+        if (fetch->stream != NULL) {
+            fetch->state = FETCH_IDLE;
+            stream_close(fetch->stream, STATUS_CLOSED, 0);
+        }
+        (void)uv_run(&fetch->node->loop, UV_RUN_ONCE);
+    }
+    if (fetch->copy != NULL) {
+        copy_receive_remove(fetch);
+    }
+    download_close(&fetch->download);
+}
+
+/* One round, with the results of copy_fetch. *long_records: as download_long_round. */
+static enum status round_run(struct node *node, const struct consensus_options *consensus,
+                             struct download_options options, uint64_t *long_records)
+{
+    struct fetch fetch = {.node = node, .options = consensus};
+    const bool is_corrupt = options.wanted.index == 0;
+    *long_records = 0;
+    if (!fetch_open(&fetch, &options)) {
+        return STATUS_CLOSED;
+    }
+    enum status status = STATUS_CLOSED;
+    while (status == STATUS_CLOSED && node->stop == STOP_NO) {
+        fetch_poll(&fetch);
+        if (fetch.state == FETCH_DONE) {
+            const bool done = fetch.wants_copy ? copy_install(&fetch) : journal_install(&fetch);
+            *long_records = done && !fetch.wants_copy ? download_long_round(&fetch.download) : 0;
+            status = done ? STATUS_OK : status;
+            fetch_give_up(&fetch, COPY_RETRY_MS);
+        } else if (options.offered && fetch_in_vain(&fetch)) {
+            log_warn(PART,
+                     "no node has the offered state at raft index %llu: continuing with the local "
+                     "ledger",
+                     (unsigned long long)options.wanted.index);
+            status = STATUS_NOT_FOUND;
+        } else if (is_corrupt && own_is_whole(&fetch)) {
+            copy_receive_remove(&fetch);
+            status = STATUS_OK;
+        }
+    }
+    fetch_close(&fetch);
+    return status;
 }
 
 enum status copy_fetch(struct node *node, const struct consensus_options *options,
                        const struct consensus_manifest *manifest, bool offered)
 {
-    struct fetch fetch = {.node = node,
-                          .options = options,
-                          .given_at_ms = clock_monotonic_ms(node->clock),
-                          .wanted_index = manifest->index,
-                          .wanted_term = manifest->term};
-    (void)snprintf(fetch.dir, sizeof(fetch.dir), "%s/" COPY_DIR, datadir_path(node->dir));
-    (void)snprintf(fetch.file, sizeof(fetch.file), "%s/data.mdb", fetch.dir);
     log_info(PART, "this node needs a state transfer at raft index %llu or later",
              (unsigned long long)manifest->index);
-    struct position own = {0};
-    const bool readable = own_position(node, &own);
-    if (manifest->index == 0) {
-        /* A corrupt ledger only says how recent the copy should be, not what it must contain. */
-        fetch.wanted_index = own.index;
-        own = (struct position){0};
+    struct download_options round = {
+        .wanted = *manifest, .offered = offered, .short_records = TRANSFER_SHORT_RECORDS};
+    uint64_t records = 0;
+    const enum status first = round_run(node, options, round, &records);
+    /* The ledger is complete after any round, so a further one is optional, as an offer is. */
+    while (records > 0 && node->stop == STOP_NO) {
+        log_info(PART, "replayed %llu records: fetching those that were added meanwhile",
+                 (unsigned long long)records);
+        round.wanted = (struct consensus_manifest){.index = 1}; /* raised to the ledger's own */
+        round.offered = true;
+        round.previous_records = records;
+        (void)round_run(node, options, round, &records);
     }
-    uint64_t index = 0;
-    bool sound = false;
-    bool in_vain = false;
-    bool own_whole = false;
-    while (!sound && !in_vain && !own_whole && node->stop == STOP_NO) {
-        fetch_round(&fetch);
-        if (fetch.state == FETCH_DONE) {
-            sound = fetch_judge(&fetch, &own, &index);
-        }
-        in_vain = offered && !sound && fetch_in_vain(&fetch);
-        own_whole = manifest->index == 0 && !sound && own_is_whole(&fetch);
+    if (node->stop == STOP_NO) {
+        transfer_leftovers_tidy(node);
     }
-    copy_file_close(fetch.copy);
-    fetch.copy = NULL;
-    if (sound) {
-        copy_exchange(node, fetch.dir, index, readable);
-    } else if (own_whole) {
-        fetch_remove(&fetch);
-    }
-    /* What still closes must not touch this frame any more. */
-    while (fetch.stream != NULL || fetch.state == FETCH_CONNECTING) {
-        if (fetch.stream != NULL) {
-            stream_close(fetch.stream, STATUS_CLOSED, 0);
-        }
-        (void)uv_run(&node->loop, UV_RUN_ONCE);
-    }
-    if (in_vain) {
-        log_warn(
-            PART,
-            "no node has the offered state at raft index %llu: continuing with the local ledger",
-            (unsigned long long)manifest->index);
-        fetch_remove(&fetch);
-        return STATUS_NOT_FOUND;
-    }
-    return sound || own_whole ? STATUS_OK : STATUS_CLOSED;
+    return first;
 }

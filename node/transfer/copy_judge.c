@@ -16,6 +16,8 @@
 #include "node/datadir/directory.h"
 #include "node/transfer/copy_check.h"
 #include "node/transfer/copy_question.h"
+#include "node/transfer/journal_download.h"
+#include "node/transfer/state.h"
 
 #include <stdlib.h>
 
@@ -50,7 +52,9 @@ static enum voice voice_of(struct node *node, const struct copy_come *copy,
     }
     struct digest digest;
     memcpy(digest.bytes, question->answer + 9, DIGEST_BYTES);
-    if (!copy_continues(node, copy->dir, get_u64(question->answer + 1), &digest)) {
+    const uint64_t seq = get_u64(question->answer + 1);
+    if (copy->download != NULL ? !download_contains(copy->download, seq, &digest)
+                               : !copy_continues(node, copy->dir, seq, &digest)) {
         return VOICE_OTHER;
     }
     return verdict == COPY_AHEAD ? VOICE_AHEAD : VOICE_BEHIND;
@@ -109,9 +113,13 @@ bool copy_is_believed(uint32_t nodes, uint32_t same, uint32_t other, bool contin
     return same >= nodes / 2 + 1 || (other == 0 && continues);
 }
 
-static bool voices_decide(struct node *node, const struct copy_come *copy,
-                          const struct position *state, bool continues)
+bool copy_confirm(struct node *node, const struct copy_come *copy, const struct position *state,
+                  bool continues)
 {
+    client_port_waits(
+        &node->port,
+        "copying the ledger from node %u: waiting for the other nodes to confirm it at seq %llu",
+        copy->giver, (unsigned long long)state->seq);
     const uint32_t nodes = node->peers_count + 1;
     const uint32_t majority = nodes / 2 + 1;
     const uint64_t begin_ms = clock_monotonic_ms(node->clock);
@@ -200,12 +208,12 @@ bool copy_own_is_whole(struct node *node)
 }
 
 /* One node's word does not end this one: only all of them need a newer program. */
-static void newer_found(struct node *node, uint32_t giver)
+void copy_newer_found(struct node *node, uint32_t giver)
 {
-    node_peer(node, giver)->is_newer = true;
+    transfer_peer(node, giver)->is_newer = true;
     bool all = true;
     for (uint32_t i = 0; i < node->peers_count; i++) {
-        all = all && node->peers[i].is_newer;
+        all = all && node->transfer->peers[i].is_newer;
     }
     if (all) {
         fail_stop(EXIT_NEWER, PART,
@@ -224,7 +232,7 @@ enum status copy_judge(struct node *node, const struct copy_come *copy, uint64_t
         return STATUS_CLOSED;
     }
     if (found == EXIT_NEWER) {
-        newer_found(node, copy->giver);
+        copy_newer_found(node, copy->giver);
         return STATUS_NEWER;
     }
     if (found == COPY_EXIT_MAP_FULL) {
@@ -246,9 +254,5 @@ enum status copy_judge(struct node *node, const struct copy_come *copy, uint64_t
     log_info(PART, "the transferred ledger is intact: seq=%llu raft index=%llu",
              (unsigned long long)state.seq, (unsigned long long)state.index);
     *index = state.index;
-    client_port_waits(
-        &node->port,
-        "copying the ledger from node %u: waiting for the other nodes to confirm it at seq %llu",
-        copy->giver, (unsigned long long)state.seq);
-    return voices_decide(node, copy, &state, found == EXIT_DONE) ? STATUS_OK : STATUS_DIVERGED;
+    return copy_confirm(node, copy, &state, found == EXIT_DONE) ? STATUS_OK : STATUS_DIVERGED;
 }

@@ -1,6 +1,6 @@
 /*
- * Feeds one peer with a copy of the ledger from a spool (copy_spool.h). The transfer ends if the
- * peer takes nothing for COPY_STALL_MS.
+ * Feeds one peer with journal records, or with a copy from a spool (copy_spool.h). The transfer
+ * ends if the peer takes nothing for COPY_STALL_MS.
  */
 #include "node/transfer/copy_send.h"
 
@@ -82,10 +82,30 @@ static enum status all_send(struct copy_send *send)
         status = chunks_send(send);
     }
     copy_spool_close(send->spool);
-    if (status == STATUS_CORRUPT) {
-        options->damaged(options->data, ledger_damage(options->ledger));
-    }
     return status == STATUS_OK ? trailer_send(send) : status;
+}
+
+/* ---- journal records ----------------------------------------------------------------------- */
+
+static enum status bytes_send(void *data, const void *bytes, size_t size)
+{
+    struct copy_send *send = data;
+    send->bytes += size;
+    return channel_send(send->options.channel, bytes, size);
+}
+
+static enum status records_send(struct copy_send *send)
+{
+    const struct copy_send_options *options = &send->options;
+    const struct journal_source source = {.ledger = options->ledger,
+                                          .cluster_id = options->cluster_id,
+                                          .position = options->position,
+                                          .file_bytes = TRANSFER_FILE_BYTES,
+                                          .send = bytes_send,
+                                          .data = send};
+    const uint8_t verdict = COPY_FOLLOWS;
+    const enum status status = channel_send(options->channel, &verdict, 1);
+    return status == STATUS_OK ? journal_send(&source, &options->request) : status;
 }
 
 /* ---- another node's copy ------------------------------------------------------------------- */
@@ -118,7 +138,10 @@ static void answer_send(struct copy_send *send)
 
 static void copy_send_all(struct copy_send *send)
 {
-    const enum status status = all_send(send);
+    const enum status status = send->options.sends_journal ? records_send(send) : all_send(send);
+    if (status == STATUS_CORRUPT) {
+        send->options.damaged(send->options.data, ledger_damage(send->options.ledger));
+    }
     if (status == STATUS_OK) {
         log_info(PART, "state transfer to node %u complete: bytes=%llu", send->options.peer,
                  (unsigned long long)send->bytes);

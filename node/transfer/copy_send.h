@@ -1,6 +1,6 @@
 /*
- * A copy of the ledger on its way to a peer, in threads of its own: a spool takes a compact copy of
- * one committed transaction, and one thread hashes, encrypts and sends it (node/state/copy_form.h).
+ * A state transfer on its way to a peer, in a thread of its own (node/state/copy_form.h). For a
+ * copy of LMDB, a spool with two more threads takes a compact copy of one committed transaction.
  * All have a lower priority than the threads that payments wait for.
  */
 #ifndef NODE_COPY_SEND_H
@@ -10,6 +10,7 @@
 #include "base/system/metrics.h"
 #include "ledger/ledger.h"
 #include "node/transfer/copy_spool.h"
+#include "node/transfer/journal_send.h"
 
 struct copy_send;
 
@@ -26,6 +27,11 @@ struct copy_send_options {
     bool confirms;
     uint64_t seq;
     struct digest digest;
+    /* Journal records are sent instead of a copy, up to this committed position. */
+    bool sends_journal;
+    struct journal_request request;
+    struct position position;
+    struct digest cluster_id;
 };
 
 /* Begins to send. On success it owns the channel. STATUS_NO_MEMORY: no memory or thread. */

@@ -14,11 +14,14 @@
 #include "base/system/log.h"
 #include "node/state/copy_form.h"
 #include "node/transfer/copy_send.h"
+#include "node/transfer/state.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 static const char *const PART = "copy";
+
+enum { COPIES_OF_PEER_MAX = 2 }; /* the current transfer to a peer, and its last one, which ends */
 
 struct copy_job {
     struct list node;
@@ -38,6 +41,9 @@ struct copy_job {
     int64_t time_ns;
     struct digest digest;
     uint32_t giver;
+    bool wants_journal;
+    struct journal_request request;
+    struct position position; /* durable, once it is ready */
 };
 
 static void copy_give_up(struct copy_job *copy, const char *why)
@@ -84,7 +90,12 @@ static void copy_begin(struct copy_job *copy)
                                               .data = node,
                                               .confirms = copy->confirms,
                                               .seq = copy->seq,
-                                              .digest = copy->digest};
+                                              .digest = copy->digest,
+                                              .sends_journal = copy->wants_journal,
+                                              .request = copy->request,
+                                              .position = copy->position,
+                                              .cluster_id =
+                                                  datadir_identity(node->dir)->cluster_id};
     status = copy_send_open(&copy->send, &options);
     if (status != STATUS_OK) {
         log_warn(PART, "state transfer to node %u abandoned: %s", copy->peer, status_text(status));
@@ -114,25 +125,26 @@ static void copy_asked(struct copy_job *copy)
         copy_refuse(copy, doubt_answer(node, copy->peer, copy->wanted_index));
         return;
     }
-    copy->needs_log = true;
     if (magic == COPY_MAGIC_CONFIRM) {
         confirm_asked(copy);
         return;
     }
-    if (magic != COPY_MAGIC && magic != COPY_MAGIC_FOLLOWER) {
+    copy->wants_journal = magic == COPY_MAGIC_JOURNAL;
+    if (copy->wants_journal) {
+        copy->request = journal_request_get(copy->ask.data);
+    } else if (magic != COPY_MAGIC && magic != COPY_MAGIC_FOLLOWER) {
         stream_close(copy->stream, STATUS_PROTOCOL, 0);
         return;
+    } else if (get_u32(copy->ask.data + 20) >= COPY_JOURNAL_FORMAT) {
+        /* A connection broke, and the peer took this node for an earlier release. */
+        copy_refuse(copy, COPY_HAS_JOURNAL);
+        return;
     }
-    log_info(PART, "node %u requests a state transfer at raft index %llu or later", copy->peer,
-             (unsigned long long)copy->wanted_index);
-    const uint32_t format = get_u32(copy->ask.data + 20);
-    if (format != ledger_store_format()) {
-        log_info(
-            PART,
-            "node %u has store format %u, and this node %u: it will rebuild the transferred ledger",
-            copy->peer, format, ledger_store_format());
-    }
-    if (magic == COPY_MAGIC_FOLLOWER && node->role == ROLE_LEADER) {
+    log_info(PART, "node %u requests a state transfer at raft index %llu or later%s", copy->peer,
+             (unsigned long long)copy->wanted_index,
+             copy->wants_journal ? "" : ": it runs an earlier release, and gets a whole copy");
+    if ((magic == COPY_MAGIC_FOLLOWER || copy->request.wants_follower) &&
+        node->role == ROLE_LEADER) {
         copy_refuse(copy, COPY_LEADS);
         return;
     }
@@ -143,8 +155,10 @@ static void copy_asked(struct copy_job *copy)
 /* How long a question is, once it has said which one it is. */
 static size_t question_bytes(const struct buffer *ask)
 {
-    return ask->size >= 4 && get_u32(ask->data) == COPY_MAGIC_CONFIRM ? COPY_CONFIRM_BYTES
-                                                                      : COPY_ASK_BYTES;
+    const uint32_t magic = ask->size >= 4 ? get_u32(ask->data) : 0;
+    return magic == COPY_MAGIC_CONFIRM   ? COPY_CONFIRM_BYTES
+           : magic == COPY_MAGIC_JOURNAL ? COPY_JOURNAL_BYTES
+                                         : COPY_ASK_BYTES;
 }
 
 static void copy_on_data(struct stream *stream, void *data, const uint8_t *bytes, size_t size)
@@ -205,8 +219,8 @@ static void copy_cut(struct copy_job *copy, const char *why)
 static bool copies_replace(struct node *node, uint32_t peer)
 {
     uint32_t count = 0;
-    struct list *item = node->copies.next;
-    while (item != &node->copies) {
+    struct list *item = node->transfer->copies.next;
+    while (item != &node->transfer->copies) {
         struct copy_job *copy = CONTAINER_OF(item, struct copy_job, node);
         item = item->next;
         if (copy->peer != peer) {
@@ -237,10 +251,10 @@ void copy_on_stream(void *data, uint32_t peer, struct stream *stream)
     copy->owner = node;
     copy->peer = peer;
     copy->stream = stream;
-    copy->ticket = ++node->copy_tickets;
+    copy->ticket = ++node->transfer->tickets;
     copy->since_ns = clock_monotonic_ns(node->clock);
-    buffer_init(&copy->ask, COPY_CONFIRM_BYTES);
-    list_push(&node->copies, &copy->node);
+    buffer_init(&copy->ask, COPY_JOURNAL_BYTES);
+    list_push(&node->transfer->copies, &copy->node);
     stream_set_callbacks(stream, &callbacks, copy);
 }
 
@@ -263,7 +277,7 @@ static void not_reached(struct copy_job *copy, const struct position *position)
 
 void copy_durable(struct node *node, uint64_t ticket, const struct position *position)
 {
-    LIST_FOREACH(item, &node->copies)
+    LIST_FOREACH(item, &node->transfer->copies)
     {
         struct copy_job *copy = CONTAINER_OF(item, struct copy_job, node);
         if (copy->ticket != ticket || copy->stream == NULL || stream_closing(copy->stream)) {
@@ -275,6 +289,10 @@ void copy_durable(struct node *node, uint64_t ticket, const struct position *pos
             copy_refuse(copy, COPY_DENIED); /* log time never goes back: it was never so late */
         } else {
             copy->ready = true;
+            copy->position = *position;
+            copy->needs_log = copy->wants_journal
+                                  ? journal_round_is_last(&copy->request, position->seq)
+                                  : !copy->confirms;
             copy_begin(copy);
         }
         return;
@@ -283,12 +301,12 @@ void copy_durable(struct node *node, uint64_t ticket, const struct position *pos
 
 void copy_tick(struct node *node, uint64_t now_ns)
 {
-    struct list *item = node->copies.next;
-    while (item != &node->copies) {
+    struct list *item = node->transfer->copies.next;
+    while (item != &node->transfer->copies) {
         struct list *next = item->next;
         struct copy_job *copy = CONTAINER_OF(item, struct copy_job, node);
         if (copy->needs_log) {
-            node->copies_until_ns = now_ns + (uint64_t)COPY_AFTER_MS * 1000000;
+            node->transfer->retains_until_ns = now_ns + (uint64_t)COPY_AFTER_MS * 1000000;
         }
         if (now_ns - copy->since_ns > (uint64_t)COPY_STALL_MS * 1000000) {
             copy_give_up(copy, "it did not start");
@@ -300,14 +318,9 @@ void copy_tick(struct node *node, uint64_t now_ns)
     }
 }
 
-bool copy_active(const struct node *node, uint64_t now_ns)
-{
-    return !list_empty(&node->copies) || now_ns < node->copies_until_ns;
-}
-
 void copy_close(struct node *node)
 {
-    LIST_FOREACH(item, &node->copies)
+    LIST_FOREACH(item, &node->transfer->copies)
     {
         copy_cut(CONTAINER_OF(item, struct copy_job, node), "the node is stopping");
     }
@@ -315,7 +328,7 @@ void copy_close(struct node *node)
 
 void copy_end(struct node *node)
 {
-    while (!list_empty(&node->copies)) {
-        copy_free(CONTAINER_OF(node->copies.next, struct copy_job, node));
+    while (!list_empty(&node->transfer->copies)) {
+        copy_free(CONTAINER_OF(node->transfer->copies.next, struct copy_job, node));
     }
 }

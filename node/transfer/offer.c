@@ -6,6 +6,7 @@
  * they are. Once the ledger is there raft takes the snapshot, as the leader offers it again.
  */
 #include "node/recovery/recovery.h"
+#include "node/transfer/state.h"
 #include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
@@ -45,11 +46,11 @@ static bool may_be_committed(const struct node *node, uint32_t id, uint64_t inde
 static bool stands_still(struct node *node, uint64_t position)
 {
     const uint64_t now_ms = clock_monotonic_ms(node->clock);
-    if (node->offered_at_ms == 0 || node->offered_position != position) {
-        node->offered_at_ms = now_ms;
-        node->offered_position = position;
+    if (node->transfer->offered_at_ms == 0 || node->transfer->offered_position != position) {
+        node->transfer->offered_at_ms = now_ms;
+        node->transfer->offered_position = position;
     }
-    return now_ms - node->offered_at_ms >= OFFER_STANDS_MS;
+    return now_ms - node->transfer->offered_at_ms >= OFFER_STANDS_MS;
 }
 
 bool offer_look(void *data, uint32_t id, const struct consensus_end *end)
@@ -63,7 +64,7 @@ bool offer_look(void *data, uint32_t id, const struct consensus_end *end)
     if (peer == NULL || peer->log.committed.index < end->index) {
         return false; /* a leader has applied it, and says so within STATUS_PERIOD_MS */
     }
-    if (clock_monotonic_ms(node->clock) < peer->rests_until_ms ||
+    if (clock_monotonic_ms(node->clock) < transfer_peer(node, id)->rests_until_ms ||
         !may_be_committed(node, id, end->index) || !stands_still(node, position.index)) {
         return false;
     }

@@ -1,14 +1,25 @@
-/* State transfer: serving, fetching, checking and installing a copy of the ledger. */
+/* State transfer: serving, fetching, checking and installing journal records or a copy of LMDB. */
 #ifndef NODE_TRANSFER_H
 #define NODE_TRANSFER_H
 
 #include "node/state/internal.h"
 
+struct download;
+
+/* ---- state.c */
+void transfer_open(struct node *node);
+/* Each STATUS_PERIOD_MS. */
+void transfer_tick(struct node *node, uint64_t now_ns);
+/* Does a transfer from this node need all nodes to retain their Raft logs? */
+bool copy_active(const struct node *node, uint64_t now_ns);
+/* Before Raft starts: removes what a transfer has left. An interrupted download stays until the
+ * ledger advances, because the leader may repeat its offer. */
+void transfer_leftovers_tidy(struct node *node);
+
 /* ---- copy_serve.c */
 void copy_on_stream(void *data, uint32_t peer, struct stream *stream);
 void copy_durable(struct node *node, uint64_t ticket, const struct position *position);
 void copy_tick(struct node *node, uint64_t now_ns);
-bool copy_active(const struct node *node, uint64_t now_ns);
 void copy_close(struct node *node);
 /* After the loop: waits for the copies' threads, which still read the ledger, and frees them. */
 void copy_end(struct node *node);
@@ -16,7 +27,8 @@ void copy_end(struct node *node);
 /* ---- copy_accept.c */
 /* Where a copy grows, in the data directory. */
 #define COPY_DIR "ledger.new"
-/* Removes what a transfer has left: a copy, its conversion, or the ledger that it replaced. */
+/* Removes what a transfer has left: a download, a copy, its conversion, or the ledger that it
+ * replaced. */
 void copy_left_remove(struct node *node);
 /* Opens only the journal, in any store format. NULL if it cannot be read, as the log says. */
 struct ledger *copy_open(struct node *node, const char *dir);
@@ -34,7 +46,8 @@ void copy_exchange(struct node *node, const char *dir, uint64_t index, bool read
 /* A copy whose last byte has come. */
 struct copy_come {
     const struct consensus_options *options;
-    const char *dir; /* data.mdb alone */
+    const char *dir;           /* data.mdb alone */
+    struct download *download; /* or NULL for a copy of LMDB */
     uint32_t giver;
     uint64_t wanted_index;
     const struct position *own; /* of this node's ledger; zeroed: it says nothing */
@@ -44,6 +57,11 @@ struct copy_come {
  * STATUS_MAP_FULL if this node lacks the space to check or convert it. Runs the loop.
  */
 enum status MUST_CHECK copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index);
+/* Do the other nodes confirm this state? continues: as for copy_is_believed. Runs the loop. */
+bool copy_confirm(struct node *node, const struct copy_come *copy, const struct position *state,
+                  bool continues);
+/* The peer's ledger needs a newer version. Exits once all peers' ledgers do. */
+void copy_newer_found(struct node *node, uint32_t giver);
 /* Tries to open this node's ledger in another process. EXIT_DONE if that does not crash, EXIT_DATA
  * if it does, anything else if it is unknown. Runs the loop. */
 enum exit_status copy_own_opens(struct node *node);
@@ -80,6 +98,14 @@ enum status MUST_CHECK offer_or_need(struct node *node, struct consensus_manifes
  */
 enum status MUST_CHECK copy_fetch(struct node *node, const struct consensus_options *options,
                                   const struct consensus_manifest *manifest, bool offered);
+
+/* ---- replay_run.c */
+/*
+ * Finishes the replay that the marker file `replay` names, if there is one. It needs no peer, and
+ * waits while the disk is full. Runs the loop. STATUS_CLOSED: the node is to stop. STATUS_CORRUPT:
+ * a new ledger was discarded, and the node's own is unchanged.
+ */
+enum status transfer_replay(struct node *node);
 
 /* ---- copy_asked.c */
 /*

@@ -27,3 +27,8 @@ async def conversion_without_rename_exchange(run):
 @case(300, slow=True)
 async def repair_of_a_corrupt_ledger(run):
     await sweep(run, PROCEDURES["repair"])
+
+
+@case(300, slow=True)
+async def repair_without_rename_exchange(run):
+    await sweep(run, PROCEDURES["repair in steps"])

@@ -88,7 +88,12 @@ async def attacked(run, state):
     flip_text(ledger_file(cluster, victim), account.encode())
     async with Thief(cluster, thief, state).running() as server:
         begin = len(cluster.log_text(victim))
+        # The thief acts as an earlier release, so the victim would prefer the other's journal.
+        honest = next(number for number in cluster.nodes if number not in (victim, thief))
+        cluster.pause(honest)
         cluster.start(victim)
+        await logged(cluster, victim, f"starting a state transfer from node {thief}", begin)
+        cluster.resume(honest)
         await logged(cluster, victim, "serves clients at", begin)
         assert server.given > 0, "nobody asked the thief"
     cluster.start(thief)

@@ -1,140 +1,229 @@
 #include "tests/simulation/copies.h"
 
 #include "base/check.h"
-#include "node/state/copy_form.h"
+#include "ledger/engine/internal.h"
+#include "node/datadir/replay_marker.h"
 #include "node/transfer/copy_check.h"
+#include "node/transfer/journal_download.h"
+#include "node/transfer/journal_replay.h"
+#include "node/transfer/state.h"
 #include "node/transfer/transfer.h"
-#include "tests/simulation/oracle.h"
 #include "tests/simulation/stale.h"
 #include "tests/simulation/wire.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { BYTES_PER_SECOND = 4 * 1024 * 1024, TRANSFERS_MAX = 64 };
-
-/* A process without its state. */
-struct fetching {
-    uint64_t wanted_index;
-    uint64_t wanted_term;
-    uint32_t next;
-    uint64_t attempt;
+enum {
+    BYTES_PER_SECOND = 4 * 1024 * 1024,
+    RESPONSE_BYTES_MAX = 64 * 1024 * 1024,
+    POLL_MS = 50,
+    EARLIER_PERCENT = 10 /* of the attempts meet an earlier release */
 };
 
-/* One attempt: from the question to the last byte. */
-struct transfer {
+/* A sender's state, which the receiver must have after the replay. */
+struct expected {
+    struct position position;
+    struct digest tables;
+};
+
+/* One attempt: from the request until the receiver no longer needs the sender. */
+struct attempt {
     struct process *from, *to;
-    uint32_t from_life, to_life;
-    uint64_t attempt;
-    uint64_t wanted_index;
-    uint64_t wanted_term;
-    bool from_follower; /* a leader is to say so */
+    struct journal_request request;
+    bool is_copy;
     uint64_t ticket;
-    uint8_t *bytes;
-    size_t size;
+    uint64_t heard_ns;
+    struct buffer bytes;
+    size_t delivered, breaks_at;
+    bool is_flipped;
+    bool needs_log;
+    struct expected expected;
     bool over;
 };
 
+/* A process without its state. */
+struct fetching {
+    struct download download;
+    struct journal_replay replay;
+    struct attempt *attempt; /* the latest */
+    uint32_t next, tries;
+    uint64_t retry_ns, given_ns;
+    bool replays;
+    bool is_steady; /* it does not crash */
+};
+
 uint32_t copies_broken;
-static struct transfer *transfers[TRANSFERS_MAX];
-static uint32_t transfers_count;
+uint32_t copies_crashes;
+static struct dice dice;
+static struct expected expected[PROCESSES_MAX]; /* of each node's replay; it outlives a crash */
 
-static void fetch_try(void *data);
-
-static bool alive(const struct transfer *transfer)
+void copies_begin(void)
 {
-    return !transfer->over && transfer->from->up && transfer->to->up &&
-           transfer->from->life == transfer->from_life && transfer->to->life == transfer->to_life;
+    dice_seed(&dice, world.seed * 23 + 5);
 }
 
-static bool connected(const struct transfer *transfer)
+void copies_crash_point(void)
 {
-    return !wire_is_cut(transfer->from->place, transfer->to->place) &&
-           !wire_is_cut(transfer->to->place, transfer->from->place);
+    struct process *process = process_current;
+    if (process != NULL && process->inside && process->fetching != NULL &&
+        !process->fetching->is_steady && dice_below(&dice, 1000) < copies_crashes) {
+        process_start_after(process, dice_between(&dice, 5, 100) * MILLISECONDS);
+        process_die(dice_chance(&dice, 50) ? DEATH_POWER : DEATH_KILL, "crash in a transfer");
+    }
 }
 
-/* ---- the serving side ---------------------------------------------------------------------- */
-
-static void transfer_end(struct transfer *transfer)
+/* The live attempt of the process in this place, or NULL. */
+static struct attempt *attempt_of(uint32_t place)
 {
-    transfer->over = true;
+    const struct fetching *fetching = processes[place].fetching;
+    struct attempt *attempt = fetching != NULL ? fetching->attempt : NULL;
+    return attempt != NULL && !attempt->over ? attempt : NULL;
 }
 
-static void ask_arrives(void *data)
+static void attempt_end(struct attempt *attempt)
 {
-    struct transfer *transfer = data;
-    struct node *node = transfer->from->node;
-    if (transfer->from_follower && node->role == ROLE_LEADER) {
-        world_note("copy-leads", transfer->from->id, transfer->to->id);
-        transfer_end(transfer);
+    if (attempt != NULL && !attempt->over) {
+        attempt->over = true;
+        buffer_deinit(&attempt->bytes);
+        attempt->to->fetching->retry_ns = world.now_ns + COPY_RETRY_MS * MILLISECONDS;
+    }
+}
+
+static bool connected(const struct process *one, const struct process *other)
+{
+    return !wire_is_cut(one->place, other->place) && !wire_is_cut(other->place, one->place);
+}
+
+/* The position's digest stands for the journal, whose rows an erasure may change. */
+static struct expected state_read(struct ledger *ledger)
+{
+    struct expected state = {0};
+    struct store_txn *txn = NULL;
+    struct hasher *hasher = NULL;
+    if (store_read_begin(ledger->store, &txn) != STATUS_OK ||
+        store_position(txn, &state.position) != STATUS_OK || hasher_open(&hasher) != STATUS_OK) {
+        world_fail("cannot read a ledger for a transfer");
+    }
+    hasher_begin(hasher);
+    for (int table = 0; table < TABLE_COUNT; table++) {
+        struct store_walk walk = {.table = (enum table)table};
+        struct store_row row;
+        while (table != TABLE_META && table != TABLE_PAYMENTS &&
+               store_walk_next(txn, &walk, &row) == STATUS_OK) {
+            hasher_add(hasher, row.key.data, row.key.size);
+            hasher_add(hasher, row.value.data, row.value.size);
+        }
+    }
+    state.tables = hasher_end(hasher);
+    hasher_close(hasher);
+    store_read_end(txn);
+    return state;
+}
+
+/* ---- the sender ---------------------------------------------------------------------------- */
+
+static void request_arrives(void *data)
+{
+    struct attempt *attempt = data;
+    struct node *node = attempt->from->node;
+    if (attempt->over) {
         return;
     }
-    transfer->ticket = ++node->copy_tickets;
-    node_copy_asked(node, transfer->to->id, transfer->wanted_index, transfer->wanted_term,
-                    transfer->ticket);
+    if (attempt->request.wants_follower && node->role == ROLE_LEADER) {
+        world_note("copy-leads", attempt->from->id, attempt->to->id);
+        attempt_end(attempt);
+        attempt->to->fetching->retry_ns = 0;
+        return;
+    }
+    attempt->ticket = ++node->transfer->tickets;
+    node_copy_asked(node, attempt->to->id, attempt->request.index, attempt->request.term,
+                    attempt->ticket);
 }
 
-static void arrives(void *data);
-
-static void transfer_begin(struct transfer *transfer)
+static enum status bytes_add(void *data, const void *bytes, size_t size)
 {
-    struct node *node = transfer->from->node;
+    write_bytes(data, bytes, size);
+    return STATUS_OK;
+}
+
+static void copy_make(struct node *node, struct buffer *bytes)
+{
     char path[PATH_BYTES_MAX + 16];
     (void)snprintf(path, sizeof(path), "%s/copy.tmp", datadir_path(node->dir));
-    int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    assert(fd >= 0);
-    enum status status = ledger_copy(node->ledger, fd);
-    assert(status == STATUS_OK);
+    const int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     struct stat info;
-    int failed = fstat(fd, &info);
-    assert(failed == 0);
-    transfer->size = (size_t)info.st_size;
-    transfer->bytes = malloc(transfer->size);
-    assert(transfer->bytes != NULL);
-    ssize_t read = pread(fd, transfer->bytes, transfer->size, 0);
-    assert(read == (ssize_t)transfer->size);
+    if (fd < 0 || ledger_copy(node->ledger, fd) != STATUS_OK || fstat(fd, &info) != 0 ||
+        !buffer_reserve(bytes, (size_t)info.st_size) ||
+        pread(fd, bytes->data, (size_t)info.st_size, 0) != info.st_size) {
+        world_fail("node %u cannot copy its ledger", node->id);
+    }
+    bytes->size = (size_t)info.st_size;
     (void)close(fd);
     (void)unlink(path);
-    uint64_t duration_ns = transfer->size * SECONDS / BYTES_PER_SECOND + wire_delay();
-    world_note("copy", transfer->from->id, transfer->to->id);
-    world_after(process_delay(transfer->from, duration_ns), NULL, arrives, transfer);
 }
 
-/* The ledger of the serving side is durable: the product's core says so. */
+static void bytes_arrive(void *data);
+
+static void response_make(struct attempt *attempt)
+{
+    struct node *node = attempt->from->node;
+    struct buffer *bytes = &attempt->bytes;
+    attempt->expected = state_read(node->ledger);
+    const struct journal_source source = {.ledger = node->ledger,
+                                          .cluster_id = datadir_identity(node->dir)->cluster_id,
+                                          .position = attempt->expected.position,
+                                          .file_bytes = (size_t)1 << dice_between(&dice, 7, 13),
+                                          .send = bytes_add,
+                                          .data = bytes};
+    if (attempt->is_copy) {
+        copy_make(node, bytes);
+    } else if (journal_send(&source, &attempt->request) != STATUS_OK) {
+        world_fail("node %u cannot send its journal", node->id);
+    }
+    attempt->needs_log =
+        attempt->is_copy || journal_round_is_last(&attempt->request, source.position.seq);
+    attempt->breaks_at = SIZE_MAX;
+    if (dice_chance(&dice, copies_broken)) {
+        const size_t at = dice_below(&dice, bytes->size);
+        attempt->is_flipped =
+            !attempt->is_copy && at >= REPLAY_TARGET_BYTES && dice_chance(&dice, 30);
+        bytes->data[at] ^= attempt->is_flipped;
+        attempt->breaks_at = attempt->is_flipped ? SIZE_MAX : at;
+    }
+    world_note(attempt->is_copy ? "copy" : "journal", attempt->from->id, attempt->to->id);
+    world_after(wire_delay(), attempt->to, bytes_arrive, attempt);
+}
+
+/* The sender's ledger is durable: the product's core says so. */
 void copy_durable(struct node *node, uint64_t ticket, const struct position *position)
 {
-    for (uint32_t i = 0; i < transfers_count; i++) {
-        struct transfer *transfer = transfers[i];
-        if (transfer->ticket != ticket || !alive(transfer) || transfer->from->node != node) {
+    for (uint32_t i = 0; i < processes_count; i++) {
+        struct attempt *attempt = attempt_of(i);
+        if (attempt == NULL || attempt->ticket != ticket || attempt->from->node != node) {
             continue;
         }
-        if (position->index < transfer->wanted_index) {
-            world_note("copy-not-reached", transfer->from->id, transfer->to->id);
-            transfer_end(transfer);
+        /* The real receiver would reject a wrong state by its peers' digests. */
+        if (position->index < attempt->request.index || stale_is(attempt->from)) {
+            world_note("copy-not-reached", attempt->from->id, attempt->to->id);
+            attempt_end(attempt);
         } else {
-            transfer_begin(transfer);
+            response_make(attempt);
         }
     }
 }
 
 void copy_tick(struct node *node, uint64_t now_ns)
 {
-    for (uint32_t i = 0; i < transfers_count; i++) {
-        const struct transfer *transfer = transfers[i];
-        if (alive(transfer) && transfer->from->node == node) {
-            node->copies_until_ns = now_ns + (uint64_t)COPY_AFTER_MS * 1000000;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        const struct attempt *attempt = attempt_of(i);
+        if (attempt != NULL && attempt->needs_log && attempt->from->node == node) {
+            node->transfer->retains_until_ns = now_ns + (uint64_t)COPY_AFTER_MS * 1000000;
         }
     }
-}
-
-bool copy_active(const struct node *node, uint64_t now_ns)
-{
-    return now_ns < node->copies_until_ns;
 }
 
 void copy_on_stream(void *data, uint32_t peer, struct stream *stream)
@@ -145,142 +234,270 @@ void copy_on_stream(void *data, uint32_t peer, struct stream *stream)
     assert(false); /* there are no streams here */
 }
 
-/* ---- the fetching side --------------------------------------------------------------------- */
+/* ---- the replay ---------------------------------------------------------------------------- */
 
-static void retry(struct process *process)
+static void round_open(struct process *process, struct download_options options)
 {
-    world_after(COPY_RETRY_MS * MILLISECONDS, process, fetch_try, process);
+    struct node *node = process->node;
+    struct fetching *fetching = process->fetching;
+    if (options.wanted.index != 0) {
+        (void)copy_position(node, datadir_ledger_path(node->dir), &options.own);
+    }
+    options.short_records = UINT64_C(1) << dice_below(&dice, 8);
+    fetching->given_ns = world.now_ns;
+    fetching->retry_ns = 0;
+    fetching->tries = 0;
+    fetching->replays = false;
+    download_close(&fetching->download);
+    download_open(&fetching->download, node, &options);
 }
 
-static void copy_take(void *data)
+static void result_check(const struct process *process, const char *path)
 {
-    struct transfer *transfer = data;
-    struct process *process = transfer->to;
+    static struct metrics metrics;
+    char error[512];
+    struct ledger *ledger = NULL;
+    const struct ledger_options options = {.path = path,
+                                           .map_bytes = process->config.map_bytes,
+                                           .metrics = &metrics,
+                                           .read_only = true};
+    if (ledger_open(&ledger, &options, error, sizeof(error)) != STATUS_OK) {
+        world_fail("node %u: %s", process->id, error);
+    }
+    const struct expected found = state_read(ledger);
+    ledger_close(ledger);
+    uint8_t rows[2][POSITION_ROW_BYTES];
+    position_row_write(rows[0], &found.position);
+    position_row_write(rows[1], &expected[process->place].position);
+    if (memcmp(rows[0], rows[1], POSITION_ROW_BYTES) != 0 ||
+        !digest_equal(&found.tables, &expected[process->place].tables)) {
+        world_fail("node %u: after the replay, its tables differ from the sender's", process->id);
+    }
+}
+
+static void state_came(struct process *process, bool is_new, uint64_t index)
+{
+    if (is_new) {
+        pages_forget(&process->pages);
+    }
+    process->disk.stateless = 0;
+    process->copied = true;
+    *(is_new ? &process->copies : &process->extensions) += 1;
+    world_note(is_new ? "copied" : "extended", process->id, index);
+}
+
+static void replay_step(void *data)
+{
+    struct process *process = data;
+    struct fetching *fetching = process->fetching;
+    struct journal_replay *replay = &fetching->replay;
+    const enum replay_result result = journal_replay_step(replay);
+    if (result == REPLAY_FAILED) {
+        world_fail("node %u cannot replay a confirmed journal", process->id);
+    }
+    if (result != REPLAY_DONE) {
+        const uint64_t us = result == REPLAY_FULL ? 100000 : dice_between(&dice, 100, 10000);
+        world_after(process_delay(process, us * MICROSECONDS), process, replay_step, process);
+        return;
+    }
+    if (replay->is_new || !stale_was(process)) {
+        result_check(process, replay->path);
+    }
+    state_came(process, replay->is_new, replay->target.index);
+    journal_replay_install(replay, true);
+    const uint64_t records =
+        fetching->attempt != NULL ? download_long_round(&fetching->download) : 0;
+    if (records == 0) {
+        node_restart(process->node);
+    }
+    attempt_end(fetching->attempt);
+    world_note("round", process->id, records);
+    round_open(process, (struct download_options){.wanted.index = replay->target.index,
+                                                  .offered = true,
+                                                  .previous_records = records});
+}
+
+static void replay_start(struct process *process)
+{
+    struct fetching *fetching = process->fetching;
+    fetching->replays = true;
+    if (!journal_replay_open(&fetching->replay, process->node,
+                             UINT64_C(1) << dice_below(&dice, 8))) {
+        world_fail("node %u finds nothing to replay", process->id);
+    }
+    replay_step(process);
+}
+
+/* ---- the receiver -------------------------------------------------------------------------- */
+
+static void copy_take(struct attempt *attempt)
+{
+    struct process *process = attempt->to;
     struct node *node = process->node;
-    char dir[PATH_BYTES_MAX + 16];
-    char path[PATH_BYTES_MAX + 32];
-    (void)snprintf(dir, sizeof(dir), "%s/ledger.new", datadir_path(node->dir));
-    (void)snprintf(path, sizeof(path), "%s/data.mdb", dir);
-    (void)unlink(path);
+    char dir[JOURNAL_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
+    journal_path(node, "", dir);
+    journal_path(node, "data.mdb", path);
+    download_discard(&process->fetching->download);
+    process->fetching->is_steady = true;
     (void)mkdir(dir, 0700);
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    assert(fd >= 0);
-    ssize_t written = write(fd, transfer->bytes, transfer->size);
-    assert(written == (ssize_t)transfer->size);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const ssize_t written = write(fd, attempt->bytes.data, attempt->bytes.size);
+    assert(written == (ssize_t)attempt->bytes.size);
     (void)close(fd);
     const struct position any = {0};
     struct position position = {0};
     if (copy_check(dir, node->config->map_bytes, &any) != EXIT_DONE ||
-        !copy_position(node, dir, &position) || position.index < transfer->wanted_index) {
-        world_fail("node %u refuses the copy of node %u", process->id, transfer->from->id);
+        !copy_position(node, dir, &position) || position.index < attempt->request.index) {
+        world_fail("node %u refuses the copy of node %u", process->id, attempt->from->id);
     }
     copy_exchange(node, dir, position.index, true);
-    pages_forget(&process->pages);
-    process->disk.stateless = 0;
-    process->copied = true;
-    process->copies++;
-    world_note("copied", process->id, position.index);
+    state_came(process, true, position.index);
     node_restart(node);
 }
 
-static void arrives(void *data)
+static void download_end(struct attempt *attempt, enum download_result result)
 {
-    struct transfer *transfer = data;
-    if (!alive(transfer)) {
-        transfer_end(transfer);
+    struct process *process = attempt->to;
+    const struct download *download = &process->fetching->download;
+    world_note("download", process->id, result);
+    if (attempt->is_flipped ? result == DOWNLOAD_COMPLETE
+                            : result != DOWNLOAD_COMPLETE && result != DOWNLOAD_AGAIN) {
+        world_fail("node %u misjudges the journal of node %u", process->id, attempt->from->id);
+    }
+    if (download->differing != 0 && !stale_was(process)) {
+        world_fail("node %u has diverged without a fault", process->id);
+    }
+    if (result != DOWNLOAD_COMPLETE) {
+        attempt_end(attempt);
         return;
     }
-    bool broken =
-        dice_chance(&world.dice, copies_broken) || !connected(transfer) || stale_is(transfer->from);
-    transfer_end(transfer);
-    if (broken) {
-        world_note("copy-broken", transfer->from->id, transfer->to->id);
-    } else if (transfer->to->paused_until_ns <= world.now_ns) {
-        process_enter(transfer->to, copy_take, transfer);
-    }
+    expected[process->place] = attempt->expected;
+    const bool begun =
+        journal_replay_begin(process->node, &download->target, download->base.seq == 0);
+    assert(begun);
+    replay_start(process);
 }
 
-/* An attempt that brings nothing for long is given up. */
-static void stall_look(void *data)
+static void bytes_arrive(void *data)
 {
-    struct process *process = data;
-    for (uint32_t i = 0; i < transfers_count; i++) {
-        const struct transfer *transfer = transfers[i];
-        if (alive(transfer) && transfer->to == process &&
-            transfer->attempt == process->fetching->attempt) {
-            world_after(200 * MILLISECONDS, process, stall_look, process);
-            return;
-        }
+    struct attempt *attempt = data;
+    if (attempt->over) {
+        return;
     }
-    retry(process);
+    struct fetching *fetching = attempt->to->fetching;
+    const size_t left = attempt->bytes.size - attempt->delivered;
+    const size_t most = attempt->is_copy ? 256 * 1024 : (size_t)1 << dice_between(&dice, 4, 15);
+    const size_t size = left < most ? left : most;
+    struct reader from = reader_of(attempt->bytes.data + attempt->delivered, size);
+    attempt->delivered += size;
+    attempt->heard_ns = fetching->given_ns = world.now_ns;
+    if (attempt->delivered > attempt->breaks_at || !connected(attempt->from, attempt->to)) {
+        world_note("copy-broken", attempt->from->id, attempt->to->id);
+        attempt_end(attempt);
+        return;
+    }
+    if (attempt->is_copy && size == left) {
+        copy_take(attempt);
+    }
+    const enum download_result result =
+        attempt->is_copy ? DOWNLOAD_MORE
+                         : download_feed(&fetching->download, attempt->from->id, &from);
+    if (result != DOWNLOAD_MORE || size == left) {
+        download_end(attempt, result);
+        return;
+    }
+    const uint64_t duration_ns = size * SECONDS / BYTES_PER_SECOND + 100 * MICROSECONDS;
+    world_after(process_delay(attempt->from, duration_ns), attempt->to, bytes_arrive, attempt);
 }
 
-static void fetch_try(void *data)
+static void attempt_begin(struct process *process)
+{
+    struct fetching *fetching = process->fetching;
+    do {
+        fetching->next = (fetching->next + 1) % processes_count;
+    } while (fetching->next == process->place);
+    struct process *from = &processes[fetching->next];
+    fetching->tries++;
+    fetching->retry_ns = world.now_ns + COPY_RETRY_MS * MILLISECONDS;
+    if (!process_serves(from) || !connected(from, process)) {
+        return;
+    }
+    struct attempt *attempt = calloc(1, sizeof(*attempt));
+    assert(attempt != NULL);
+    *attempt = (struct attempt){
+        .from = from,
+        .to = process,
+        .request = download_request(&fetching->download, fetching->tries < processes_count),
+        .is_copy = dice_chance(&dice, EARLIER_PERCENT),
+        .heard_ns = world.now_ns};
+    buffer_init(&attempt->bytes, RESPONSE_BYTES_MAX);
+    fetching->attempt = attempt;
+    world_after(wire_delay(), from, request_arrives, attempt);
+}
+
+static void fetch_poll(void *data)
 {
     struct process *process = data;
     struct fetching *fetching = process->fetching;
-    for (uint32_t i = 0; i < processes_count; i++) {
-        fetching->next = (fetching->next + 1) % processes_count;
-        if (fetching->next != process->place) {
-            break;
-        }
-    }
-    struct process *from = &processes[fetching->next];
-    fetching->attempt++;
-    struct transfer *transfer = calloc(1, sizeof(*transfer));
-    assert(transfer != NULL);
-    *transfer = (struct transfer){.from = from,
-                                  .to = process,
-                                  .from_life = from->life,
-                                  .to_life = process->life,
-                                  .attempt = fetching->attempt,
-                                  .wanted_index = fetching->wanted_index,
-                                  .wanted_term = fetching->wanted_term,
-                                  .from_follower = fetching->attempt < processes_count};
-    /* The real receiver would reject a wrong copy by its scrub, or by its peers' digests. */
-    if (!process_serves(from) || !connected(transfer) || stale_is(from)) {
-        free(transfer);
-        retry(process);
+    struct attempt *attempt = attempt_of(process->place);
+    world_after(POLL_MS * MILLISECONDS, process, fetch_poll, process);
+    if (fetching->replays) {
         return;
     }
-    uint32_t place = transfers_count;
-    for (uint32_t i = 0; i < transfers_count; i++) {
-        place = !alive(transfers[i]) && transfers[i]->over ? i : place;
+    if (attempt != NULL) {
+        if (world.now_ns - attempt->heard_ns > COPY_STALL_MS * MILLISECONDS) {
+            attempt_end(attempt);
+        }
+    } else if (fetching->download.options.offered &&
+               world.now_ns - fetching->given_ns > COPY_OFFER_MS * MILLISECONDS) {
+        world_note("nobody-has", process->id, fetching->download.options.wanted.index);
+        node_restart(process->node);
+    } else if (world.now_ns >= fetching->retry_ns) {
+        attempt_begin(process);
     }
-    assert(place < TRANSFERS_MAX);
-    transfers_count = place == transfers_count ? place + 1 : transfers_count;
-    transfers[place] = transfer;
-    world_after(wire_delay(), from, ask_arrives, transfer);
-    world_after(COPY_RETRY_MS * MILLISECONDS, process, stall_look, process);
 }
 
-static void in_vain(void *data)
+bool copies_start(struct process *process)
 {
-    struct process *process = data;
-    world_note("nobody-has", process->id, process->fetching->wanted_index);
-    node_restart(process->node);
-}
-
-void copies_fetch(struct process *process, const struct consensus_manifest *manifest, bool offered)
-{
-    struct fetching *fetching = calloc(1, sizeof(*fetching));
-    assert(fetching != NULL);
-    fetching->wanted_index = manifest->index;
-    fetching->wanted_term = manifest->term;
-    fetching->next = (uint32_t)dice_below(&world.dice, processes_count);
-    process->fetching = fetching;
-    world_note("fetching", process->id, manifest->index);
-    if (offered) {
-        world_after(COPY_OFFER_MS * MILLISECONDS, process, in_vain, process);
+    struct node *node = process->node;
+    struct download_options options = {0};
+    const bool replays = replay_marker_exists(datadir_fd(node->dir));
+    const enum status need =
+        replays ? STATUS_OK : offer_or_need(node, &options.wanted, &options.offered);
+    if (need == STATUS_NOT_FOUND) {
+        transfer_leftovers_tidy(node);
+        return false;
     }
-    fetch_try(process);
+    if (need != STATUS_OK) {
+        world_fail("node %u: the note needs-state is damaged", process->id);
+    }
+    if (!replays && options.wanted.index == 0 && !stale_was(process)) {
+        world_fail("node %u takes its ledger for corrupt without a fault", process->id);
+    }
+    process->fetching = calloc(1, sizeof(*process->fetching));
+    assert(process->fetching != NULL);
+    process->fetching->next = (uint32_t)dice_below(&dice, processes_count);
+    world_note(replays ? "replaying" : "fetching", process->id, options.wanted.index);
+    if (replays) {
+        replay_start(process);
+    } else {
+        round_open(process, options);
+    }
+    fetch_poll(process);
+    return true;
 }
 
 void copies_process_down(struct process *process)
 {
-    for (uint32_t i = 0; i < transfers_count; i++) {
-        if (transfers[i]->from == process || transfers[i]->to == process) {
-            transfers[i]->over = true;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        struct attempt *attempt = attempt_of(i);
+        if (attempt != NULL && (attempt->from == process || attempt->to == process)) {
+            attempt_end(attempt);
         }
+    }
+    if (process->fetching != NULL) {
+        journal_replay_close(&process->fetching->replay);
+        download_close(&process->fetching->download);
     }
 }

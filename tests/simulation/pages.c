@@ -1,7 +1,7 @@
 #include "tests/simulation/pages.h"
 
 #include "base/check.h"
-#include "tests/simulation/process.h"
+#include "tests/simulation/copies.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +25,8 @@ int __real_fdatasync(int fd);
 int __wrap_fdatasync(int fd);
 int __real_fsync(int fd);
 int __wrap_fsync(int fd);
+int __real_unlink(const char *path);
+int __wrap_unlink(const char *path);
 int __real_statvfs(const char *path, struct statvfs *disk);
 int __wrap_statvfs(const char *path, struct statvfs *disk);
 
@@ -160,7 +162,14 @@ int __wrap_fdatasync(int fd)
 
 int __wrap_fsync(int fd)
 {
+    copies_crash_point();
     return flush_fails(fd) ? -1 : 0;
+}
+
+int __wrap_unlink(const char *path)
+{
+    copies_crash_point();
+    return __real_unlink(path);
 }
 
 int __wrap_statvfs(const char *path, struct statvfs *disk)

@@ -404,6 +404,9 @@ static void ledger_begin_life(struct process *process)
         fail_stop(EXIT_DISK, "sim", "%s", error);
     }
     node->opened_index = ledger_written(node->ledger).index;
+    if (node->opened_index == 0 && ledger_written(node->ledger).seq > 0) {
+        world_fail("node %u starts Raft during an unfinished replay", process->id);
+    }
     const char *damage = stale_check(process);
     if (damage != NULL) {
         damaged(node, damage);
@@ -490,15 +493,8 @@ static void begin_life(void *data)
     if (status != STATUS_OK) {
         world_fail("node %u: %s", process->id, error);
     }
-    struct consensus_manifest manifest;
-    bool offered = false;
-    status = offer_or_need(node, &manifest, &offered);
-    if (status == STATUS_OK) {
-        copies_fetch(process, &manifest, offered);
+    if (copies_start(process)) {
         return;
-    }
-    if (status != STATUS_NOT_FOUND) {
-        world_fail("node %u: the note needs-state is damaged", process->id);
     }
     ledger_begin_life(process);
     if (doubt_look(node)) {

@@ -70,9 +70,10 @@ struct process {
     int exit_status;
     char reason[256];
     uint64_t deaths;
-    bool copied;     /* its ledger came from a peer at least once */
-    uint64_t copies; /* how often */
-    bool held;       /* stays down until the end of a phase */
+    bool copied;         /* its ledger came from a peer at least once */
+    uint64_t copies;     /* how often a transfer replaced it, */
+    uint64_t extensions; /* and how often one added records to it */
+    bool held;           /* stays down until the end of a phase */
 };
 
 extern struct process processes[PROCESSES_MAX];

@@ -4,6 +4,7 @@
 #include "ledger/ledger.h"
 #include "ledger/storage/store_sizes.h"
 #include "tests/simulation/clients.h"
+#include "tests/simulation/copies.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
@@ -129,6 +130,7 @@ static uint32_t choose_majority(struct dice *dice)
 void run_heal(struct dice *dice)
 {
     faults_end();
+    copies_crashes = 0;
     joins_end();
     stale_end();
     clients_finish();
@@ -175,6 +177,7 @@ static void run_faults(const struct run_options *options, struct dice *dice)
     if (options->joins) {
         joins_begin(options->seed);
     }
+    copies_crashes = (uint32_t)(options->seed % 4) * 10;
     world.phase = "faults";
     while (world.now_ns < duration_ns && (options->steps == 0 || world.steps < options->steps)) {
         if (!world_step()) {
@@ -201,6 +204,7 @@ void run_seed(const struct run_options *options, const char *root)
     }
     processes_make(root, nodes);
     oracle_open();
+    copies_begin();
     times_begin();
     tune(&dice);
     for (uint32_t i = 0; i < nodes; i++) {
@@ -232,7 +236,7 @@ void run_seed(const struct run_options *options, const char *root)
     uint64_t copied = 0;
     for (uint32_t i = 0; i < nodes; i++) {
         deaths += processes[i].deaths;
-        copied += processes[i].copies;
+        copied += processes[i].copies + processes[i].extensions;
     }
     (void)printf("seed %llu ok trace %016llx nodes %u time %.1f steps %llu entries %llu payments "
                  "%llu seq %llu requests %llu attempts %llu unknown %llu elections %llu ends %llu "

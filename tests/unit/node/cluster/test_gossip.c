@@ -2,6 +2,7 @@
 #include "consensus/raft/internal.h"
 #include "node/cluster/cluster.h"
 #include "node/recovery/recovery.h"
+#include "node/transfer/state.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 
@@ -191,7 +192,7 @@ static bool holds_snapshots(struct node_rig *rig, uint64_t reserve_bytes)
     rig->now_ns += UINT64_C(1000000000);
     gossip_on_status(&rig->node, 2, &(struct link_status){.copy_active = true});
     gossip_tick(&rig->node, rig->now_ns);
-    return rig->node.snapshots_held;
+    return rig->node.transfer->holds_snapshots;
 }
 
 static void a_node_below_its_reserve_retains_no_log_for_a_transfer(void **state)

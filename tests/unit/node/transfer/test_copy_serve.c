@@ -1,5 +1,6 @@
 /* Who gets a copy of the state: each node one at a time, and none at the cost of another. */
 #include "node/state/copy_form.h"
+#include "node/transfer/state.h"
 #include "node/transfer/transfer.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
@@ -129,12 +130,12 @@ static void a_copy_that_was_sent_is_ended_too(void **state)
     struct node_rig *rig = *state;
     const struct position position = {0};
     const int first = ask(rig, 3);
-    copy_durable(&rig->node, rig->node.copy_tickets, &position);
+    copy_durable(&rig->node, rig->node.transfer->tickets, &position);
     struct pollfd wanted = {.fd = first, .events = POLLIN};
     assert_int_equal(poll(&wanted, 1, END_MS),
                      1); /* it comes, and nobody says that it is checked */
     const int second = ask(rig, 3);
-    const struct list *copies = &rig->node.copies;
+    const struct list *copies = &rig->node.transfer->copies;
     for (int i = 0; copies->next->next != copies && i < END_MS; i++) {
         copy_tick(&rig->node, rig->now_ns);
         (void)poll(NULL, 0, 1);

@@ -3,6 +3,7 @@
 #include "node/cluster/cluster.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
+#include "node/transfer/state.h"
 #include "node/transfer/transfer.h"
 #include "tests/support/check.h"
 #include "tests/support/child.h"
@@ -112,9 +113,10 @@ static void who_gave_a_wrong_state_rests(void **state)
 {
     struct node_rig *rig = *state;
     told(rig, 900);
-    rig->node.peers[0].rests_until_ms = rig->now_ns / 1000000 + 5 * RAFT_INSTALL_SNAPSHOT_MS;
+    rig->node.transfer->peers[0].rests_until_ms =
+        rig->now_ns / 1000000 + 5 * RAFT_INSTALL_SNAPSHOT_MS;
     assert_int_equal(looked_again(rig), DROPPED);
-    rig->node.peers[0].rests_until_ms = 0;
+    rig->node.transfer->peers[0].rests_until_ms = 0;
     assert_int_equal(looked_again(rig), EXIT_DONE);
 }
 

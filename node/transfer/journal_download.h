@@ -1,0 +1,73 @@
+/*
+ * The receiver's side of one round of a state transfer, up to the confirmation. It makes the
+ * requests, checks the responses and stores the files. It has no socket and no clock, so the
+ * simulator runs it as it is. It never changes the ledger.
+ */
+#ifndef NODE_JOURNAL_DOWNLOAD_H
+#define NODE_JOURNAL_DOWNLOAD_H
+
+#include "node/state/internal.h"
+#include "node/transfer/journal_send.h"
+
+struct download_options {
+    struct consensus_manifest wanted; /* from offer_or_need */
+    bool offered;                     /* likewise */
+    struct position own;              /* of the ledger; zeroed if it cannot be read */
+    uint64_t previous_records;        /* of the round before; 0 in the first */
+    uint64_t short_records;           /* TRANSFER_SHORT_RECORDS, except in tests */
+};
+
+enum download_part { DOWNLOAD_TARGET, DOWNLOAD_SIZE, DOWNLOAD_FILE };
+
+/* Callers may read the fields. */
+struct download {
+    struct node *node;
+    struct download_options options;
+    bool own_is_sound;    /* the ledger may be extended */
+    struct position base; /* that the files continue: the ledger's, or zeroed for a new ledger */
+    uint64_t files;       /* how many are stored */
+    struct position end;  /* the seq and digest after them */
+    bool was_restarted;   /* a resumed download did not continue, and was deleted */
+    uint32_t differing;   /* a bit for each of node->peers whose records do not continue `base` */
+
+    /* The current response. */
+    struct journal_request request;
+    struct position target;
+    enum download_part part;
+    size_t part_size;
+    struct buffer bytes;   /* of that part */
+    uint64_t needed_bytes; /* after DOWNLOAD_FULL: the estimated size of the missing files */
+};
+
+enum download_result {
+    DOWNLOAD_MORE,
+    DOWNLOAD_COMPLETE, /* the files lead to `target`, which the other nodes must now confirm */
+    DOWNLOAD_AGAIN,    /* this response is of no use: ask the next peer */
+    DOWNLOAD_REJECTED, /* the peer sent wrong data. The log says so, and the files are deleted. */
+    DOWNLOAD_NEWER,    /* the peer's records need a newer version */
+    DOWNLOAD_FULL      /* the disk is full. The complete files are kept. */
+};
+
+/* Resumes the download in ledger.new/ if it fits the ledger, and removes anything else there. */
+void download_open(struct download *download, struct node *node,
+                   const struct download_options *options);
+/* The files stay. */
+void download_close(struct download *download);
+
+/* The request for the missing records. It starts a new response. */
+struct journal_request download_request(struct download *download, bool wants_follower);
+
+/* Takes bytes of the response that follow the verdict. Only DOWNLOAD_MORE allows more of them. */
+enum download_result download_feed(struct download *download, uint32_t peer, struct reader *from);
+
+/* Deletes the files. The next request starts from the ledger again, if that is sound. */
+void download_discard(struct download *download);
+
+/* Of a complete download: is this seq and digest in its history? */
+bool download_contains(struct download *download, uint64_t seq, const struct digest *digest);
+/* Likewise for the ledger's history. True for a corrupt ledger, which proves nothing. */
+bool download_continues_own(struct download *download);
+/* Of a complete download: its records if another round must follow, or 0 if this is the last. */
+uint64_t download_long_round(const struct download *download);
+
+#endif

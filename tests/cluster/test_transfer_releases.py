@@ -1,0 +1,62 @@
+"""State transfers to and from the programs of earlier releases, and across `cluster upgrade`."""
+from harness import case
+from journal_transfer import check_transferred, leftovers
+from kill_procedures import folder, leave_behind, plain, stop, take_snapshot
+from kill_sweep import DOWN, PEER, VICTIM
+from releases import SECOND, THIRD, release_build
+
+
+async def transfer_between(run, scene, senders, receiver):
+    """Returns what the receiver logged."""
+    cluster = scene.cluster
+    cluster.build = senders
+    await leave_behind(run, scene)
+    begin = len(cluster.log_text(VICTIM))
+    cluster.start(PEER, DOWN)
+    cluster.start(VICTIM, build=receiver)
+    await cluster.wait_leader(40)
+    await cluster.wait_equal(40)
+    assert (await cluster.metrics(VICTIM))["payledger_snapshots_installed_total"] >= 1
+    assert not leftovers(cluster)
+    await stop(cluster)
+    return cluster.log_text(VICTIM)[begin:]
+
+
+async def both_directions(run, commit):
+    old = release_build(commit)
+    scene = await plain(run, old)
+    assert "a whole copy of its ledger" in await transfer_between(run, scene, old, run.build)
+    await transfer_between(run, scene, run.build, old)
+    assert "gets a whole copy" in scene.cluster.log_text(PEER) + scene.cluster.log_text(DOWN)
+    await check_transferred(run, scene)
+
+
+@case(150, slow=True)
+async def with_the_second_release(run):
+    await both_directions(run, SECOND)
+
+
+@case(150, slow=True)
+async def with_the_third_release(run):
+    await both_directions(run, THIRD)
+
+
+@case(150, slow=True)
+async def a_transfer_keeps_the_level_and_crosses_an_upgrade(run):
+    scene = await plain(run, release_build(THIRD))
+    cluster = scene.cluster
+    assert "the journal after" in await transfer_between(run, scene, run.build, run.build)
+    file = folder(cluster) / "ledger/data.mdb"
+    before = file.read_bytes()
+    cluster.start()
+    client = await run.client(cluster, await cluster.wait_leader())
+    assert (await cluster.status(VICTIM))["level"] == 2
+    level = (await client.settled("cluster.upgrade", {}))["level"]
+    await stop(cluster)
+    # An upgrade needs all nodes, so the victim gets back its ledger from before the upgrade.
+    await take_snapshot(run, scene, PEER, DOWN)
+    file.write_bytes(before)
+    begin = len(cluster.log_text(VICTIM))
+    await check_transferred(run, scene)
+    assert "into the local ledger" in cluster.log_text(VICTIM)[begin:]
+    assert (await cluster.status(VICTIM))["level"] == level > 2
