@@ -71,6 +71,8 @@ def _parser():
 def _common(parser):
     parser.add_argument("--time", type=float, default=45, help="seconds of load per run")
     parser.add_argument("--rate", type=float, default=400, help="operations offered per second")
+    parser.add_argument("--round-trip", type=float, default=0, metavar="MS",
+                        help="delay all links between nodes (test, matrix and soak)")
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--build", default=paths.BUILD, help="directory of the binaries")
 
@@ -120,7 +122,8 @@ def test(options):
         build = mutant.build(build)
     check_binaries(build, "upgrade" in faults)
     run = runner.Options(options.workload, faults, options.nodes, options.time, options.rate,
-                         seed_of(options), build, mutant, verbose=True, window_s=options.window)
+                         seed_of(options), build, mutant, verbose=True, window_s=options.window,
+                         round_trip_ms=options.round_trip)
     say(run.command())
     directory, results = runner.run(run)
     show(directory, results)
@@ -133,7 +136,7 @@ def matrix(options):
     seed = seed_of(options)
     full = options.budget_s is None
     command = f"jepsen/run matrix --budget {options.budget} --time {options.time:g} " \
-              f"--rate {options.rate:g} --seed {seed}"
+              f"--rate {options.rate:g} --round-trip {options.round_trip:g} --seed {seed}"
     course = matrices.Course(options, command, say, full)
     return close_many(course.run(matrices.matrix_cells(full, seed)), full, course.skipped)
 
@@ -142,7 +145,8 @@ def soak(options):
     check_binaries(options.build, upgrades=True)
     options.budget_s = budget_seconds(options.budget)
     seed = seed_of(options)
-    command = f"jepsen/run soak --budget {options.budget} --seed {seed}"
+    command = f"jepsen/run soak --budget {options.budget} --round-trip {options.round_trip:g} " \
+              f"--seed {seed}"
     say(command)
     course = matrices.Course(options, command, say)
     return close_many(course.run(matrices.soak_cells(seed)))

@@ -100,7 +100,7 @@ class Cluster:
         if self.options.get("next"):
             shutil.copy2(self.options["next"], self.next_program)
         total = count + self.options.get("spares", 0)
-        self.network = net.Network(total, seed)
+        self.network = net.Network(total, seed, self.options.get("round_trip_ms", 0))
         for number in range(1, total + 1):
             node = Node(number, os.path.join(self.scratch, f"n{number}"),
                         os.path.join(self.store, f"n{number}"))

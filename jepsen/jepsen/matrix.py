@@ -129,7 +129,8 @@ class Course:
         options = self.options
         run = runner.Options(cell.workload, runner.known_faults(names), cell.nodes,
                              time_of(cell, options.time), options.rate * cell.pace, seed,
-                             options.build, window_s=cell.window_s)
+                             options.build, window_s=cell.window_s,
+                             round_trip_ms=options.round_trip)
         self.say(run.command())
         directory, results = runner.run(run)
         row = row_of(directory, results, {"workload": cell.workload, "faults": names,

@@ -3,6 +3,7 @@ them."""
 
 import asyncio
 import ctypes
+import itertools
 import os
 import socket
 import subprocess
@@ -25,7 +26,8 @@ def address(number):
 class Network:
     """Members 1..nodes are the nodes; nodes + 1 is the harness itself."""
 
-    def __init__(self, nodes, seed):
+    def __init__(self, nodes, seed, round_trip_ms=0):
+        self.delay_ms = round_trip_ms / 2  # of each link between nodes, besides any fault
         self.nodes = nodes
         self.cuts = set()  # (source, target)
         self.qualities = {}  # (source, target) -> figures
@@ -44,6 +46,8 @@ class Network:
                               ["link", "set", "eth0", "up"]):
                 subprocess.run(["ip", *inside, *arguments], check=True)
         self.sockets = {n: self._socket(n) for n in range(1, nodes + 1)}
+        for source, target in itertools.permutations(range(1, nodes + 1), 2):
+            self._set(source, target)
 
     def _socket(self, number):
         """A datagram socket in the node's namespace, for probes."""
@@ -93,6 +97,8 @@ class Network:
     def _set(self, source, target):
         cut = int((source, target) in self.cuts)
         has = {**GOOD, **self.qualities.get((source, target), {})}
+        if self.members not in (source, target):
+            has["delay_ms"] += self.delay_ms
         self.switch.order(f"link {source} {target} {cut} {has['loss']} "
                           f"{int(has['delay_ms'] * 1000)} {int(has['jitter_ms'] * 1000)} "
                           f"{has['duplicate']} {has['reorder']}")

@@ -34,7 +34,7 @@ class Options:
 
     def __init__(self, workload="transfer", faults=(), nodes=3, time_s=45, rate=400, seed=1,
                  build=paths.BUILD, mutant=None, name=None, verbose=False,
-                 window_s=nemesis.WINDOW_S):
+                 window_s=nemesis.WINDOW_S, round_trip_ms=0):
         self.workload = workload
         self.faults = tuple(faults)
         self.nodes = nodes
@@ -44,6 +44,7 @@ class Options:
         self.build = os.path.abspath(build)
         self.mutant = mutant
         self.window_s = window_s
+        self.round_trip_ms = round_trip_ms
         long = [f"{window_s:g}s"] if window_s != nemesis.WINDOW_S else []
         self.name = name or "-".join([workload, self.faults_named("+"), *long]
                                      + ([mutant.name] if mutant else []))
@@ -58,6 +59,8 @@ class Options:
             parts += ["-n", self.faults_named(",")]
         if self.window_s != nemesis.WINDOW_S:
             parts += ["--window", f"{self.window_s:g}"]
+        if self.round_trip_ms:
+            parts += ["--round-trip", f"{self.round_trip_ms:g}"]
         if self.mutant:
             parts += ["--mutant", self.mutant.name]
         return " ".join(parts + ["--nodes", str(self.nodes), "--time", f"{self.time_s:g}", "--rate",
@@ -121,6 +124,7 @@ class _Run:
             mutant = options.mutant
             self.cluster = Cluster(scratch, self.directory, self.history, {
                 "build": options.build, "nodes": options.nodes, "seed": options.seed,
+                "round_trip_ms": options.round_trip_ms,
                 "disks": any(f in NEEDS_DISKS for f in options.faults),
                 "clocks": any(f in NEEDS_CLOCKS for f in options.faults),
                 "spares": 5 - options.nodes if "resize" in options.faults else 0,
