@@ -243,6 +243,15 @@ bool consensus_learn_committed(struct consensus *consensus, uint32_t peer, uint6
 enum status MUST_CHECK consensus_propose(struct consensus *consensus, const void *bytes,
                                          size_t size);
 
+/* On the leader: sends the commit index to a peer (0: all) now, not with the next heartbeat. */
+void consensus_announce(struct consensus *consensus, uint32_t peer);
+
+/*
+ * The peer does not lead in the current term any more: its process has ended, or it says so. If
+ * this node follows it and its heartbeats stop, an election begins early. A wrong call is safe.
+ */
+void consensus_leader_gone(struct consensus *consensus, uint32_t peer);
+
 /* The state is durable up to the index of the pending on_snapshot; the manifest is written now. */
 void consensus_snapshot_ready(struct consensus *consensus,
                               const struct consensus_manifest *manifest);

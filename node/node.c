@@ -34,6 +34,7 @@ static const char *const PART = "node";
 static struct {
     uv_async_t wake;
     uv_check_t check;
+    uv_timer_t barrier;                   /* runs while reads wait for the pace of barriers */
     char client_host[HOST_BYTES_MAX + 1]; /* for the workers: a reload moves that of `config` */
     uint32_t sessions_max;                /* of each worker of the gateway */
     uint64_t stop_at_ns;                  /* when the present step of the stop began */
@@ -54,15 +55,31 @@ static void wake_node(void *data)
     (void)uv_async_send(&process.wake);
 }
 
-/* The end of each round of the loop: what was queued for peers goes out in one write each. */
-static void on_check(uv_check_t *handle)
+static void on_barrier(uv_timer_t *handle);
+
+/* Before the loop sleeps: what was queued for peers goes out in one write each. */
+static void round_end(struct node *node)
 {
-    struct node *node = handle->data;
     if (node->consensus == NULL || node->stop == STOP_CLOSE) {
         return;
     }
     ledger_thread_stored(node->ledger_thread, consensus_last_stored(node->consensus));
+    node_barrier_issue(node);
     forward_flush(node);
+    if (node_barrier_wait_ns(node) != PIPELINE_FULL &&
+        !uv_is_active((uv_handle_t *)&process.barrier)) {
+        (void)uv_timer_start(&process.barrier, on_barrier, 1, 0); /* its shortest delay */
+    }
+}
+
+static void on_barrier(uv_timer_t *handle)
+{
+    round_end(handle->data);
+}
+
+static void on_check(uv_check_t *handle)
+{
+    round_end(handle->data);
 }
 
 void node_hold_signals(void)
@@ -163,6 +180,7 @@ static void on_tick(uv_timer_t *handle)
     footprint_tick(node, now_ns);
     backup_service_tick(node, now_ns);
     fault_log_index(ledger_thread_logged(node->ledger_thread));
+    round_end(node);
 }
 
 /* ---- options of the parts ------------------------------------------------------------------ */
@@ -253,6 +271,7 @@ static void loop_start(struct node *node)
     int failed = uv_loop_init(&node->loop);
     failed |= uv_async_init(&node->loop, &process.wake, on_wake);
     failed |= uv_timer_init(&node->loop, &node->tick);
+    failed |= uv_timer_init(&node->loop, &process.barrier);
     failed |= uv_check_init(&node->loop, &process.check);
     failed |= uv_signal_init(&node->loop, &node->terminate);
     failed |= uv_signal_init(&node->loop, &node->interrupt);
@@ -260,6 +279,7 @@ static void loop_start(struct node *node)
     process.wake.data = node;
     node->tick.data = node;
     process.check.data = node;
+    process.barrier.data = node;
     node->terminate.data = node;
     node->interrupt.data = node;
     node->hangup.data = node;
@@ -322,9 +342,9 @@ static void leftovers_end(struct node *node)
         }
     }
     (void)queue_pop_all(&node->inbox, &items);
+    submit_drain(node, &items);
     jobs_end(&items);
     jobs_end(&node->epoch_jobs);
-    jobs_end(&node->barrier_reads);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         forward_link_down(node, node->peers[i].id);
     }

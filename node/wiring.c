@@ -28,6 +28,7 @@ static void modules_open(struct node *node)
     handover_open(node);
     membership_open(node);
     overload_open(node);
+    submit_open(node);
     told_open(node);
     transfer_open(node);
 }
@@ -42,7 +43,6 @@ enum status node_prepare(struct node *node, const struct config *config, const s
     node->run |= 1; /* 0 is none */
     admission_init(&node->admission);
     list_init(&node->epoch_jobs);
-    list_init(&node->barrier_reads);
     for (uint32_t i = 0; i < config->nodes_count; i++) {
         if (config->nodes[i].id != node->id) {
             struct peer_state *peer = node_meet(node, config->nodes[i].id);
@@ -124,6 +124,9 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
             break;
         case LINK_STATUS:
             gossip_on_status(node, peer, &item.status);
+            if (peer == node->leader && submit_leader_resigned(node)) {
+                consensus_leader_gone(node->consensus, peer);
+            }
             confirm_on_status(node, peer, &item.status);
             diverge_on_status(node, peer, &item.status);
             break;
@@ -170,6 +173,9 @@ static void node_on_link(void *data, uint32_t id, bool up)
     peer->link_up = up;
     peer->answers = false;
     node->gossip_at_ns = 0; /* who has just begun waits for it */
+    if (!up && id == node->leader) {
+        submit_leader_lost(node);
+    }
     if (!up) {
         forward_link_down(node, id);
     }

@@ -1,6 +1,6 @@
 /*
  * libraft sends the commit index only with the next entry or heartbeat. A response that waits for
- * the followers to apply an entry would wait that long, so the leader sends a heartbeat early.
+ * a follower to apply an entry would wait that long, so the leader sends a heartbeat early.
  */
 #include "consensus/raft/internal.h"
 
@@ -8,39 +8,58 @@
 
 static void announcement_sent(struct raft_io_send *request, int status)
 {
-    (void)status; /* the next heartbeat repeats it */
+    (void)status;
     free(request);
 }
 
-/* The message equals the heartbeat that libraft would send next. */
-void announce_commit(struct consensus *consensus)
+void announce_send(struct consensus *consensus, const struct raft_message *message)
+{
+    struct raft_io *io = consensus->raft->io;
+    struct raft_io_send *request = calloc(1, sizeof(*request));
+    if (request != NULL && io->send(io, request, message, announcement_sent) != 0) {
+        free(request);
+    }
+}
+
+/* The follower gets this heartbeat behind the entries that are on their way to it. */
+static void announce_to(struct consensus *consensus, unsigned place)
 {
     struct raft *raft = consensus->raft;
+    const struct raft_server *server = &raft->configuration.servers[place];
     const raft_index index = raft->commit_index;
-    if (!consensus->announces_commits || consensus_role(consensus) != ROLE_LEADER ||
-        index != raft_last_index(raft)) {
+    if (consensus->announced[place] == index ||
+        !flow_has_sent(&consensus->flow, server->id, raft_current_term(raft), index)) {
         return;
     }
-    for (unsigned i = 0; i < raft->configuration.n && i < MEMBERS_MAX; i++) {
-        const struct raft_server *server = &raft->configuration.servers[i];
-        raft_index match = 0;
-        if (consensus->announced[i] == index || server->id == raft->id ||
-            raft_match_index(raft, server->id, &match) != 0 || match != index) {
-            continue;
+    consensus->announced[place] = index;
+    const struct raft_message message = {
+        .type = RAFT_APPEND_ENTRIES,
+        .server_id = server->id,
+        .server_address = server->address,
+        .append_entries = {.term = raft_current_term(raft),
+                           .prev_log_index = index,
+                           .prev_log_term = consensus_term_at(consensus, index),
+                           .leader_commit = index}};
+    announce_send(consensus, &message);
+}
+
+void consensus_announce(struct consensus *consensus, uint32_t peer)
+{
+    if (consensus->closing || consensus_role(consensus) != ROLE_LEADER) {
+        return;
+    }
+    const struct raft_configuration *members = &consensus->raft->configuration;
+    for (unsigned i = 0; i < members->n && i < MEMBERS_MAX; i++) {
+        if (peer == 0 || consensus_number(members->servers[i].id) == peer) {
+            announce_to(consensus, i);
         }
-        consensus->announced[i] = index;
-        const struct raft_message message = {
-            .type = RAFT_APPEND_ENTRIES,
-            .server_id = server->id,
-            .server_address = server->address,
-            .append_entries = {.term = raft_current_term(raft),
-                               .prev_log_index = index,
-                               .prev_log_term = consensus_term_at(consensus, index),
-                               .leader_commit = index}};
-        struct raft_io_send *request = calloc(1, sizeof(*request));
-        if (request != NULL &&
-            raft->io->send(raft->io, request, &message, announcement_sent) != 0) {
-            free(request);
-        }
+    }
+}
+
+void announce_commit(struct consensus *consensus)
+{
+    if (consensus->announces_commits &&
+        consensus->raft->commit_index == consensus_last_index(consensus)) {
+        consensus_announce(consensus, 0);
     }
 }

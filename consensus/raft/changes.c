@@ -87,7 +87,8 @@ static bool is_asked_as_a_standby(const struct guard *guard, const struct raft_m
     const struct raft *raft = guard->raft;
     const struct raft_server *self = own_server(raft);
     return message->type == RAFT_REQUEST_VOTE && self != NULL && self->role == RAFT_STANDBY &&
-           raft->now - guard->heard_at >= raft->election_timeout;
+           (raft->now - guard->heard_at >= raft->election_timeout ||
+            failover_is_leaderless(consensus_of(guard->io)));
 }
 
 static void own_role_set(const struct raft *raft, int role)

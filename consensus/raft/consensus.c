@@ -74,6 +74,11 @@ static void consensus_on_link(void *data, uint32_t peer, struct stream *stream)
     links_accept(&consensus->links, peer, stream);
 }
 
+static void consensus_on_gone(struct links *links, uint32_t peer)
+{
+    consensus_leader_gone(CONTAINER_OF(links, struct consensus, links), peer);
+}
+
 static void consensus_on_copy(void *data, uint32_t peer, struct stream *stream)
 {
     struct consensus *consensus = data;
@@ -208,6 +213,7 @@ static enum status consensus_start(struct consensus *consensus,
     guard_watch(&consensus->guard, &consensus->endpoint);
     links_open(&consensus->links, &consensus->endpoint, options->callbacks.on_message,
                options->callbacks.on_link, options->data);
+    consensus->links.on_gone = consensus_on_gone;
     int failure = uv_prepare_start(&consensus->prepare, consensus_on_prepare);
     assert(failure == 0);
     failure = uv_check_start(&consensus->check, consensus_on_check);

@@ -11,7 +11,8 @@
 
 /* A request on its way through raft's stream, or one that was dropped. */
 struct flow_request {
-    struct raft_io_send inner;
+    struct raft_io_send pieces[RAFT_UNACKNOWLEDGED_MAX / RAFT_INFLIGHT_ENTRIES_MAX];
+    uint32_t pieces_open;
     struct raft_io_send *outer;
     raft_io_send_cb done;
     struct flow_peer *peer;
@@ -33,6 +34,17 @@ bool flow_repeats(const struct flow_peer *peer, raft_term term, uint32_t epoch, 
     return backlog > 0 || now_ms - peer->sent_ms < resend_ms;
 }
 
+bool flow_has_sent(const struct flow *flow, raft_id id, raft_term term, raft_index index)
+{
+    for (uint32_t i = 0; i < MEMBERS_MAX; i++) {
+        const struct flow_peer *peer = &flow->peers[i];
+        if (peer->id == id) {
+            return peer->term == term && peer->to >= index;
+        }
+    }
+    return false;
+}
+
 static void flow_remember(struct flow_peer *peer, raft_term term, uint32_t epoch,
                           raft_index previous, raft_index last, uint64_t now_ms)
 {
@@ -51,6 +63,9 @@ static void flow_remember(struct flow_peer *peer, raft_term term, uint32_t epoch
 static void flow_sent(struct raft_io_send *inner, int status)
 {
     struct flow_request *request = inner->data;
+    if (--request->pieces_open > 0) {
+        return; /* the other pieces still use the entries */
+    }
     struct raft_io_send *outer = request->outer;
     raft_io_send_cb done = request->done;
     assert(request->peer->queued >= request->bytes);
@@ -134,6 +149,39 @@ static int flow_vote_send(struct flow *flow, struct raft_io *io, struct raft_io_
     return error;
 }
 
+/* Returns how many entries were sent, which is 0 only with an error. */
+static unsigned flow_send_pieces(struct flow *flow, struct raft_io *io,
+                                 struct flow_request *request, const struct raft_message *message,
+                                 int *error)
+{
+    const struct raft_append_entries *whole = &message->append_entries;
+    const unsigned count = changes_sendable(whole);
+    struct raft_message piece = *message;
+    struct raft_append_entries *part = &piece.append_entries;
+    unsigned sent = 0;
+    assert(count <= RAFT_UNACKNOWLEDGED_MAX);
+    while (sent < count) {
+        const unsigned left = count - sent;
+        part->entries = whole->entries + sent;
+        part->n_entries = left < RAFT_INFLIGHT_ENTRIES_MAX ? left : RAFT_INFLIGHT_ENTRIES_MAX;
+        struct raft_io_send *inner = &request->pieces[request->pieces_open];
+        inner->data = request;
+        *error = flow_pass(flow, io, inner, &piece, flow_sent);
+        if (*error != 0) {
+            break;
+        }
+        request->pieces_open++;
+        for (unsigned i = 0; i < part->n_entries; i++) {
+            request->bytes += part->entries[i].buf.len;
+            request->peer->queued += part->entries[i].buf.len;
+        }
+        sent += part->n_entries;
+        part->prev_log_index += part->n_entries;
+        part->prev_log_term = whole->entries[sent - 1].term;
+    }
+    return sent;
+}
+
 static int flow_send(struct raft_io *io, struct raft_io_send *outer,
                      const struct raft_message *message, raft_io_send_cb done)
 {
@@ -154,7 +202,6 @@ static int flow_send(struct raft_io *io, struct raft_io_send *outer,
     }
     uint32_t epoch = transport_epoch(flow->transport, id);
     uint64_t now_ms = io->time(io);
-    request->inner.data = request;
     request->outer = outer;
     request->done = done;
     request->peer = peer;
@@ -164,17 +211,13 @@ static int flow_send(struct raft_io *io, struct raft_io_send *outer,
         list_push(&flow->dropped, &request->node);
         return 0;
     }
-    const unsigned count = changes_sendable(append);
-    for (unsigned i = 0; i < count; i++) {
-        request->bytes += append->entries[i].buf.len;
-    }
     outer->cb = done;
-    int error = flow_pass(flow, io, &request->inner, message, flow_sent);
-    if (error != 0) {
+    int error = 0;
+    const unsigned count = flow_send_pieces(flow, io, request, message, &error);
+    if (count == 0) {
         free(request);
         return error;
     }
-    peer->queued += request->bytes;
     flow_remember(peer, append->term, epoch, append->prev_log_index, append->prev_log_index + count,
                   now_ms);
     return 0;

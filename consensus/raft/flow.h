@@ -1,9 +1,11 @@
 /*
  * Keeps raft from sending the same entries again and again. raft takes a follower that has been
- * silent for one heartbeat for lost, and then sends it all entries from the last known one at each
+ * silent for too long for lost, and then sends it all entries from the last known one at each
  * further heartbeat, however much of that still waits in our own queues: with entries of 1 MiB a
  * follower that is 25 ms late never catches up. The wire loses nothing while a connection lives, so
  * entries that are on their way are not sent a second time.
+ *
+ * It also splits a message that has more than RAFT_INFLIGHT_ENTRIES_MAX entries.
  */
 #ifndef CONSENSUS_FLOW_H
 #define CONSENSUS_FLOW_H
@@ -38,6 +40,9 @@ void flow_install(struct flow *flow, struct raft_io *io, struct transport *trans
 
 /* Answers the requests that were dropped. From the loop, outside of raft's calls. */
 void flow_answer(struct flow *flow);
+
+/* Were the entries up to `index` sent to this member in this term? */
+bool flow_has_sent(const struct flow *flow, raft_id id, raft_term term, raft_index index);
 
 /* Is a message with the entries after `previous`, in this term, a repetition? */
 bool flow_repeats(const struct flow_peer *peer, raft_term term, uint32_t epoch, raft_index previous,

@@ -350,6 +350,7 @@ void guard_recv(struct raft_io *io, struct raft_message *message)
         guard_loaded_compare(guard, &message->append_entries);
     }
     message_check_handed(message, raft, &guard->handed_ms, &guard->handed_to);
+    failover_hear(consensus_of(io), message);
     /* raft keeps the former leader's id when a vote moves a follower to a new term. */
     raft_term term = message_leader_term(message);
     if (term >= guard->heard_term && term != 0) {
@@ -478,7 +479,8 @@ static int guard_start(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb tic
 {
     struct guard *guard = guard_of(io);
     guard->recv = recv;
-    return guard->original.start(io, tick_ms, tick, guard_recv);
+    consensus_of(io)->failover.tick = tick;
+    return guard->original.start(io, tick_ms, failover_tick, guard_recv);
 }
 
 /* --- life

@@ -4,6 +4,7 @@
 #ifndef CONSENSUS_INTERNAL_H
 #define CONSENSUS_INTERNAL_H
 
+#include "consensus/raft/failover.h"
 #include "consensus/raft/flow.h"
 #include "consensus/raft/guard.h"
 #include "consensus/raft/log_watch.h"
@@ -45,6 +46,7 @@ struct consensus {
     struct log_watch watch;
     struct snapshots snapshots;
     struct flow flow;
+    struct failover failover;
     struct raft_io io;
     struct raft_fsm machine;
     struct raft *raft; /* its data points back here */
@@ -75,7 +77,8 @@ struct consensus {
     struct heed heed;
     struct contradicted contradicted;
 
-    uint64_t proposed_ms; /* when the last entry was proposed */
+    uint64_t proposed_ms;   /* when the last entry was proposed */
+    raft_index large_until; /* up to this index, a large entry may be unacknowledged */
     struct list proposals_free;
     struct proposal proposals[RAFT_PROPOSALS_MAX];
 
@@ -106,14 +109,18 @@ const char *consensus_hint(const char *message);
 /* ---- committed.c */
 /* Does it ask for a vote without having what a peer knows to be committed? */
 bool committed_forbids(struct consensus *consensus, const struct raft_message *message);
-/* An idle leader sends its commit index to each follower that has the whole log. */
-void announce_commit(struct consensus *consensus);
 /* Would it help to elect a leader against consensus_restrict_vote? */
 bool vote_is_restricted(const struct consensus *consensus, const struct raft_message *message);
 /* Do its entries, or the one before them, differ from what is committed here? */
 bool committed_contradicts(struct consensus *consensus, const struct raft_message *message);
 /* Each GUARD_PERIOD_MS. */
 void committed_look(struct consensus *consensus);
+
+/* ---- announce.c */
+/* With announces_commits, an idle leader sends its commit index to each follower. */
+void announce_commit(struct consensus *consensus);
+/* Sends a message that owns no memory, past libraft. It may be lost. */
+void announce_send(struct consensus *consensus, const struct raft_message *message);
 
 /* ---- changes.c */
 /* So many of a message's entries may be sent together. */

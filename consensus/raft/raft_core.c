@@ -224,8 +224,8 @@ static void consensus_proposed(struct raft_apply *request, int error, void *resu
 }
 
 /*
- * libraft takes a follower that had nothing to say for one heartbeat as unreachable, and sends it
- * new entries only with the next heartbeat. So the first proposal after a pause makes one due.
+ * A follower that was unreachable gets new entries only with a heartbeat, until it has acknowledged
+ * one. So the first proposal after a pause makes a heartbeat due.
  */
 static int consensus_submit(struct consensus *consensus, struct proposal *proposal,
                             const struct raft_buffer *buffer)
@@ -237,6 +237,12 @@ static int consensus_submit(struct consensus *consensus, struct proposal *propos
         raft_set_heartbeat_timeout(raft, 0);
     }
     consensus->proposed_ms = now_ms;
+    const raft_index index = raft_last_index(raft);
+    if (buffer->len > RAFT_LARGE_ENTRY_BYTES) {
+        consensus->large_until = index + RAFT_UNACKNOWLEDGED_MAX;
+    }
+    raft_set_max_inflight_entries(raft, index < consensus->large_until ? RAFT_INFLIGHT_ENTRIES_MAX
+                                                                       : RAFT_UNACKNOWLEDGED_MAX);
     const int error = raft_apply(raft, &proposal->request, buffer, 1, consensus_proposed);
     raft_set_heartbeat_timeout(raft, heartbeat_ms);
     return error;
@@ -333,7 +339,7 @@ static void consensus_configure_raft(struct consensus *consensus,
      * library reports entries as committed that are not. Free space is the ledger's to watch. */
     raft_set_capacity_threshold(raft, 0);
     /* 32 entries per round trip bound the throughput of a fast disk. */
-    raft_set_max_inflight_entries(raft, RAFT_INFLIGHT_ENTRIES_MAX);
+    raft_set_max_inflight_entries(raft, RAFT_UNACKNOWLEDGED_MAX);
     raft_set_install_snapshot_timeout(raft, RAFT_INSTALL_SNAPSHOT_MS);
 }
 

@@ -64,7 +64,9 @@ static void link_stream_closed(struct stream *stream, void *data, enum status st
     }
     link->stream = NULL;
     if (!links->closing) {
-        link_dial(link, PEER_RETRY_MS);
+        /* The next attempt tells a dead peer from a reset connection, so it begins at once. */
+        const bool lasted = uv_now(links->endpoint->loop) - link->opened_ms >= PEER_RETRY_MS;
+        link_dial(link, lasted ? 0 : PEER_RETRY_MS);
         link_lost(link, why);
     }
     endpoint_release(links->endpoint);
@@ -81,6 +83,11 @@ static void link_dialed(void *data, struct stream *stream, enum status status)
         bool refused =
             status == STATUS_FOREIGN || status == STATUS_TLS || status == STATUS_PROTOCOL;
         link_dial(link, refused ? PEER_CONNECT_MS : PEER_RETRY_MS);
+        /* A proxy in front of a dead peer accepts and closes. A slow peer times out. */
+        if ((status == STATUS_NETWORK || status == STATUS_CLOSED) && link->receiver == NULL &&
+            links->on_gone != NULL) {
+            links->on_gone(links, link->peer->id);
+        }
         return;
     }
     if (links->endpoint->metrics != NULL) {
@@ -94,6 +101,7 @@ static void link_dialed(void *data, struct stream *stream, enum status status)
     stream_set_callbacks(stream, &callbacks, link);
     endpoint_hold(links->endpoint);
     link->stream = stream;
+    link->opened_ms = uv_now(links->endpoint->loop);
     link->receipt = (struct receipt){0};
     link_tell(link, true, "");
 }

@@ -29,7 +29,8 @@ struct link {
     struct stream *stream; /* to send on; NULL while down */
     struct link_receiver *receiver;
     struct receipt receipt;
-    bool up; /* as the owner was told */
+    uint64_t opened_ms; /* of the stream */
+    bool up;            /* as the owner was told */
 };
 
 struct links {
@@ -40,6 +41,8 @@ struct links {
     bool (*on_message)(void *data, uint32_t peer, const uint8_t *bytes, size_t size);
     void (*on_link)(void *data, uint32_t peer, bool up);
     void *data;
+    /* Both connections with the peer are closed, and a new one was rejected. May be NULL. */
+    void (*on_gone)(struct links *links, uint32_t peer);
 };
 
 /* Starts to connect to every peer. */

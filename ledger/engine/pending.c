@@ -7,7 +7,11 @@
 
 #include <stdlib.h>
 
-enum { PENDING_ITEMS_MIN = 64 };
+enum {
+    PENDING_ITEMS_MIN = 64,
+    PENDING_LARGE_BYTES = 64 * 1024,
+    PENDING_LARGE_KEPT = 8 /* deeper in the pipeline, a large entry gives its memory back */
+};
 
 struct pending *pending_take(struct ledger *ledger)
 {
@@ -34,7 +38,12 @@ struct pending *pending_take(struct ledger *ledger)
 void pending_give_back(struct ledger *ledger, struct pending *pending)
 {
     pending->items_count = 0;
-    list_push(&ledger->spare, &pending->node);
+    if (ledger->in_flight_count > PENDING_LARGE_KEPT &&
+        pending->entry.bytes.capacity > PENDING_LARGE_BYTES) {
+        pending_free(pending);
+        return;
+    }
+    list_push(ledger->spare.next, &pending->node); /* in front, so that few stay in use */
 }
 
 void pending_free(struct pending *pending)

@@ -13,3 +13,18 @@ uint64_t commit_pace_due_ns(const struct commit_pace *pace, bool list_waits)
     const uint64_t rest_ns = pace->delayed_payments ? pace->took_ns * COMMIT_EARLY_REST_TIMES : 0;
     return pace->ended_ns + (list_waits && rest_ns < period_ns ? rest_ns : period_ns);
 }
+
+uint64_t commit_pace_postponed_ns(const struct commit_pace *pace)
+{
+    const uint64_t regular_ns = commit_pace_due_ns(pace, false);
+    const uint64_t paused_ns = pace->last_applied_ns + COMMIT_PERIOD_MS * UINT64_C(1000000);
+    const uint64_t latest_ns = pace->first_applied_ns + COMMIT_PERIOD_MS_MAX * UINT64_C(1000000);
+    const uint64_t due_ns = paused_ns < latest_ns ? paused_ns : latest_ns;
+    return due_ns > regular_ns ? due_ns : regular_ns;
+}
+
+void commit_pace_applied(struct commit_pace *pace, uint64_t now_ns)
+{
+    pace->first_applied_ns = pace->first_applied_ns != 0 ? pace->first_applied_ns : now_ns;
+    pace->last_applied_ns = now_ns;
+}

@@ -35,7 +35,7 @@ struct job {
     uint32_t bounces; /* how often it was routed anew */
     uint64_t deadline_ns;
     uint32_t cost;     /* of a request to execute: request_cost */
-    uint64_t taken_ns; /* when the ledger thread took it to be verified */
+    uint64_t taken_ns; /* when the ledger thread took it, or a follower issued this barrier */
     struct call *call; /* NULL: forwarded, a barrier, or already answered */
     uint32_t peer;     /* forwarded: who asked, and its ticket */
     uint64_t ticket;

@@ -182,6 +182,12 @@ void ledger_deadlines_look(struct ledger_thread *thread, uint64_t now_ns)
 void ledger_read_take(struct ledger_thread *thread, struct job *job)
 {
     list_push(&thread->deadlines, &job->deadline_node);
+    /* A postponed commit must not make a stale list any older. */
+    const uint64_t seq = ledger_position(thread->options.ledger).seq;
+    if (job->kind == JOB_SCAN && job->min_seq < seq &&
+        thread->now_ns >= commit_pace_due_ns(&thread->pace, false)) {
+        job->min_seq = seq;
+    }
     if (MUTANT("min-seq-ignored")) {
         job->min_seq = 0;
     }
@@ -271,4 +277,19 @@ bool ledger_thread_behind(const struct ledger_thread *thread, uint32_t cost, uin
     uint64_t since_ns = atomic_load(&thread->backlog_since_ns);
     return since_ns != 0 && now_ns >= since_ns &&
            now_ns - since_ns >= BACKLOG_MS_MAX * UINT64_C(1000000);
+}
+
+void ledger_thread_stored(struct ledger_thread *thread, uint64_t index)
+{
+    atomic_store(&thread->stored, index);
+}
+
+bool ledger_thread_leading(const struct ledger_thread *thread)
+{
+    return atomic_load(&thread->leading);
+}
+
+void ledger_thread_set_clock(struct ledger_thread *thread, int64_t offset_ns)
+{
+    atomic_store(&thread->clock_offset_ns, offset_ns);
 }

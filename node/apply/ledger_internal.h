@@ -10,6 +10,7 @@
 #include "node/apply/commit_pace.h"
 #include "node/apply/gather.h"
 #include "node/apply/ledger_thread.h"
+#include "node/apply/pipeline.h"
 #include "node/apply/seq_wait.h"
 
 #include <pthread.h>
@@ -43,9 +44,12 @@ struct ledger_thread {
     struct list readable, scans;
     uint64_t epoch;
     bool in_epoch;
-    uint32_t in_flight; /* entries given to the core and neither applied nor dropped */
+    struct pipeline pipeline; /* entries given to the core and neither applied nor dropped */
+    uint64_t in_flight_bytes;
+    uint64_t entries_made;
+    uint64_t made_ns[ENTRIES_IN_FLIGHT_MAX]; /* a ring of their start times, by entries_made */
     struct gather gather;
-    bool gathering;   /* requests wait for company */
+    bool gathering;   /* requests wait for company, or for the pipeline's pace */
     bool has_applied; /* an entry, since the thread last waited */
     struct commit_pace pace;
     bool commit_delayed_work;  /* work was waiting when it ended, and is not looked at yet */

@@ -80,9 +80,14 @@ static void work_apply(struct ledger_thread *thread, const struct work *work, st
     }
     atomic_fetch_sub(&thread->apply_bytes, work->size);
     thread->has_applied = true;
+    commit_pace_applied(&thread->pace, thread->now_ns);
     if (applied.own) {
-        assert(thread->in_flight > 0);
-        thread->in_flight--;
+        struct pipeline *pipeline = &thread->pipeline;
+        const uint64_t oldest = thread->entries_made - pipeline->in_flight;
+        pipeline_measure(pipeline, thread->made_ns[oldest % ENTRIES_IN_FLIGHT_MAX], thread->now_ns,
+                         work->size >= PIPELINE_BULK_BYTES);
+        pipeline_end(pipeline);
+        thread->in_flight_bytes -= work->size;
     }
     ledger_applied_report(thread, &applied);
 }
@@ -91,7 +96,8 @@ static void work_epoch_end(struct ledger_thread *thread, struct list *answered)
 {
     ledger_epoch_end(thread->options.ledger, answered);
     thread->in_epoch = false;
-    thread->in_flight = 0;
+    thread->pipeline.in_flight = 0;
+    thread->in_flight_bytes = 0;
     atomic_store(&thread->leading, false);
 }
 
@@ -224,17 +230,29 @@ static void work_do(struct ledger_thread *thread, struct list *item, struct list
 
 /* ---- the loop ------------------------------------------------------------------------------ */
 
-/* Outside of an epoch requests are sent back, and there always is. */
-static bool window_has_room(const struct ledger_thread *thread)
+/* No entry can start before another is applied. This is never so outside of an epoch. */
+static bool window_is_full(const struct ledger_thread *thread)
 {
-    return !thread->in_epoch || thread->in_flight < thread->options.entries_window;
+    return thread->in_flight_bytes >= ENTRIES_IN_FLIGHT_BYTES_MAX ||
+           pipeline_wait_ns(&thread->pipeline, thread->now_ns) == PIPELINE_FULL;
+}
+
+static bool entry_waits(struct ledger_thread *thread, uint64_t now_ns)
+{
+    const uint64_t pace_ns = pipeline_wait_ns(&thread->pipeline, now_ns);
+    if (pace_ns > 0) {
+        thread->gather.missing = UINT64_MAX; /* no number of requests ends this wait */
+        thread->gather.left_ns = pace_ns;
+        return true;
+    }
+    return gather_waits(&thread->gather, now_ns, ledger_backlog(thread->options.ledger).commands);
 }
 
 /* Makes one entry if requests wait and the window has room; true where it made one. */
 static bool verify_once(struct ledger_thread *thread, struct list *answered)
 {
     struct ledger *ledger = thread->options.ledger;
-    if (!thread->in_epoch || !window_has_room(thread)) {
+    if (!thread->in_epoch || window_is_full(thread)) {
         return false;
     }
     const int64_t log_ns =
@@ -243,7 +261,7 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
         return false;
     }
     const uint64_t now_ns = clock_monotonic_ns(thread->options.clock);
-    thread->gathering = gather_waits(&thread->gather, now_ns, ledger_backlog(ledger).commands);
+    thread->gathering = entry_waits(thread, now_ns);
     if (thread->gathering) {
         return false;
     }
@@ -255,7 +273,9 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
     if (entry == NULL) {
         return false;
     }
-    thread->in_flight++;
+    pipeline_start(&thread->pipeline, now_ns);
+    thread->made_ns[thread->entries_made++ % ENTRIES_IN_FLIGHT_MAX] = now_ns;
+    thread->in_flight_bytes += entry->bytes.size;
     struct ledger_event *event = ledger_event_make(LEDGER_EVENT_ENTRY);
     event->epoch = thread->epoch;
     event->entry = entry;
@@ -265,6 +285,10 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
 
 static uint64_t commit_due_ns(const struct ledger_thread *thread, bool early)
 {
+    if (list_empty(&thread->scans) &&
+        ledger_uncommitted_bytes(thread->options.ledger) < COMMIT_LIGHT_BYTES) {
+        return commit_pace_postponed_ns(&thread->pace);
+    }
     return commit_pace_due_ns(&thread->pace, early && !list_empty(&thread->scans));
 }
 
@@ -314,6 +338,7 @@ enum ledger_step ledger_thread_step(struct ledger_thread *thread)
     struct list answered;
     list_init(&answered);
     thread->now_ns = clock_monotonic_ns(thread->options.clock);
+    thread->gathering = false;
     (void)queue_pop_all(&thread->queue, &thread->todo);
     work_all(thread, &answered);
     bool free_to_go = commit_try(thread);
@@ -387,13 +412,12 @@ static void ledger_thread_wait(struct ledger_thread *thread, int64_t timeout_ms)
                       !thread->options.confirms;
     thread->has_applied = false;
     if (thread->gathering) {
-        thread->gathering = false;
         (void)queue_wait_bytes(&thread->queue, &thread->todo, thread->gather.missing,
                                timeout_ms == 0 ? 0 : (int64_t)thread->gather.left_ns);
     } else if (naps && timeout_ms > 0) {
         (void)queue_wait_bytes(&thread->queue, &thread->todo, APPLY_NAP_BYTES,
                                APPLY_NAP_MS * INT64_C(1000000));
-    } else if (window_has_room(thread)) {
+    } else if (!window_is_full(thread)) {
         (void)queue_wait(&thread->queue, &thread->todo, timeout_ms);
     } else {
         (void)queue_wait_loud(&thread->queue, &thread->todo, timeout_ms);
@@ -429,6 +453,9 @@ enum status ledger_thread_open(struct ledger_thread **out,
         return STATUS_NO_MEMORY;
     }
     thread->options = *options;
+    thread->pipeline = (struct pipeline){.window = options->entries_window,
+                                         .depth_max = ENTRIES_IN_FLIGHT_MAX,
+                                         .pace_ns = ENTRY_PACE_US * UINT64_C(1000)};
     list_init(&thread->deadlines);
     list_init(&thread->readable);
     seq_wait_init(&thread->applied, ledger_position(options->ledger).seq);
@@ -558,19 +585,4 @@ void ledger_thread_ask_digest(struct ledger_thread *thread, uint64_t seq, uint64
     work->ticket = ticket;
     work->theirs = *theirs;
     work_send(thread, work);
-}
-
-void ledger_thread_stored(struct ledger_thread *thread, uint64_t index)
-{
-    atomic_store(&thread->stored, index);
-}
-
-bool ledger_thread_leading(const struct ledger_thread *thread)
-{
-    return atomic_load(&thread->leading);
-}
-
-void ledger_thread_set_clock(struct ledger_thread *thread, int64_t offset_ns)
-{
-    atomic_store(&thread->clock_offset_ns, offset_ns);
 }

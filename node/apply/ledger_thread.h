@@ -58,7 +58,7 @@ struct ledger_thread_options {
     struct metrics *metrics;
     const struct clock *clock;
     struct queue *events;    /* to the core */
-    uint32_t entries_window; /* entries in flight, at most ENTRIES_IN_FLIGHT_MAX */
+    uint32_t entries_window; /* entries that may always be in flight (pipeline.h) */
     bool confirms; /* confirm_results: the core hears of each entry, and responds to writes */
     bool manual;   /* no thread: the caller steps it (simulation) */
     /* The ledger's file is damaged; does not return. On the ledger's thread. */

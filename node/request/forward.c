@@ -402,6 +402,10 @@ void forward_answer(struct node *node, struct job *job, enum code code)
         item.outcomes_count = request->outcomes_count;
         item.bytes = (struct text){(const char *)request->outcomes.data, request->outcomes.size};
     }
+    const struct peer_state *peer = node_peer(node, job->peer);
+    if (code == CODE_OK && job->kind == JOB_BARRIER && request->seq > peer->status.seq) {
+        consensus_announce(node->consensus, job->peer); /* its reads wait for that seq */
+    }
     peer_item(node, job->peer, &item);
     job_free(job);
 }

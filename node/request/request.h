@@ -2,9 +2,17 @@
 #ifndef NODE_REQUEST_H
 #define NODE_REQUEST_H
 
+#include "node/apply/pipeline.h"
 #include "node/state/internal.h"
 
 /* ---- submit.c */
+void submit_open(struct node *node);
+/* Moves the jobs that still wait here to `jobs`, when the node stops. */
+void submit_drain(struct node *node, struct list *jobs);
+/* The link to the leader broke: for FAILOVER_WAIT_MS, requests wait for a leader. */
+void submit_leader_lost(struct node *node);
+/* The leader of this term reports that it is a follower: it has restarted or stepped down. */
+bool submit_leader_resigned(struct node *node);
 enum status node_submit(void *data, struct call *call);
 /* True while requests to execute are refused. Any thread; its data is the node. */
 bool node_busy(void *data);
@@ -15,8 +23,10 @@ void node_inbox(struct node *node);
 void node_route(struct node *node, struct job *job);
 /* A barrier is done: its reads go on to the ledger; with a code other than OK they are refused. */
 void node_barrier_done(struct node *node, struct job *barrier, enum code code);
-/* Issues a barrier for the waiting reads, unless one is under way. */
+/* Issues a barrier for the waiting reads, if the pipeline of barriers has room. */
 void node_barrier_issue(struct node *node);
+/* The time until node_barrier_issue has work; PIPELINE_FULL if time alone does not bring any. */
+uint64_t node_barrier_wait_ns(const struct node *node);
 
 /* ---- forward.c */
 enum status MUST_CHECK forward_open(struct node *node);

@@ -9,6 +9,53 @@
 #include "ledger/model/level.h"
 #include "node/request/confirm.h"
 
+struct submit {
+    struct list reads; /* they wait for a barrier that is not issued yet */
+    struct pipeline barriers;
+    struct list parked;     /* jobs that wait for the next leader, */
+    uint64_t park_until_ns; /* until this time */
+};
+
+void submit_open(struct node *node)
+{
+    struct submit *submit = node_state_new(node, sizeof(*submit));
+    list_init(&submit->reads);
+    list_init(&submit->parked);
+    submit->barriers = (struct pipeline){.window = 1,
+                                         .depth_max = BARRIERS_IN_FLIGHT_MAX,
+                                         .pace_ns = BARRIER_PACE_US * UINT64_C(1000)};
+    node->submit = submit;
+}
+
+void submit_drain(struct node *node, struct list *jobs)
+{
+    list_move_all(jobs, &node->submit->parked);
+    list_move_all(jobs, &node->submit->reads);
+}
+
+void submit_leader_lost(struct node *node)
+{
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    if (list_empty(&node->submit->parked)) { /* or a flapping link could hold them for ever */
+        node->submit->park_until_ns = now_ns + FAILOVER_WAIT_MS * UINT64_C(1000000);
+    }
+}
+
+bool submit_leader_resigned(struct node *node)
+{
+    const struct peer_state *leader = node_peer(node, node->leader);
+    return leader != NULL && leader->status.role == ROLE_FOLLOWER &&
+           leader->status.term == node->term;
+}
+
+static bool awaits_leader(struct node *node)
+{
+    const struct peer_state *leader = node_peer(node, node->leader);
+    return node->role != ROLE_LEADER &&
+           (leader == NULL || !leader->answers || submit_leader_resigned(node)) &&
+           node->stop == STOP_NO && clock_monotonic_ns(node->clock) < node->submit->park_until_ns;
+}
+
 static enum job_kind job_kind_of(const struct call *call)
 {
     switch (call->kind) {
@@ -181,6 +228,10 @@ void node_route(struct node *node, struct job *job)
     assert(job->kind == JOB_EXECUTE || job->kind == JOB_BARRIER);
     list_remove(&job->node);
     list_remove(&job->deadline_node);
+    if (job->peer == 0 && job->bounces < BOUNCES_MAX && awaits_leader(node)) {
+        list_push(&node->submit->parked, &job->node);
+        return;
+    }
     if (job->bounces++ >= BOUNCES_MAX || node->stop >= STOP_TRANSFER) {
         job_end(node, job, CODE_NO_LEADER);
         return;
@@ -210,24 +261,36 @@ void node_inbox(struct node *node)
 {
     struct list jobs;
     list_init(&jobs);
+    if (!list_empty(&node->submit->parked) && !awaits_leader(node)) {
+        list_move_all(&jobs, &node->submit->parked);
+    }
     (void)queue_pop_all(&node->inbox, &jobs);
     for (struct list *item = list_pop(&jobs); item != NULL; item = list_pop(&jobs)) {
         struct job *job = CONTAINER_OF(item, struct job, node);
-        if (job->kind == JOB_EXECUTE) {
+        if (job->kind == JOB_EXECUTE || job->kind == JOB_BARRIER) {
             node_route(node, job);
         } else {
-            list_push(&node->barrier_reads, &job->node);
+            list_push(&node->submit->reads, &job->node);
         }
     }
     node_barrier_issue(node);
 }
 
+uint64_t node_barrier_wait_ns(const struct node *node)
+{
+    const struct submit *submit = node->submit;
+    return list_empty(&submit->reads)
+               ? PIPELINE_FULL
+               : pipeline_wait_ns(&submit->barriers, clock_monotonic_ns(node->clock));
+}
+
 void node_barrier_issue(struct node *node)
 {
-    if (node->barrier_out || list_empty(&node->barrier_reads)) {
+    if (node_barrier_wait_ns(node) != 0) {
         return;
     }
-    struct job *first = CONTAINER_OF(node->barrier_reads.next, struct job, node);
+    struct submit *submit = node->submit;
+    struct job *first = CONTAINER_OF(submit->reads.next, struct job, node);
     struct job *barrier = job_make(JOB_BARRIER, &node->admission, first->deadline_ns);
     if (barrier == NULL) {
         return; /* the next tick tries again */
@@ -238,8 +301,9 @@ void node_barrier_issue(struct node *node)
         return;
     }
     atomic_fetch_add(&node->admission.bytes, barrier->bytes.size);
-    list_move_all(&barrier->reads, &node->barrier_reads);
-    node->barrier_out = true;
+    list_move_all(&barrier->reads, &submit->reads);
+    barrier->taken_ns = clock_monotonic_ns(node->clock);
+    pipeline_start(&submit->barriers, barrier->taken_ns);
     node_route(node, barrier);
 }
 
@@ -252,7 +316,11 @@ static enum code read_code(enum code code)
 void node_barrier_done(struct node *node, struct job *barrier, enum code code)
 {
     assert(barrier->kind == JOB_BARRIER && barrier->peer == 0);
-    node->barrier_out = false;
+    struct pipeline *barriers = &node->submit->barriers;
+    pipeline_end(barriers);
+    if (code == CODE_OK) {
+        pipeline_measure(barriers, barrier->taken_ns, clock_monotonic_ns(node->clock), false);
+    }
     for (struct list *item = list_pop(&barrier->reads); item != NULL;
          item = list_pop(&barrier->reads)) {
         struct job *job = CONTAINER_OF(item, struct job, node);

@@ -130,10 +130,6 @@ struct node {
     struct node_storage storage;
     uint64_t gossip_at_ns; /* the next status message; a module sets 0 to send it at once */
 
-    /* reads (submit.c) */
-    struct list barrier_reads; /* reads that wait for a barrier not yet issued */
-    bool barrier_out;          /* one is under way */
-
     /* The private state of each module, defined in the file of that name. */
     struct backup_service *backup_service;
     struct clocks *clocks;
@@ -148,6 +144,7 @@ struct node {
     struct handover *handover;
     struct membership *membership;
     struct overload *overload;
+    struct submit *submit;
     struct told *told;
     struct torn_tail *torn;
     struct transfer_state *transfer; /* node/transfer/state.h */

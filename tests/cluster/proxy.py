@@ -29,6 +29,11 @@ class Proxy:
         """For ever; connections to come pass."""
         self.hangs = self.accepted
 
+    def reset(self):
+        """Ends the open connections; new ones pass."""
+        for task in list(self.tasks):
+            task.cancel()
+
     async def _accept(self, reader, writer):
         self.accepted += 1
         number = self.accepted

@@ -26,7 +26,8 @@ foreach(symbol open close pwrite writev fdatasync fsync unlink statvfs fail_stop
 endforeach()
 set_target_properties(payledger-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-foreach(check seeds scenarios same-trace regressions corner old-disks joins mandates stale-rows)
+foreach(check seeds scenarios same-trace regressions corner old-disks joins mandates stale-rows
+        failovers)
     set(name simulation/${check})
     if(check STREQUAL "same-trace")
         set(name simulation/same-seed-same-trace)

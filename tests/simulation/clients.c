@@ -577,3 +577,13 @@ uint64_t clients_pay(struct process *process)
     attempt_send(operation, process);
     return operation->number;
 }
+
+bool clients_has_response(uint64_t number)
+{
+    for (uint32_t i = operations_count; i > 0; i--) {
+        if (operations[i - 1]->number == number && !operations[i - 1]->done) {
+            return false;
+        }
+    }
+    return true;
+}

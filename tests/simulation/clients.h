@@ -35,6 +35,9 @@ void clients_lost(uint32_t place, uint32_t life);
 /* One new payment through this node, for scenarios. Its number. */
 uint64_t clients_pay(struct process *process);
 
+/* Whether the payment with this number has its definite response. */
+bool clients_has_response(uint64_t number);
+
 struct clients_figures clients_figures(void);
 
 #endif

@@ -46,7 +46,7 @@ struct process processes[PROCESSES_MAX];
 uint32_t processes_count;
 struct process *process_current;
 
-static void loop_plan(struct process *process);
+static void step_plan(struct process *process);
 
 uint64_t process_delay(const struct process *process, uint64_t nanoseconds)
 {
@@ -202,8 +202,8 @@ static void step_run(void *data)
     enum ledger_step step = ledger_thread_step(process->node->ledger_thread);
     oracle_look(process);
     stale_step(process);
-    if (step != LEDGER_STEP_IDLE) {
-        loop_plan(process);
+    if (step != LEDGER_STEP_IDLE || process->node->ledger_thread->gathering) {
+        step_plan(process);
     }
 }
 
@@ -216,11 +216,6 @@ static void step_plan(struct process *process)
     uint64_t most_us = dice_chance(&world.dice, 90) ? 300 : 5000;
     uint64_t delay = dice_between(&world.dice, 5, most_us) * MICROSECONDS;
     world_after(process_delay(process, delay), process, step_run, process);
-}
-
-static void loop_plan(struct process *process)
-{
-    step_plan(process);
 }
 
 /* The end of each round of the loop, as node.c and consensus.c have it. */
@@ -237,6 +232,9 @@ static void round_end(struct process *process)
     LegacyFireCompletedRequests(consensus->raft);
     ledger_thread_stored(node->ledger_thread, consensus_last_stored(consensus));
     forward_flush(node);
+    if (node_barrier_wait_ns(node) != PIPELINE_FULL) {
+        wake(node);
+    }
     if (queue_count(&node->ledger_thread->queue) > 0) {
         step_plan(process);
     }

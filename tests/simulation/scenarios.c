@@ -4,6 +4,7 @@
 #include "tests/simulation/approvals.h"
 #include "tests/simulation/backup.h"
 #include "tests/simulation/clients.h"
+#include "tests/simulation/failovers.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
@@ -521,6 +522,10 @@ static const struct scenario {
                  {"old-machine", 3, old_machine},
                  {"old-and-away", 3, old_and_away},
                  {"torn-tail", 3, torn_tail},
+                 {"round-trips", 3, failovers_round_trips},
+                 {"deep-pipeline", 3, failovers_deep_pipeline},
+                 {"dead-leader", 3, failovers_dead_leader},
+                 {"false-alarms", 3, failovers_false_alarms},
                  {"new-disk", 3, new_disk}};
 
 static const struct scenario *scenario_of(const char *name)

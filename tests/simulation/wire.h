@@ -25,6 +25,8 @@ void wire_process_down(struct process *process);
 
 /* Cuts or opens one direction. */
 void wire_cut(uint32_t from, uint32_t to, bool cut);
+/* Resets every connection between two processes. */
+void wire_reset(uint32_t one, uint32_t other);
 void wire_heal(void);
 bool wire_is_cut(uint32_t from, uint32_t to);
 uint64_t wire_delay(void);

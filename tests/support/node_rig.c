@@ -109,8 +109,8 @@ int node_rig_tear_down(void **state)
             job_free(job);
         }
     }
+    submit_drain(node, &node->epoch_jobs);
     jobs_free(&node->epoch_jobs);
-    jobs_free(&node->barrier_reads);
     assert_int_equal(atomic_load(&node->admission.jobs), 0);
     for (uint32_t i = 0; i < READ_MODES; i++) {
         assert_int_equal(atomic_load(&node->admission.reads[i]), 0);

@@ -64,6 +64,7 @@ WITHOUT_TEST = {
     "base/crypto/revoked.c": "tests/cluster/test_upkeep.py",
     "consensus/log/leftover.c": "tests/cluster/test_interrupted_log.py",
     "consensus/log/owner.c": "tests/cluster/test_mixed_files.py",
+    "consensus/raft/failover.c": "tests/cluster/test_failover.py",
     "consensus/raft/log_watch.c": "tests/cluster/test_log_repair.py",
     "consensus/raft/snapshot_file.c": "tests/unit/node/datadir/test_log_repair.c",
     "node/recovery/files.c": "tests/cluster/test_deleted_files.py",

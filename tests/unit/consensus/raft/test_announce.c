@@ -15,9 +15,13 @@ static bool all_applied(struct trio *trio, void *data)
     return true;
 }
 
-static void followers_apply_without_a_heartbeat(void **state)
+static bool leader_applied(struct trio *trio, void *data)
 {
-    (void)state;
+    return trio_leader(trio)->applied_last_index >= *(const uint64_t *)data;
+}
+
+static void apply_without_a_heartbeat(bool automatic)
+{
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
     trio_elect(trio);
@@ -27,18 +31,35 @@ static void followers_apply_without_a_heartbeat(void **state)
     for (uint32_t id = 1; id <= trio->count; id++) {
         raft_set_election_timeout(trio_node(trio, id)->consensus->raft, 4 * NEVER_MS);
     }
-    leader->announces_commits = true;
+    leader->announces_commits = automatic;
     const uint8_t entry[16] = {2};
     assert_int_equal(consensus_propose(leader, entry, sizeof(entry)), STATUS_OK);
     raft_set_heartbeat_timeout(leader->raft, NEVER_MS);
     uint64_t index = consensus_last_index(leader);
+    trio_run_until(trio, leader_applied, &index, 20000, "the leader has applied the entry");
+    for (uint32_t id = 1; id <= trio->count && !automatic; id++) {
+        consensus_announce(leader, id);
+    }
     trio_run_until(trio, all_applied, &index, 20000, "every node has applied the entry");
     trio_check_same(trio);
     trio_close(trio);
 }
 
+static void an_idle_leader_announces_each_commit(void **state)
+{
+    (void)state;
+    apply_without_a_heartbeat(true);
+}
+
+static void a_commit_is_announced_on_request(void **state)
+{
+    (void)state;
+    apply_without_a_heartbeat(false);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(followers_apply_without_a_heartbeat)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(an_idle_leader_announces_each_commit),
+                                       cmocka_unit_test(a_commit_is_announced_on_request)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -179,7 +179,7 @@ static void settings_are_what_the_contract_wants(void **state)
     assert_int_equal(consensus->raft->capacity_threshold, 0);
     assert_int_equal(consensus->raft->heartbeat_timeout, 25);
     assert_int_equal(consensus->raft->election_timeout, 400);
-    assert_int_equal(consensus->raft->max_inflight_entries, RAFT_INFLIGHT_ENTRIES_MAX);
+    assert_int_equal(consensus->raft->max_inflight_entries, RAFT_UNACKNOWLEDGED_MAX);
     assert_true(consensus->raft->tracer == &consensus->guard.tracer);
     assert_int_equal(consensus->machine.version, 2); /* 3 would call snapshot_async on the loop */
     assert_null(consensus->machine.snapshot_async);

@@ -41,6 +41,7 @@ struct fake {
     struct consensus consensus;
     struct raft_io_send *taken[8];
     raft_io_send_cb taken_done[8];
+    struct raft_append_entries messages[8];
     uint32_t taken_count;
     uint32_t done_count;
     uv_loop_t loop;
@@ -50,7 +51,7 @@ static int fake_send(struct raft_io *io, struct raft_io_send *request,
                      const struct raft_message *message, raft_io_send_cb done)
 {
     struct fake *fake = io->impl;
-    (void)message;
+    fake->messages[fake->taken_count] = message->append_entries;
     fake->taken[fake->taken_count] = request;
     fake->taken_done[fake->taken_count++] = done;
     return 0;
@@ -72,9 +73,10 @@ static raft_time fake_time(struct raft_io *io)
 static void send_entries(struct fake *fake, struct raft_io_send *request, raft_index previous,
                          unsigned count)
 {
-    static struct raft_entry entries[8];
+    static struct raft_entry entries[RAFT_UNACKNOWLEDGED_MAX];
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES, .server_id = 2};
-    for (unsigned i = 0; i < 8; i++) {
+    for (unsigned i = 0; i < RAFT_UNACKNOWLEDGED_MAX; i++) {
+        entries[i].term = i + 1;
         entries[i].buf.len = 1000;
     }
     message.append_entries.term = 1;
@@ -85,9 +87,8 @@ static void send_entries(struct fake *fake, struct raft_io_send *request, raft_i
     assert_int_equal(fake->io.send(&fake->io, request, &message, raft_sent), 0);
 }
 
-static void repetition_is_dropped_and_answered_later(void **state)
+static struct fake *fake_open(void)
 {
-    (void)state;
     struct fake *fake = calloc(1, sizeof *fake);
     assert_non_null(fake);
     assert_int_equal(uv_loop_init(&fake->loop), 0);
@@ -103,7 +104,50 @@ static void repetition_is_dropped_and_answered_later(void **state)
     transport->endpoint = endpoint;
     list_init(&transport->pumps);
     flow_install(&fake->consensus.flow, &fake->io, transport, 3000);
+    return fake;
+}
 
+static void a_long_message_is_split_and_completes_with_its_last_piece(void **state)
+{
+    (void)state;
+    enum { PIECE = RAFT_INFLIGHT_ENTRIES_MAX };
+    struct fake *fake = fake_open();
+    struct raft_io_send request;
+    send_entries(fake, &request, 10, 2 * PIECE + 1);
+    assert_int_equal(fake->taken_count, 3);
+    for (uint32_t i = 0; i < 3; i++) {
+        const struct raft_append_entries *piece = &fake->messages[i];
+        assert_int_equal(piece->n_entries, i < 2 ? PIECE : 1);
+        assert_int_equal(piece->prev_log_index, 10 + i * PIECE);
+        assert_int_equal(piece->prev_log_term, i * PIECE);
+        assert_int_equal(piece->entries[0].term, i * PIECE + 1);
+        assert_int_equal(fake->done_count, 0);
+        fake->taken_done[i](fake->taken[i], 0);
+    }
+    assert_int_equal(fake->done_count, 1);
+    assert_int_equal(fake->consensus.flow.peers[0].queued, 0);
+    assert_int_equal(uv_loop_close(&fake->loop), 0);
+    free(fake);
+}
+
+static void large_entries_shorten_the_queue_of_a_follower(void **state)
+{
+    (void)state;
+    struct trio *trio = trio_open(1);
+    trio_start_all(trio);
+    const struct raft *raft = trio_elect(trio)->consensus->raft;
+    trio_pay(trio, 1, 1, RAFT_LARGE_ENTRY_BYTES + 8);
+    trio_pay(trio, 2, RAFT_UNACKNOWLEDGED_MAX - 1, 8);
+    assert_int_equal(raft->max_inflight_entries, RAFT_INFLIGHT_ENTRIES_MAX);
+    trio_pay(trio, 1000, 1, RAFT_LARGE_ENTRY_BYTES);
+    assert_int_equal(raft->max_inflight_entries, RAFT_UNACKNOWLEDGED_MAX);
+    trio_close(trio);
+}
+
+static void repetition_is_dropped_and_answered_later(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_open();
     struct raft_io_send requests[4];
     send_entries(fake, &requests[0], 10, 4);
     send_entries(fake, &requests[1], 10, 4); /* raft's probe: the first ones still wait */
@@ -178,6 +222,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_on_their_way_are_repetitions),
+        cmocka_unit_test(a_long_message_is_split_and_completes_with_its_last_piece),
+        cmocka_unit_test(large_entries_shorten_the_queue_of_a_follower),
         cmocka_unit_test(news_are_never_held_back),
         cmocka_unit_test(a_vote_that_met_a_dead_connection_is_sent_once_more),
         cmocka_unit_test(short_timeouts_are_kept_alive),

@@ -67,7 +67,7 @@ static void calls_that_failed_are_errors(void **state)
     begin_payment();
     call.code = CODE_UNKNOWN;
     assert_false(render_answer(&call, &out));
-    assert_has("\"retryable\":true,\"recorded\":null,\"retry_after_ms\":500");
+    assert_has("\"retryable\":true,\"recorded\":null,\"retry_after_ms\":100");
     begin_payment();
     call.code = CODE_BATCH_TOO_LARGE;
     assert_false(render_answer(&call, &out));

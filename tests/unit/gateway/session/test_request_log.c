@@ -96,7 +96,7 @@ static void a_client_is_told_the_trace_of_what_only_the_log_explains(void **stat
     assert_int_equal(lines_of(talk), 1);
     has("warn  request: method=payment.create code=unknown ms=");
     talk.lines_max = 0; /* no line, no trace */
-    talk.wanted = "\"retry_after_ms\":500}";
+    talk.wanted = "\"retry_after_ms\":100}";
     assert_int_equal(lines_of(talk), 0);
     has("unlogged=1");
 }

@@ -27,9 +27,23 @@ static void a_list_waits_only_after_a_commit_that_delayed_payments(void **state)
     assert_int_equal(gap_ms(100, true, true), COMMIT_PERIOD_MS);
 }
 
+static void light_load_postpones_a_commit_until_it_pauses(void **state)
+{
+    (void)state;
+    const uint64_t ms = 1000000;
+    struct commit_pace pace = {.ended_ns = 7};
+    commit_pace_applied(&pace, 5000 * ms);
+    assert_int_equal(commit_pace_postponed_ns(&pace), (5000 + COMMIT_PERIOD_MS) * ms);
+    commit_pace_applied(&pace, 5200 * ms);
+    assert_int_equal(commit_pace_postponed_ns(&pace), (5200 + COMMIT_PERIOD_MS) * ms);
+    commit_pace_applied(&pace, 5900 * ms);
+    assert_int_equal(commit_pace_postponed_ns(&pace), (5000 + COMMIT_PERIOD_MS_MAX) * ms);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(light_load_postpones_a_commit_until_it_pauses),
         cmocka_unit_test(slow_commits_are_made_less_often),
         cmocka_unit_test(a_list_waits_only_after_a_commit_that_delayed_payments),
     };

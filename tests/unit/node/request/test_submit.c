@@ -91,14 +91,14 @@ static void a_leader_is_asked_once_it_can_answer(void **state)
     callbacks.on_link(&rig->node, 2, true);
     struct call *early = node_rig_execute(rig, "EUR");
     submit(rig, early);
-    expect_code(rig, early, CODE_NO_LEADER);
-    const struct link_status status = {.client_address = TEXT("localhost:2"), .term = 1};
+    assert_false(node_rig_sent(rig, 2, &item));
+    const struct link_status status = {
+        .client_address = TEXT("localhost:2"), .term = 1, .role = ROLE_LEADER};
     gossip_on_status(&rig->node, 2, &status);
-    struct call *call = node_rig_execute(rig, "EUR");
-    submit(rig, call);
+    node_inbox(&rig->node);
     assert_true(node_rig_sent(rig, 2, &item));
     callbacks.on_link(&rig->node, 2, false);
-    expect_code(rig, call, CODE_UNKNOWN);
+    expect_code(rig, early, CODE_UNKNOWN);
 }
 
 static void a_new_leader_lets_requests_wait_for_its_epoch(void **state)
@@ -324,14 +324,13 @@ static void reads_share_a_barrier_and_later_ones_the_next(void **state)
     }
     node_inbox(&rig->node);
     node_rig_step(rig);
-    assert_true(rig->node.barrier_out);
     reads[2] = node_rig_read(rig);
     submit(rig, reads[2]); /* came after the barrier was issued: it must not use it */
     node_rig_apply(rig, 1);
     barrier_event(rig);
     assert_true(node_rig_answered(rig, reads[0]) && node_rig_answered(rig, reads[1]));
     assert_false(node_rig_answered(rig, reads[2]));
-    assert_false(rig->node.barrier_out);
+    assert_int_equal(node_barrier_wait_ns(&rig->node), 0);
     node_barrier_issue(&rig->node);
     node_rig_step(rig);
     node_rig_apply(rig, 2);
