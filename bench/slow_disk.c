@@ -1,9 +1,12 @@
 /*
  * A slow disk for one node, preloaded by bench/run (the target slow_follower): each flush, and each
  * batch of writes that raft submits, takes SLOW_DISK_MS milliseconds longer. The thread that asks
- * waits, which is no better for the node than a disk that answers late.
+ * waits, which is no better for the node than a disk that answers late. With SLOW_DISK_ASYNC set,
+ * libraft is made to write from its thread pool, so that its event loop does not wait.
  */
 #include <dlfcn.h>
+#include <errno.h>
+#include <linux/aio_abi.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -40,6 +43,11 @@ long syscall(long number, ...)
     const long a = va_arg(list, long), b = va_arg(list, long), c = va_arg(list, long);
     const long d = va_arg(list, long), e = va_arg(list, long), f = va_arg(list, long);
     va_end(list);
+    if (number == SYS_io_submit && getenv("SLOW_DISK_ASYNC") != NULL &&
+        ((*(struct iocb **)c)->aio_rw_flags & RWF_NOWAIT) != 0) {
+        errno = EAGAIN;
+        return -1;
+    }
     if (number == SYS_io_submit) {
         wait_more();
     }

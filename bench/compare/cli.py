@@ -10,7 +10,7 @@ import shlex
 import sys
 
 from . import keeper, loads, pairs, payledger, plan, postgres, publish, rounds, scale
-from . import scenarios, workspace
+from . import machine, scenarios, tigerbeetle, workspace
 from .context import Context
 
 STORE = os.path.join(payledger.ROOT, "bench", "store")
@@ -23,16 +23,19 @@ def parser():
         prog="bench/run", description="Measures the figures of docs/performance.md.")
     made.add_argument("what", choices=(*KINDS, "report", "publish"),
                       help="loads [NAME ...]: named loads, in pairs with --against; postgres "
-                      "[NAME ...]: loads in pairs with PostgreSQL; scale: a ledger of --payments "
+                      "[NAME ...]: loads in pairs with PostgreSQL; tigerbeetle [NAME ...]: in "
+                      "pairs with the TigerBeetle of --program; network [NAME ...]: delayed links, "
+                      "slow flushes, light load and leader deaths; scale: a ledger of --payments "
                       "orders; operations [NAME ...]: backups, recovery, overload and the like; "
-                      "report: print the stored results; publish: write those of loads, postgres "
-                      "and scale into docs/performance.md")
+                      "report: print the stored results; publish: write all but those of "
+                      "operations into docs/performance.md")
     made.add_argument("names", nargs="*", help="of loads or operations; all of them without a name")
     made.add_argument("--rounds", "--pairs", type=int)
     made.add_argument("--seconds", type=int, help="measured time of a round")
     made.add_argument("--payments", type=int, help="stored in a large ledger")
     made.add_argument("--build", default=os.path.join(payledger.ROOT, "build", "release"))
-    made.add_argument("--against", type=os.path.abspath, help="another build, for loads")
+    made.add_argument("--against", type=os.path.abspath, help="another build, for loads or network")
+    made.add_argument("--program", type=os.path.abspath, help="TigerBeetle's, for tigerbeetle")
     made.add_argument("--confirm", action="store_true",
                       help="set confirm_results for --build, but not for --against")
     made.add_argument("--dir", default="/tmp", help="on the disk that is to be measured")
@@ -86,22 +89,29 @@ def operations(options, command):
 
 
 def paired(options, command):
-    """`loads` and `postgres`."""
-    beside = options.what == "postgres"
-    wanted = loads.chosen(loads.BESIDE_POSTGRES if beside else loads.LOADS, options.names)
+    """The commands that run named loads."""
+    wanted = loads.chosen(loads.KINDS[options.what], options.names)
+    if options.what == "tigerbeetle" and not options.program:
+        raise workspace.Failed("tigerbeetle needs --program, the path of TigerBeetle's program")
     with contextlib.closing(workspace.Workspace(options.dir)) as space:
         top = "confirm_results = true" if options.confirm else ""
         makers = {pairs.OURS: lambda: payledger.Payledger(space, options.build, top=top)}
-        if beside:
+        if options.what == "postgres":
             makers[pairs.OTHER] = lambda: postgres.Postgres(space)
+        elif options.what == "tigerbeetle":
+            makers[pairs.OTHER] = lambda: tigerbeetle.Tigerbeetle(space, options.program)
         elif options.against:
             makers[pairs.OTHER] = lambda: payledger.Payledger(space, options.against, label="other",
                                                               client=options.build)
         done = rounds.new_report(options.what, space, options.build, command)
         done.update(seconds=options.seconds or PAIR_SECONDS, pairs=options.rounds or PAIRS)
+        if options.what == "tigerbeetle":
+            done["machine"]["versions"]["tigerbeetle"] = machine.version(
+                [options.program, "version"])
         pairs.run(space, makers, wanted, done, lambda content: save(options, content))
-    print(pairs.postgres_text(done) if beside
-          else pairs.current_text(done) + "\n" + pairs.ratios_text(done))
+    print(publish.KINDS[options.what](done))
+    if options.what not in pairs.RIVALS:
+        print(pairs.ratios_text(done))
     return 0
 
 
@@ -121,7 +131,7 @@ def run(options, command):
     try:
         if options.what == "operations":
             return operations(options, command)
-        if options.what in ("loads", "postgres"):
+        if options.what in loads.KINDS:
             return paired(options, command)
         if options.what == "scale":
             return scaled(options, command)
@@ -149,7 +159,8 @@ def run(options, command):
 def main(arguments):
     options = parser().parse_args(arguments)
     command = shlex.join(["bench/run", *arguments])
-    if options.against:  # the command is published, and a local path means nothing there
-        command = re.sub(r"--against[ =]('[^']*'|\S+)", "--against OTHER", command)
+    # The command is published, and a local path means nothing there.
+    command = re.sub(r"--against[ =]('[^']*'|\S+)", "--against OTHER", command)
+    command = re.sub(r"--program[ =]('[^']*'|\S+)", "--program PATH", command)
     options.build = os.path.abspath(options.build)
     return keeper.kept(lambda: run(options, command), options.dir)

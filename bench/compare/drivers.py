@@ -16,6 +16,7 @@ from .workload import Workload
 Result = dict[str, Any]
 SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "pay.lua")
 POLL_PAUSE_S = 0.01
+PAUSE_S_MAX = 30
 LISTED = {"account": "bench-0000000", "limit": 1}
 
 
@@ -61,6 +62,28 @@ def pay_then_list(system: Payledger, load: Workload) -> Result:
         right = right and page["payments"][0]["id"] == paid["id"]
     return {"payments_per_s": len(samples) / (time.monotonic() - begin),
             "latency_us": figures.latency(samples), "right": right}
+
+
+def leader_deaths(system: Payledger, load: Workload) -> Result:
+    """Kills the leader once for each of the load's seconds. The latency is the time from the kill
+    to the next acknowledged payment, which a client at a follower retries every 10 ms."""
+    samples: list[int] = []
+    before = system.stored()
+    for turn in range(load.seconds):
+        leader = system.ready()
+        time.sleep(1)  # the restarted node connects to the other follower
+        follower = [node for node in system.cluster.nodes if node != leader][turn % 2]
+        params = payment("bench-0000000", "bench-0000001")
+        killed = time.monotonic()
+        system.cluster.kill(leader)
+        while "result" not in system.cluster.post(follower, "payment.create", params):
+            if time.monotonic() > killed + PAUSE_S_MAX:
+                raise workspace.Failed(f"no payment {PAUSE_S_MAX} s after the leader's death")
+            time.sleep(POLL_PAUSE_S)
+        samples.append(int((time.monotonic() - killed) * 1e6))
+        system.cluster.start(leader)
+    return {"payments_per_s": 0, "latency_us": figures.latency(samples),
+            "right": system.stored() == before + len(samples)}
 
 
 def polled(system: Payledger, load: Workload) -> Result:

@@ -1,4 +1,4 @@
-"""The named loads of `bench/run loads` and `bench/run postgres`."""
+"""The named loads of `bench/run loads`, `network`, `postgres` and `tigerbeetle`."""
 
 import dataclasses
 from collections.abc import Callable
@@ -9,6 +9,8 @@ from .payledger import Payledger
 from .workload import Workload
 
 LEADER = ("--to", "leader")
+FOLLOWERS = ("--to", "followers")
+READS = ("--mix", "0:1")
 MILLION = 1_000_000
 
 
@@ -21,14 +23,22 @@ class Load:
     driver: Callable[[Payledger, Workload], Result] | None = None  # None: the system's own
     # The other side of its pairs is the same cluster without the driver.
     against_itself: bool = False
+    round_trip_ms: float = 0  # between any two nodes; the same for a whole group
+    flush_ms: int = 0  # added to every flush; the same for a whole group
+    once_s: int = 0  # one round of so many seconds, instead of several short ones
 
 
 def pool(clients: int, more: tuple[str, ...] = ()) -> Workload:
     return Workload(clients=clients, more=more)
 
 
-def arrivals(rate: int) -> Workload:
-    return Workload(clients=64, in_flight=16, rate=rate)
+def arrivals(rate: int, more: tuple[str, ...] = ()) -> Workload:
+    return Workload(clients=64, in_flight=16, rate=rate, more=more)
+
+
+def distant(round_trip_ms: int, name: str, what: str, workload: Workload) -> Load:
+    return Load(f"{name}-{round_trip_ms}", f"{round_trip_ms} ms: {what}", f"{round_trip_ms} ms",
+                workload, round_trip_ms=round_trip_ms)
 
 
 FULL = Workload(clients=4, payments=8189, more=LEADER)
@@ -72,6 +82,38 @@ BESIDE_POSTGRES = (
     Load("order-8", "8 clients, single orders", "all",
          dataclasses.replace(ORDERS, clients=8, payments=1, more=())),
 )
+
+BESIDE_TIGERBEETLE = (
+    Load("alone", "1 client", "small", pool(1, LEADER)),
+    Load("batch", "4 clients, batches of 1,000", "small", dataclasses.replace(FULL, payments=1000)),
+    Load("full", "4 clients, batches of 8,189", "small", FULL),
+    Load("million", "the same on 1,000,000 accounts", "large",
+         dataclasses.replace(FULL, accounts=MILLION)),
+)
+
+NETWORK = (
+    distant(30, "pay", "1,000 payments/s at the leader", arrivals(1000, LEADER)),
+    distant(30, "forward", "the same at followers", arrivals(1000, FOLLOWERS)),
+    distant(30, "read", "1,000 reads/s at the leader", arrivals(1000, LEADER + READS)),
+    distant(30, "forward-read", "the same at followers", arrivals(1000, FOLLOWERS + READS)),
+    distant(30, "pool", "64 clients", pool(64, LEADER)),
+    distant(30, "batch", "16 clients, batches of 1,000",
+            Workload(clients=16, payments=1000, more=LEADER)),
+    Load("death-30", "30 ms: pause after killing the leader", "30 ms", pool(1),
+         drivers.leader_deaths, round_trip_ms=30, once_s=5),
+    distant(2, "pay", "1,000 payments/s at the leader", arrivals(1000, LEADER)),
+    distant(2, "read", "1,000 reads/s at the leader", arrivals(1000, LEADER + READS)),
+    Load("flush-2", "2 ms flush: 1,000 payments/s at the leader", "flush", arrivals(1000, LEADER),
+         flush_ms=2),
+    Load("quiet", "40 orders/s for 90 s", "loopback",
+         Workload(clients=4, in_flight=16, rate=40, ids="random", shape="order", more=LEADER),
+         once_s=90),
+    Load("death", "pause after killing the leader", "loopback", pool(1), drivers.leader_deaths,
+         once_s=5),
+)
+
+KINDS = {"loads": LOADS, "network": NETWORK, "postgres": BESIDE_POSTGRES,
+         "tigerbeetle": BESIDE_TIGERBEETLE}
 
 
 def chosen(known: tuple[Load, ...], names: list[str]) -> list[Load]:

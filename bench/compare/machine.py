@@ -55,7 +55,7 @@ def describe(folder, programs):
     return {"cpu": _cpu_model(), "cores": os.cpu_count(), "memory_mib": _memory_mib(),
             "kernel": platform.release(), "system": _system(),
             "disk": _file_system(folder), "load_average": list(os.getloadavg()),
-            "busy_share": busy_share(), "versions": {name: _version(command)
+            "busy_share": busy_share(), "versions": {name: version(command)
                                                      for name, command in programs.items()},
             "commit": _commit(),
             "packages": {name: _package(name) for name in ("libraft0", "libuv1", "liblmdb0",
@@ -86,7 +86,7 @@ def _file_system(folder):
     return " ".join(done.stdout.splitlines()[-1].split()) if done.returncode == 0 else "unknown"
 
 
-def _version(command):
+def version(command):
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=10, check=False)
     except OSError:

@@ -1,4 +1,4 @@
-"""Runs named loads in alternating pairs against another build or PostgreSQL."""
+"""Runs named loads in alternating pairs against another build or another system."""
 
 import contextlib
 import dataclasses
@@ -12,13 +12,14 @@ from .drivers import Result
 from .loads import Load
 
 OURS, OTHER = "ours", "other"
+RIVALS = {"postgres": "PostgreSQL", "tigerbeetle": "TigerBeetle"}
 SETTLE_S = 0.2
 LOGGED = ("rate", "p50", "p99", "written")
 
 
 def figure(result: Result, name: str) -> float | None:
-    """Of one round: "rate" per second, "p50" and "p99" in ms, "cpu" in us and "written" in kB."""
-    if name in ("p50", "p99"):
+    """Of one round: "rate" per second, latencies in ms, "cpu" in us and "written" in kB."""
+    if name in ("p50", "p99", "max"):
         return float(result["latency_us"][name]) / 1000
     if name == "cpu":
         return figures.ratio(result.get("cores") and result["cores"] * 1e6,
@@ -42,16 +43,20 @@ def ratios(content: Result, load: Load, name: str) -> list[float]:
 def run(space: workspace.Workspace, makers: dict[str, Callable[[], Any]], wanted: list[Load],
         content: Result, save: Callable[[Result], None]) -> None:
     """Adds the rounds to `content`, which gives the seconds and pairs. makers: for each side."""
-    for _, group in itertools.groupby(wanted, lambda load: load.group):
+    for _, members in itertools.groupby(wanted, lambda load: load.group):
+        group = list(members)
         with contextlib.ExitStack() as stack:
             systems = {}
             for which, make in makers.items():
                 systems[which] = stack.enter_context(contextlib.closing(make()))
+                if group[0].round_trip_ms or group[0].flush_ms:
+                    systems[which].slow_down(group[0].round_trip_ms, group[0].flush_ms)
                 systems[which].start()
                 systems[which].pause()
             for load in group:
-                for number in range(content["pairs"]):
-                    content["rounds"] += _pair(space, systems, load, content["seconds"], number)
+                for number in range(1 if load.once_s else content["pairs"]):
+                    content["rounds"] += _pair(space, systems, load,
+                                               load.once_s or content["seconds"], number)
                     save(content)
 
 
@@ -72,7 +77,7 @@ def _pair(space: workspace.Workspace, systems: dict[str, Any], load: Load, secon
 
 
 def _text(value: float | None, name: str) -> str:
-    return figures.count_text(value) if name == "rate" else figures.ratio_text(value)
+    return figures.count_text(value or None) if name == "rate" else figures.ratio_text(value)
 
 
 def _cells(content: Result, load: Load, which: str, names: tuple[str, ...]) -> list[str]:
@@ -80,8 +85,7 @@ def _cells(content: Result, load: Load, which: str, names: tuple[str, ...]) -> l
 
 
 def _measured(content: Result) -> list[Load]:
-    known = loads.BESIDE_POSTGRES if content["kind"] == "postgres" else loads.LOADS
-    return [load for load in known if side(content, load, OURS, "rate")]
+    return [load for load in loads.KINDS[content["kind"]] if side(content, load, OURS, "rate")]
 
 
 def _page(content: Result, head: list[str], rows: list[list[str]]) -> str:
@@ -98,9 +102,17 @@ def current_text(content: Result) -> str:
                   for load in _measured(content)])
 
 
-def postgres_text(content: Result) -> str:
-    return _page(content, ["load", "payledger/s", "PostgreSQL/s", "ratio", "payledger p99 ms",
-                           "PostgreSQL p99 ms"],
+def network_text(content: Result) -> str:
+    return _page(content, ["load", "what", "per second", "p50 ms", "p99 ms", "max ms"],
+                 [[f"`{load.name}`", load.what,
+                   *_cells(content, load, OURS, ("rate", "p50", "p99", "max"))]
+                  for load in _measured(content)])
+
+
+def rival_text(content: Result) -> str:
+    rival = RIVALS[content["kind"]]
+    return _page(content, ["load", "payledger/s", f"{rival}/s", "ratio", "payledger p99 ms",
+                           f"{rival} p99 ms"],
                  [[load.what, *_cells(content, load, OURS, ("rate",)),
                    *_cells(content, load, OTHER, ("rate",)),
                    figures.ratio_text(figures.median(ratios(content, load, "rate"))),

@@ -51,12 +51,32 @@ class Payledger:
         self.opened = 0  # accounts, by this program
         self.only = None  # nodes that clients use; all of them where None
         self.paused = False
+        self.relay = None
+        self.env = {}  # of the nodes
 
     # ---- life --------------------------------------------------------------------------------
 
+    def slow_down(self, round_trip_ms: float, flush_ms: int) -> None:
+        """Before the start: delays the peer links, and makes every flush take longer."""
+        relay, shim = (os.path.join(self.client, "bench", name)
+                       for name in ("relay", "libslow_disk.so"))
+        for path in (relay, shim):
+            if not os.path.exists(path):
+                raise workspace.Failed(f"{path} is missing: run scripts/build")
+        if flush_ms:
+            self.env = {"LD_PRELOAD": shim, "SLOW_DISK_MS": str(flush_ms), "SLOW_DISK_ASYNC": "1"}
+        if round_trip_ms:
+            nodes = self.cluster.nodes.values()
+            taken = {port for node in nodes for port in (node.peer_port, node.client_port)}
+            ports = []
+            for node, inner in zip(nodes, set(clusters.free_ports(3 * len(nodes))) - taken):
+                self.cluster.node_lines[node.number] = f'peer_listen = "127.0.0.1:{inner}"'
+                ports += [str(node.peer_port), str(inner)]
+            self.relay = self.space.spawn("relay", relay, str(int(round_trip_ms * 500)), *ports)
+
     def start(self) -> None:
         self.cluster.format()
-        self.cluster.start()
+        self.cluster.start(env=self.env)
         self.ready()
 
     def ready(self) -> int:
@@ -80,6 +100,8 @@ class Payledger:
         for number in self.cluster.nodes:
             self.cluster.signal(number, signal.SIGCONT)
         self.cluster.close()
+        if self.relay is not None:
+            self.space.stop(self.relay)
 
     # ---- asking ------------------------------------------------------------------------------
 

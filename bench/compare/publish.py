@@ -5,7 +5,8 @@ import os
 from . import pairs, payledger, scale, workspace
 
 PAGE = os.path.join(payledger.ROOT, "docs", "performance.md")
-KINDS = {"loads": pairs.current_text, "postgres": pairs.postgres_text, "scale": scale.text}
+KINDS = {"loads": pairs.current_text, "network": pairs.network_text,
+         "postgres": pairs.rival_text, "tigerbeetle": pairs.rival_text, "scale": scale.text}
 
 
 def mark(name, place):

@@ -8,7 +8,7 @@ from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from compare import loads, pairs, publish, workspace  # noqa: E402
+from compare import loads, pairs, publish, tigerbeetle, workspace  # noqa: E402
 
 MACHINE = {"cpu": "x", "cores": 2, "memory_mib": 1, "system": "Debian", "kernel": "6",
            "disk": "ext4", "busy_share": 0.0, "versions": {}}
@@ -52,6 +52,19 @@ class Pairs(unittest.TestCase):
                                       "postgres": {**beside, "kind": "postgres"}}).values())
         self.assertEqual([rate in page for rate in (" 555 |", " 777 |", " 888 |")],
                          [True, False, True])
+
+    def test_a_group_has_one_network_and_one_disk(self):
+        for known in loads.KINDS.values():
+            setups = {(load.group, load.round_trip_ms, load.flush_ms) for load in known}
+            self.assertEqual(len(setups), len({load.group for load in known}))
+
+    def test_tigerbeetles_report_is_read_or_rejected(self):
+        text = "load accepted = 512 tx/s\nbatch latency p50  = 3 ms\nbatch latency p99  = 40 ms\n"
+        result = tigerbeetle.read_report(text)
+        self.assertEqual((result["payments_per_s"], result["latency_us"]),
+                         (512, {"p50": 3000, "p99": 40000}))
+        with self.assertRaisesRegex(workspace.Failed, "cannot read"):
+            tigerbeetle.read_report(text.replace("accepted", "offered"))
 
     def test_an_unknown_load_is_named(self):
         with self.assertRaisesRegex(workspace.Failed, "no load pool-3"):
