@@ -123,7 +123,15 @@
     METRIC(WRONG_RESULT_TIME, "payledger_wrong_result_timestamp_seconds", GAUGE,                   \
            "When a quorum with this node last overruled a leader's result; 0 if never")            \
     METRIC(AWAITED_NODE, "payledger_awaited_node", GAUGE,                                          \
-           "Node that must return before this node votes again after a torn log write, or 0")
+           "Node that must return before this node votes again after a torn log write, or 0")      \
+    METRIC(RECORDS_READ, "payledger_records_read_total", COUNTER,                                  \
+           "Journal records read for lists and subscriptions")                                     \
+    METRIC(INDEX_BYTES, "payledger_index_bytes", GAUGE,                                            \
+           "Size of the trees of old payment ids and references")                                  \
+    METRIC(LEDGER_GROWTH, "payledger_ledger_growth_bytes", GAUGE,                                  \
+           "Estimated growth of the ledger file in the last 7 days")                               \
+    METRIC(SCRUB_AGE, "payledger_scrub_age_seconds", GAUGE,                                        \
+           "Time since the last complete scrub pass ended, or since the first one began")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -110,13 +110,6 @@ static struct feed *feed_make(struct session *session)
 
 /* ---- turns ---------------------------------------------------------------------------------- */
 
-/* The last seq of the next read for this feed. */
-static uint64_t read_end(const struct turn *turn, const struct feed *feed)
-{
-    const uint64_t piece_end = feed->after.seq + FEED_PAST_RECORDS_MAX;
-    return turn->past && piece_end < turn->told_seq ? piece_end : turn->told_seq;
-}
-
 /* A call that waited goes on with the answer of its last scan. */
 static void call_resume(struct feed *feed)
 {
@@ -139,6 +132,12 @@ static bool takes_more(const struct session *session)
 static bool is_wide(const struct feed *feed)
 {
     return feed->filter->accounts_count >= EVENT_PATTERNS_PER_LOOK;
+}
+
+/* In the past, a feed that takes all accounts would make the others read every record too. */
+static bool takes_all(const struct feed *feed)
+{
+    return feed->filter->accounts_count == 0 && login_viewer(feed->session) == NULL;
 }
 
 /* Gives its patterns; 0: it is not to be read for. */
@@ -168,7 +167,8 @@ static void companions_find(const struct turn *turn, struct feed *feed)
             return;
         }
         if (other != feed && other->call == NULL && other->after.seq == feed->after.seq &&
-            is_wide(other) == is_wide(feed)) {
+            is_wide(other) == is_wide(feed) &&
+            (!turn->past || takes_all(other) == takes_all(feed))) {
             patterns += companion_add(worker, other);
         }
     }
@@ -288,7 +288,8 @@ static uint64_t subscriptions_read(const struct turn *turn, struct feed *first)
         .limit = turn->past ? FEED_PAST_EVENTS_MAX : LIST_ITEMS_MAX,
         .oldest_first = true,
         .live = true,
-        .until_seq = read_end(turn, first),
+        .until_seq = turn->told_seq,
+        .catches_up = turn->past,
         .has_after = true,
         .after = first->after,
         .filters = (struct event_filter *const *)(const void *)worker->filters.data,
@@ -356,7 +357,8 @@ static bool feed_read(const struct turn *turn, struct feed *feed)
     if (feed->call == NULL) {
         return subscriptions_read(turn, feed) > before;
     }
-    feed->call->query.until_seq = read_end(turn, feed);
+    feed->call->query.until_seq = turn->told_seq;
+    feed->call->query.catches_up = turn->past;
     if (finds_nothing(feed->call, &feed->after)) {
         return feed->after.seq > before;
     }

@@ -80,6 +80,7 @@ struct query {
     /* Also what is not in the ledger's file yet, but no event behind until_seq. */
     bool live;
     uint64_t until_seq;
+    bool catches_up; /* a read that no index serves ends after FEED_PAST_RECORDS_MAX records */
     /* An event that one of these takes is told. They are the caller's, and of one thread at a time,
      * since the ledger notes in them what it looked up; NULL: takes all. */
     struct event_filter *const *filters;

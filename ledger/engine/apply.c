@@ -9,6 +9,7 @@
 #include "base/system/log.h"
 #include "ledger/dates/dates.h"
 #include "ledger/model/record.h"
+#include "ledger/read/user_events.h"
 #include "ledger/rules/group.h"
 #include "ledger/rules/void.h"
 #include "ledger/storage/store_parties.h"
@@ -73,6 +74,9 @@ void records_add(struct ledger *ledger, const struct command *command,
     if (command->kind == COMMAND_METADATA_ERASE) {
         tail_erase(ledger->tail, command->metadata_erase.record, decision->seq);
         ledger->erasure_seq = decision->seq;
+    }
+    if (view->count[TABLE_USERS] > 0) {
+        user_events_put(&ledger->store_view, command, decision);
     }
     const bool one_leg = decision->sides_count == 2;
     tail_add(ledger->tail,

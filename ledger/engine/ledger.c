@@ -276,6 +276,7 @@ enum status ledger_scan(struct ledger *ledger, const struct query *query, struct
     if (status == STATUS_OK) {
         status = query_run(txn, &position, ledger->tail, query, answer);
     }
+    metric_add(ledger->metrics, METRIC_RECORDS_READ, (int64_t)store_records_read(txn));
     store_read_end(txn);
     return status;
 }

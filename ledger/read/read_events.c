@@ -1,7 +1,7 @@
 /*
  * Queries about what happened: one event for each seq, in their order or backwards. Records are
  * walked and filtered, so a page may find little and end all the same, with the seq that it came
- * to. If the filters name only a few accounts, the walk skips the records of all others (trail.h).
+ * to. If the filters or their viewers have only a few accounts, it skips the others' (trail.h).
  *
  * What is not in the ledger's file yet comes from the tail (ledger/storage/tail.h), with the names
  * of the accounts that were opened meanwhile. Where it lacks anything the page ends before it: a
@@ -120,12 +120,16 @@ static enum status filter_take(struct run *run, const struct event_filter *filte
     return STATUS_OK;
 }
 
+static const struct user *viewer_of(const struct run *run, const struct event_filter *filter)
+{
+    return filter != NULL && filter->viewer != NULL ? filter->viewer : run->viewer;
+}
+
 /* What the filter's viewer is told of it. To ask for a user tells no more than `by` would. */
 static enum status filter_sight(struct run *run, const struct event_filter *filter,
                                 struct happened *happened, enum sight *sight)
 {
-    const struct user *viewer =
-        filter != NULL && filter->viewer != NULL ? filter->viewer : run->viewer;
+    const struct user *viewer = viewer_of(run, filter);
     bool taken = false;
     enum status status = filter_take(run, filter, happened, &taken);
     if (status == STATUS_OK && taken && filter != NULL && filter->user.id[0] != '\0') {
@@ -362,7 +366,7 @@ static bool marks_of(const struct query *query, struct tail_marks *marks)
  * What was applied and is not written yet. The state of the answer is then that of the last one,
  * which is looked at in any case: the cursor is made of it.
  */
-static enum status tail_tell_on(struct run *run, struct event_cursor *last)
+static enum status tail_tell_on(struct run *run, uint64_t until_seq, struct event_cursor *last)
 {
     struct buffer records;
     struct reader reader = reader_of(NULL, 0);
@@ -370,7 +374,7 @@ static enum status tail_tell_on(struct run *run, struct event_cursor *last)
     enum status status = STATUS_OK;
     const bool skips = marks_of(run->query, &marks);
     const uint64_t told = tail_seq(run->tail);
-    const uint64_t to = told < run->query->until_seq ? told : run->query->until_seq;
+    const uint64_t to = told < until_seq ? told : until_seq;
     buffer_init(&records, TAIL_PIECE_BYTES + 2 * RECORD_BYTES_MAX);
     for (bool there = true; there && last->seq < to && status == STATUS_OK && !run_full(run);) {
         const uint64_t seq =
@@ -451,43 +455,37 @@ static enum status begin_find(struct run *run, struct event_cursor *begin)
 
 /* ---- the list ------------------------------------------------------------------------------- */
 
-/* Whether the filters take only events of a few named accounts. Those must be in the viewer's
- * sight: the end of a page would otherwise tell him how many events another account has. */
-static bool trail_serves(const struct run *run)
+/* Adds the filter's accounts, or else all that its viewer sees. It must see those accounts: the end
+ * of a page would otherwise tell it how many events another account has. STATUS_LIMIT: too many. */
+static enum status trail_add_filter(const struct run *run, const struct event_filter *filter,
+                                    struct trail *trail)
 {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < run->query->filters_count; i++) {
-        const struct event_filter *filter = run->query->filters[i];
-        if (filter == NULL || filter->accounts_count == 0) {
-            return false;
-        }
-        count += filter->accounts_count;
-        for (uint32_t k = 0; k < filter->accounts_count; k++) {
-            const struct text id = pattern_of(&filter->accounts[k]);
-            if (count > TRAIL_ACCOUNTS_MAX || !account_id_valid(id) ||
-                !sight_account(filter->viewer != NULL ? filter->viewer : run->viewer, id)) {
-                return false;
-            }
-        }
+    const struct user *viewer = viewer_of(run, filter);
+    const uint32_t before = trail->count;
+    enum status status = filter == NULL || filter->accounts_count == 0 ? STATUS_LIMIT : STATUS_OK;
+    for (uint32_t i = 0; status == STATUS_OK && i < filter->accounts_count; i++) {
+        const struct text pattern = pattern_of(&filter->accounts[i]);
+        status = sight_account(viewer, pattern) ? trail_add(trail, pattern) : STATUS_LIMIT;
     }
-    return true;
+    if (status != STATUS_LIMIT || viewer == NULL) {
+        return status;
+    }
+    trail->count = before;
+    return trail_add_viewer(trail, viewer);
 }
 
 /* The trail stays empty if every record is to be read. That is cheaper near the end of a feed. */
 static enum status trail_open(const struct run *run, uint64_t from, struct trail *trail)
 {
     const struct query *query = run->query;
-    const bool serves =
-        (!query->live || from + LIST_RECORDS_MAX < run->head.seq) && trail_serves(run);
-    enum status status = STATUS_OK;
+    const bool near_end = query->live && from + LIST_RECORDS_MAX >= run->head.seq;
+    enum status status = near_end ? STATUS_LIMIT : STATUS_OK;
     trail_init(trail, run->txn, query->oldest_first);
-    for (uint32_t i = 0; serves && i < query->filters_count; i++) {
-        const struct event_filter *filter = query->filters[i];
-        for (uint32_t k = 0; k < filter->accounts_count && status == STATUS_OK; k++) {
-            status = trail_add(trail, pattern_of(&filter->accounts[k]), filter->accounts[k].number);
-        }
+    for (uint32_t i = 0; status == STATUS_OK && i < query->filters_count; i++) {
+        status = trail_add_filter(run, query->filters[i], trail);
     }
-    return status;
+    trail->count = status == STATUS_OK ? trail->count : 0;
+    return status == STATUS_LIMIT ? STATUS_OK : status;
 }
 
 /* Looks at the next record beyond `from` that a filter may take, or else at the one at `end`. */
@@ -495,7 +493,9 @@ static enum status event_look_beyond(struct run *run, struct trail *trail, uint6
                                      uint64_t end, struct event_cursor *last)
 {
     uint64_t seq = trail->forward ? from + 1 : from - 1;
-    const enum status status = trail->count > 0 ? trail_next(trail, from, &seq) : STATUS_OK;
+    /* A page of busy accounts is full before their trail would have been set up. */
+    const bool follows = trail->count > 0 && run->looked >= trail->count * TRAIL_START_RECORDS;
+    const enum status status = follows ? trail_next(trail, from, &seq) : STATUS_OK;
     const bool within = seq != 0 && (trail->forward ? seq < end : seq > end);
     return status == STATUS_OK ? event_look(run, within ? seq : end, last) : status;
 }
@@ -508,13 +508,17 @@ static enum status oldest_first(struct run *run, struct trail *trail, struct eve
         return STATUS_OK;
     }
     enum status status = STATUS_OK;
-    const uint64_t until_seq = run->query->live ? run->query->until_seq : SEQ_MAX;
+    uint64_t until_seq = run->query->live ? run->query->until_seq : SEQ_MAX;
+    if (run->query->catches_up && trail->count == 0 &&
+        last->seq + FEED_PAST_RECORDS_MAX < until_seq) {
+        until_seq = last->seq + FEED_PAST_RECORDS_MAX;
+    }
     const uint64_t end = run->head.seq < until_seq ? run->head.seq : until_seq;
     while (status == STATUS_OK && last->seq < end && !run_full(run)) {
         status = event_look_beyond(run, trail, last->seq, end, last);
     }
     if (status == STATUS_OK && run->query->live && last->seq >= run->head.seq) {
-        status = tail_tell_on(run, last);
+        status = tail_tell_on(run, until_seq, last);
         /* A page that is full must not look like all that there is. */
         struct decision next;
         if (run_full(run) && tail_decision(run, last->seq + 1, &next)) {

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "ledger/model/record.h"
 #include "ledger/read/read_wait.h"
+#include "ledger/read/trail.h"
 #include "ledger/rules/hold.h"
 #include "ledger/storage/store_parties.h"
 
@@ -136,6 +137,63 @@ static enum status due_next(struct run *run, uint64_t party, struct row_key *pla
     return STATUS_OK;
 }
 
+/* The rows of some accounts in `account_due`, merged. Account 0 stands for all rows. */
+struct dues {
+    uint32_t count;
+    struct due_source {
+        uint64_t account;
+        struct row_key next; /* size 0: the source has ended */
+    } sources[TRAIL_ACCOUNTS_MAX];
+};
+
+/* Replaces all rows by those of the viewer's accounts, if these are few and have all that it sees.
+ */
+static enum status dues_narrow(struct run *run, struct dues *dues)
+{
+    bool suffice = false;
+    struct trail trail;
+    trail_init(&trail, run->txn, true);
+    enum status status = trail_accounts_suffice(run->txn, run->viewer, &suffice);
+    status = status == STATUS_OK && suffice ? trail_add_viewer(&trail, run->viewer) : status;
+    if (status != STATUS_OK || !suffice) {
+        return status == STATUS_LIMIT ? STATUS_OK : status;
+    }
+    dues->count = 0;
+    for (uint32_t i = 0; i < trail.count; i++) {
+        dues->sources[dues->count].account = trail.accounts[i].account.number;
+        dues->count += trail.accounts[i].account.number != 0 ? 1 : 0;
+    }
+    return STATUS_OK;
+}
+
+/* As due_next, for the first row of any source. With `first`, all sources begin at the place. */
+static enum status dues_next(struct run *run, struct dues *dues, bool first, struct row_key *place,
+                             uint64_t *seq)
+{
+    const struct row_key *least = NULL;
+    for (uint32_t i = 0; i < dues->count; i++) {
+        struct row_key *next = &dues->sources[i].next;
+        if (first || text_equal(row_key_text(next), row_key_text(place))) {
+            *next = *place;
+            const enum status status = due_next(run, dues->sources[i].account, next, seq);
+            if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+                return status;
+            }
+            next->size = status == STATUS_OK ? next->size : 0;
+        }
+        if (next->size > 0 &&
+            (least == NULL || memcmp(next->bytes, least->bytes, DUE_KEY_BYTES) < 0)) {
+            least = next;
+        }
+    }
+    if (least == NULL) {
+        return STATUS_NOT_FOUND;
+    }
+    *place = *least;
+    *seq = key_seq(row_key_text(place));
+    return STATUS_OK;
+}
+
 /* Holds and waits share the table. *cursor is the record that set the row's present end: a later
  * extension of this hold must not make the next page skip others. */
 static enum status due_add(struct run *run, uint64_t seq, uint64_t *cursor)
@@ -172,13 +230,17 @@ enum status run_hold_list(struct run *run)
             return STATUS_OK;
         }
     }
+    struct dues dues = {.count = 1, .sources = {{.account = party}}};
+    if (status == STATUS_OK && party == 0 && run->viewer != NULL) {
+        status = dues_narrow(run, &dues);
+    }
     if (status == STATUS_OK) {
-        status = due_next(run, party, &place, &next);
+        status = dues_next(run, &dues, true, &place, &next);
     }
     while (status == STATUS_OK && !run_full(run)) {
         status = due_add(run, next, &listed);
         if (status == STATUS_OK) {
-            status = due_next(run, party, &place, &next);
+            status = dues_next(run, &dues, false, &place, &next);
         }
     }
     run->head.cursor = status == STATUS_OK ? listed : 0;

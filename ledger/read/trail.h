@@ -2,6 +2,7 @@
  * The seqs of the records that name some accounts, in order, without reading the other records.
  * Each account has four sources: its history, its opening, and its rows in `account_events` by
  * number and by id. A record is under the id if no account had that id at the time.
+ * A user's own rows (user_events.h) count as accounts with only the third source.
  */
 #ifndef LEDGER_TRAIL_H
 #define LEDGER_TRAIL_H
@@ -9,10 +10,15 @@
 #include "ledger/api/party.h"
 #include "ledger/storage/store.h"
 
-enum { TRAIL_ACCOUNTS_MAX = 16, TRAIL_AHEAD_MAX = 64, TRAIL_SOURCES = 4 };
+/* A user with EVENT_ACCOUNTS_MAX accounts fits, with its own rows and the stems of its patterns. */
+enum {
+    TRAIL_ACCOUNTS_MAX = EVENT_ACCOUNTS_MAX + 2 + USER_PATTERNS_MAX,
+    TRAIL_AHEAD_MAX = 64,
+    TRAIL_SOURCES = 4
+};
 
 struct trail_account {
-    struct text id;
+    struct party party;
     struct account account;          /* number 0: there is none */
     uint64_t next[TRAIL_SOURCES];    /* 0: the source has ended */
     uint32_t ahead_count;            /* A history links only backwards, so it is read in pieces. */
@@ -24,12 +30,22 @@ struct trail {
     bool forward;
     bool begun;
     uint32_t count;
+    uint64_t scan_first, scan_last; /* the trail has every seq of this range; 0: there is none */
     struct trail_account accounts[TRAIL_ACCOUNTS_MAX];
 };
 
 void trail_init(struct trail *trail, struct store_txn *txn, bool forward);
-/* Before the first trail_next. The id is borrowed; number 0: no account has it. */
-enum status MUST_CHECK trail_add(struct trail *trail, struct text id, uint64_t number);
+/*
+ * Adds the accounts that a pattern matches, and the matching ids that only refusals have named.
+ * Call it before the first trail_next, in a read transaction. The pattern is borrowed.
+ * STATUS_LIMIT: the trail would have more than TRAIL_ACCOUNTS_MAX, and has only some of them.
+ */
+enum status MUST_CHECK trail_add(struct trail *trail, struct text pattern);
+/* The same for every record that a user sees. */
+enum status MUST_CHECK trail_add_viewer(struct trail *trail, const struct user *viewer);
+/* Whether every record with entries that the user sees has an entry in one of its accounts. */
+enum status MUST_CHECK trail_accounts_suffice(struct store_txn *txn, const struct user *viewer,
+                                              bool *suffice);
 /* The nearest seq beyond `from` in the trail's direction, or 0. After the first call, `from` is the
  * seq that the previous call gave. */
 enum status MUST_CHECK trail_next(struct trail *trail, uint64_t from, uint64_t *seq);

@@ -5,6 +5,7 @@
 #include "ledger/model/commands.h"
 
 #include "base/check.h"
+#include "ledger/storage/store_parties.h"
 
 #include <string.h>
 
@@ -249,6 +250,16 @@ enum code user_update_decide(struct view *view, const struct command *command,
     return CODE_OK;
 }
 
+/* Whether the user may have sent payments that now name none of its accounts. */
+static bool is_narrowed(const struct user *before, const struct user *after)
+{
+    bool narrowed = before->role != after->role;
+    for (uint32_t i = 0; i < before->patterns_count && !narrowed; i++) {
+        narrowed = !user_has_pattern(after, user_pattern(before, i));
+    }
+    return narrowed;
+}
+
 void user_update_effect(struct view *view, const struct command *command, struct decision *decision,
                         struct plan *plan)
 {
@@ -259,7 +270,12 @@ void user_update_effect(struct view *view, const struct command *command, struct
         return;
     }
     const bool was_admin = user.role == ROLE_ADMIN;
+    const struct user before = user;
     user_change(&user, &command->user_update);
+    if (is_narrowed(&before, &user)) {
+        const struct party party = user_party(USER_EVENTS_NARROWED, user.number);
+        account_event_put(view, &party, decision->seq);
+    }
     user.changed_seq = decision->seq;
     state_user_put(view, &user);
     admins_follow(view, &user, was_admin);

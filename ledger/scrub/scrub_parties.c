@@ -3,7 +3,7 @@
  */
 #include "ledger/scrub/scrub_internal.h"
 
-#include "ledger/storage/store_parties.h"
+#include "ledger/read/user_events.h"
 
 static enum status row_owned(struct scrub *scrub, const struct store_row *row, enum table table,
                              const struct row_key *key, const char *missing)
@@ -12,6 +12,38 @@ static enum status row_owned(struct scrub *scrub, const struct store_row *row, e
     scrub_owns(scrub, table, scrub->record.decision.seq);
     return scrub_referred(scrub, row, store_row_at(scrub->txn, table, row_key_text(key), &found),
                           missing);
+}
+
+/* A user's accounts of that time decided whether there is a row, so a missing one proves nothing.
+ */
+static enum status user_row_count(struct scrub *scrub, struct party party, uint64_t seq)
+{
+    struct row_key key;
+    struct store_row found;
+    account_event_key(&key, &party, seq);
+    const enum status status =
+        store_row_at(scrub->txn, TABLE_ACCOUNT_EVENTS, row_key_text(&key), &found);
+    if (status == STATUS_OK) {
+        scrub_owns(scrub, TABLE_ACCOUNT_EVENTS, seq);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status user_rows_count(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    const struct command *command = &scrub->command;
+    const struct decision *decision = &scrub->record.decision;
+    if (command->kind == COMMAND_USER_UPDATE) {
+        return user_row_count(
+            scrub, user_party(USER_EVENTS_NARROWED, command->user_update.user.number), seq);
+    }
+    struct record_users users;
+    enum status status = record_users_find(scrub->txn, command, decision, &users);
+    status = scrub_referred(scrub, row, status, "a rule that it waited for is missing");
+    for (uint32_t i = 0; i < users.count && status == STATUS_OK; i++) {
+        status = user_row_count(scrub, user_event_party(decision, users.numbers[i]), seq);
+    }
+    return status;
 }
 
 enum status scrub_events_indexed(struct scrub *scrub, const struct store_row *row, uint64_t seq)
@@ -24,14 +56,14 @@ enum status scrub_events_indexed(struct scrub *scrub, const struct store_row *ro
         account_event_key(&key, &parties[i], seq);
         status = row_owned(scrub, row, TABLE_ACCOUNT_EVENTS, &key, "it is not in account_events");
     }
-    return status;
+    return status == STATUS_OK ? user_rows_count(scrub, row, seq) : status;
 }
 
 enum status scrub_account_event(struct scrub *scrub, const struct store_row *row, const void *value)
 {
     const uint64_t seq = *(const uint64_t *)value;
     enum status status = store_command(scrub->txn, seq, &scrub->record, &scrub->command);
-    if (status != STATUS_OK) {
+    if (status != STATUS_OK || (account_event_is_of_user(row->key) && key_seq(row->key) == seq)) {
         return scrub_referred(scrub, row, status, "the record is missing");
     }
     struct party parties[PARTIES_MAX];

@@ -77,6 +77,11 @@ uint64_t store_write_pages(struct store *store);
  */
 uint64_t store_room(struct store *store);
 
+/* The size of the trees of old ids and references, in which each new random key is looked up. */
+enum status MUST_CHECK store_index_bytes(struct store_txn *txn, uint64_t *bytes);
+/* Stops read-ahead in the store's map, given a read transaction. False if that failed. */
+bool store_advise_random(struct store_txn *txn);
+
 /* Thread-safe. */
 enum status MUST_CHECK store_read_begin(struct store *store, struct store_txn **txn);
 void store_read_end(struct store_txn *txn);
@@ -118,6 +123,8 @@ enum status MUST_CHECK store_command(struct store_txn *txn, uint64_t seq, struct
                                      struct command *command);
 /* Its bytes, undecoded (record_write's). */
 enum status MUST_CHECK store_record_bytes(struct store_txn *txn, uint64_t seq, struct text *bytes);
+/* How many records these three functions have read in a read transaction. */
+uint64_t store_records_read(const struct store_txn *txn);
 
 enum status MUST_CHECK store_payment_seq(struct store_txn *txn, const struct uuid *id,
                                          uint64_t *seq);

@@ -27,6 +27,7 @@ struct store_txn {
     struct runs runs[KEY_INDEXES];
     struct key_merge *merge;
     struct changes *changes;
+    uint64_t records_read;
 };
 
 enum { STORE_DAMAGE_BYTES = 256 };

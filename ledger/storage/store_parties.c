@@ -50,7 +50,7 @@ uint32_t account_event_parties(const struct command *command, const struct decis
     for (uint32_t i = 0; i < count; i++) {
         const struct party party = parties[i];
         /* An account's row has the seq of its opening. */
-        bool known = party.ref == NULL;
+        bool known = party.ref == NULL && decision->code == CODE_OK;
         for (uint32_t k = 0; k < kept && !known; k++) {
             known = parties[k].number == party.number &&
                     (party.number != 0 || text_equal(parties[k].id, party.id));
@@ -62,15 +62,20 @@ uint32_t account_event_parties(const struct command *command, const struct decis
     return kept;
 }
 
+void account_event_put(struct view *view, const struct party *party, uint64_t seq)
+{
+    struct row_key key;
+    account_event_key(&key, party, seq);
+    view_put(view, TABLE_ACCOUNT_EVENTS, row_key_text(&key), &seq);
+}
+
 void account_events_put(struct view *view, const struct command *command,
                         const struct decision *decision)
 {
     struct party parties[PARTIES_MAX];
     const uint32_t count = account_event_parties(command, decision, parties);
     for (uint32_t i = 0; i < count; i++) {
-        struct row_key key;
-        account_event_key(&key, &parties[i], decision->seq);
-        view_put(view, TABLE_ACCOUNT_EVENTS, row_key_text(&key), &decision->seq);
+        account_event_put(view, &parties[i], decision->seq);
     }
 }
 

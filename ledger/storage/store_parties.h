@@ -26,6 +26,26 @@ uint32_t account_event_parties(const struct command *command, const struct decis
 void account_events_put(struct view *view, const struct command *command,
                         const struct decision *decision);
 
+/* `account_events` also has rows under users (ledger/read/user_events.h). */
+enum user_events {
+    USER_EVENTS_WITHOUT_ENTRIES = 1,
+    USER_EVENTS_WITH_ENTRIES = 2,
+    USER_EVENTS_NARROWED = 3 /* updates that changed the user's role or took accounts from it */
+};
+
+/* The party under which these rows are. No account has such a number. */
+static inline struct party user_party(enum user_events kind, uint64_t user)
+{
+    return (struct party){.number = (uint64_t)kind << 62 | user};
+}
+
+static inline bool account_event_is_of_user(struct text key)
+{
+    return key.size > 1 && key.data[0] == 0 && (uint8_t)key.data[1] >> 6 != 0;
+}
+
+void account_event_put(struct view *view, const struct party *party, uint64_t seq);
+
 /* `due` is a key of table `due`, or empty for the prefix alone. */
 void account_due_key(struct row_key *key, bool pending, uint64_t account, struct text due);
 /* The accounts under which a due record is in `account_due`, each once. A pending payment is also

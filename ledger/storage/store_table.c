@@ -45,7 +45,13 @@ enum status store_record_bytes(struct store_txn *txn, uint64_t seq, struct text 
     if (txn->draft != NULL) {
         return draft_get(txn, TABLE_PAYMENTS, key_of_number(&seq), bytes);
     }
+    txn->records_read++;
     return store_get(txn, TABLE_PAYMENTS, store_number_key(&seq), bytes);
+}
+
+uint64_t store_records_read(const struct store_txn *txn)
+{
+    return txn->records_read;
 }
 
 enum status store_record(struct store_txn *txn, uint64_t seq, struct record *record)

@@ -5,6 +5,9 @@
 #include "tests/support/model_world.h"
 
 #include "ledger/api/event.h"
+#include "ledger/engine/internal.h"
+#include "ledger/read/trail.h"
+#include "ledger/rules/sight.h"
 #include "tests/support/check.h"
 
 #include <string.h>
@@ -122,4 +125,44 @@ void model_check_events(struct model_world *world)
             assert_true(own->posted == model_posted(account) && own->held == model_held(account));
         }
     }
+}
+
+static void trail_check(struct store_view *store, const struct user *viewer, uint64_t newest,
+                        bool forward)
+{
+    static struct trail trail;
+    uint64_t next = forward ? 0 : newest + 1;
+    trail_init(&trail, store->txn, forward);
+    check_ok(trail_add_viewer(&trail, viewer));
+    check_ok(trail_next(&trail, next, &next));
+    for (uint64_t i = 1; i <= newest; i++) {
+        const uint64_t seq = forward ? i : newest + 1 - i;
+        if (seq == next) {
+            check_ok(trail_next(&trail, seq, &next));
+        } else if (sight_seq(&store->view, viewer, seq) != SIGHT_NONE) {
+            fail_msg("the trail of %s lacks seq %llu", viewer->id, (unsigned long long)seq);
+        }
+    }
+    assert_true(next == 0);
+}
+
+void model_check_trails(struct model_world *world)
+{
+    struct ledger *ledger = world->follower.ledger;
+    struct store_txn *txn = NULL;
+    struct store_view store;
+    check_ok(ledger_commit(ledger));
+    check_ok(store_read_begin(ledger->store, &txn));
+    check_ok(store_view_init(&store, txn));
+    for (uint64_t number = 1; number <= ledger_position(ledger).users_count; number++) {
+        struct user user;
+        check_ok(store_user_newest(txn, number, &user));
+        if (sight_viewer(&user) != NULL) {
+            trail_check(&store, &user, world->model.seq, true);
+            trail_check(&store, &user, world->model.seq, false);
+        }
+    }
+    check_ok(store.view.error);
+    store_view_deinit(&store);
+    store_read_end(txn);
 }

@@ -132,5 +132,7 @@ int64_t model_random_date(struct model_world *world);
 
 /* Balances kept from the follower's events alone. */
 void model_check_events(struct model_world *world);
+/* The trail of each restricted user has every record that the user sees. */
+void model_check_trails(struct model_world *world);
 
 #endif

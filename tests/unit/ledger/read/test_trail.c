@@ -10,9 +10,9 @@
 
 enum { SEQS_MAX = 4096, NAMES = 8 };
 
-/* "late" and "late2" are opened half-way, and "never" is not. */
-static const char *const names[NAMES] = {"bank", "alice", "bob",   "shop",
-                                         "late", "late2", "never", "b"};
+/* "x:" and "x:late" are opened half-way, and "x:never" is not. */
+static const char *const names[NAMES] = {"bank", "alice",  "bob",     "shop",
+                                         "x:",   "x:late", "x:never", "b"};
 static struct driver driver;
 static struct buffer answer;
 static uint64_t dice;
@@ -75,8 +75,8 @@ static void history_make(void)
     for (uint64_t id = 10; id < 3000; id += 2) {
         const uint64_t kind = below(20);
         if (id == 1500) {
-            ask(make_account("late", "EUR", false, 0));
-            ask(make_account("late2", "EUR", false, 0));
+            ask(make_account("x:", "EUR", false, 0));
+            ask(make_account("x:late", "EUR", false, 0));
         } else if (kind < 3) {
             ask(make_hold(id, "bank", names[1 + below(NAMES - 1)], 5, 1 + (uint32_t)below(20)));
         } else if (kind < 6) {
@@ -164,6 +164,9 @@ static void named_accounts_have_the_events_of_a_scan(void **state)
         }
         compare(query, names[round % NAMES], names[whole ? round % NAMES : below(NAMES)]);
         assert_true(!whole || indexed.count > TRAIL_AHEAD_MAX);
+        if (round % NAMES == 0) {
+            compare(query, "x:*", "y:*");
+        }
     }
 }
 
@@ -186,16 +189,16 @@ static void a_quiet_account_needs_one_page(void **state)
                 "shop", "shop");
         assert_true(indexed.count == 3 && indexed.pages == 1 && scanned.pages > 1);
     }
-    /* For an account outside the viewer's sight, the ends of pages must not depend on its events.
-     */
+    /* For an account outside the viewer's sight, the ends of pages must not depend on its events:
+     * only the viewer's own records are read. */
     const struct user viewer = {
         .number = 1, .patterns_count = 1, .pattern_sizes = {4}, .patterns = {"shop"}};
     for (int own = 0; own < 2; own++) {
-        struct event_filter *filter = filter_make(own ? "shop" : "alice", "", 1);
+        struct event_filter *filter = filter_make(own ? "shop" : "bob", "", 1);
         filter->viewer = &viewer;
         list((struct query){.kind = QUERY_EVENT_LIST, .limit = 10, .oldest_first = true}, filter,
              &indexed);
-        assert_int_equal(indexed.pages == 1, own);
+        assert_true(indexed.pages == 1 && indexed.count == (own ? 3 : 0));
     }
     for (int pending = 0; pending < 2; pending++) {
         const struct query query = {.kind = QUERY_HOLD_LIST,
