@@ -10,18 +10,19 @@ import shlex
 import sys
 
 from . import keeper, loads, pairs, payledger, plan, postgres, publish, rounds, scale
-from . import machine, scenarios, tigerbeetle, workspace
+from . import machine, scenarios, single, tigerbeetle, workspace
 from .context import Context
 
 STORE = os.path.join(payledger.ROOT, "bench", "store")
 KINDS = (*publish.KINDS, "operations")
 PAIRS, PAIR_SECONDS, SCALE_SECONDS, SCALE_ORDERS = 3, 2, 5, 10_000_000
+SINGLE_PAYMENTS = 100_000_000
 
 
 def parser():
     made = argparse.ArgumentParser(
         prog="bench/run", description="Measures the figures of docs/performance.md.")
-    made.add_argument("what", choices=(*KINDS, "report", "publish"),
+    made.add_argument("what", choices=(*loads.KINDS, "scale", "operations", "report", "publish"),
                       help="loads [NAME ...]: named loads, in pairs with --against; postgres "
                       "[NAME ...]: loads in pairs with PostgreSQL; tigerbeetle [NAME ...]: in "
                       "pairs with the TigerBeetle of --program; network [NAME ...]: delayed links, "
@@ -33,6 +34,8 @@ def parser():
     made.add_argument("--rounds", "--pairs", type=int)
     made.add_argument("--seconds", type=int, help="measured time of a round")
     made.add_argument("--payments", type=int, help="stored in a large ledger")
+    made.add_argument("--single", action="store_true",
+                      help="scale: one node, and 100,000,000 plain payments with random ids")
     made.add_argument("--build", default=os.path.join(payledger.ROOT, "build", "release"))
     made.add_argument("--against", type=os.path.abspath, help="another build, for loads or network")
     made.add_argument("--program", type=os.path.abspath, help="TigerBeetle's, for tigerbeetle")
@@ -127,6 +130,16 @@ def scaled(options, command):
     return 0
 
 
+def scaled_single(options, command):
+    with contextlib.closing(workspace.Workspace(options.dir)) as space, \
+            contextlib.closing(payledger.Payledger(space, options.build, nodes=1)) as system:
+        done = rounds.new_report("single", space, options.build, command)
+        done.update(single.run(system, options.payments or SINGLE_PAYMENTS))
+    save(options, done)
+    print(single.text(done))
+    return 0
+
+
 def run(options, command):
     try:
         if options.what == "operations":
@@ -134,7 +147,7 @@ def run(options, command):
         if options.what in loads.KINDS:
             return paired(options, command)
         if options.what == "scale":
-            return scaled(options, command)
+            return (scaled_single if options.single else scaled)(options, command)
         found = {kind: load(options, kind) for kind in KINDS}
         if not any(found.values()):
             raise workspace.Failed(f"nothing is stored in {options.store} yet")

@@ -41,12 +41,12 @@ class Payledger:
     title = "payledger"
 
     def __init__(self, space, build, tls=False, raft="", node_lines=None, label="payledger",
-                 client=None, top=""):
+                 client=None, top="", nodes=3):
         self.space = space
         self.build = build
         self.client = client or build  # the build whose `payledger` generates the load
         self.cluster = Configured(build, tls=tls, raft=raft, node_lines=node_lines, name="bench",
-                                  top=top, base=space.folder(label))
+                                  top=top, nodes=nodes, base=space.folder(label))
         self.tls = tls
         self.opened = 0  # accounts, by this program
         self.only = None  # nodes that clients use; all of them where None

@@ -2,11 +2,12 @@
 
 import os
 
-from . import pairs, payledger, scale, workspace
+from . import pairs, payledger, scale, single, workspace
 
 PAGE = os.path.join(payledger.ROOT, "docs", "performance.md")
 KINDS = {"loads": pairs.current_text, "network": pairs.network_text,
-         "postgres": pairs.rival_text, "tigerbeetle": pairs.rival_text, "scale": scale.text}
+         "postgres": pairs.rival_text, "tigerbeetle": pairs.rival_text, "scale": scale.text,
+         "single": single.text}
 
 
 def mark(name, place):
