@@ -55,6 +55,19 @@ uint64_t ledger_uncommitted_pages(const struct ledger *ledger);
 /* As store_room: the capacity left in map_bytes, free pages included. Any thread. */
 uint64_t ledger_room(struct ledger *ledger);
 
+struct ledger_size {
+    uint64_t index_bytes;    /* as store_index_bytes */
+    uint64_t records;        /* in the file */
+    uint64_t recent_records; /* of these, from `since_ns` on */
+};
+
+/* Any thread that may wait for the disk. The errors of reads. */
+enum status MUST_CHECK ledger_size(struct ledger *ledger, int64_t since_ns,
+                                   struct ledger_size *size);
+/* From now on, a page fault reads one page and not its neighbours. False if that failed. Any
+ * thread. */
+bool ledger_advise_random(struct ledger *ledger);
+
 /* The first damage that was met in the ledger's file, as a sentence that names table and key; ""
  * for none. Any thread; valid as long as the ledger. */
 const char *ledger_damage(const struct ledger *ledger);

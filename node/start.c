@@ -78,6 +78,8 @@ static enum exit_status ledger_start(struct start *start)
                                                    .data = node};
     struct scrubber_options scrubber_options = {.ledger = node->ledger,
                                                 .metrics = &node->metrics,
+                                                .ledger_path = datadir_ledger_path(node->dir),
+                                                .dir_fd = datadir_fd(node->dir),
                                                 .damaged = node_damaged,
                                                 .known = contradiction_known(node),
                                                 .data = node};

@@ -2,6 +2,8 @@
 #include "base/system/memory.h"
 
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 
 enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
@@ -32,4 +34,25 @@ void memory_unmap(void *memory, size_t size)
     if (memory != NULL) {
         (void)munmap(memory, size);
     }
+}
+
+bool memory_advise_random(const void *inside)
+{
+    FILE *maps = fopen("/proc/self/maps", "re");
+    if (maps == NULL) {
+        return false;
+    }
+    bool advised = false;
+    char *line = NULL;
+    size_t capacity = 0;
+    while (!advised && getline(&line, &capacity, maps) > 0) {
+        char *dash = NULL;
+        const uintptr_t first = strtoull(line, &dash, 16);
+        const uintptr_t end = strtoull(dash + 1, NULL, 16);
+        advised = first <= (uintptr_t)inside && (uintptr_t)inside < end &&
+                  madvise((void *)first, end - first, MADV_RANDOM) == 0;
+    }
+    free(line);
+    (void)fclose(maps);
+    return advised;
 }

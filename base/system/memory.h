@@ -2,6 +2,7 @@
 #ifndef BASE_MEMORY_H
 #define BASE_MEMORY_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 enum { MEMORY_LINE_BYTES = 64 }; /* of the processor's caches */
@@ -15,6 +16,9 @@ void memory_prefer_huge(void *memory, size_t size);
 void *memory_map(size_t size);
 /* NULL is allowed. */
 void memory_unmap(void *memory, size_t size);
+
+/* Stops the kernel's read-ahead in the mapping that contains this address. False if that failed. */
+bool memory_advise_random(const void *inside);
 
 /* Starts to load these bytes into the processor's caches. */
 static inline void memory_warm(const void *memory, size_t size)

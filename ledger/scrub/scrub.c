@@ -108,6 +108,7 @@ static enum status pass_begin(struct scrub *scrub)
     scrub->rows_checked = 0;
     memset(scrub->owned, 0, sizeof(scrub->owned));
     scrub->passed_over = 0;
+    scrub->ids_counted = 0;
     /* Only those that a pass before this one may have used: all together are 7 MB. */
     const uint32_t currencies =
         scrub->now.currencies_count < CURRENCIES_MAX ? scrub->now.currencies_count : CURRENCIES_MAX;
@@ -170,8 +171,10 @@ static enum status table_end(struct scrub *scrub, enum table table)
         return whole_table(scrub, table, "the newest rows are missing");
     }
     const bool at_once = scrub->mode == SCRUB_AT_ONCE;
-    if (rows_stay(scrub, table) && (scrub->table_rows < scrub->rows[table] ||
-                                    (at_once && scrub->table_rows > scrub->rows[table]))) {
+    const bool ids = table == TABLE_PAYMENT_IDS;
+    const uint64_t walked = ids ? scrub->ids_counted : scrub->table_rows;
+    if (rows_stay(scrub, table) &&
+        (walked < scrub->rows[table] || ((at_once || ids) && walked > scrub->rows[table]))) {
         return whole_table(scrub, table, "rows are missing, or are there twice");
     }
     return kind->scrub_end == NULL ? STATUS_OK : kind->scrub_end(scrub);
@@ -310,7 +313,7 @@ static enum status steps(struct scrub *scrub, uint32_t rows_max, bool *done)
     return STATUS_OK;
 }
 
-enum status scrub_step(struct scrub *scrub, uint32_t rows_max, bool *done)
+enum status scrub_step_more(struct scrub *scrub, uint32_t rows_max, bool *done)
 {
     assert(scrub != NULL && rows_max > 0 && done != NULL);
     enum status status = STATUS_OK;
@@ -330,13 +333,28 @@ enum status scrub_step(struct scrub *scrub, uint32_t rows_max, bool *done)
         const struct text key = {.data = scrub->shown_key, .size = scrub->shown_size};
         status = store_found_damage(scrub->txn, scrub->shown_table, key, scrub->finding.what);
     }
-    if (status != STATUS_OK || ended || scrub->mode == SCRUB_IN_PIECES) {
+    if (status != STATUS_OK || ended) {
         store_read_end(scrub->txn);
         scrub->txn = NULL;
     }
     if (status == STATUS_OK) {
         *done = ended;
     }
+    return status;
+}
+
+void scrub_pause(struct scrub *scrub)
+{
+    if (scrub->mode == SCRUB_IN_PIECES) {
+        store_read_end(scrub->txn);
+        scrub->txn = NULL;
+    }
+}
+
+enum status scrub_step(struct scrub *scrub, uint32_t rows_max, bool *done)
+{
+    const enum status status = scrub_step_more(scrub, rows_max, done);
+    scrub_pause(scrub);
     return status;
 }
 

@@ -63,6 +63,20 @@ void scrub_pass_over(struct scrub *scrub, const struct scrub_known *known);
  */
 enum status MUST_CHECK scrub_step(struct scrub *scrub, uint32_t rows_max, bool *done);
 
+/* As scrub_step, but keeps the transaction for the next call. scrub_pause or scrub_step ends it. */
+enum status MUST_CHECK scrub_step_more(struct scrub *scrub, uint32_t rows_max, bool *done);
+/* Ends the transaction of a pass in pieces, if it has one. */
+void scrub_pause(struct scrub *scrub);
+
+/* Appends where a pass in pieces stands, for this very program. Nothing between two passes. */
+void scrub_save(struct scrub *scrub, struct buffer *out);
+/*
+ * Lets a new scrub in pieces continue a saved pass. Its counts still hold, because the rows of a
+ * ledger follow from its journal. False, and nothing changes, unless the ledger still has the
+ * newest record that the pass saw. The caller checks that the ledger is the same file.
+ */
+bool scrub_resume(struct scrub *scrub, struct text saved);
+
 /* After STATUS_CORRUPT: was it a contradiction? False: a checksum or LMDB said it. */
 bool scrub_contradicts(const struct scrub *scrub, struct scrub_finding *finding);
 

@@ -28,6 +28,7 @@ struct scrub {
     uint64_t rows_checked;
     uint64_t table_rows;    /* of the table that is walked */
     uint64_t last_number;   /* there, where its keys are without gaps */
+    uint64_t ids_counted;   /* rows of payment_ids that lead to a record of the beginning */
     struct scrub_sum *sums; /* by currency number; CURRENCIES_MAX + 1 */
     /* By account number: how many entries it has. Where a pass sees one moment, its walk through
      * the accounts notes here what each side of a payment would look up again. NULL: it looks up.

@@ -371,10 +371,10 @@ enum status scrub_payment_at(struct scrub *scrub, const struct store_row *row, u
 }
 
 /*
- * Within one moment the payment is not looked up, which would be half of the pass's time: the walk
- * through the payments found a row here for each of them, which leads back to it, and no two of
- * them share a row. As many rows as payments can then be no others; the end of the pass compares
- * that. In pieces rows may have changed since that walk.
+ * A pass does not look up the payments of its beginning, which would read the journal in random
+ * order. The walk through the payments found a row here for each of them, which leads back to it
+ * and never changes. As many rows as payments can then be no others, and the table's end compares
+ * those numbers.
  */
 enum status scrub_payment_id(struct scrub *scrub, const struct store_row *row, const void *value)
 {
@@ -383,7 +383,8 @@ enum status scrub_payment_id(struct scrub *scrub, const struct store_row *row, c
     if (*seq > scrub->now.seq || row->key.size != sizeof(id->bytes)) {
         return scrub_wrong(scrub, row, "it leads beyond the payments");
     }
-    if (scrub->mode == SCRUB_AT_ONCE) {
+    if (scrub->walk.begun && *seq <= scrub->begin.seq) {
+        scrub->ids_counted++;
         return STATUS_OK;
     }
     const enum status status = scrub_payment_at(scrub, row, *seq);

@@ -5,6 +5,7 @@
 #include "ledger/storage/store_internal.h"
 
 #include "base/check.h"
+#include "base/system/memory.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -100,4 +101,27 @@ uint64_t store_room(struct store *store)
     const uint64_t reusable = atomic_load(&store->pages_reusable);
     const uint64_t used = (reusable < pages ? pages - reusable : pages) * stat.ms_psize;
     return info.me_mapsize > used ? info.me_mapsize - used : 0;
+}
+
+enum status store_index_bytes(struct store_txn *txn, uint64_t *bytes)
+{
+    static const enum table trees[] = {TABLE_OLD_IDS, TABLE_OLD_REFERENCES};
+    uint64_t sum = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(trees); i++) {
+        MDB_stat stat;
+        const int result = mdb_stat(txn->txn, txn->store->tables[trees[i]], &stat);
+        if (result != MDB_SUCCESS) {
+            return store_failed(txn->store, trees[i], NULL, result);
+        }
+        sum += (uint64_t)(stat.ms_branch_pages + stat.ms_leaf_pages) * stat.ms_psize;
+    }
+    *bytes = sum;
+    return STATUS_OK;
+}
+
+/* LMDB does not tell where its map is, but every row of a read transaction lies in it. */
+bool store_advise_random(struct store_txn *txn)
+{
+    struct store_row row;
+    return store_last(txn, TABLE_META, &row) == STATUS_OK && memory_advise_random(row.key.data);
 }

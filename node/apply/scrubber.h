@@ -1,5 +1,6 @@
 /*
- * The thread that scrubs the ledger for ever, at a low rate (ledger/scrub/scrub.h).
+ * The thread that scrubs the ledger for ever, at a pace that suits the node's load
+ * (ledger/scrub/scrub.h). It also measures the ledger's size (size_watch.h).
  */
 #ifndef NODE_SCRUBBER_H
 #define NODE_SCRUBBER_H
@@ -11,6 +12,9 @@ struct scrubber;
 struct scrubber_options {
     struct ledger *ledger;   /* borrowed until scrubber_close */
     struct metrics *metrics; /* borrowed */
+    /* For scrub_marker.h, both borrowed. Without a path, no pass is saved or continued. */
+    const char *ledger_path;
+    int dir_fd;
     /* Damage was found; does not return. On the scrubber's thread, as the next ones. */
     void (*damaged)(void *data, const char *what);
     /* Rows contradict each other: is that this node's fault? True: nobody knows yet, ask again.
@@ -23,7 +27,7 @@ struct scrubber_options {
 /* STATUS_NO_MEMORY. */
 enum status MUST_CHECK scrubber_open(struct scrubber **scrubber,
                                      const struct scrubber_options *options);
-/* Waits for the piece under way. NULL is fine. */
+/* Waits for the piece under way, and saves the pass. NULL is fine. */
 void scrubber_close(struct scrubber *scrubber);
 
 #endif

@@ -53,11 +53,6 @@ static void moment_append(char *text, size_t size, const struct seen *seen, int6
     }
 }
 
-static uint64_t megabytes(uint64_t bytes)
-{
-    return bytes >> 20;
-}
-
 /* ---- what is measured ----------------------------------------------------------------------
  * Each gives a number on the scale of its row's thresholds, and the sentence for it. */
 
@@ -102,7 +97,7 @@ static int64_t disk_low(const struct seen *seen, const struct cluster_node *node
     append(text, PROBLEM_TEXT_BYTES,
            "node %u has %" PRIu64 " MB of disk space left, and its reserve is %" PRIu64
            " MB: free disk space",
-           node->id, megabytes(free), megabytes(reserve));
+           node->id, free >> 20, reserve >> 20);
     return free == 0 ? 1000 : (int64_t)(reserve / (free / 1000 + 1));
 }
 
@@ -114,10 +109,24 @@ static int64_t percent(uint64_t part, uint64_t whole)
 static int64_t map_low(const struct seen *seen, const struct cluster_node *node, char *text)
 {
     (void)seen;
+    const uint64_t bytes = node->counters[METRIC_LEDGER_BYTES];
+    const uint64_t map = node->counters[METRIC_LEDGER_MAP_BYTES];
+    const int64_t used = percent(bytes, map);
+    const uint64_t later = bytes + MAP_WARN_WEEKS * node->counters[METRIC_LEDGER_GROWTH];
+    const bool soon = used < MAP_LOW_PERCENT && later > map - problems_map_reserve(map);
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u's ledger fills %" PRId64 " %% of map_mb%s: " MAP_REMEDY, node->id, used,
+           soon ? ", and at its present growth the rest within 4 weeks" : "");
+    return soon ? MAP_LOW_PERCENT : used;
+}
+
+static int64_t index_large(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
     const int64_t used =
-        percent(node->counters[METRIC_LEDGER_BYTES], node->counters[METRIC_LEDGER_MAP_BYTES]);
-    append(text, PROBLEM_TEXT_BYTES, "node %u's ledger fills %" PRId64 " %% of map_mb: " MAP_REMEDY,
-           node->id, used);
+        percent(node->counters[METRIC_INDEX_BYTES], node->counters[METRIC_MEMORY_LIMIT]);
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u's indexes need %" PRId64 " %% of its memory: add memory", node->id, used);
     return used;
 }
 
@@ -255,7 +264,7 @@ static const struct problem_row {
     {"node_silent", HELP_PROBLEMS, ABOUT_ANY, PROBLEM_BEGIN_MS, 10, NEVER, node_silent},
     {"node_behind", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 5, 60, node_behind},
     {"disk_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1000 / 4, 1000 * 10 / 12, disk_low},
-    {"map_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, map_low},
+    {"map_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, MAP_LOW_PERCENT, 95, map_low},
     {"memory_high", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, memory_high},
     {"descriptors_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, descriptors_low},
     {"clock_off", HELP_CLOCKS, ABOUT_HEARD, PROBLEM_BEGIN_MS, CLOCK_OFF_MS, CLOCK_OFF_ERROR_MS,
@@ -267,6 +276,7 @@ static const struct problem_row {
     {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},
     {"not_closed", HELP_PROBLEMS, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
     {"vote_withheld", HELP_TORN, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, vote_withheld},
+    {"index_exceeds_memory", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, NEVER, index_large},
 };
 
 /* ---- the sentence -------------------------------------------------------------------------- */

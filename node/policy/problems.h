@@ -10,8 +10,9 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 15, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 16, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
+    MAP_LOW_PERCENT = 80,
     PROBLEM_BEGIN_MS = 2000,
     PROBLEM_END_MS = 10000,
     WRONG_RESULT_S = 3600,  /* how long the problem wrong_result is shown */

@@ -82,6 +82,8 @@ WITHOUT_TEST = {
     "ledger/model/table_key.c": "tests/unit/ledger/test_table.c",
     "ledger/model/user_row.c": "tests/unit/ledger/rules/test_user.c",
     "ledger/storage/key_filter.c": "tests/unit/ledger/storage/test_store_keys.c",
+    "ledger/read/user_events.c": "tests/cluster/test_large_ledger.py",
+    "node/apply/scrub_marker.c": "tests/cluster/test_large_ledger.py",
     "ledger/api/sum.c": "tests/cluster/test_sums.py",
     "cli/commands/dry_run.c": "tests/cluster/test_simulate.py",
     "cli/commands/dry_run_parts.c": "tests/cluster/test_simulate.py",

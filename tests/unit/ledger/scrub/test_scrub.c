@@ -125,6 +125,70 @@ static void it_goes_round_while_payments_go_on(void **state)
     scrub_close(scrub);
 }
 
+/* Replaces the scrub by a new one. Returns whether that continues the saved pass. */
+static bool scrub_reopen(struct scrub **scrub, struct buffer *saved)
+{
+    buffer_clear(saved);
+    scrub_save(*scrub, saved);
+    scrub_close(*scrub);
+    check_ok(scrub_open(scrub, driver.ledger, SCRUB_IN_PIECES));
+    return scrub_resume(*scrub, text_in(saved));
+}
+
+static void a_pass_is_continued_after_each_step(void **state)
+{
+    (void)state;
+    uint64_t random = test_seed();
+    uint64_t first = PAYMENTS + 1;
+    struct scrub *scrub = NULL;
+    struct buffer saved;
+    fill(&random);
+    buffer_init(&saved, NOTE_BYTES_MAX / 2);
+    check_ok(scrub_open(&scrub, driver.ledger, SCRUB_IN_PIECES));
+    bool done = false;
+    for (uint32_t step = 0; !done; step++) {
+        check_ok(scrub_step(scrub, 100, &done));
+        const uint64_t checked = scrub_rows_checked(scrub);
+        assert_int_equal(scrub_reopen(&scrub, &saved), !done);
+        assert_true(scrub_rows_checked(scrub) == (done ? 0 : checked));
+        if (step % 8 == 0) {
+            make_payments(first, &random);
+            check_ok(ledger_commit(driver.ledger));
+            first += BATCH;
+        }
+    }
+    scrub_close(scrub);
+    buffer_deinit(&saved);
+}
+
+static void a_pass_is_not_continued_in_a_shorter_or_another_history(void **state)
+{
+    (void)state;
+    uint64_t random = test_seed();
+    struct scrub *scrub = NULL;
+    struct buffer saved;
+    bool done = false;
+    fill(&random);
+    buffer_init(&saved, NOTE_BYTES_MAX);
+    check_ok(scrub_open(&scrub, driver.ledger, SCRUB_IN_PIECES));
+    check_ok(scrub_step(scrub, 1000, &done));
+    scrub_save(scrub, &saved);
+    assert_true(saved.size > 0);
+    scrub_close(scrub);
+    driver_close(&driver);
+    driver_open(&driver);
+    driver_lead(&driver);
+    check_ok(scrub_open(&scrub, driver.ledger, SCRUB_IN_PIECES));
+    assert_false(scrub_resume(scrub, text_in(&saved)));
+    driver.now_ns += 1;
+    fill(&random);
+    assert_false(scrub_resume(scrub, text_in(&saved)));
+    assert_false(scrub_resume(scrub, TEXT("")));
+    assert_true(scrub_rows_checked(scrub) == 0);
+    scrub_close(scrub);
+    buffer_deinit(&saved);
+}
+
 /* Steps are short, and what is committed between them changes nothing: the totals of all accounts
  * are those of the moment when the pass began. */
 static void a_pass_at_once_sees_one_moment_in_short_steps(void **state)
@@ -321,6 +385,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_whole_ledger_passes),
         TEST(it_goes_round_while_payments_go_on),
+        TEST(a_pass_is_continued_after_each_step),
+        TEST(a_pass_is_not_continued_in_a_shorter_or_another_history),
         TEST(a_pass_at_once_sees_one_moment_in_short_steps),
         TEST(a_flipped_bit_is_noticed_or_changes_nothing),
     };

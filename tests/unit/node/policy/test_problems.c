@@ -134,6 +134,22 @@ static void each_begins_at_its_threshold(void **state)
     }
 }
 
+static void a_growing_ledger_is_reported_early(void **state)
+{
+    (void)state;
+    for (uint64_t late = 0; late < 2; late++) {
+        (void)set_up(NULL);
+        uint64_t *counters = status.nodes[1].counters;
+        counters[METRIC_LEDGER_BYTES] = 5 * GB; /* of 10 */
+        counters[METRIC_LEDGER_GROWTH] = late ? 13 * GB / 10 : 9 * GB / 10;
+        counters[METRIC_INDEX_BYTES] = (late ? 200 : 79) * GB / 10;
+        pass(10);
+        expect("map_low", 2, late ? NOTICE : WELL);
+        expect("index_exceeds_memory", 2, late ? NOTICE : WELL);
+    }
+    assert_non_null(strstr(find("map_low", 2)->text, "within 4 weeks: " MAP_REMEDY));
+}
+
 static void a_clock_is_off_in_both_directions(void **state)
 {
     (void)state;
@@ -403,7 +419,7 @@ static void the_documents_have_each_of_them(void **state)
         codes++;
         at += 6;
     }
-    assert_int_equal(codes, 4 + 11 * 3);
+    assert_int_equal(codes, 4 + 12 * 3);
     buffer_deinit(&out);
     status.payments_accepted = false;
     status.nodes[1].clock_offset_ns = -(int64_t)SECOND;
@@ -423,6 +439,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_healthy_cluster_has_none),
         TEST(each_begins_at_its_threshold),
+        TEST(a_growing_ledger_is_reported_early),
         TEST(a_clock_is_off_in_both_directions),
         TEST(it_begins_after_two_seconds_and_ends_after_ten),
         TEST(a_node_that_has_just_started_waits),
