@@ -115,7 +115,7 @@ class Payledger:
                                "--node", self.addresses(), timeout_s=timeout_s, env=env,
                                wrong=BENCH_WRONG)
 
-    def metrics(self, number):
+    def metrics(self, number: int) -> dict[str, float]:
         return asyncio.run(self.cluster.metrics(number))
 
     def stored(self) -> int:
