@@ -16,6 +16,7 @@
 #include "node/tools/join.h"
 #include "node/tools/missing.h"
 #include "node/tools/preflight.h"
+#include "node/tools/rebuild.h"
 #include "node/tools/survivor.h"
 #include "node/transfer/copy_check.h"
 
@@ -53,6 +54,11 @@ static const char *const USAGE =
     "  payledgerd check --from DIR [--full]\n"
     "      verify a stopped node's ledger, or a backup, without changing it;\n"
     "      --full also rebuilds the ledger from its journal and compares the two\n"
+    "\n"
+    "upgrade and compact (see docs/operations/upgrade.md):\n"
+    "  payledgerd rebuild --config FILE --node N [--fresh]\n"
+    "      rebuild the ledger beside the running node, which switches to it at its next\n"
+    "      start; an interrupted run continues, and --fresh starts over\n"
     "\n"
     "recover (see docs/operations/recovery.md):\n"
     "  payledgerd restore --config FILE --node N --from DIR [--until TIME | --until-seq N]\n"
@@ -213,6 +219,12 @@ static enum exit_status backup(struct invocation *invocation)
     return backup_run(&invocation->config, args_last(&invocation->args, "--to"));
 }
 
+static enum exit_status rebuild(struct invocation *invocation)
+{
+    fault_watch();
+    return rebuild_run(&invocation->config, args_has(&invocation->args, "--fresh"));
+}
+
 static enum exit_status restore(struct invocation *invocation)
 {
     const struct args *args = &invocation->args;
@@ -274,6 +286,7 @@ static const struct verb {
      OPTIONS(NODE_OPTIONS, OPTION("--full", NULL), OPTION("--from", "DIR")),
      {NULL}},
     {"backup", backup, true, OPTIONS(NODE_OPTIONS, OPTION("--to", "DIR")), {"--to"}},
+    {"rebuild", rebuild, true, OPTIONS(NODE_OPTIONS, OPTION("--fresh", NULL)), {NULL}},
     {"restore",
      restore,
      true,

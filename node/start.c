@@ -13,6 +13,8 @@
 #include "node/transfer/transfer.h"
 #include "node/wiring.h"
 
+#include <stdio.h>
+
 static const char *const PART = "node";
 
 /* What the earlier states of this start have found. */
@@ -247,6 +249,16 @@ static uint64_t index_peek(struct node *node)
     return index;
 }
 
+static void conversion_show(void *data, uint64_t seq, uint64_t last)
+{
+    struct node *node = data;
+    char reason[PROBE_REASON_BYTES];
+    (void)snprintf(reason, sizeof(reason),
+                   "the node is starting: rebuilding the ledger, at seq %llu of %llu",
+                   (unsigned long long)seq, (unsigned long long)last);
+    probe_tell(node->port.probe, reason);
+}
+
 static enum exit_status format_fit(struct start *start)
 {
     struct node *node = start->node;
@@ -255,8 +267,9 @@ static enum exit_status format_fit(struct start *start)
                                  "if it has another store format");
     fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
     fault_suspect(true);
-    const enum status status = convert_ledger(datadir_ledger_path(node->dir),
-                                              node->config->map_bytes, error, sizeof(error));
+    const struct convert_watch watch = {.on_progress = conversion_show, .data = node};
+    const enum status status = convert_node_ledger(
+        datadir_ledger_path(node->dir), node->config->map_bytes, &watch, error, sizeof(error));
     if (status == STATUS_CORRUPT && node->peers_count > 0) {
         node->opened_index = index_peek(node); /* the log must still reach it */
         node_damaged(node, error);
@@ -267,7 +280,9 @@ static enum exit_status format_fit(struct start *start)
                   "%s. Nothing was changed: the version that wrote the ledger can still use it",
                   error);
     }
-    return status == STATUS_OK ? EXIT_DONE : start_exit(status);
+    return status == STATUS_OK      ? EXIT_DONE
+           : status == STATUS_AGAIN ? EXIT_AGAIN
+                                    : start_exit(status);
 }
 
 static enum exit_status network_await(struct start *start)

@@ -21,11 +21,23 @@ enum status MUST_CHECK convert_remake(const char *from, const char *to, uint64_t
                                       struct remade *remade, char *error, size_t error_size);
 
 /*
- * Brings the ledger in this directory, which nobody writes, into this program's format: made anew
- * beside it, and exchanged in one step. One that is so already is left alone, and one that can not
- * be opened at all: who opens it next says why. Errors as above.
+ * Brings the ledger in this directory, which nobody writes, into this program's format. It rebuilds
+ * the ledger in PATH.next (next_ledger.h), continuing any earlier work, and exchanges the two. A
+ * ledger that has this format is exchanged only if PATH.next is usable, and is never an error. A
+ * ledger that does not open is left to its next user. Errors as above, and STATUS_AGAIN:
+ * `payledgerd rebuild` is running.
  */
 enum status MUST_CHECK convert_ledger(const char *path, uint64_t map_bytes, char *error,
                                       size_t error_size);
+
+struct convert_watch {
+    void (*on_progress)(void *data, uint64_t seq, uint64_t last);
+    void *data;
+};
+
+/* The same at a node's start, which also keeps PATH.next if a later run can continue it. */
+enum status MUST_CHECK convert_node_ledger(const char *path, uint64_t map_bytes,
+                                           const struct convert_watch *watch, char *error,
+                                           size_t error_size);
 
 #endif

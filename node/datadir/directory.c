@@ -143,7 +143,7 @@ static bool link_remove(const char *path)
 
 void directory_remove_ledger(const char *path)
 {
-    static const char *const names[] = {"data.mdb", "lock.mdb", DIRECTORY_LOST};
+    static const char *const names[] = {"data.mdb", "lock.mdb", DIRECTORY_REBUILT, DIRECTORY_LOST};
     char file[PATH_BYTES_MAX + 64];
     if (link_remove(path)) {
         return;

@@ -14,6 +14,8 @@
 #define DIRECTORY_PROBE ".probe-"
 /* The root of an ext4 file system has this directory, and so has a copy of such a root. */
 #define DIRECTORY_LOST "lost+found"
+/* An empty file in the directory of a rebuilt ledger that is not in use yet (next_ledger.c). */
+#define DIRECTORY_REBUILT "rebuilt"
 
 /* What was made, renamed or removed in it is so for good. False with errno. */
 bool directory_sync(const char *path);

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/system/log.h"
 #include "node/datadir/datadir.h"
+#include "node/datadir/directory.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -18,6 +19,7 @@
 
 /* A signal handler has no other way to know. */
 static volatile sig_atomic_t mark_fd = -1;
+static volatile sig_atomic_t discard_fd = -1;
 static _Atomic uint64_t log_index;
 static_assert(ATOMIC_LLONG_LOCK_FREE == 2, "a signal handler reads it");
 static _Thread_local volatile sig_atomic_t suspected;
@@ -49,6 +51,16 @@ static void say(const char *text, size_t size)
     log_flush(LOG_STOP_MS);
     const ssize_t written = write(STDERR_FILENO, text, size);
     (void)written;
+}
+
+static void discard_if_wanted(void)
+{
+    static const char text[] = "error disk: the process crashed while continuing ledger.next, "
+                               "which may be corrupt and is discarded: try again\n";
+    if (discard_fd >= 0 && unlinkat((int)discard_fd, DIRECTORY_REBUILT, 0) == 0) {
+        say(text, sizeof(text) - 1);
+        _exit(EXIT_DISK);
+    }
 }
 
 enum mapped { MAPPED_OTHER, MAPPED_LEDGER, MAPPED_LOCK };
@@ -115,6 +127,7 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
     /* A signal that a process sent has no address. */
     const enum mapped file = info->si_code > 0 ? mapped_at((uintptr_t)info->si_addr) : MAPPED_OTHER;
     if (file == MAPPED_LEDGER) {
+        discard_if_wanted();
         mark();
     }
     say(texts[file], strlen(texts[file]));
@@ -133,6 +146,7 @@ static void on_crash(int number)
 {
     static const char text[] =
         "error disk: the process crashed while reading the ledger's file: the file is corrupt\n";
+    discard_if_wanted();
     if (suspected != 0) {
         mark();
         say(text, sizeof(text) - 1);
@@ -156,6 +170,11 @@ void fault_watch(void)
 void fault_mark_in(int dir_fd)
 {
     mark_fd = dir_fd;
+}
+
+void fault_discard_in(int dir_fd)
+{
+    discard_fd = dir_fd;
 }
 
 void fault_log_index(uint64_t index)

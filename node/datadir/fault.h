@@ -18,6 +18,12 @@ void fault_watch(void);
  */
 void fault_mark_in(int dir_fd);
 
+/*
+ * While this process reads the rebuilt ledger of an earlier run, a fault removes DIRECTORY_REBUILT
+ * from its directory and leaves no mark. The next run then does without that ledger. -1 ends this.
+ */
+void fault_discard_in(int dir_fd);
+
 /* What the mark says: up to this raft index the log must reach (datadir_mark_index). It only grows.
  * The core's thread, or before there is one. */
 void fault_log_index(uint64_t index);

@@ -5,6 +5,7 @@
 #include "node/legacy/legacy_internal.h"
 
 #include "base/check.h"
+#include "base/system/progress.h"
 #include "ledger/archive/replay.h"
 #include "ledger/model/codec.h"
 #include "node/datadir/note.h"
@@ -160,9 +161,12 @@ static enum status records_import(struct old_store *old, struct ledger *ledger)
     struct buffer record;
     buffer_init(&record, RECORD_BYTES_MAX);
     enum status status = ledger_replay_begin(ledger);
+    struct progress progress = progress_begin("importing", old->position.seq, "records");
     for (uint64_t seq = 1; seq <= old->position.seq && status == STATUS_OK; seq++) {
+        progress_show(&progress, seq);
         status = record_import(old, seq, &record, ledger);
     }
+    progress_clear(&progress);
     buffer_deinit(&record);
     if (status == STATUS_OK) {
         status = ledger_replay_end(ledger, old->position.index);

@@ -10,14 +10,13 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
-#include "base/system/process.h"
 #include "base/system/progress.h"
 #include "ledger/archive/archive.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/identity.h"
-#include "node/tools/backup_barrier.h"
 #include "node/tools/backup_files.h"
 #include "node/tools/backup_process.h"
+#include "node/tools/live_ledger.h"
 #include "node/tools/survivor.h"
 
 #include <errno.h>
@@ -26,20 +25,12 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { BACKUP_BYTES_PER_US = 20, CROWDED_RESTS = 5, NICE_LOWEST = 19 };
-enum { WRITTEN_WAIT_MS = 10 * COMMIT_PERIOD_MS_MAX, WRITTEN_POLL_MS = 25 };
-
 struct backup {
     const struct config *config;
-    char ledger_path[PATH_BYTES_MAX + 8];
-    struct ledger *ledger;
-    bool is_complete;                  /* the position covers all acknowledged payments */
-    char reason[BARRIER_REASON_BYTES]; /* why it may not */
+    struct live_ledger source; /* the backup ends at its position */
     struct identity identity;
-    struct position position; /* where the backup will end */
     struct backup_files files;
     int lock_fd;
-    uint64_t cpu_us, preemptions; /* at the last rest */
 };
 
 static enum exit_status tell(enum exit_status status, const char *path, const char *what)
@@ -59,70 +50,25 @@ static enum exit_status identity_find(struct backup *backup)
     return found == STATUS_OK ? EXIT_DONE : tell(EXIT_DATA, data, "contains no node data");
 }
 
-/* Opening it again also finds a ledger that a state transfer has replaced. */
-static enum exit_status source_open(struct backup *backup)
-{
-    static struct metrics metrics;
-    char error[512];
-    const struct ledger_options options = {.path = backup->ledger_path,
-                                           .map_bytes = backup->config->map_bytes,
-                                           .metrics = &metrics,
-                                           .read_only = true,
-                                           .records_only = true};
-    ledger_close(backup->ledger);
-    backup->ledger = NULL;
-    backup_signals_defer(true);
-    const enum status status = ledger_open(&backup->ledger, &options, error, sizeof(error));
-    backup_signals_defer(false);
-    if (status == STATUS_NO_MEMORY) {
-        return tell(EXIT_DISK, error, "cannot map `map_mb` of address space: check `ulimit -v`");
-    }
-    if (status != STATUS_OK) {
-        return tell(status == STATUS_NEWER ? EXIT_NEWER : EXIT_DATA, "", error);
-    }
-    backup->position = ledger_written(backup->ledger);
-    return EXIT_DONE;
-}
-
-static enum exit_status running_source_open(struct backup *backup)
-{
-    uint64_t seq = 0;
-    const bool passed = backup_barrier(backup->config, &seq, backup->reason);
-    const uint64_t end_ms = clock_monotonic_ms(clock_system()) + WRITTEN_WAIT_MS;
-    enum exit_status status = source_open(backup);
-    while (passed && status == EXIT_DONE && backup->position.seq < seq &&
-           clock_monotonic_ms(clock_system()) < end_ms) {
-        (void)usleep(WRITTEN_POLL_MS * 1000);
-        status = source_open(backup);
-    }
-    backup->is_complete = passed && backup->position.seq >= seq;
-    if (passed && !backup->is_complete) {
-        (void)snprintf(backup->reason, sizeof(backup->reason),
-                       "the node has not written seq %llu to its ledger within %d s. Check its "
-                       "disk, or back up beside another node",
-                       (unsigned long long)seq, WRITTEN_WAIT_MS / 1000);
-    }
-    return status;
-}
-
 /* Only in a cluster of one does a stopped node know all payments. After a crash, the last ones are
  * in its log alone. */
 static enum exit_status stopped_source_open(struct backup *backup)
 {
-    const enum exit_status status = source_open(backup);
+    const enum exit_status status = live_ledger_open(&backup->source);
     if (status != EXIT_DONE || backup->config->nodes_count > 1) {
-        (void)snprintf(backup->reason, sizeof(backup->reason),
+        (void)snprintf(backup->source.reason, sizeof(backup->source.reason),
                        "the node is not running. Start it, or back up beside another node");
         return status;
     }
     char error[BARRIER_REASON_BYTES / 2];
     bool ahead = false;
     backup_signals_defer(true);
-    const enum status read = survivor_log_ahead(backup->config->data, backup->files.path,
-                                                &backup->position, &ahead, error, sizeof(error));
+    const enum status read =
+        survivor_log_ahead(backup->config->data, backup->files.path, &backup->source.position,
+                           &ahead, error, sizeof(error));
     backup_signals_defer(false);
-    backup->is_complete = read == STATUS_OK && !ahead;
-    (void)snprintf(backup->reason, sizeof(backup->reason),
+    backup->source.is_complete = read == STATUS_OK && !ahead;
+    (void)snprintf(backup->source.reason, sizeof(backup->source.reason),
                    "the node is not running, and its log %s%s. Start it, and back up again",
                    read == STATUS_OK ? "has commands that its ledger lacks" : "cannot be read: ",
                    read == STATUS_OK ? "" : error);
@@ -172,9 +118,9 @@ static enum exit_status end_find(struct backup *backup, struct archive_piece *en
             EXIT_DATA, path,
             "is the backup of another cluster; a restored cluster needs a new backup directory");
     }
-    if (end->last > backup->position.seq) {
+    if (end->last > backup->source.position.seq) {
         return tell(EXIT_AGAIN, path,
-                    backup->is_complete
+                    backup->source.is_complete
                         ? "is ahead of this node, although the node is up to date: the cluster "
                           "may have lost payments. See docs/operations/recovery.md"
                         : "is ahead of this node, which may still catch up");
@@ -182,29 +128,11 @@ static enum exit_status end_find(struct backup *backup, struct archive_piece *en
     return EXIT_DONE;
 }
 
-/*
- * Priorities count only within one control group or session, and cron has its own. So where others
- * have wanted the processor, it rests for a multiple of what it has taken.
- */
-static void rest(void *data, size_t bytes)
-{
-    struct backup *backup = data;
-    const uint64_t cpu_us = process_cpu_us();
-    const uint64_t preemptions = process_thread_preemptions();
-    const uint64_t crowded_us =
-        preemptions != backup->preemptions ? CROWDED_RESTS * (cpu_us - backup->cpu_us) : 0;
-    const uint64_t paced_us = bytes / BACKUP_BYTES_PER_US;
-    backup->cpu_us = cpu_us;
-    backup->preemptions = preemptions;
-    backup_signals_defer(false);
-    (void)usleep((useconds_t)(crowded_us > paced_us ? crowded_us : paced_us));
-    backup_signals_defer(true);
-}
-
 /* The last digest is the ledger's own: all records before it are those that made the ledger. */
 static enum exit_status digest_check(const struct backup *backup, const struct archive_piece *end)
 {
-    return end->last < backup->position.seq || digest_equal(&end->digest, &backup->position.digest)
+    return end->last < backup->source.position.seq ||
+                   digest_equal(&end->digest, &backup->source.position.digest)
                ? EXIT_DONE
                : tell(EXIT_DATA, backup->config->data,
                       "the ledger's journal and the backup together do not match the ledger's "
@@ -219,17 +147,18 @@ static enum exit_status pieces_write(struct backup *backup, struct archive_piece
     backup_signals_defer(true);
     const uint64_t begin = end->last;
     struct progress progress =
-        progress_begin("backing up", backup->position.seq - begin, "records");
-    while (status == EXIT_DONE && end->last < backup->position.seq) {
+        progress_begin("backing up", backup->source.position.seq - begin, "records");
+    while (status == EXIT_DONE && end->last < backup->source.position.seq) {
         progress_show(&progress, end->last - begin);
         end->first = end->last + 1;
         buffer_clear(&bytes);
         const enum status written =
-            archive_write(backup->ledger, end, backup->position.seq, rest, backup, &bytes);
+            archive_write(backup->source.ledger, end, backup->source.position.seq, live_ledger_rest,
+                          &backup->source, &bytes);
         progress_clear(&progress);
         if (written != STATUS_OK) {
             status = tell(written == STATUS_CORRUPT ? EXIT_DATA : EXIT_DISK, backup->config->data,
-                          written == STATUS_CORRUPT ? ledger_damage(backup->ledger)
+                          written == STATUS_CORRUPT ? ledger_damage(backup->source.ledger)
                                                     : status_text(written));
             break;
         }
@@ -240,7 +169,7 @@ static enum exit_status pieces_write(struct backup *backup, struct archive_piece
             status = status == EXIT_DONE ? status : tell(status, "", backup->files.error);
         }
     }
-    if (status == EXIT_DONE && backup->is_complete && end->last == 0) {
+    if (status == EXIT_DONE && backup->source.is_complete && end->last == 0) {
         status = backup_files_mark_empty(&backup->files);
         status = status == EXIT_DONE ? status : tell(status, "", backup->files.error);
     }
@@ -254,41 +183,41 @@ static enum exit_status end_tell(const struct backup *backup, const char *to,
 {
     char time[TIME_TEXT_BYTES];
     char digest[DIGEST_HEX_BYTES];
-    time_format(backup->position.time_ns, time);
+    time_format(backup->source.position.time_ns, time);
     digest_format(&end->digest, digest);
     (void)printf("%s %s seq %llu, time %s, digest %s: %llu new\n", to,
-                 backup->is_complete ? "has all up to" : "ends at", (unsigned long long)end->last,
-                 time, digest, (unsigned long long)added);
-    if (!backup->is_complete) {
+                 backup->source.is_complete ? "has all up to" : "ends at",
+                 (unsigned long long)end->last, time, digest, (unsigned long long)added);
+    if (!backup->source.is_complete) {
         (void)fprintf(stderr,
                       "payledgerd: %s: has everything in this node's ledger, but the cluster may "
                       "be further ahead: %s\n",
-                      to, backup->reason);
+                      to, backup->source.reason);
     }
-    return backup->is_complete ? EXIT_DONE : EXIT_AGAIN;
+    return backup->source.is_complete ? EXIT_DONE : EXIT_AGAIN;
 }
 
 enum exit_status backup_run(const struct config *config, const char *to)
 {
     struct backup backup = {.config = config, .lock_fd = -1};
     struct archive_piece end;
-    (void)snprintf(backup.ledger_path, sizeof(backup.ledger_path), "%s/ledger", config->data);
-    if (!backup_process_own_id(backup.ledger_path)) {
+    if (!live_ledger_init(&backup.source, config)) {
         return EXIT_AGAIN;
     }
     enum exit_status status = identity_find(&backup);
     status = status == EXIT_DONE ? target_open(&backup, to) : status;
     if (status == EXIT_DONE) {
         /* If the node is stopped, whatever answers at its address is another node. */
-        status = backup_ledger_in_use(backup.ledger_path) ? running_source_open(&backup)
-                                                          : stopped_source_open(&backup);
+        status = backup_ledger_in_use(backup.source.path)
+                     ? live_ledger_open_complete(&backup.source)
+                     : stopped_source_open(&backup);
     }
-    (void)!nice(NICE_LOWEST);
+    live_ledger_yield();
     status = status == EXIT_DONE ? end_find(&backup, &end) : status;
     const uint64_t before = status == EXIT_DONE ? end.last : 0;
     status = status == EXIT_DONE ? pieces_write(&backup, &end) : status;
     status = status == EXIT_DONE ? end_tell(&backup, to, &end, end.last - before) : status;
-    ledger_close(backup.ledger);
+    ledger_close(backup.source.ledger);
     backup_files_close(&backup.files);
     if (backup.lock_fd >= 0) {
         (void)close(backup.lock_fd);

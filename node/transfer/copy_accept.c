@@ -69,6 +69,8 @@ void copy_left_remove(struct node *node)
     journal_files_remove(node);
     (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR ".remade", datadir_path(node->dir));
     directory_remove_ledger(dir);
+    (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR ".next", datadir_path(node->dir));
+    directory_remove_ledger(dir);
 }
 
 void copy_exchange(struct node *node, const char *dir, uint64_t index, bool readable)

@@ -18,6 +18,7 @@ from releases import ARCHIVES, SECOND
 
 SNAPSHOT_PAYMENTS = 280  # with PAD, their entries exceed snapshot_mb = 1
 PAD = {"pad": "x" * 3900}
+OLD_PAGE = b"a page of the old ledger"
 BACKUP = ("backup", "--to", "backup")
 RESTORE = ("restore", "--from", "backup")
 ACCEPT_LOSS = ("restore", "--from", "survivor", "--accept-loss")
@@ -174,6 +175,20 @@ async def earlier_format(run: Run) -> Scene:
     return Scene(cluster, "bank:A", "shop:A", ids)
 
 
+async def rebuilt(run: Run) -> Scene:
+    """The victim's ledger.next/ lacks the last payments, and its ledger has an unused page."""
+    scene = await plain(run)
+    done = await run_daemon(scene.cluster, ("rebuild",), VICTIM, {})
+    assert done.returncode == 0, done
+    aside = (folder(scene.cluster) / "ledger.next").rename(folder(scene.cluster) / "aside")
+    await episode(run, scene)
+    aside.rename(folder(scene.cluster) / "ledger.next")
+    with open(folder(scene.cluster) / "ledger/data.mdb", "r+b") as file:
+        file.seek(1 << 20, os.SEEK_END)
+        file.write(OLD_PAGE.ljust(4096))
+    return scene
+
+
 async def copied(run: Run) -> Scene:
     """The victim's directory is a copy, with a stale open segment and an earlier log."""
     scene = await plain(run)
@@ -249,6 +264,15 @@ async def keeps_both_logs(trial: Trial) -> None:
         assert list(own.glob(f"raft.old*/{path.name}")), f"{path.name} is gone"
 
 
+async def has_switched(trial: Trial) -> None:
+    """The next start ends with the rebuilt ledger, and with nothing of the old one."""
+    trial.cluster.start(PEER, VICTIM)
+    await trial.wait("a payment", trial.pays)
+    own = folder(trial.cluster)
+    assert [path.name for path in own.glob("ledger*")] == ["ledger"]
+    assert OLD_PAGE not in (own / "ledger/data.mdb").read_bytes()
+
+
 async def restore_backup(trial: Trial) -> None:
     trial.cluster.kill(*trial.cluster.nodes)
     shutil.rmtree(folder(trial.cluster).parent)
@@ -271,9 +295,14 @@ PROCEDURES = {
     "repair in steps": Procedure(marked_corrupt, "rename ledger.new", exchanges=False,
                                  covers=r"^rename ledger(\.new|\.swap.*)?$"),
     "log repair": Procedure(flipped_entry, "unlink raft/#-#", covers=SEGMENTS),
-    "conversion": Procedure(earlier_format, "rmdir ledger.remade", covers="ledger"),
-    "conversion in steps": Procedure(earlier_format, "rename ledger.remade", exchanges=False,
+    "conversion": Procedure(earlier_format, "rmdir ledger.next", covers="ledger"),
+    "conversion in steps": Procedure(earlier_format, "rename ledger.next", exchanges=False,
                                      covers="^rename ledger"),
+    "rebuild": Procedure(rebuilt, "create ledger.next/data.mdb", ("rebuild", "--fresh"),
+                         covers=r"ledger\.next", then=has_switched),
+    "switch": Procedure(rebuilt, "rmdir ledger.next", covers="ledger", then=has_switched),
+    "switch in steps": Procedure(rebuilt, "rename ledger.next", exchanges=False,
+                                 covers="^rename ledger", then=has_switched),
     "rejoin": Procedure(copied, "unlink doubt", covers=NOT_ROUTINE, needs=(PEER, DOWN), joins=True,
                         then=keeps_both_logs),
     "join": Procedure(emptied, "rename identity", ("join",), needs=(PEER, DOWN), joins=True,

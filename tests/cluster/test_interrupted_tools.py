@@ -27,3 +27,8 @@ async def restore_with_loss(run):
 @case(300, slow=True)
 async def restore_of_a_standby(run):
     await sweep(run, PROCEDURES["restore --continue"])
+
+
+@case(300, slow=True)
+async def rebuild(run):
+    await sweep(run, PROCEDURES["rebuild"])

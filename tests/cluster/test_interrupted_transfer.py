@@ -25,6 +25,16 @@ async def conversion_without_rename_exchange(run):
 
 
 @case(300, slow=True)
+async def switch_to_a_rebuilt_ledger(run):
+    await sweep(run, PROCEDURES["switch"])
+
+
+@case(300, slow=True)
+async def switch_without_rename_exchange(run):
+    await sweep(run, PROCEDURES["switch in steps"])
+
+
+@case(300, slow=True)
 async def repair_of_a_corrupt_ledger(run):
     await sweep(run, PROCEDURES["repair"])
 

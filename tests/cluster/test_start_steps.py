@@ -33,7 +33,7 @@ async def check_whole(run, cluster, answers):
 async def a_signal_ends_a_long_step(run):
     cluster, answers = old_cluster(run)
     library = preloaded(run, cluster, "tests/cluster/stalled_sync.c")
-    steps = (("ledger.remade/", signal.SIGTERM), ("ledger.remade/", signal.SIGINT),
+    steps = (("ledger.next/", signal.SIGTERM), ("ledger.next/", signal.SIGINT),
              ("node1/raft", signal.SIGTERM))  # the conversion, and loading the log
     for count, (path, number) in enumerate(steps, 1):
         cluster.start(1, env={"LD_PRELOAD": library, "PAYLEDGER_TEST_STALL": path})
@@ -44,7 +44,7 @@ async def a_signal_ends_a_long_step(run):
         cluster.signal(1, number)
         assert await cluster.wait_exit(1, 5) == 0
     await check_whole(run, cluster, answers)
-    assert "ledger.remade" not in os.listdir(cluster.data_dir(1))
+    assert "ledger.next" not in os.listdir(cluster.data_dir(1))
 
 
 def follow_the_message(cluster, number, prefix=()):
@@ -105,7 +105,7 @@ async def a_part_that_is_a_mount_is_rejected_by_name(run):
             check_rejected(cluster, mounted(disk, path), number, part, verb)
         follow_the_message(cluster, number, mounted(disk, path))
     await check_whole(run, cluster, answers)
-    assert "ledger.remade" not in os.listdir(cluster.data_dir(2))
+    assert "ledger.next" not in os.listdir(cluster.data_dir(2))
 
     new = run.cluster(nodes=1)
     new.make_pki()
