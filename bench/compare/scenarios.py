@@ -45,6 +45,8 @@ ALL = (
              upkeep.replace),
     Scenario("backup", "the whole ledger is backed up beside the leader",
              "p99 of payments meanwhile at most 1.5 x", upkeep.backup),
+    Scenario("rebuild", "a follower of 75058d70 is rebuilt, and restarted with this build",
+             "p99 of payments meanwhile at most 2.5 x; ready within 10 s", upkeep.rebuild),
     Scenario("restore", "a node is made from a backup", "at least 100,000 payments a second",
              upkeep.restore),
 )

@@ -1,4 +1,5 @@
-"""Targets of an operator's tasks: a node is replaced, a backup runs, a cluster is restored."""
+"""Targets of an operator's tasks: a node is replaced, a backup or a rebuild runs, a cluster is
+restored."""
 
 import asyncio
 import concurrent.futures
@@ -10,15 +11,18 @@ import threading
 import time
 
 from . import figures, payledger, rounds
-from .context import SINGLE
+from .context import SINGLE, Skipped
 from .speed import Outcome, ms, rates
-from .state import COPY_RATE, COPY_WAIT_S, settle_disk
+from .state import COPY_RATE, COPY_WAIT_S, settle_disk, time_to_ready
 from .workspace import Wrong
 
 NAME = "payledger-upkeep"
 REPLACE_S_MAX = 120
 BACKUP_TIMES = 1.5
 RESTORED_PER_S = 100_000
+EARLIER_RELEASE = "75058d70"
+REBUILD_TIMES = 2.5
+SWITCH_S_MAX = 10
 PROGRAM_S_MAX = 3600
 
 
@@ -134,3 +138,40 @@ def restore(context):
             f"took {backup_s:.1f} s and {size / stored:.0f} bytes a payment")
     return Outcome(text, stored / restore_s >= RESTORED_PER_S,
                    {"stored": stored, "restore_s": restore_s, "backup_s": backup_s, "bytes": size})
+
+
+def rebuild(context):
+    """A cluster of the earlier release. One follower is rebuilt under load, and then upgraded."""
+    old = os.path.join(payledger.ROOT, "build", "releases", EARLIER_RELEASE)
+    if not os.access(os.path.join(old, "payledgerd"), os.X_OK):
+        raise Skipped(f"run scripts/build-release {EARLIER_RELEASE}")
+    with contextlib.closing(payledger.Payledger(context.space, old, label=NAME + "-old")) as system:
+        system.start()
+        stored = system.fill(context.settings.payments, SINGLE.accounts, context.settings.fill_s)
+        settle_disk(system)
+        cluster = system.cluster
+        cluster.build = context.build
+        number = asyncio.run(cluster.follower())
+        system.only = [one for one in cluster.nodes if one != number]
+        rebuilds_s = []
+
+        def alone():
+            return context.open_loop(system, COPY_RATE, context.seconds)
+
+        def beside():
+            with again_and_again(
+                    lambda: rebuilds_s.append(daemon(cluster, "rebuild", number, "--fresh")[0])):
+                return alone()
+        found = context.alternate({"without": alone, "with": beside})
+        with again_and_again(alone):
+            daemon(cluster, "rebuild", number)
+            asyncio.run(cluster.terminate(number, payledger.READY_S))
+            ready_s = time_to_ready(system, number)
+        if "switched to the rebuilt ledger" not in cluster.log_text(number):
+            raise Wrong(f"node {number} did not switch: {cluster.tails()}")
+    times = found["with"]["latency_us"]["p99"] / found["without"]["latency_us"]["p99"]
+    text = (f"{stored:,} payments, {COPY_RATE:,}/s meanwhile: rebuilt in {max(rebuilds_s):.0f} s; "
+            f"p99 {ms(found['with'], 'p99')}, {figures.ratio_text(times)} x that without; ready "
+            f"{ready_s:.1f} s after the restart")
+    return Outcome(text, times <= REBUILD_TIMES and ready_s <= SWITCH_S_MAX,
+                   {"stored": stored, "ready_s": ready_s, "rebuilds_s": rebuilds_s, **rates(found)})
