@@ -134,6 +134,11 @@ void ledger_replay_detach(struct ledger *ledger)
     ledger->position.index = 0;
 }
 
+uint64_t ledger_replayed_erasure(const struct ledger *ledger)
+{
+    return ledger->erasure_seq;
+}
+
 enum status ledger_replay_sync(struct ledger *ledger)
 {
     return ledger_replay_end(ledger, ledger->position.index);
@@ -177,6 +182,7 @@ enum status ledger_replay_all(struct ledger *source, struct ledger *rebuilt)
     assert(rebuilt->position.seq == 0);
     struct position end = source->written;
     enum status status = STATUS_OK;
+    ledger_level_set(rebuilt, end.level);
     while (status == STATUS_OK && rebuilt->position.seq < end.seq) {
         status = ledger_replay_next(rebuilt, source, NULL, NULL);
     }

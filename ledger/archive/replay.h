@@ -29,6 +29,9 @@ enum status MUST_CHECK ledger_replay_next(struct ledger *ledger, struct ledger *
  * is thus known to be at no entry of any log. */
 void ledger_replay_detach(struct ledger *ledger);
 
+/* The seq of the newest metadata.erase that was replayed since the ledger was opened, or 0. */
+uint64_t ledger_replayed_erasure(const struct ledger *ledger);
+
 /* Makes the records replayed so far durable. More may follow. */
 enum status MUST_CHECK ledger_replay_sync(struct ledger *ledger);
 

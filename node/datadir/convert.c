@@ -150,6 +150,13 @@ static enum status conversion_run(struct conversion *conversion)
         conversion->keeps = conversion->keeps || next_ledger_can_resume(next, status);
         return status;
     }
+    const uint64_t erasure = ledger_replayed_erasure(next->ledger);
+    if (erasure != 0 && !conversion->is_needed) {
+        log_warn(PART,
+                 "metadata was erased after the rebuild, at seq %llu: its text may remain in old "
+                 "pages until the next `payledgerd rebuild --fresh` and restart",
+                 (unsigned long long)erasure);
+    }
     return next_ledger_install(next, &end);
 }
 
@@ -173,7 +180,7 @@ enum status convert_node_ledger(const char *path, uint64_t map_bytes,
     conversion.is_needed = ledger_format(conversion.source) != ledger_store_format();
     status = conversion_run(&conversion);
     const bool was_locked = conversion.next.is_locked;
-    const bool keeps = watch != NULL && conversion.keeps;
+    const bool keeps = conversion.keeps && (watch != NULL || !conversion.is_needed);
     next_ledger_close(&conversion.next, keeps);
     if (status == STATUS_OK) {
         log_info(PART,

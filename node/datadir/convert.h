@@ -35,7 +35,7 @@ struct convert_watch {
     void *data;
 };
 
-/* The same at a node's start, which also keeps PATH.next if a later run can continue it. */
+/* The same at a node's start. A failed conversion keeps PATH.next if a later run can use it. */
 enum status MUST_CHECK convert_node_ledger(const char *path, uint64_t map_bytes,
                                            const struct convert_watch *watch, char *error,
                                            size_t error_size);

@@ -144,6 +144,31 @@ async def a_run_continues_the_last_one_and_excludes_others(run):
     assert sorted(os.listdir(node.data / "ledger")) == ["data.mdb", "lock.mdb"]
 
 
+@case(60)
+async def a_fresh_rebuild_leaves_no_erased_text_and_a_later_erasure_is_reported(run):
+    node = await paying(run)
+    early, late = [await node.pay(1, metadata={"name": name}) for name in ("Early Ann", "Late Bo")]
+    await node.rebuild()  # with both texts
+
+    async def erase(record):
+        return await node.client.call("metadata.erase",
+                                      {"record": record["seq"], "record_time": record["time"]})
+
+    def stored():
+        return b"".join(path.read_bytes() for path in node.data.glob("ledger*/*"))
+    erased = await erase(early)
+    assert b"Early Ann" in stored()
+    assert f"erased up to seq {erased['seq']};" in await node.rebuild("--fresh")
+    erased = await erase(late)
+    assert f"erased after the rebuild, at seq {erased['seq']}:" in await node.restart()
+    assert b"Early Ann" not in stored()
+    assert (await node.client.call("payment.get", {"id": late["id"]}))["metadata_erased"]
+
+    await node.rebuild("--fresh")
+    log = await node.restart()
+    assert SWITCHED in log and "erased after" not in log and b"Late Bo" not in stored()
+
+
 @case(90)
 async def a_foreign_or_corrupt_rebuild_is_never_used(run):
     node, other = await paying(run), await paying(run, count=5)

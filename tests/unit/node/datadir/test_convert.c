@@ -171,6 +171,8 @@ static void the_rebuilt_ledger_of_a_later_release_is_left_alone(void **state)
     const struct position end = other_make(*state, ledger_store_format(), false);
     next_make(*state);
     meta_set(*state, "other.next", ledger_store_format() + 1, end.seq);
+    check_ok(convert_ledger(path, MAP_BYTES, error, sizeof(error))); /* as a state transfer does */
+    assert_int_not_equal(file_inode(*state, "other.next/data.mdb"), 0);
     check_start(*state, file_inode(*state, "other/data.mdb"),
                 file_inode(*state, "other.next/data.mdb"));
 }
