@@ -45,7 +45,7 @@ long syscall(long number, ...)
     va_end(list);
     if (number == SYS_io_submit && getenv("SLOW_DISK_ASYNC") != NULL &&
         ((*(struct iocb **)c)->aio_rw_flags & RWF_NOWAIT) != 0) {
-        errno = EAGAIN;
+        errno = EOPNOTSUPP;
         return -1;
     }
     if (number == SYS_io_submit) {
