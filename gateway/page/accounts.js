@@ -1,16 +1,21 @@
 // The list of accounts, and the page of one account.
-import { read } from './api.js'
+import { freezeButton } from './actions.js'
+import { read, scan, session } from './api.js'
+import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState,
+  zoned, zoneOf, zoneSelect } from './calendar.js'
 import { chart } from './chart.js'
-import { statementCsv } from './csv.js'
-import { badge, facts, failure, heading, link, make, metadata, paged, part, update } from './dom.js'
+import { downloadBar, statementCsv } from './csv.js'
+import { badge, facts, heading, link, make, metadata, paged, part, update } from './dom.js'
 import { decimal, grouped, moment, money } from './format.js'
 import { holds, onlyExtends, paymentName, pending, refusals, statusOf } from './payments.js'
-/** @import { Account, Payment, Route } from './types.js' */
+/** @import { Account, AccountUpdate, Child, Payment, Route } from './types.js' */
 /** @typedef {{ id: string, from?: string, to?: string }} Period */
 
 const BALANCE_SAMPLES = 40 // fewer than the burst of the lowest rate limit
 const TYPING_MS = 200
-const DATES = { min: '1970-01-01', max: '2260-12-31' }
+const FREEZE_SCANS_MAX = 8
+const END_OF_TIME = '2261-01-01T00:00:00Z'
+export const PREFIX_HELP = 'An account id has at most 64 characters from A-Z a-z 0-9 : . _ -'
 export const ACCOUNT_PREFIX = /^[\w:.-]{0,64}$/
 
 const available = (/** @type {Account} */ one) =>
@@ -18,7 +23,7 @@ const available = (/** @type {Account} */ one) =>
 
 /** @param {AbortSignal} signal @param {string} prefix */
 export const accounts = (signal, prefix, params = {}) => !ACCOUNT_PREFIX.test(prefix)
-  ? make('p', 'note', 'An account id has at most 64 characters from A-Z a-z 0-9 : . _ -')
+  ? make('p', 'note', PREFIX_HELP)
   : paged('account.list', { prefix: prefix || null, ...params }, signal, {
     heads: 'Account|State|>Held|>Available|=Balance',
     empty: prefix ? `No account that you can see starts with \u201c${prefix}\u201d.`
@@ -66,118 +71,143 @@ async function balanceChart(account, period) {
   return [figure]
 }
 
-/** @param {Account} account @param {Period} period @param {AbortSignal} signal
- * @param {string} name of the CSV file */
-async function statement(account, period, signal, name) {
-  const { opening, closing } = await read('account.statement', { ...period, limit: 1 })
-  const state = make('div', { role: 'status' })
-  const button = make('button', { id: 'download', className: 'primary', onclick: async () => {
-    if (button.ariaDisabled) return
-    button.ariaDisabled = 'true'
-    update(state)
-    try {
-      const href = URL.createObjectURL(await statementCsv(period, signal,
-        (lines) => update(button, `Reading line ${grouped(lines)}\u2026`)))
-      make('a', { href, download: name }).click()
-      signal.addEventListener('abort', () => URL.revokeObjectURL(href))
-    } catch (error) {
-      update(state, failure(error))
-    }
-    button.ariaDisabled = null
-    update(button, 'Download CSV')
-  } }, 'Download CSV')
-  return [make('div', 'bar', facts('figures', { 'Opening balance': money(opening, account),
-    'Closing balance': money(closing, account) }), button), state,
-  paged('account.statement', period, signal, {
-    heads: 'Payment|With|>Debit|>Credit|=Balance|>Time (UTC)',
-    empty: 'No money moved in this period.',
-    rows: (page) => page.lines.map((line) => [paymentName({ ...line, id: line.payment }),
-      line.counterpart ? link('account', line.counterpart) : 'several accounts',
-      ...[line.debits, line.credits].map((one) => one !== '0' && money(one, account)),
-      money(line.posted, account), moment(line.time)]) })]
+/** @param {Account} account @param {Period} period @param {Route} route */
+async function statement(account, period, { query, signal }) {
+  const [zone, effective] = [zoneOf(query), byEffective(query)]
+  const before = period.to ?? END_OF_TIME
+  const params = !effective ? period
+    : { id: period.id, effective_from: period.from, effective_before: before, stale: null }
+  const state = effective && await periodState(before, zone)
+  const { opening, closing } = await read('account.statement', { ...params, limit: 1 })
+  const name = ['statement', account.id, query.get('from'), query.get('to'),
+    effective && 'effective']
+  return [state,
+    ...downloadBar(facts('figures', { 'Opening balance': money(opening, account),
+      'Closing balance': money(closing, account) }), name, signal,
+    (progress) => statementCsv(params, zone, signal, progress)),
+    paged('account.statement', params, signal, {
+      heads: `Payment|With|>Debit|>Credit|=Balance|>${effective ? 'Effective|>Posted' : 'Time'} (${
+        zone})`,
+      empty: 'No money moved in this period.',
+      rows: (page) => page.lines.map((line) => [paymentName({ ...line, id: line.payment }),
+        line.counterpart ? link('account', line.counterpart) : 'several accounts',
+        ...[line.debits, line.credits].map((one) => one !== '0' && money(one, account)),
+        money(line.posted, account), ...[...effective ? [line.effective_at] : [], line.time]
+          .map((time) => time && moment(zoned(time, zone)))]) })]
 }
 
-/** A row for each leg that concerns the account. @param {Account} account @param {Payment} one */
-function activityRows(account, one) {
+/** What all legs of a payment together do to the account.
+ * @param {Account} account @param {Payment} one @param {string} zone */
+function activityRow(account, one, zone) {
+  const legs = one.legs.filter((leg) => [leg.debit, leg.credit].includes(account.id))
+  const moving = legs.filter((leg) => leg.amount !== '0')
+  const others = [...new Set((moving.length > 0 ? moving : legs)
+    .map((leg) => leg.debit === account.id ? leg.credit : leg.debit))]
+  const net = legs.reduce((sum, leg) =>
+    sum + BigInt(leg.amount) * (leg[account.normal] === account.id ? 1n : -1n), 0n)
   const reserves = one.kind === 'hold' || one.kind === 'raise' || one.status === 'pending'
   const frees = one.kind === 'release' || one.status === 'refused'
-  return one.legs.toReversed().filter((leg) => [leg.debit, leg.credit].includes(account.id))
-    .filter((leg) => leg.amount !== '0' || onlyExtends(one)).map((leg) => {
-      const [side, other] = leg.debit === account.id ? /** @type {const} */ (['debit', leg.credit])
-        : /** @type {const} */ (['credit', leg.debit])
-      const [sign, look] = reserves ? ['held ', 'soft'] : frees ? ['freed ', 'soft']
-        : side === account.normal ? ['+', 'good'] : ['\u2212', '']
-      return [paymentName(one), statusOf(one), link('account', other),
-        !onlyExtends(one) && make('span', look, sign + money(leg.amount, account)),
-        money(leg[`${side}_balance`], account), moment(one.time)]
-    })
-}
-
-/** The start of a UTC day, `days` after `date`. @param {string} date such as 2026-12-31 */
-function midnight(date, days = 0) {
-  const time = new Date(`${date}T00:00:00Z`)
-  if (time.toJSON()?.slice(0, 10) !== date) throw new Error('A date must look like 2026-12-31.')
-  if (date < DATES.min || date > DATES.max) throw new Error(`The date ${date} is out of range.`)
-  return new Date(+time + days * 864e5).toISOString()
+  const [sign, look] = reserves ? ['held ', 'soft'] : frees ? ['freed ', 'soft']
+    : net > 0n ? ['+', 'good'] : [net < 0n ? '\u2212' : '', '']
+  const last = legs.at(-1)
+  return [paymentName(one), statusOf(one), make('span', '', others[0] && link('account', others[0]),
+    others.length > 1 && make('span', 'soft', `\u00a0+${others.length - 1}`)),
+  !onlyExtends(one) && make('span', look, sign + money(net < 0n ? -net : net, account)),
+  money(last?.debit === account.id ? last.debit_balance : last?.credit_balance, account),
+  moment(zoned(one.time, zone))]
 }
 
 /** Usual periods, and a form for any other. Both dates are included.
- * @param {string} from @param {string} to @param {(changes: object) => string} address */
-function periodForm(from, to, address) {
-  const [year, month, today] = new Date().toISOString().split(/[-T]/).map(Number)
-  const day = (/** @type {number} */ months, /** @type {number} */ date) =>
-    new Date(Date.UTC(year, month - 1 + months, date)).toISOString().slice(0, 10)
-  const presets = [['All time', '', ''], ['Today', day(0, today), day(0, today)],
-    ['This month', day(0, 1), day(1, 0)], ['Last month', day(-1, 1), day(0, 0)]]
-  const [first, last] = [from, to].map((value) => make('input', { type: 'date', value, ...DATES }))
+ * @param {URLSearchParams} query @param {ReturnType<typeof addresses>} address */
+function periodForm(query, address) {
+  const zone = zoneOf(query)
+  const [from, to] = ['from', 'to'].map((name) => dateInput(name, query.get(name) ?? ''))
+  const tz = zoneSelect(zone)
   return make('form', { className: 'bar', onsubmit: (event) => {
     event.preventDefault()
-    location.hash = address({ from: first.value, to: last.value })
-  } }, make('nav', { className: 'choices', ariaLabel: 'Period' }, ...presets.map(([name, a, b]) =>
-    make('a', { id: `period-${name.replace(' ', '-')}`, href: address({ from: a, to: b }),
-      ariaCurrent: `${a === from && b === to}` }, name))),
-  make('div', 'dates', make('label', '', 'From', first), make('label', '', 'To', last),
-    make('button', { id: 'apply' }, 'Apply')))
+    location.hash = address({ from: from.value, to: to.value, tz: tz.value })
+  } }, choices('Period', query, address, { 'All time': { from: '', to: '' },
+    Today: { from: dayOf(zone, 0), to: dayOf(zone, 0) },
+    'This month': { from: dayOf(zone, 0, 1), to: dayOf(zone, 1, 0) },
+    'Last month': { from: dayOf(zone, -1, 1), to: dayOf(zone, 0, 0) } }),
+  make('div', 'dates', make('label', '', 'From', from), make('label', '', 'To', to),
+    tz, make('button', { id: 'apply' }, 'Apply')))
+}
+
+/** Finds the update that froze the account. One that also sets something else may only have
+ * repeated the state, so the search goes on. Returns null if it gives up.
+ * @param {Account} account @param {AbortSignal} signal */
+async function freezeOf({ id, changed_seq: to }, signal) {
+  let [found, cursor] = [/** @type {AccountUpdate | null} */ (null),
+    /** @type {string | null} */ (null)]
+  for (let scans = 0; scans < FREEZE_SCANS_MAX && !signal.aborted; scans++) {
+    const page = await scan('event.list',
+      { accounts: [id], types: ['account.updated'], order: 'newest', to, cursor },
+      ({ events }) => /** @type {AccountUpdate[]} */ (/** @type {unknown} */ (events)), signal)
+    for (const event of page.rows.filter((one) => one.state)) {
+      if (event.state !== 'frozen') return found
+      found = event
+      if (!['overdraft', 'tier', 'metadata', 'metadata_erased'].some((name) => name in event)) {
+        return found
+      }
+    }
+    if (!(cursor = page.cursor)) return found
+  }
+  return null
+}
+
+/** @param {Account} account @param {string} zone @param {AbortSignal} signal */
+function frozenNote(account, zone, signal) {
+  const effect = ' The account can receive money, but cannot pay.'
+  const element = make('p', { id: 'frozen', className: 'alert warn' }, 'Frozen.', effect)
+  freezeOf(account, signal).then((event) => update(element, !event
+    ? 'Frozen too long ago to look up here. Run payledger events to see by whom.'
+    : `Frozen ${event.by ? `by ${event.by}` : session.full ? 'without an API key'
+      : 'by another user'} at ${moment(zoned(event.time, zone))} ${zone}.`, effect), () => {})
+  return element
 }
 
 /** The last balance chart, which a change of tab does not have to read again. */
 let drawn = { of: '', chart: make('div', '') }
 
 /** @param {Route} route */
-export async function accountView({ id, query, signal }) {
+export async function accountView(route) {
+  const { id, query, signal } = route
+  const [zone, address] = [zoneOf(query), addresses(`account/${id}`, query)]
   const [from, to, wanted] = ['from', 'to', 'tab'].map((name) => query.get(name) ?? '')
   const account = await read('account.get', { id })
   const period = () => {
     if (from && to && from > to) throw new Error('The period ends before it starts.')
-    return { id, ...(from && { from: midnight(from) }), ...(to && { to: midnight(to, 1) }) }
+    return { id, ...(from && { from: midnight(from, zone) }),
+      ...(to && { to: midnight(to, zone, 1) }) }
   }
-  const address = (/** @type {object} */ changes) => `#account/${id}?${new URLSearchParams(
-    Object.entries({ tab: wanted, from, to, ...changes }).filter(([, value]) => value))}`
-  /** @type {Record<string, () => Promise<Node[]>>} */
+  /** @type {Record<string, () => Promise<Child[]>>} */
   const tabs = {
     activity: async () => [paged('payment.list', { ...period(), id: undefined, account: id },
-      signal, { heads: 'Payment|Status|With|=Change|>Balance|>Time (UTC)',
+      signal, { heads: `Payment|Status|With|=Change|>Balance|>Time (${zone})`,
         empty: 'No payments in this period.',
-        rows: (page) => page.payments.flatMap((one) => activityRows(account, one)) })],
-    statement: async () => statement(account, period(), signal,
-      `${['statement', id, from, to].filter(Boolean).join('_')}.csv`),
+        rows: (page) => page.payments.map((one) => activityRow(account, one, zone)) })],
+    statement: async () =>
+      [part(async () => statement(account, period(), route))],
     holds: async () => [holds(signal, id)],
     approvals: async () => [pending(signal, id)],
     refused: async () => [refusals(signal, { ...period(), id: undefined, accounts: [id] })],
     details: async () => [facts('details', { 'Normal side': account.normal,
       'Overdraft limit': account.overdraft === 'unlimited' ? 'Unlimited'
-        : money(account.overdraft, account), Entries: grouped(account.entries),
-      'Opened (UTC)': moment(account.opened_at), Metadata: metadata(account.metadata) })],
+        : money(account.overdraft, account), Entries: grouped(account.entries ?? 0),
+      'Opened (UTC)': moment(account.opened_at), Metadata: metadata(account) })],
   }
   const tab = Object.hasOwn(tabs, wanted) ? wanted : 'activity'
-  const of = [id, account.entries, from, to].join()
+  const of = [id, account.entries, from, to, zone].join()
   if (drawn.of !== of || !drawn.chart.querySelector('figure')) {
     drawn = { of, chart: make('div', '', part(async () => balanceChart(account, period()))) }
   }
-  return [make('p', 'kind', 'Account'), heading(id, badge(account.state ?? '')),
+  return [make('p', 'kind', 'Account'), heading(id, badge(account.state ?? ''),
+    account.tier && badge(`tier ${account.tier}`, 'tier'), await freezeButton(account, signal)),
+    account.state === 'frozen' && frozenNote(account, zone, signal),
     facts('figures', { Balance: money(account.posted, account), Held: money(account.held, account),
       Available: available(account) }),
-    periodForm(from, to, address), drawn.chart,
+    periodForm(query, address), drawn.chart,
     make('nav', { className: 'tabs', ariaLabel: 'Account' }, ...Object.keys(tabs).map((name) =>
       make('a', { id: `tab-${name}`, href: address({ tab: name }), ariaCurrent: `${name === tab}` },
         name))), part(tabs[tab])]

@@ -1,14 +1,18 @@
-// Requests to the node that served the page. Every read uses that node's own copy of the ledger.
-/** @import { List, Results } from './types.js' */
+// Requests to the node that served the page. Reads use that node's own copy of the ledger.
+/** @import { Identity, List, Results } from './types.js' */
 
 const REQUEST_MS_MAX = 15000 // a frozen machine closes no connection
+const LOGIN_MS_MAX = 5000
 const ATTEMPTS_MAX = 5 // of a request that meets a rate limit
+const FRESH_MS = 3000 // after a write, reads wait until they include it
 const SCAN_MS_MAX = 5000
 const SCAN_PAGES_RESTRICTED_MAX = 8 // such a user may have a rate limit
 export const SILENT = 'No response from this node. Try another node.'
 
-/** `full` is whether the key sees all accounts. The session dispatches `rejected` on HTTP 401. */
-export const session = Object.assign(new EventTarget(), { key: '', full: false })
+/** `full` is whether the key sees all accounts. The session dispatches `rejected` on HTTP 401, and
+ * `changed` after an action. */
+export const session = Object.assign(new EventTarget(), { key: '', full: false, freshUntil: 0,
+  identity: /** @type {Promise<Identity | null>} */ (Promise.resolve(null)) })
 
 export const sleep = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms))
 export const codeOf = (/** @type {unknown} */ error) => error instanceof Error && error.cause
@@ -36,19 +40,34 @@ const exact = (_, value, context) => typeof value === 'number' && context
 /** Returns a method's result, or throws an Error whose `cause` is the error code.
  * @template {keyof Results} M @param {M} method @param {object} params
  * @returns {Promise<Results[M]>} */
-export async function read(method, params) {
-  const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method,
-    params: { stale: true, ...params } })
+async function call(method, params) {
+  const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params })
   for (let attempt = 1; ; attempt++) {
     const { status, text } = await request('/v1', body)
     if (!text.startsWith('{')) throw new Error(`HTTP status ${status}. ${text.slice(0, 200)}`)
     const { result, error } = JSON.parse(text, method.endsWith('.get') ? exact : undefined)
     if (!error) return result
     if (error.data.code !== 'overloaded' || attempt === ATTEMPTS_MAX) {
-      throw new Error(error.message, { cause: error.data.code })
+      throw Object.assign(new Error(error.message, { cause: error.data.code }),
+        { final: !error.data.retryable })
     }
     await sleep(1000 * attempt)
   }
+}
+
+/** @template {keyof Results} M @param {M} method @param {object} params */
+export const read = (method, params) =>
+  call(method, { stale: performance.now() > session.freshUntil || null, ...params })
+
+/** Sends a request that is safe to repeat. Without a final response, the error's `cause` is
+ * `unknown`. @template {keyof Results} M @param {M} method @param {object} params */
+export async function write(method, params) {
+  const result = await call(method, params).catch((error) => error.final ? error : Promise.reject(
+    new Error('The outcome is unknown, so this may have taken effect. It is safe to try again. '
+      + `Cause: ${error.message}`, { cause: 'unknown' })))
+  session.freshUntil = performance.now() + FRESH_MS
+  if (result instanceof Error) throw result
+  return /** @type {Results[M]} */ (result)
 }
 
 /** Reads a list up to the first page with a row. The node examines a bounded number of records for
@@ -79,3 +98,16 @@ export function connect(subscription) {
   }
   return socket
 }
+
+/** The user of the key. Without a key, a client has an administrator's permissions. The result is
+ * null if a proxy does not forward WebSockets. @returns {Promise<Identity | null>} */
+export const identify = () => new Promise((resolve) => {
+  if (!session.key) return resolve({ role: 'admin' })
+  const socket = connect()
+  socket.onmessage = ({ data }) => {
+    resolve(JSON.parse(data).result ?? null)
+    socket.close()
+  }
+  socket.onclose = () => resolve(null)
+  setTimeout(resolve, LOGIN_MS_MAX, null)
+})

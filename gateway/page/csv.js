@@ -1,10 +1,12 @@
-// A statement as CSV, byte for byte as `payledger statement --csv` writes it.
+// CSV downloads, byte for byte as `payledger statement` and `payledger account list` write them.
 import { read } from './api.js'
+import { zoned } from './calendar.js'
+import { failure, make, update } from './dom.js'
 import { decimal, grouped } from './format.js'
+/** @import { Child, Results } from './types.js' */
+/** @typedef {(lines: number) => void} Progress */
 
 const CSV_LINES_MAX = 1000000 // the browser holds the whole file, about 200 bytes a line
-const CSV_HEAD = 'kind,time (UTC),debits,credits,balance,currency,with,seq,payment,reference,'
-  + 'original,original reference\n'
 
 /** Stops a spreadsheet from computing a cell, even one that splits cells at semicolons. */
 function cell(text = '') {
@@ -14,27 +16,73 @@ function cell(text = '') {
   return /[,;"]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
 }
 
-/** Reads the whole period. It throws rather than return part of a statement.
- * @param {object} params of `account.statement` @param {AbortSignal} signal
- * @param {(lines: number) => void} progress */
-export async function statementCsv(params, signal, progress) {
-  let page = await read('account.statement', { ...params, limit: 1000 })
-  const { currency, scale, opening, closing } = page
-  const balance = (/** @type {string} */ kind, /** @type {string} */ amount) =>
-    `${kind},,,,${decimal(amount, scale)},${currency},,,,,,\n`
-  const parts = [new Blob([CSV_HEAD, balance('opening', opening)])]
-  for (let count = 0; ;) {
+/** Reads a whole list as CSV lines. It throws rather than return a part.
+ * @template {'account.list' | 'account.statement'} M @param {M} method @param {object} params
+ * @param {AbortSignal} signal @param {Progress} progress
+ * @param {(page: Results[M]) => unknown[][]} rowsOf */
+async function csvLines(method, params, signal, progress, rowsOf) {
+  const parts = []
+  for (let count = 0, cursor = null; count < CSV_LINES_MAX;) {
     signal.throwIfAborted()
-    parts.push(new Blob([page.lines.map((line) => [line.kind ?? 'payment', line.time,
+    /** @type {Results[M]} */
+    const page = await read(method, { ...params, limit: 1000, cursor })
+    const rows = rowsOf(page)
+    parts.push(new Blob([rows.map((row) => `${row.join(',')}\n`).join('')]))
+    progress(count += rows.length)
+    if (!(cursor = page.cursor)) return { parts, page }
+  }
+  throw new Error(`This file would have more than ${grouped(CSV_LINES_MAX)} lines. Choose less, or `
+    + 'use the command line with --csv.')
+}
+
+/** @param {object} params of `account.statement` @param {string} zone
+ * @param {AbortSignal} signal @param {Progress} progress */
+export async function statementCsv(params, zone, signal, progress) {
+  const [effective, utc] = ['effective_before' in params, zone === 'UTC' ? ' (UTC)' : '']
+  const { parts, page } = await csvLines('account.statement', params, signal, progress,
+    ({ lines, currency, scale }) => lines.map((line) => [line.kind ?? 'payment',
+      ...line.effective_at ? [zoned(line.effective_at, zone)] : [], zoned(line.time, zone),
       ...[line.debits, line.credits, line.posted].map((one) => decimal(one, scale)), currency,
       cell(line.counterpart), line.seq, line.payment, cell(line.reference), line.original,
-      `${cell(line.original_reference)}\n`].join(',')).join('')]))
-    progress(count += page.lines.length)
-    if (!page.cursor) return new Blob([...parts, balance('closing', closing)], { type: 'text/csv' })
-    if (count >= CSV_LINES_MAX) {
-      throw new Error(`This statement has more than ${grouped(CSV_LINES_MAX)} lines. Choose a `
-        + 'shorter period, or run payledger statement --csv.')
+      cell(line.original_reference)]))
+  const balance = (/** @type {'opening' | 'closing'} */ kind) =>
+    `${kind}${effective ? ',' : ''},,,,${decimal(page[kind], page.scale)},${page.currency},,,,,,\n`
+  return [`kind,${effective ? `effective${utc},` : ''}time${utc},debits,credits,balance,currency,`
+    + 'with,seq,payment,reference,original,original reference\n', balance('opening'), ...parts,
+  balance('closing')]
+}
+
+/** @param {object} params of `account.list` @param {AbortSignal} signal
+ * @param {Progress} progress */
+export async function balancesCsv(params, signal, progress) {
+  const effective = 'effective_before' in params
+  const { parts } = await csvLines('account.list', params, signal, progress,
+    (page) => page.accounts.map((one) => [cell(one.id), decimal(one.posted, one.scale),
+      ...effective ? [one.currency, one.normal]
+        : [decimal(one.held ?? '0', one.scale), '', one.currency, one.normal, '', one.entries]]))
+  return [effective ? 'account,posted,currency,normal\n'
+    : 'account,posted,held,available,currency,normal,state,entries\n', ...parts]
+}
+
+/** A bar with a button that saves a file, and a place for its error.
+ * @param {Child} title @param {unknown[]} name the parts of the file's name
+ * @param {AbortSignal} signal @param {(progress: Progress) => Promise<BlobPart[]>} content */
+export function downloadBar(title, name, signal, content) {
+  const state = make('div', { role: 'status' })
+  const button = make('button', { id: 'download', className: 'primary', onclick: async () => {
+    if (button.ariaDisabled) return
+    button.ariaDisabled = 'true'
+    update(state)
+    try {
+      const parts = await content((lines) => update(button, `Reading line ${grouped(lines)}\u2026`))
+      const href = URL.createObjectURL(new Blob(parts, { type: 'text/csv' }))
+      make('a', { href, download: `${name.filter(Boolean).join('_')}.csv` }).click()
+      signal.addEventListener('abort', () => URL.revokeObjectURL(href))
+    } catch (error) {
+      update(state, failure(error))
     }
-    page = await read('account.statement', { ...params, limit: 1000, cursor: page.cursor })
-  }
+    button.ariaDisabled = null
+    update(button, 'Download CSV')
+  } }, 'Download CSV')
+  return [make('div', 'bar', title, button), state]
 }

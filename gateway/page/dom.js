@@ -51,8 +51,10 @@ export const heading = (title, ...children) =>
  * @param {string} look @param {Record<string, Child>} entries */
 export const facts = (look, entries) => make('dl', look, ...Object.entries(entries)
   .map(([name, value]) => value && make('div', '', make('dt', '', name), make('dd', '', value))))
-export const metadata = (/** @type {object | undefined} */ value) => value && make('pre', '',
-  ...JSON.stringify(value, null, 2).split('\n').map((line) => make('p', '', line)))
+/** @param {{ metadata?: object, metadata_erased?: boolean }} of */
+export const metadata = (of) => of.metadata_erased ? badge('erased') : of.metadata
+  && make('pre', '',
+    ...JSON.stringify(of.metadata, null, 2).split('\n').map((line) => make('p', '', line)))
 
 /** @param {string} heads such as 'Name|>Number|=Amount'. Both marks align right, and a phone shows
  * the `=` column beside the first. @param {Child[][]} rows */
@@ -72,9 +74,11 @@ export function table(heads, rows) {
 }
 
 /** @param {unknown} error */
-export function failure(error) {
+export function failure(error, ofWrite = false) {
   const { message } = /** @type {Error} */ (error)
-  if (codeOf(error) === 'not_allowed') return note(`Your API key may not see this: ${message}.`)
+  if (codeOf(error) === 'not_allowed' && !ofWrite) {
+    return note(`Your API key may not see this: ${message}.`)
+  }
   return make('p', { className: 'note bad', role: 'alert' }, message)
 }
 
@@ -95,7 +99,7 @@ export function part(load) {
 export const paged = (method, params, signal, list) => part(async () => {
   const [grid, state] = [table(list.heads, []), make('div', { role: 'status' })]
   const body = grid.getElementsByTagName('tbody')[0]
-  let [cursor, busy] = [/** @type {string | null} */ (null), false]
+  let [cursor, busy] = [/** @type {string | null} */ (Reflect.get(params, 'cursor') ?? null), false]
   const load = async () => {
     const page = await scan(method, { limit: PAGE_ROWS, ...params, cursor }, list.rows, signal)
     const added = [...table(list.heads, page.rows).querySelectorAll('tbody tr')]

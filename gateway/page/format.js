@@ -34,6 +34,13 @@ export function money(amount, { currency, scale = scales.get(currency) }) {
   return `${grouped(decimal(amount, scale)).replace('-', '\u2212')}\u00a0${currency}`
 }
 
+/** The sum of the legs in each currency. @param {Payment['legs']} legs
+ * @param {(leg: Payment['legs'][0], index: number) => bigint} amountOf */
+export const total = (legs, amountOf = (leg) => BigInt(leg.amount)) =>
+  [...new Set(legs.map((leg) => leg.currency))].map((currency) => money(legs.reduce(
+    (sum, leg, index) => leg.currency === currency ? sum + amountOf(leg, index) : sum, 0n),
+  { currency })).join(' + ')
+
 export const moment = (/** @type {string | null | undefined} */ time) =>
   time ? time.slice(0, 19).replace('T', ' ') : ''
 

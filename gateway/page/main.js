@@ -1,39 +1,20 @@
-// The console's frame: routes, search, login and the health sentence.
-import { ACCOUNT_PREFIX, accounts, accountsView, accountView } from './accounts.js'
-import { SILENT, codeOf, connect, read, request, session, sleep } from './api.js'
+// The console's frame: routes, login and the health sentence.
+import { accountsView, accountView } from './accounts.js'
+import { SILENT, codeOf, identify, read, request, session, sleep } from './api.js'
 import { clusterView, problems, record, samples, selfOf } from './cluster.js'
-import { byId, failure, heading, make, note, section, table, update } from './dom.js'
+import { byId, failure, heading, make, note, update } from './dom.js'
+import { financeView } from './finance.js'
 import { capital, duration } from './format.js'
+import { paymentView } from './order.js'
 import { allTotals, overview } from './overview.js'
-import { PAYMENT_HEADS, holds, paymentRows, paymentView, pending, refusals } from './payments.js'
+import { holds, pending, refusals } from './payments.js'
+import { searchView } from './search.js'
 /** @import { Child, Route } from './types.js' */
 
 const SILENCE_MS_MAX = 3000 // then the page no longer vouches for what it shows
 const POLL_MS = 1000
 const POLL_RESTRICTED_MS = 5000 // such a user may have only one request per second
 const ADDRESS_LENGTH_MAX = 4096 // more than the search field can fill
-const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i
-
-/** @param {Route} route */
-async function searchView({ query, signal }) {
-  const text = query.get('q') ?? ''
-  const find = (/** @type {object} */ params) => read('payment.get', params).catch((error) => {
-    if (!['not_found', 'field_invalid', 'id_invalid'].includes(error.cause)) throw error
-    return null
-  })
-  const payment = (UUID.test(text) && await find({ id: text })) || await find({ reference: text })
-  const named = text && ACCOUNT_PREFIX.test(text)
-    ? (await read('account.list', { prefix: text, limit: 2 })).accounts : []
-  const only = payment ? named.length === 0 && `#payment/${payment.id}`
-    : named.length === 1 && named[0].id === text && `#account/${text}`
-  if (only && !signal.aborted) location.replace(only)
-  return only ? [] : [make('p', 'kind', 'Search'), heading(make('bdi', '', text)),
-    payment && section('Payment', table(PAYMENT_HEADS, await paymentRows([payment]))),
-    named.length > 0 ? section('Accounts', accounts(signal, text)) : !payment
-      && note('No account, payment id or reference that you can see matches this text.'),
-    !payment && named.length === 0 && text
-      && section('Refused payments', refusals(signal, { limit: 1000 }, text))]
-}
 
 /** @param {string} title @param {string} about @param {(signal: AbortSignal) => Node} list */
 const listView = (title, about, list) => async (/** @type {Route} */ { signal }) =>
@@ -41,10 +22,10 @@ const listView = (title, about, list) => async (/** @type {Route} */ { signal })
 
 /** @type {Record<string, (route: Route) => Promise<Child[]>>} */
 const views = { overview, accounts: accountsView, account: accountView, payment: paymentView,
-  search: searchView, cluster: clusterView,
+  search: searchView, finance: financeView, cluster: clusterView,
   holds: listView('Open holds', 'Money that is reserved, with the next expiry first.', holds),
-  approvals: listView('Waiting for approval', 'Not paid yet, with the next deadline first. '
-    + 'Approvers decide with payledger approve or payledger reject.', pending),
+  approvals: listView('Waiting for approval', 'Not paid yet, with the next deadline first.',
+    pending),
   refused: listView('Refused payments', 'The newest come first.', refusals),
   totals: listView('Totals', 'The trial balance of each currency.', allTotals) }
 
@@ -119,6 +100,7 @@ async function check(signal) {
     : behind > 1 && `${duration(1000 * behind)} behind the leader`
   update(byId('doubt'), why && `This page may be out of date, because this node is ${why}.`)
   update(byId('cluster'), status?.cluster)
+  byId('dev').hidden = status?.cluster !== 'dev'
   update(byId('node'), status && `Node ${status.node}, version ${status.version}`)
   if (!status) showHealth('', 'You see your own accounts and payments.')
   else {
@@ -146,21 +128,16 @@ async function start(key, prompt) {
   } catch { /* The browser blocks storage, so the login lasts until the next reload. */ }
   health.known = false
   samples.length = 0
-  for (const id of ['view', 'doubt', 'cluster', 'node', 'user']) update(byId(id))
+  for (const id of ['view', 'doubt', 'cluster', 'node', 'user', 'notice']) update(byId(id))
   showHealth('', 'Connecting\u2026')
   byId('console').hidden = Boolean(prompt)
   byId('login').hidden = !prompt
   byId('logout').hidden = !key
   update(byId('prompt'), prompt)
   if (prompt) return byId('key').focus()
-  if (key) {
-    const socket = connect()
-    socket.onmessage = ({ data }) => {
-      const { result } = JSON.parse(data)
-      if (result && !signal.aborted) update(byId('user'), `${result.user} (${result.role})`)
-      socket.close()
-    }
-  }
+  session.identity = identify()
+  session.identity.then((me) =>
+    me?.user && !signal.aborted && update(byId('user'), `${me.user} (${me.role})`))
   const fail = (/** @type {Error} */ error) => {
     if (signal.aborted) return
     health.well = false
@@ -200,7 +177,11 @@ byId('find').onsubmit = (event) => {
 byId('menu').onclick = (event) =>
   event.target instanceof HTMLAnchorElement && event.target.hash === location.hash && route(event)
 byId('skip').onclick = () => byId('view').querySelector('h1')?.focus()
-addEventListener('hashchange', route)
+addEventListener('hashchange', (event) => {
+  update(byId('notice'))
+  route(event)
+})
+session.addEventListener('changed', route)
 try {
   session.key = sessionStorage.getItem('key') ?? ''
 } catch { /* The browser blocks storage. */ }

@@ -3,21 +3,30 @@ import type * as t from '../../sdk/typescript/src/generated/types.js'
 
 type Wire<T> = T extends bigint ? string : T extends object ? { [K in keyof T]: Wire<T[K]> } : T
 
-export type Account = Wire<t.Account>
+export type Account = Wire<t.Account> & { tier?: string }
+export type AccountUpdate = Wire<t.AccountUpdatedEvent>
+export type Identity = { user?: string, role: string, may?: string[] }
 export type Payment = Wire<t.Payment>
 export type Status = t.ClusterStatusResult
 export type Results = Wire<{
-  'account.get': t.AccountGetResult
+  'account.get': t.AccountGetResult & { tier?: string }
   'account.list': t.AccountListResult
-  'account.statement': t.AccountStatementResult
+  'account.statement': Omit<t.AccountStatementResult, 'lines'>
+    & { lines: (t.StatementLine & { effective_at?: string })[] }
+  'account.sum': t.AccountSumResult
+  'account.update': t.AccountUpdateResult
   'cluster.status': t.ClusterStatusResult
   'currency.list': t.CurrencyListResult
   'event.list': Omit<t.EventListResult, 'events'> & { events: t.PaymentEvent[] }
   'ledger.totals': t.LedgerTotalsResult
+  'payment.approve': t.PaymentApproveResult
   'payment.get': t.PaymentGetResult
   'payment.list': t.PaymentListResult
+  'payment.reject': t.PaymentRejectResult
+  'period.get': { closed_before: string | null }
+  'rule.list': t.RuleListResult
 }>
-export type List = Exclude<keyof Results, 'account.get' | 'cluster.status' | 'payment.get'>
+export type List = Extract<keyof Results, `${string}.${'list' | 'statement' | 'totals'}`>
 export type Child = Node | string | null | undefined | false
 /** The address `#view/id?query`. The signal aborts when the user leaves the view. */
 export type Route = { id: string, query: URLSearchParams, signal: AbortSignal }

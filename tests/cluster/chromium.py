@@ -124,6 +124,28 @@ async def page(cluster, number=1, address=""):
             await evaluate.type(text)
             await evaluate.key("Enter", 13)
 
+        async def click(selector):
+            """Clicks with the mouse, as soon as the element exists and is enabled."""
+            x, y = await until(f"""((one) => {{
+                one?.scrollIntoView({{ block: 'center' }})
+                const box = one?.getBoundingClientRect()
+                return box?.width && !one.disabled && [box.x + 5, box.y + 5]
+            }})(document.querySelector({json.dumps(selector)}))""")
+            for kind in ("mousePressed", "mouseReleased"):
+                await evaluate.command("Input.dispatchMouseEvent", {
+                    "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1})
+
+        async def download(name):
+            """Presses "Download CSV", and returns the text of the file with this name."""
+            await evaluate.command("Browser.setDownloadBehavior",
+                                   {"behavior": "allow", "downloadPath": cluster.dir})
+            await click("#download")
+
+            async def saved():
+                with open(os.path.join(cluster.dir, name), encoding="utf-8", newline="") as file:
+                    return file.read()
+            return await wait_until(f"the download of {name}", 20, saved)
+
         async def screen(width, scheme="light", height=900):
             await browser.command("Emulation.setDeviceMetricsOverride", {
                 "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}, session)
@@ -131,6 +153,7 @@ async def page(cluster, number=1, address=""):
                 "features": [{"name": "prefers-color-scheme", "value": scheme}]}, session)
         evaluate.screen, evaluate.until = screen, until
         evaluate.sees, evaluate.go, evaluate.enter = sees, go, enter
+        evaluate.click, evaluate.download = click, download
         evaluate.command = lambda method, params=None: browser.command(method, params, session)
         evaluate.type = lambda text: browser.command("Input.insertText", {"text": text}, session)
         evaluate.key = lambda key, code: press(browser, session, key, code)

@@ -1,5 +1,4 @@
 """The console in Chromium: statements, the live list, and what each API key is shown."""
-import os
 import re
 
 from book import Book
@@ -19,17 +18,6 @@ async def pay_many(client, debit, credit, count):
     items = [payment(debit, credit, 1) for _ in range(count)]
     await client.call("payment.batch", {"mode": "independent", "items": items}, 30)
     return items[-1]["id"][-12:]
-
-
-async def download(cluster, show, name):
-    await show.command("Browser.setDownloadBehavior",
-                       {"behavior": "allow", "downloadPath": cluster.dir})
-    await show("document.getElementById('download').click()")
-
-    async def saved():
-        with open(os.path.join(cluster.dir, name), encoding="utf-8", newline="") as file:
-            return file.read()
-    return await wait_until(f"the download of {name}", 20, saved)
 
 
 @case(120)
@@ -55,13 +43,13 @@ async def a_statement_equals_that_of_the_command_line(run):
                         "pay\\u202egpj.exe", "two\\u000alines", "\u202f703\u202f205.377 ",
                         "sampled at 40 times")
         assert "\u200b" not in await show.sees(), "a link that nobody can see"
-        saved = await download(cluster, show, "statement_shop.csv")
+        saved = await show.download("statement_shop.csv")
         assert saved == expected, sorted(set(saved.split("\n")) ^ set(expected.split("\n")))[:6]
         assert "'=1+1" in expected and expected.count("\n") == 1114
         await show("document.querySelectorAll('[type=date]')[1].value = '2001-01-01';"
                    "document.getElementById('apply').click()")
         await show.sees("No money moved")
-        empty = await download(cluster, show, "statement_shop_2001-01-01.csv")
+        empty = await show.download("statement_shop_2001-01-01.csv")
         assert empty == pay_tool(cluster, "statement", "shop", "--csv", "--to=2001-01-02").stdout
         await show.go(f"#account/-shop?tab=statement&to={day}",
                       "Closing balance\n\u221210\u202f141", "<b>bold</b>")

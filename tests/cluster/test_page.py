@@ -1,5 +1,7 @@
 """The page of GET / in a real browser: what it says, that it finds payments, that a narrow screen
 shows all of it, and that no name becomes markup."""
+import re
+
 from book import Book
 from chromium import TEXT, page
 from client import leg, legs_payment, new_id, payment
@@ -125,7 +127,15 @@ async def what_became_of_a_hold(client, show, book, shop):
     await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": "1234"})
     await client.call("payment.list", {"original": capture})  # the file has it from now on
     found = await show.go(f"#payment/{hold['id']}", "then captured", "12.34 ")
-    assert found.count("44.20 ") == 2, found
+    assert found.count("44.20 ") == 3, found
+    figures = "Held 90.05 Captured 44.20 Freed 45.85 Refunded 12.34 Net 31.86"
+    for one in (hold["id"], capture):
+        await show.go("#holds")
+        found = await show.go(f"#payment/{one}", "Net")
+        assert figures in " ".join(found.replace(book.currency, "").split()), found
+        assert await show("document.querySelector('tr[aria-current] a').title") == one
+    found = await show.go(f"#account/{shop}?tab=activity", "held 90.05 ", "+44.20 ")
+    assert "held 0.05" not in found, "one row for each payment, not for each leg"
 
 
 async def a_hold_is_raised_and_captured_in_parts(client, show, book, shop):
@@ -146,9 +156,9 @@ async def a_hold_is_raised_and_captured_in_parts(client, show, book, shop):
     await show.go(f"#payment/{longer}", "Extended the hold at")
     await show.go(f"#payment/{more}", "Original", "Raised the hold at", "<b>tip</b>")
     await show.go("#holds", "57.77 ")
-    found = await show.go(f"#payment/{hold['id']}", "Linked payments", "1.11 ", "2.22 ")
+    found = await show.go(f"#payment/{hold['id']}", "Refunded\n3.33 ", "1.11 ", "2.22 ")
     assert f"57.77 {book.currency} is still held" in found, found
-    assert found.count("7.77 ") == 3, "the raise is listed, and shown beside the hold's leg"
+    assert len(re.findall(r"\b7\.77 ", found)) == 2, "the raise is listed, and beside its leg"
 
 
 @case(120)
@@ -162,7 +172,8 @@ async def all_of_it_fits_and_can_be_read(run):
     await client.call("account.list")
     async with page(cluster) as show:
         for address, text in ((f"#payment/{one['id']}", "No captures"), ("#cluster", "leader"),
-                              (f"#account/{alice}?tab=statement", "RRR"), ("#overview", "RRR")):
+                              (f"#account/{alice}?tab=statement", "RRR"),
+                              (f"#finance?prefix={alice}", "Credit-normal"), ("#overview", "RRR")):
             await show.go(address, text)
             for width, scheme in ((1280, "light"), (320, "dark")):
                 await show.screen(width, scheme)

@@ -1,0 +1,127 @@
+// What the console can change: approvals, and whether an account is frozen. Each action needs a
+// confirmation by the person at the browser. No address triggers one, and a frame offers none.
+import { codeOf, read, session, write } from './api.js'
+import { byId, facts, failure, make, table, update } from './dom.js'
+import { money, reason, total } from './format.js'
+/** @import { Account, Child, Payment } from './types.js' */
+
+/** A double click, also one that began in another site's window, must not confirm. */
+const CONFIRM_DELAY_MS = 600
+/** The node forbids frames too, but a proxy may drop that header. */
+const FRAMED = window.top !== window
+
+/** `run` returns the sentence that reports the outcome.
+ * @typedef {{ verb: string, title: string, danger?: boolean, details: () => Child[],
+ *   run: () => Promise<string> }} Action */
+
+/** @param {Action} action @param {AbortSignal} signal */
+function askToConfirm({ verb, title, danger, details, run }, signal) {
+  const state = make('div', '')
+  const cancel = make('button', { id: 'cancel', onclick: () => dialog.close() }, 'Cancel')
+  const button = make('button',
+    { id: 'confirm', className: danger ? 'danger' : 'primary', disabled: true }, verb)
+  const dialog = make('dialog', { ariaLabel: title }, make('h2', '', title), ...details(), state,
+    make('div', 'buttons', cancel, button))
+  const { key } = session
+  const report = (/** @type {Child} */ what) => key === session.key && update(byId('notice'), what)
+  let sent = false
+  button.onclick = async (event) => {
+    if (!event.isTrusted) return
+    button.disabled = sent = true
+    update(state)
+    update(cancel, 'Close')
+    try {
+      report(await run())
+      if (dialog.isConnected) dialog.close()
+      else session.dispatchEvent(new Event('changed'))
+    } catch (error) {
+      if (!dialog.isConnected) return report(`${title} ${/** @type {Error} */ (error).message}`)
+      update(state, failure(error, true))
+      update(button, 'Try again')
+      button.disabled = false
+      button.hidden = codeOf(error) !== 'unknown'
+    }
+  }
+  dialog.onclose = () => {
+    dialog.remove()
+    if (sent && !signal.aborted) session.dispatchEvent(new Event('changed'))
+  }
+  signal.addEventListener('abort', () => dialog.remove())
+  setTimeout(() => { button.disabled = sent }, CONFIRM_DELAY_MS)
+  update(byId('notice'))
+  document.body.append(dialog)
+  dialog.showModal()
+  cancel.focus()
+}
+
+/** @param {AbortSignal} signal @param {(Action | false)[]} actions */
+const actionButtons = (signal, ...actions) => !FRAMED && make('span', 'buttons',
+  ...actions.map((action) => action && make('button', { name: action.verb.toLowerCase(),
+    onclick: () => askToConfirm(action, signal) }, action.verb)))
+
+/** @param {Payment} payment */
+const paymentSummary = ({ id, legs, reference, by, force }) => [
+  table('From|To|=Amount', legs.map((leg) => [leg.debit, leg.credit, money(leg.amount, leg)])),
+  facts('details', { Reference: reference && make('bdi', '', reference), 'Sent by': by,
+    Forced: force && 'Yes', Id: make('code', '', id) })]
+
+/** @param {Payment} payment @returns {Action} */
+const approval = (payment) => ({ verb: 'Approve', title: `Approve ${total(payment.legs)}?`,
+  details: () => [make('p', '', 'The last required approval pays it at once.'),
+    ...paymentSummary(payment)],
+  run: async () => {
+    const { status, replayed } = await write('payment.approve', { id: payment.id })
+    return status === 'pending' ? 'Your approval is recorded. The payment needs further approval.'
+      : replayed ? 'The payment was already posted.' : 'Approved. The payment is posted.'
+  } })
+
+/** @param {Payment} payment @returns {Action} */
+const rejection = (payment) => ({ verb: 'Reject', title: `Reject ${total(payment.legs)}?`,
+  danger: true,
+  details: () => [make('p', '', 'The payment is refused for good, and its money is freed.'),
+    ...paymentSummary(payment)],
+  run: async () => {
+    const { replayed, error } = await write('payment.reject', { id: payment.id })
+    return replayed ? `The payment was already refused: ${reason({ ...payment, error })}.`
+      : 'Rejected. Nothing was paid.'
+  } })
+
+/** Returns a function that gives the user's buttons for a pending payment. They only spare the user
+ * an error: the ledger checks the permission. @param {AbortSignal} signal */
+export async function decisions(signal) {
+  const [me, { rules }] = await Promise.all([session.identity, read('rule.list', { limit: 1000 })])
+  return (/** @type {Payment} */ payment) => {
+    // A rule that is not listed has ended, or concerns neither this user nor its accounts.
+    const unlisted = session.full || payment.legs.every((leg) => !leg.credit_balance)
+    const mine = (payment.approvals ?? []).filter(({ rule }) => session.key && (!me?.user
+      || (rules.find(({ id }) => id === rule)?.approvers?.includes(me.user) ?? unlisted)))
+    const isSender = Boolean(payment.by) && payment.by === me?.user
+    const isDue = mine.some(({ by, need }) => !by.includes(me?.user ?? '') || by.length >= need)
+    return actionButtons(signal, (mine.length > 0 || isSender || me?.role === 'admin')
+      && rejection(payment), isDue && !isSender && approval(payment))
+  }
+}
+
+/** The button that freezes or unfreezes the account, if the user has that permission.
+ * @param {Account} account @param {AbortSignal} signal */
+export async function freezeButton(account, signal) {
+  const [me, freezes] = [await session.identity, account.state === 'open']
+  const [verb, state] = freezes ? ['Freeze', 'frozen'] : ['Unfreeze', 'open']
+  const allowed = !me || me.role === 'admin' || (freezes && me.role === 'operate')
+    || Boolean(me.may?.includes(freezes ? 'freeze' : 'unfreeze'))
+  return actionButtons(signal, allowed && account.state !== 'closed' && {
+    verb, title: `${verb} ${account.id}?`, danger: freezes,
+    details: () => [make('p', '', freezes ? 'The account can still receive money. It cannot pay, '
+      + 'and its holds cannot be captured.' : 'The account can pay again at once.'),
+    facts('details', { Balance: money(account.posted, account),
+      Held: money(account.held, account) })],
+    run: async () => {
+      // With if_seq, neither an old page nor a repetition undoes someone else's change.
+      const { replayed } = await write('account.update',
+        { id: account.id, state, if_seq: account.changed_seq }).catch((error) => {
+        throw codeOf(error) !== 'changed_meanwhile' ? error : new Error('Nothing was changed, '
+          + 'because the account has changed since this page was loaded. Look at it again.')
+      })
+      return `${account.id} ${replayed ? 'was already' : 'is now'} ${state}.`
+    } })
+}

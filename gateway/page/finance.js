@@ -1,0 +1,100 @@
+// Sums and balances of the accounts with a prefix, at the end of a day.
+import { ACCOUNT_PREFIX, PREFIX_HELP } from './accounts.js'
+import { read, session } from './api.js'
+import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState,
+  zoneOf, zoneSelect } from './calendar.js'
+import { balancesCsv, downloadBar } from './csv.js'
+import { badge, heading, link, make, paged, part, section } from './dom.js'
+import { grouped, money } from './format.js'
+/** @import { Results, Route } from './types.js' */
+
+const SUM_CALLS_MAX = 5000 // each reads up to 4,096 accounts and records
+const SUM_CURRENCIES = 20 // for each press of "Show more"
+
+/** @param {object} params @param {AbortSignal} signal */
+async function wholeSum(params, signal) {
+  for (let calls = 0, cursor = null; calls < SUM_CALLS_MAX; calls++) {
+    signal.throwIfAborted()
+    /** @type {Results['account.sum']} */
+    const sum = await read('account.sum', { ...params, cursor })
+    if (!(cursor = sum.cursor)) return sum
+  }
+  throw new Error('There are too many accounts to add up here. Use a longer prefix.')
+}
+
+/** @param {{ prefix: string | null }} point @param {AbortSignal} signal */
+function sumsByCurrency(point, signal) {
+  const isTrial = session.full && !point.prefix
+  return paged('currency.list', { limit: SUM_CURRENCIES }, signal, {
+    heads: `Currency|${isTrial ? 'Books|' : ''}>Accounts|>Debit-normal|=Credit-normal`,
+    empty: 'There is nothing to add up.',
+    rows: async ({ currencies }) => {
+      const rows = []
+      for (const { code: currency, scale } of currencies) {
+        const sum = await wholeSum({ ...point, currency }, signal).catch((error) => {
+          if (error.cause !== 'not_found') throw error // the currency was created later
+        })
+        const [debit, credit] = [sum?.debit_normal, sum?.credit_normal]
+        if (!debit || !credit || debit.accounts + credit.accounts === 0) continue
+        rows.push([currency, ...!isTrial ? [] : [debit.posted === credit.posted
+          ? badge('balanced', 'good') : badge('NOT BALANCED', 'bad')],
+        grouped(debit.accounts + credit.accounts),
+        ...[debit, credit].map((side) => money(side.posted, { currency, scale }))])
+      }
+      return rows
+    } })
+}
+
+/** The sums, the list and the file all show one seq, so they agree while payments go on.
+ * @param {URLSearchParams} query @param {string} zone @param {AbortSignal} signal */
+async function financeReport(query, zone, signal) {
+  const [prefix, effective] = [query.get('prefix') || null, byEffective(query)]
+  if (prefix && !ACCOUNT_PREFIX.test(prefix)) throw new Error(PREFIX_HELP)
+  const date = query.get('date') || (effective ? dayOf(zone, 0) : '')
+  const known = effective ? query.get('known') : date
+  const before = effective ? midnight(date, zone, 1) : null
+  const state = before && await periodState(before, zone)
+  // A stale read may not know that an idle ledger has passed the time.
+  const { seq, provisional } = await read('account.list',
+    { limit: 1, at: known ? midnight(known, zone, 1) : null, ...date && { stale: null } })
+  const point = { prefix, at: seq, ...before && { effective_before: before } }
+  const name = ['balances', prefix?.replaceAll(':', '-'), date, effective && 'effective']
+  return [!effective ? provisional && make('p', 'alert warn',
+    'This day has not ended, so these are the current balances.')
+    : known && !provisional ? make('p', 'alert warn', `Payments after ${known} are left out.`)
+      : state,
+  section(prefix ? `Sums of ${prefix}\u2026` : session.full ? 'Trial balance' : 'Sums',
+    make('p', 'soft', `${date ? `At the end of ${date} in ${zone}` : 'Now'}, as of seq ${seq}.`,
+      !session.full && ' Only the accounts that you can see count.'),
+    sumsByCurrency(point, signal)),
+  make('section', '', ...downloadBar(make('h2', '', 'Balances'), name, signal,
+    (progress) => balancesCsv(point, signal, progress)),
+  paged('account.list', point, signal, {
+    heads: `Account|Normal side|${before ? '' : '>Held|'}=Balance`,
+    empty: 'No account that you can see matches.',
+    rows: (page) => page.accounts.map((one) => [link('account', one.id), one.normal,
+      ...before ? [] : [money(one.held, one)], money(one.posted, one)]) }))]
+}
+
+/** @param {Route} route */
+export async function financeView({ query, signal }) {
+  const [zone, address] = [zoneOf(query), addresses('finance', query)]
+  const prefix = make('input', { id: 'prefix', value: query.get('prefix') ?? '',
+    placeholder: 'customer:', spellcheck: false, autocapitalize: 'none', maxLength: 64 })
+  const [date, known] = ['date', 'known'].map((name) => dateInput(name, query.get(name) ?? ''))
+  const tz = zoneSelect(zone)
+  return [heading('Finance'), make('p', 'about', 'Sums and balances at the end of a day.'),
+    make('div', 'bar', choices('Date', query, address, { Now: { date: '' },
+      'End of last month': { date: dayOf(zone, 0, 0) },
+      'End of last year': { date: `${Number(dayOf(zone, 0).slice(0, 4)) - 1}-12-31` } })),
+    make('form', { className: 'dates', onsubmit: (event) => {
+      event.preventDefault()
+      if (prefix.value.includes('plk1_')) return // an API key must not get into the address
+      location.hash = address({ prefix: prefix.value.trim(), date: date.value, tz: tz.value,
+        known: known.value })
+    } }, make('label', '', 'Id starts with', prefix), make('label', '', 'Date', date),
+    make('label', '', 'Time zone', tz),
+    byEffective(query) && make('label', '', 'As known on', known),
+    make('button', { id: 'apply' }, 'Apply')),
+    part(() => financeReport(query, zone, signal))]
+}

@@ -1,0 +1,121 @@
+// The page of one payment, with its order: the first payment, and all that refer to it.
+import { decisions } from './actions.js'
+import { codeOf, read } from './api.js'
+import { facts, heading, link, make, metadata, note, paged, part, section, table } from './dom.js'
+import { capital, learnScales, moment, money, reason, total } from './format.js'
+import { PAYMENT_HEADS, approvalsOf, kindOf, onlyExtends, paymentRow, paymentRows, statusOf,
+  stillHeld } from './payments.js'
+/** @import { Payment, Route } from './types.js' */
+
+const ORDER_PAYMENTS_MAX = 200 // that refer to one payment and are shown at once
+const CAPTURES_MAX = 24 // of a hold, whose refunds are listed with it
+
+/** @param {Payment} payment */
+function outcome(payment) {
+  const [at, end] = [payment.time, payment.ends_at].map((time) => `${moment(time)} UTC`)
+  switch (payment.status) {
+    case 'pending': return `Not paid yet. It is refused unless it is approved by ${end}.`
+    case 'refused': return `Refused at ${at}: ${reason(payment)}.`
+    case 'held': return `Held at ${at}. ${stillHeld(payment)} is still held, and expires at ${end}.`
+    case 'posted': return `Posted at ${at}.`
+    case 'raised': return `${onlyExtends(payment) ? 'Extended' : 'Raised'} the hold at ${at}. `
+      + `It was then due to expire at ${end}.`
+    default: return payment.kind === 'release' ? `Released the hold at ${at}.`
+      : `Held at ${at}, then ${payment.status}.`
+  }
+}
+
+/** Follows `original` as far as the user can see: from a refund to its capture, and to the hold.
+ * @param {Payment} payment */
+async function firstOf(payment) {
+  while (payment.original && payment.status !== 'refused') {
+    const earlier = await read('payment.get', { id: payment.original }).catch((error) => {
+      if (codeOf(error) !== 'not_found') throw error
+    })
+    if (!earlier) break
+    payment = earlier
+  }
+  return payment
+}
+
+/** What was held, captured and refunded. @param {Payment} first @param {Payment[]} captures
+ * @param {boolean} complete whether these are all captures */
+function orderFigures({ kind, status, legs }, captures, complete) {
+  /** @param {'amount' | 'raised' | 'captured' | 'refunded'} name @param {Payment['legs']} of */
+  const column = (name, of = legs) => of.map((leg) => BigInt(leg[name] ?? 0))
+  /** @param {bigint[]} one @param {bigint[]} other */
+  const plus = (one, other, sign = 1n) => one.map((amount, index) => amount + sign * other[index])
+  const sum = (/** @type {bigint[]} */ amounts) => total(legs, (_, index) => amounts[index])
+  if (kind !== 'hold') {
+    return status === 'posted' && kind !== 'refund' && facts('figures', { Paid: total(legs),
+      Refunded: sum(column('refunded')),
+      Net: sum(plus(column('amount'), column('refunded'), -1n)) })
+  }
+  const [held, captured] = [plus(column('amount'), column('raised')), column('captured')]
+  // A hold from before feature level 3 does not count the refunds of its captures.
+  const counted = legs.some((leg) => leg.refunded)
+  const refunded = captures.reduce((before, one) => counted ? before
+    : plus(before, column('refunded', one.legs)), column('refunded'))
+  return facts('figures', { Held: sum(held), Captured: sum(captured),
+    [status === 'held' ? 'Still held' : 'Freed']: sum(plus(held, captured, -1n)),
+    ...(counted || complete) && { Refunded: sum(refunded),
+      Net: sum(plus(captured, refunded, -1n)) } })
+}
+
+/** One row for each payment of the order, oldest first.
+ * @param {Payment} payment @param {AbortSignal} signal */
+async function wholeOrder(payment, signal) {
+  const followers = (/** @type {Payment} */ { id }) =>
+    read('payment.list', { original: id, limit: ORDER_PAYMENTS_MAX })
+  const first = await firstOf(payment)
+  const { payments, cursor } = await followers(first)
+  const captures = payments.filter((one) => one.kind === 'capture' && one.status === 'posted')
+  const wanted = captures.filter((one) => captures.length <= CAPTURES_MAX
+    || one.legs.some((leg) => leg.refunded))
+  const refunds = await Promise.all(wanted.slice(0, CAPTURES_MAX).map(followers))
+  const all = [first, ...payments, ...refunds.flatMap((page) => page.payments)]
+    .sort((one, other) => one.seq - other.seq)
+  const isCut = wanted.length > CAPTURES_MAX || refunds.some((page) => page.cursor)
+  const grid = table(PAYMENT_HEADS, await paymentRows(all))
+  const current = grid.querySelectorAll('tbody tr')[all.findIndex(({ id }) => id === payment.id)]
+  if (current) current.ariaCurrent = 'true'
+  /** @param {Payment} of @param {string | null} from */
+  const list = (of, from) => paged('payment.list', { original: of.id, cursor: from }, signal, {
+    heads: PAYMENT_HEADS, empty: 'None.', rows: (page) => paymentRows(page.payments, paymentRow) })
+  return [orderFigures(first, captures, cursor === null),
+    all.length > 1 ? grid : note('No captures, refunds or releases refer to this payment.'),
+    isCut && note('Some refunds are not listed. Open a capture to see all of its refunds.'),
+    cursor && section('Earlier payments of this order', list(first, cursor)),
+    (isCut || cursor) && payment.kind === 'capture'
+      && section('Refunds of this capture', list(payment, null))]
+}
+
+/** @param {Route} route */
+export async function paymentView({ id, signal }) {
+  const payment = await read('payment.get', { id })
+  const { legs, original, reference } = payment
+  await learnScales([payment])
+  const extras = /** @type {const} */ (['asked', 'raised', 'captured', 'refunded'])
+    .filter((name) => legs.some((leg) => leg[name]))
+  const balance = (/** @type {string | undefined} */ amount, /** @type {object} */ leg) =>
+    money(amount, leg) || (!payment.error && make('span', 'soft', 'not visible'))
+  const isPending = payment.status === 'pending'
+  return [make('p', 'kind', capital(kindOf(payment) ?? 'payment'),
+    reference && ' \u00b7 ', reference && make('bdi', '', reference)),
+  heading((!onlyExtends(payment) && total(legs)) || 'No amount', statusOf(payment),
+    isPending && (await decisions(signal))(payment)),
+  make('p', '', outcome(payment)),
+  payment.status !== 'refused' && (!isPending || original)
+    && section('Order', part(() => wholeOrder(payment, signal))),
+  legs.length > 0 && section('Legs', table(['From|To|=Amount', ...extras.map(capital),
+    'Payer\u2019s balance after', 'Payee\u2019s balance after'].join('|>'),
+  legs.map((leg) => [link('account', leg.debit), link('account', leg.credit),
+    money(leg.amount, leg), ...extras.map((name) => money(leg[name] ?? '0', leg)),
+    balance(leg.debit_balance, leg), balance(leg.credit_balance, leg)]))),
+  section('Details', facts('details', { Id: make('code', '', payment.id),
+    Reference: reference && make('bdi', '', reference),
+    Original: original && link('payment', original, payment.original_reference),
+    Approvals: approvalsOf(payment), 'Sent by': payment.by, Forced: payment.force && 'Yes',
+    'Effective (UTC)': moment(payment.effective_at), Seq: String(payment.seq),
+    Metadata: metadata(payment) }))]
+}
