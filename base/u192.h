@@ -22,6 +22,13 @@ static inline struct u192 u192_of(u128 value)
     return (struct u192){.words = {(uint64_t)value, (uint64_t)(value >> 64), 0}};
 }
 
+static inline struct u192 u192_of_signed(i128 value)
+{
+    struct u192 wide = u192_of((u128)value);
+    wide.words[2] = value < 0 ? UINT64_MAX : 0;
+    return wide;
+}
+
 /* The lower 128 bits: differences of turnovers that are balances are exact in them. */
 static inline u128 u192_low(struct u192 value)
 {

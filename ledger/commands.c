@@ -74,7 +74,7 @@ static const struct field_spec payment_fields[] = {
     {"valid_until", TYPE_TIME, false, "the payment is refused if ledger time is past this time",
      FIELD_VALID_UNTIL, offsetof(struct payment, valid_until_ns),
      .has = offsetof(struct payment, has_valid_until), .retry_free = true},
-    {"effective_at", TYPE_TIME, false, "business time; stored, but has no effect on execution",
+    {"effective_at", TYPE_TIME, false, "the time at which reports by effective time count it",
      FIELD_EFFECTIVE_AT, offsetof(struct payment, effective_at_ns),
      .has = offsetof(struct payment, has_effective_at)},
     {"reference", TYPE_REFERENCE, false, "your own identifier, unique among payments",
@@ -234,6 +234,19 @@ static const struct field_spec rule_create_fields[] = {
 static const struct field_spec rule_end_fields[] = {
     {"id", TYPE_ACCOUNT_ID, true, "the id that it was created with", FIELD_ID,
      offsetof(struct rule_end, id)},
+};
+
+static const struct field_spec period_set_fields[] = {
+    {"closed_before", TYPE_TIME, false, "refuse payments with an earlier effective time",
+     FIELD_CLOSED_BEFORE, offsetof(struct period_set, closed_before_ns),
+     .has = offsetof(struct period_set, has_closed_before)},
+    {"window_seconds", TYPE_INTEGER, false,
+     "how far from ledger time a restricted user can set effective_at; 0: no limit",
+     FIELD_WINDOW_SECONDS, offsetof(struct period_set, window_seconds),
+     .has = offsetof(struct period_set, has_window_seconds)},
+    {"if_seq", TYPE_INTEGER, false, "the changed_seq that you last read; required to reopen",
+     FIELD_IF_SEQ, offsetof(struct period_set, if_seq),
+     .has = offsetof(struct period_set, has_if_seq), .retry_free = true},
 };
 
 static const struct field_spec level_raise_fields[] = {
@@ -454,6 +467,18 @@ static const struct command_row rows[] = {
                                 .decide = metadata_erase_decide,
                                 .effect = metadata_erase_effect,
                                 .scrub = metadata_erase_scrub},
+    [COMMAND_PERIOD_SET] = {.method = "period.set",
+                            .event = "period.changed",
+                            .level = LEVEL_PERIOD,
+                            .summary = "Closes or reopens a period, or limits dates; safe to retry",
+                            .fields = period_set_fields,
+                            .fields_count = ARRAY_COUNT(period_set_fields),
+                            .shown = SHOWN_PERIOD,
+                            .does = DOES_CHANGE,
+                            .seen = period_set_seen,
+                            .decide = period_set_decide,
+                            .effect = period_set_effect,
+                            .scrub = period_set_scrub},
     NEXT_ROW /* only where upgrades are tested */
 };
 static_assert(ARRAY_COUNT(rows) == COMMAND_KINDS, "each kind has its row");

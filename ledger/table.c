@@ -92,6 +92,22 @@ static enum status sum_decode(struct text key, struct text row, void *value)
     return STATUS_OK;
 }
 
+static size_t mark_encode(const void *value, uint8_t *row)
+{
+    memcpy(row, value, sizeof(struct digest_mark));
+    return sizeof(struct digest_mark);
+}
+
+static enum status mark_decode(struct text key, struct text row, void *value)
+{
+    (void)key;
+    if (row.size != sizeof(struct digest_mark)) {
+        return STATUS_CORRUPT;
+    }
+    memcpy(value, row.data, row.size);
+    return STATUS_OK;
+}
+
 static size_t user_encode(const void *value, uint8_t *row)
 {
     return user_row_write(row, value);
@@ -270,6 +286,14 @@ const struct table_kind table_kinds[] = {
                              .encode = sum_encode,
                              .decode = sum_decode,
                              .scrub = scrub_account_date},
+    [TABLE_DIGEST_MARKS] = {.name = "digest_marks",
+                            .key = KEY_DENSE,
+                            .once = true,
+                            .value_bytes = sizeof(struct digest_mark),
+                            .encode = mark_encode,
+                            .decode = mark_decode,
+                            .scrub = scrub_digest_mark,
+                            .unowned = true},
     [TABLE_ID_RUNS] = {.name = "id_runs", .key = KEY_BYTES},
     [TABLE_OLD_IDS] = {.name = "old_ids", .key = KEY_BYTES},
     [TABLE_REFERENCE_RUNS] = {.name = "reference_runs", .key = KEY_BYTES},

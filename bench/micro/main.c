@@ -19,6 +19,7 @@ static const char usage[] =
     "  --per-entry N  payments of a request and log entry; 1 and 1000 where left out\n"
     "  --ids KIND     v7 or random; both where left out\n"
     "  --holds        every second payment is a hold, and the next one captures it\n"
+    "  --dated S      every payment is dated S seconds back; also times one such balance\n"
     "  --payments N   per round, default 200000\n"
     "  --rounds N     default 3; the least of them is printed\n"
     "  --grow         instead of the stages: one ledger as it grows to --payments\n"
@@ -67,6 +68,7 @@ static void arguments_read(int argc, char **argv, struct arguments *arguments)
                                                  {"seed", required_argument, NULL, 's'},
                                                  {"grow", no_argument, NULL, 'g'},
                                                  {"holds", no_argument, NULL, 'h'},
+                                                 {"dated", required_argument, NULL, 'b'},
                                                  {"json", no_argument, NULL, 'j'},
                                                  {"per-commit", required_argument, NULL, 'c'},
                                                  {NULL, 0, NULL, 0}};
@@ -94,6 +96,9 @@ static void arguments_read(int argc, char **argv, struct arguments *arguments)
             break;
         case 'c':
             options->per_commit = option_number(optarg, 1000000000);
+            break;
+        case 'b':
+            options->dated_s = option_number(optarg, 1000000000);
             break;
         case 'd':
             options->dir = optarg;
@@ -192,8 +197,13 @@ static void run_stages(const struct micro_options *options, bool json)
         }
         least = stages;
     }
-    world_close(&world);
     print_stages(options, &least, json);
+    if (options->dated_s > 0) {
+        printf(json ? "{\"effective_balance_ns\":%" PRIu64 "}\n"
+                    : "  one balance by effective time: %" PRIu64 " ns\n",
+               stages_balance_ns(&world));
+    }
+    world_close(&world);
 }
 
 int main(int argc, char **argv)

@@ -24,7 +24,8 @@ struct micro_options {
     uint32_t per_entry;  /* payments of a request, and of a log entry */
     uint64_t per_commit; /* while it grows; 0: as the node commits */
     enum micro_ids ids;
-    bool holds; /* every second payment is a hold, and the next one captures it */
+    bool holds;       /* every second payment is a hold, and the next one captures it */
+    uint64_t dated_s; /* every payment has an effective time so many seconds back; 0: none */
     uint32_t rounds;
     uint64_t seed;
 };
@@ -109,6 +110,8 @@ struct stages {
 
 const char *stage_name(enum stage stage);
 void stages_run(struct world *world, struct stages *stages);
+/* CPU time of one account's balance by effective time, before the present slot. */
+uint64_t stages_balance_ns(struct world *world);
 
 /* ---- growth.c ------------------------------------------------------------------------------ */
 

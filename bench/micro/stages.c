@@ -5,6 +5,8 @@
 #include "bench/micro/micro.h"
 
 #include "base/check.h"
+#include "base/system/clock.h"
+#include "ledger/dates/dates.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,9 +56,15 @@ static void json_payment(struct world *world, struct buffer *out)
     }
     write_format(out,
                  "{\"id\":\"%s\",\"debit\":\"%s\",\"credit\":\"%s\",\"amount\":\"%llu\","
-                 "\"currency\":\"EUR\"%s}",
+                 "\"currency\":\"EUR\"%s",
                  id, names.debit, names.credit, (unsigned long long)command.payment.legs[0].amount,
                  world->options.holds ? ",\"hold_seconds\":86400" : "");
+    if (world->options.dated_s > 0) {
+        char time[TIME_TEXT_BYTES];
+        time_format(world->now_ns - (int64_t)world->options.dated_s * 1000000000, time);
+        write_format(out, ",\"effective_at\":\"%s\"", time);
+    }
+    write_u8(out, '}');
     /* The first hold stays, as some always do: LMDB gives up the page of an empty table, and takes
      * another one for its next row. */
     if (world->options.holds && world->holds_open) {
@@ -243,4 +251,26 @@ void stages_run(struct world *world, struct stages *stages)
     buffer_deinit(&run.reply);
     hasher_close(run.hasher);
     message_reader_close(run.reader);
+}
+
+uint64_t stages_balance_ns(struct world *world)
+{
+    struct micro_names names;
+    struct command command;
+    struct buffer answer;
+    struct spent spent = {0};
+    world_payment(world, &names, &command);
+    struct query query = {.kind = QUERY_ACCOUNT_GET,
+                          .limit = 1,
+                          .account_size = (uint8_t)strlen(names.debit),
+                          .effective = true,
+                          .effective_before_ns = date_slot(world->now_ns) * DATE_SLOT_NS};
+    memcpy(query.account, names.debit, query.account_size);
+    buffer_init(&answer, ANSWER_BYTES_MAX);
+    node_commit(&world->follower);
+    const struct spent since = spent_now();
+    must(ledger_scan(world->follower.ledger, &query, &answer), "ledger_scan");
+    spent_add(&spent, since);
+    buffer_deinit(&answer);
+    return spent.cpu_ns;
 }

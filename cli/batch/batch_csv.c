@@ -167,11 +167,12 @@ static enum status values_check(struct batch_parser *parser, const struct text v
                               batch_shown(values[column]), values[column].data);
         }
     }
-    int64_t ignored_ns = 0;
-    const struct text valid_until = values[COLUMN_VALID_UNTIL];
-    if (valid_until.size > 0 && !time_read(valid_until, &ignored_ns)) {
-        return batch_fail(parser, "valid_until '%.*s': must be " TIME_FORMS,
-                          batch_shown(valid_until), valid_until.data);
+    for (int column = COLUMN_VALID_UNTIL; column <= COLUMN_EFFECTIVE_AT; column++) {
+        int64_t ignored_ns = 0;
+        if (values[column].size > 0 && !time_read(values[column], &ignored_ns)) {
+            return batch_fail(parser, "%s '%.*s': must be " TIME_FORMS, batch_column_names[column],
+                              batch_shown(values[column]), values[column].data);
+        }
     }
     const struct text currency = values[COLUMN_CURRENCY];
     if (!currency_code_valid(currency)) {
@@ -238,7 +239,7 @@ static bool may_be_cut(const struct batch_parser *parser, const struct csv_row *
         return currency_code_valid(currency) && options->scale(options->data, currency, &scale) &&
                !amount_is_complete(cell, scale, mark_of(parser));
     }
-    return cell.size == 0 || (column != COLUMN_ID && column != COLUMN_VALID_UNTIL);
+    return cell.size == 0 || (column != COLUMN_ID && column < COLUMN_VALID_UNTIL);
 }
 
 /* STATUS_NOT_FOUND: all cells are empty. */
@@ -322,6 +323,9 @@ enum status batch_csv_line(struct batch_parser *parser)
     int64_t until_ns = 0;
     if (time_read(values[COLUMN_VALID_UNTIL], &until_ns)) {
         json_field_time(&writer, "valid_until", until_ns);
+    }
+    if (time_read(values[COLUMN_EFFECTIVE_AT], &item.effective_at_ns)) {
+        json_field_time(&writer, "effective_at", item.effective_at_ns);
     }
     json_object_close(&writer);
     return batch_item_end(parser, &item);

@@ -58,12 +58,13 @@ enum column {
     COLUMN_CURRENCY,
     COLUMN_REFERENCE,
     COLUMN_VALID_UNTIL,
+    COLUMN_EFFECTIVE_AT,
     COLUMN_COUNT,   /* also: unknown */
     COLUMN_IGNORED, /* by --ignore */
     COLUMN_UNNAMED  /* must be empty */
 };
 
-#define BATCH_FIELDS "debit, credit, amount, currency, reference, id and valid_until"
+#define BATCH_FIELDS "debit, credit, amount, currency, reference, id, valid_until and effective_at"
 
 /* The field with this name, in any letter case; COLUMN_COUNT if there is none. */
 enum column batch_column_find(struct text name);

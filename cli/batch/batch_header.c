@@ -13,7 +13,7 @@
 enum { SEARCH_ENDS_SCORE = 4 * CSV_FIELDS_MAX, TITLE_LINES_MAX = 30, NAMES_BYTES = 400 };
 
 const char *const batch_column_names[COLUMN_COUNT] = {
-    "id", "debit", "credit", "amount", "currency", "reference", "valid_until"};
+    "id", "debit", "credit", "amount", "currency", "reference", "valid_until", "effective_at"};
 
 static const char separators[] = ",;\t|";
 

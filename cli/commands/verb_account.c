@@ -46,6 +46,11 @@ static void account_row(void *data, const struct value *account)
     const bool unlimited = available != NULL && value_kind(available) == VALUE_NULL;
     table_cell(table, member_text(account, "id"));
     table_string(table, member_amount(account, "posted", scale, text));
+    if (member(account, "entries") == NULL) { /* by effective time */
+        table_cell(table, member_text(account, "currency"));
+        table_cell(table, member_text(account, "normal"));
+        return;
+    }
     table_string(table, member_amount(account, "held", scale, text));
     table_string(table, unlimited ? "unlimited" : member_amount(account, "available", scale, text));
     table_cell(table, member_text(account, "currency"));
@@ -54,13 +59,17 @@ static void account_row(void *data, const struct value *account)
     table_integer(table, member_integer(account, "entries"));
 }
 
-static const char account_heads[] =
-    "account|>posted|>held|>available|currency|normal|state|>entries";
+static const char *account_heads(const struct console *console)
+{
+    return args_has(&console->args, "--effective")
+               ? "account|>posted|currency|normal"
+               : "account|>posted|>held|>available|currency|normal|state|>entries";
+}
 
 void account_print(struct console *console, const struct value *account)
 {
     struct table table;
-    table_init(&table, account_heads);
+    table_init(&table, account_heads(console));
     account_row(&table, account);
     table_print(&table, console->out);
     table_deinit(&table);
@@ -112,7 +121,7 @@ enum client_exit account_list_run(struct console *console)
                               .params = {(const char *)params.data, params.size},
                               .row = account_row,
                               .data = &table};
-    table_init(&table, account_heads);
+    table_init(&table, account_heads(console));
     if (end == CLIENT_DONE) {
         table_csv(&table,
                   args_has(&console->args, "--csv") && !console->json ? console->out : NULL);

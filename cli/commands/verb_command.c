@@ -341,6 +341,7 @@ enum client_exit command_run(struct console *console)
     case SHOWN_RULE:
     case SHOWN_ACCESS:
     case SHOWN_ERASURE:
+    case SHOWN_PERIOD:
     case SHOWN_CURRENCY:
     case SHOWN_PAYMENT:
         break;

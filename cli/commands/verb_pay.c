@@ -23,11 +23,6 @@ struct pay {
     struct command command; /* all of the above, with the legs and conditions of the options */
 };
 
-static const struct {
-    const char *option;
-    const char *field;
-} times[] = {{"--valid-until", "valid_until"}, {"--effective-at", "effective_at"}};
-
 static enum client_exit pay_read(struct console *console, struct pay *pay)
 {
     const struct args *args = &console->args;
@@ -86,7 +81,13 @@ enum client_exit notes_write(struct console *console, struct json_writer *writer
         json_key(writer, "metadata");
         json_raw(writer, text_of(metadata));
     }
-    return CLIENT_DONE;
+    if (!args_has(args, "--effective-at")) {
+        return CLIENT_DONE;
+    }
+    int64_t effective_ns = 0;
+    const enum client_exit end = point_time(console, "--effective-at", false, &effective_ns);
+    json_field_time(writer, "effective_at", effective_ns);
+    return end;
 }
 
 static enum client_exit pay_shape(struct console *console, struct pay *pay)
@@ -113,11 +114,8 @@ static enum client_exit pay_write(struct console *console, const struct pay *pay
     if (end != CLIENT_DONE) {
         return end;
     }
-    for (size_t i = 0; i < ARRAY_COUNT(times); i++) {
-        const char *time = args_value(args, times[i].option, 0);
-        if (time != NULL) {
-            json_field_string(&writer, times[i].field, time);
-        }
+    if (args_has(args, "--valid-until")) {
+        json_field_string(&writer, "valid_until", args_value(args, "--valid-until", 0));
     }
     json_object_close(&writer);
     return CLIENT_DONE;

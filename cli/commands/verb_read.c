@@ -151,7 +151,8 @@ static void totals_row(void *data, const struct value *row)
 
 enum client_exit totals_run(struct console *console)
 {
-    if (args_has(&console->args, "--prefix") || args_has(&console->args, "--at")) {
+    if (args_has(&console->args, "--prefix") || args_has(&console->args, "--at") ||
+        args_has(&console->args, "--effective") || args_has(&console->args, "--known-at")) {
         return sums_run(console);
     }
     struct totals totals = {.balanced = true};

@@ -12,10 +12,15 @@
 #define HEADS                                                                                      \
     "|>debits|>credits|>balance|currency|with|>seq|payment|reference|original|original reference"
 
+static const char *const heads[2][2] = {
+    {"kind|time (UTC)" HEADS, "kind|time" HEADS},
+    {"kind|effective (UTC)|time (UTC)" HEADS, "kind|effective|time" HEADS}};
+
 struct statement {
     struct table table;
     struct zone zone;
-    bool zoned; /* by --tz */
+    bool zoned;     /* by --tz */
+    bool effective; /* a column with the effective time follows the kind */
     uint8_t scale;
     char currency[CURRENCY_CODE_BYTES_MAX + 1];
     char closing[AMOUNT_TEXT_BYTES];
@@ -28,6 +33,9 @@ static void balance_row(struct statement *statement, const char *kind, const cha
                                  "",   "", "", "", "",      ""};
     for (size_t i = 0; i < ARRAY_COUNT(cells); i++) {
         table_string(&statement->table, cells[i]);
+        if (i == 0 && statement->effective) {
+            table_string(&statement->table, "");
+        }
     }
 }
 
@@ -43,6 +51,18 @@ static void statement_begin(void *data, const struct value *result)
     balance_row(statement, "opening", member_amount(result, "opening", statement->scale, text));
 }
 
+static void time_cell(struct statement *statement, struct text utc)
+{
+    int64_t time_ns = 0;
+    if (statement->zoned && time_parse(utc, &time_ns)) {
+        char time[ZONE_TIME_BYTES];
+        zone_format(&statement->zone, time_ns, time);
+        table_string(&statement->table, time);
+    } else {
+        table_cell(&statement->table, utc);
+    }
+}
+
 static void statement_line(void *data, const struct value *line)
 {
     struct statement *statement = data;
@@ -50,14 +70,10 @@ static void statement_line(void *data, const struct value *line)
     const struct text kind = member_text(line, "kind");
     char text[AMOUNT_TEXT_BYTES];
     table_cell(table, kind.size > 0 ? kind : TEXT("payment"));
-    int64_t time_ns = 0;
-    if (statement->zoned && time_parse(member_text(line, "time"), &time_ns)) {
-        char time[ZONE_TIME_BYTES];
-        zone_format(&statement->zone, time_ns, time);
-        table_string(table, time);
-    } else {
-        table_cell(table, member_text(line, "time"));
+    if (statement->effective) {
+        time_cell(statement, member_text(line, "effective_at"));
     }
+    time_cell(statement, member_text(line, "time"));
     table_string(table, member_amount(line, "debits", statement->scale, text));
     table_string(table, member_amount(line, "credits", statement->scale, text));
     table_string(table, member_amount(line, "posted", statement->scale, text));
@@ -81,16 +97,16 @@ static enum client_exit span_write(struct console *console, const struct zone *z
     if (args_has(&console->args, "--from") || args_has(&console->args, "--to")) {
         return console_usage(console, "--month cannot be used with --from or --to");
     }
-    point_final(console, writer);
-    return month_write(writer, zone, month)
-               ? CLIENT_DONE
+    return month_write(writer, zone, month, args_has(&console->args, "--effective"))
+               ? point_known(console, writer)
                : console_usage(console, "--month %.40s: must be like 2026-12, " TIME_RANGE, month);
 }
 
 enum client_exit statement_run(struct console *console)
 {
     const char *id = console->args.words[0];
-    struct statement statement = {.zoned = args_has(&console->args, "--tz")};
+    struct statement statement = {.zoned = args_has(&console->args, "--tz"),
+                                  .effective = args_has(&console->args, "--effective")};
     struct buffer params;
     if (!account_id_valid(text_of(id))) {
         return console_usage(console, "ACCOUNT %.80s: must be 1-64 of [A-Za-z0-9:._-]", id);
@@ -107,7 +123,7 @@ enum client_exit statement_run(struct console *console)
                                   .begin = statement_begin,
                                   .row = statement_line,
                                   .data = &statement};
-        table_init(&statement.table, statement.zoned ? "kind|time" HEADS : "kind|time (UTC)" HEADS);
+        table_init(&statement.table, heads[statement.effective][statement.zoned]);
         table_csv(&statement.table,
                   args_has(&console->args, "--csv") && !console->json ? console->out : NULL);
         end = list_run(console, &list);

@@ -10,6 +10,7 @@ static enum client_exit sum_ask(struct console *console, const char *currency, i
                                 struct reply *reply)
 {
     const char *prefix = args_value(&console->args, "--prefix", 0);
+    const bool effective = args_has(&console->args, "--effective");
     char cursor[2 * SUM_BYTES_MAX + 1] = "";
     enum client_exit end = CLIENT_DONE;
     do {
@@ -24,6 +25,7 @@ static enum client_exit sum_ask(struct console *console, const char *currency, i
         if (seq >= 0) {
             json_field_signed(&writer, "at", seq);
             json_field_signed(&writer, "min_seq", seq);
+            end = effective ? point_effective(console, &writer, "--at", true) : end;
         } else {
             end = point_option(console, &writer, "--at", "at");
             end = end == CLIENT_DONE ? console_read_mode(console, &writer) : end;
@@ -50,7 +52,9 @@ static int64_t side_add(struct table *table, const struct value *sum, bool debit
     table_string(table, debit_normal ? "debit" : "credit");
     table_integer(table, accounts);
     table_string(table, member_amount(side, "posted", scale, text));
-    table_string(table, member_amount(side, "held", scale, text));
+    if (member(side, "held") != NULL) {
+        table_string(table, member_amount(side, "held", scale, text));
+    }
     return accounts;
 }
 
@@ -64,7 +68,9 @@ enum client_exit sums_run(struct console *console)
     int64_t seq = -1;
     int64_t accounts = 0;
     bool provisional = false; /* only the first currency is asked for at the given point */
-    table_init(&table, "currency|normal|>accounts|>posted|>held");
+    table_init(&table, args_has(&console->args, "--effective")
+                           ? "currency|normal|>accounts|>posted"
+                           : "currency|normal|>accounts|>posted|>held");
     buffer_init(&json, CLIENT_TABLE_BYTES_MAX);
     struct json_writer writer = json_writer_of(&json);
     json_array_open(&writer);

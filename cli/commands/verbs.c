@@ -65,6 +65,7 @@ static const struct option due_options[] = {
 
 static const struct option get_options[] = {
     {"--at", POINT_VALUE, false, "show the state at this point; a date means the end of that day"},
+    EFFECTIVE_OPTIONS,
     FINAL_OPTION,
     ZONE_OPTION,
     CONSOLE_READ_OPTIONS,
@@ -73,6 +74,7 @@ static const struct option get_options[] = {
 static const struct option accounts_options[] = {
     {"--prefix", "TEXT", false, "list only accounts with this id prefix, sorted by id"},
     {"--at", POINT_VALUE, false, "show the state at this point: 2026-12-31 means the end of 2026"},
+    EFFECTIVE_OPTIONS,
     FINAL_OPTION,
     ZONE_OPTION,
     {"--csv", NULL, false, "print all accounts as CSV"},
@@ -96,6 +98,7 @@ static const struct option history_options[] = {
 static const struct option statement_options[] = {
     {"--month", "YYYY-MM", false, "cover one calendar month"},
     SPAN_OPTIONS,
+    EFFECTIVE_OPTIONS,
     FINAL_OPTION,
     ZONE_OPTION,
     {"--csv", NULL, false, "print all lines as CSV"},
@@ -120,6 +123,7 @@ static const struct option events_options[] = {
 static const struct option totals_options[] = {
     {"--prefix", "TEXT", false, "add up the balances of accounts whose ids start with TEXT"},
     {"--at", POINT_VALUE, false, "add up the balances at that point; a date means its end"},
+    EFFECTIVE_OPTIONS,
     FINAL_OPTION,
     ZONE_OPTION,
     {"--limit", "N", false, "show at most N currencies (all)"},
@@ -138,7 +142,7 @@ static const struct option pay_options[] = {
     {"--metadata", "JSON", false, "JSON object to store with the payment"},
     {"--valid-until", "TIME", false,
      "refuse the payment if it executes after this time (RFC 3339)"},
-    {"--effective-at", "TIME", false, "business time; stored, but has no effect on execution"},
+    EFFECTIVE_AT_OPTIONS,
     PAY_LEGS_OPTIONS,
     OPTIONS_END};
 
@@ -151,7 +155,7 @@ static const struct option hold_options[] = {
     {"--metadata", "JSON", false, "JSON object to store with the payment"},
     {"--valid-until", "TIME", false,
      "refuse the payment if it executes after this time (RFC 3339)"},
-    {"--effective-at", "TIME", false, "business time; stored, but has no effect on execution"},
+    EFFECTIVE_AT_OPTIONS,
     PAY_LEGS_OPTIONS,
     OPTIONS_END};
 
@@ -160,6 +164,7 @@ static const struct option refund_options[] = {
     {"--id", "UUID", false, "id of the new payment, a UUID (default: generated)"},
     {"--reference", "TEXT", false, "your own identifier, such as an order number; must be unique"},
     {"--metadata", "JSON", false, "JSON object to store with the payment"},
+    EFFECTIVE_AT_OPTIONS,
     {"--force", NULL, false,
      "force a chargeback, even from a frozen account or beyond its overdraft limit"},
     OPTIONS_END};
@@ -175,7 +180,10 @@ static const struct option refund_options[] = {
 static const struct option follow_options[] = {FOLLOW_OPTIONS, OPTIONS_END};
 
 static const struct option capture_options[] = {
-    FOLLOW_OPTIONS, {"--keep", NULL, false, "keep the rest held, for later captures"}, OPTIONS_END};
+    FOLLOW_OPTIONS,
+    EFFECTIVE_AT_OPTIONS,
+    {"--keep", NULL, false, "keep the rest held, for later captures"},
+    OPTIONS_END};
 
 static const struct option raise_options[] = {
     {"--for", "SPAN", false, "hold for at least this long from now: 30s, 90m, 36h, 7d"},
@@ -196,6 +204,8 @@ static const struct option batch_options[] = {
     {"--decimal-mark", ".|,", false, "CSV: the decimal mark; the other one separates thousands"},
     {"--chunk", "N", false, "payments per request (default 1000)"},
     OPTIONS_END};
+
+static const struct option period_options[] = {ZONE_OPTION, OPTIONS_END};
 
 static const struct option call_options[] = {
     {"--file", "FILE", false, "file with one request per line; - reads standard input"},
@@ -360,9 +370,10 @@ static const struct verb verbs[] = {
      "    bank,carol,500.00,EUR,salary carol\n"
      "or one JSON object per line, with the params of payment.create and amounts in minor units:\n"
      "    {\"debit\":\"bank\",\"credit\":\"carol\",\"amount\":\"50000\",\"currency\":\"EUR\"}\n"
-     "CSV may also have the columns id and valid_until. Payments without ids require --name, such "
-     "as\n"
-     "--name salaries-2026-12. Each id is then derived from the name and the line's content, so\n"
+     "CSV may also have the columns id, valid_until and effective_at. Payments without ids "
+     "require\n"
+     "--name, such as --name salaries-2026-12. Each id is then derived from the name and the "
+     "line's content, so\n"
      "sending the file again pays nothing twice, even if lines have moved. Equal lines are "
      "separate\n"
      "payments. A different name pays everything again.\n"
@@ -384,6 +395,14 @@ static const struct verb verbs[] = {
      events_options, 0, 0, events_run},
     {"totals", "[--prefix TEXT] [--at DATE]", "show the sums of all accounts, by currency", "",
      totals_options, 0, 0, totals_run},
+    {"period close", "PERIOD", "refuse payments dated up to the end of a period",
+     "PERIOD is a month such as 2026-12, a date or a time.\n", period_options, 1, 1, period_run},
+    {"period reopen", "PERIOD", "accept payments dated from the start of a period on", "",
+     period_options, 1, 1, period_run},
+    {"period window", "SPAN|off", "limit how far restricted users can date a payment, such as 3d",
+     "", period_options, 1, 1, period_run},
+    {"period show", "", "show the period close and the window", "", period_options, 0, 0,
+     period_run},
     {"status", "", "show cluster health and problems",
      "Shows whether payments are running and how many nodes may fail, then the health problems "
      "and\n"
@@ -510,7 +529,7 @@ static bool verb_matches(const struct verb *verb, char *const *words, int count,
 static const bool has_row[COMMAND_KINDS] = {
     [COMMAND_PAYMENT] = true,        [COMMAND_USER_CREATE] = true,    [COMMAND_KEY_CREATE] = true,
     [COMMAND_ACCESS_SET] = true,     [COMMAND_MANDATE_CREATE] = true, [COMMAND_RULE_CREATE] = true,
-    [COMMAND_METADATA_ERASE] = true,
+    [COMMAND_METADATA_ERASE] = true, [COMMAND_PERIOD_SET] = true,
 };
 
 const struct verb *verb_at(uint32_t i, struct command_verb *made)

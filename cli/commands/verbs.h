@@ -59,7 +59,7 @@ enum client_exit account_get_run(struct console *console);
 enum client_exit account_list_run(struct console *console);
 enum client_exit account_state_run(struct console *console);
 enum client_exit pay_run(struct console *console);
-/* --reference and --metadata, as fields of a payment. */
+/* --reference, --metadata and --effective-at, as fields of a payment. */
 enum client_exit notes_write(struct console *console, struct json_writer *writer);
 /* refund, capture, release */
 enum client_exit follow_run(struct console *console);
@@ -83,6 +83,8 @@ enum client_exit events_run(struct console *console);
 enum client_exit totals_run(struct console *console);
 /* totals with --prefix or --at */
 enum client_exit sums_run(struct console *console);
+/* period close, reopen, window and show */
+enum client_exit period_run(struct console *console);
 enum client_exit status_run(struct console *console);
 enum client_exit cluster_clock_run(struct console *console);
 enum client_exit user_create_run(struct console *console);

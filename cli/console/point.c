@@ -31,11 +31,21 @@ static bool completed_read(const char *value, const char *suffix, int64_t *time_
     return time_read(text_of(text), time_ns);
 }
 
-/* A date is the start of its day, or with `ends` the end. */
-static enum client_exit moment_read(struct console *console, const char *option, bool ends,
-                                    int64_t *time_ns)
+static bool month_read(const struct zone *zone, const char *month, int64_t *from_ns, int64_t *to_ns)
 {
-    const char *value = args_value(&console->args, option, 0);
+    int64_t first_ns = 0;
+    if (strlen(month) != MONTH_BYTES || !completed_read(month, "-01T00:00:00Z", &first_ns)) {
+        return false;
+    }
+    (void)zone_to_utc(zone, first_ns, from_ns);
+    (void)zone_to_utc(zone, time_next_month_ns(first_ns), to_ns);
+    return true;
+}
+
+/* A date is the start of its day, or with `ends` the end. `others` names what else is accepted. */
+static enum client_exit moment_read(struct console *console, const char *option, const char *value,
+                                    const char *others, bool ends, int64_t *time_ns)
+{
     struct zone zone;
     const enum client_exit end = point_zone(console, &zone);
     if (end != CLIENT_DONE || time_read(text_of(value), time_ns)) {
@@ -46,9 +56,9 @@ static enum client_exit moment_read(struct console *console, const char *option,
         return CLIENT_DONE;
     }
     if (!completed_read(value, "Z", time_ns)) {
-        return console_usage(
-            console, "%s %.60s: must be a date like 2026-12-31, a seq, or a time " TIME_FORMS,
-            option, value);
+        return console_usage(console,
+                             "%s %.60s: must be a date like 2026-12-31, %sor a time " TIME_FORMS,
+                             option, value, others);
     }
     const bool zoned = args_has(&console->args, "--tz");
     if (!zoned || !zone_to_utc(&zone, *time_ns, time_ns)) {
@@ -59,22 +69,35 @@ static enum client_exit moment_read(struct console *console, const char *option,
     return CLIENT_DONE;
 }
 
-void point_final(const struct console *console, struct json_writer *writer)
+enum client_exit point_time(struct console *console, const char *option, bool ends,
+                            int64_t *time_ns)
+{
+    return moment_read(console, option, args_value(&console->args, option, 0), "", ends, time_ns);
+}
+
+enum client_exit point_period(struct console *console, const struct zone *zone, const char *period,
+                              bool ends, int64_t *time_ns)
+{
+    int64_t other_ns = 0;
+    return month_read(zone, period, ends ? &other_ns : time_ns, ends ? time_ns : &other_ns)
+               ? CLIENT_DONE
+               : moment_read(console, "PERIOD", period, "a month like 2026-12, ", ends, time_ns);
+}
+
+/* Appends `final` if --final is given. */
+static void point_final(const struct console *console, struct json_writer *writer)
 {
     if (args_has(&console->args, "--final")) {
         json_field_boolean(writer, "final", true);
     }
 }
 
-enum client_exit point_option(struct console *console, struct json_writer *writer,
-                              const char *option, const char *field)
+static enum client_exit point_write(struct console *console, struct json_writer *writer,
+                                    const char *option, const char *field)
 {
     const char *value = args_value(&console->args, option, 0);
     int64_t time_ns = 0;
     uint64_t seq = 0;
-    if (strcmp(field, "from") != 0) {
-        point_final(console, writer);
-    }
     if (value == NULL) {
         return CLIENT_DONE;
     }
@@ -82,11 +105,48 @@ enum client_exit point_option(struct console *console, struct json_writer *write
         json_field_unsigned(writer, field, seq);
         return CLIENT_DONE;
     }
-    const enum client_exit end = moment_read(console, option, strcmp(field, "from") != 0, &time_ns);
+    const enum client_exit end =
+        moment_read(console, option, value, "a seq, ", strcmp(field, "from") != 0, &time_ns);
     if (end == CLIENT_DONE) {
         json_field_time(writer, field, time_ns);
     }
     return end;
+}
+
+enum client_exit point_effective(struct console *console, struct json_writer *writer,
+                                 const char *option, bool ends)
+{
+    int64_t time_ns = 0;
+    if (!args_has(&console->args, option)) {
+        return ends ? console_usage(console, "--effective needs the end of a period: give %s DATE",
+                                    option)
+                    : CLIENT_DONE;
+    }
+    const enum client_exit end = point_time(console, option, ends, &time_ns);
+    if (end == CLIENT_DONE) {
+        json_field_time(writer, ends ? "effective_before" : "effective_from", time_ns);
+    }
+    return end;
+}
+
+enum client_exit point_known(struct console *console, struct json_writer *writer)
+{
+    point_final(console, writer);
+    return args_has(&console->args, "--known-at") && !args_has(&console->args, "--effective")
+               ? console_usage(console, "--known-at needs --effective")
+               : point_write(console, writer, "--known-at", "at");
+}
+
+enum client_exit point_option(struct console *console, struct json_writer *writer,
+                              const char *option, const char *field)
+{
+    const bool ends = strcmp(field, "from") != 0;
+    const enum client_exit end = ends ? point_known(console, writer) : CLIENT_DONE;
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    return args_has(&console->args, "--effective") ? point_effective(console, writer, option, ends)
+                                                   : point_write(console, writer, option, field);
 }
 
 bool span_parse(const char *text, uint64_t *seconds)
@@ -121,26 +181,16 @@ enum client_exit span_option(struct console *console, uint64_t *seconds)
                                "--for %.80s: must be like 7d, 36h, 90m or 30s, at most 400d", span);
 }
 
-static bool month_read(const struct zone *zone, const char *month, int64_t *from_ns, int64_t *to_ns)
-{
-    int64_t first_ns = 0;
-    if (strlen(month) != MONTH_BYTES || !completed_read(month, "-01T00:00:00Z", &first_ns)) {
-        return false;
-    }
-    (void)zone_to_utc(zone, first_ns, from_ns);
-    (void)zone_to_utc(zone, time_next_month_ns(first_ns), to_ns);
-    return true;
-}
-
-bool month_write(struct json_writer *writer, const struct zone *zone, const char *month)
+bool month_write(struct json_writer *writer, const struct zone *zone, const char *month,
+                 bool effective)
 {
     int64_t from_ns = 0;
     int64_t to_ns = 0;
     if (!month_read(zone, month, &from_ns, &to_ns)) {
         return false;
     }
-    json_field_time(writer, "from", from_ns);
-    json_field_time(writer, "to", to_ns);
+    json_field_time(writer, effective ? "effective_from" : "from", from_ns);
+    json_field_time(writer, effective ? "effective_before" : "to", to_ns);
     return true;
 }
 
@@ -223,6 +273,9 @@ static enum client_exit point_check(struct console *console, const struct args_o
     uint64_t seq = 0;
     struct zone zone;
     enum client_exit end = CLIENT_DONE;
+    if (args_has(&console->args, "--effective") && strcmp(name, "--known-at") != 0) {
+        return CLIENT_DONE; /* the node warns of an open period, and a seq is rejected later */
+    }
     if (strcmp(name, "--month") == 0) {
         end = point_zone(console, &zone);
         (void)month_read(&zone, given->value, &from_ns, &end_ns);
@@ -231,7 +284,7 @@ static enum client_exit point_check(struct console *console, const struct args_o
     } else if (number_parse(given->value, SEQ_MAX, &seq)) {
         return seq_check(console, given, seq);
     } else if (closes) {
-        end = moment_read(console, name, true, &end_ns);
+        end = moment_read(console, name, given->value, "a seq, ", true, &end_ns);
     }
     return end == CLIENT_DONE ? ending_check(console, end_ns) : end;
 }

@@ -21,18 +21,42 @@
         "--final", NULL, false, "fail if the ledger has not reached the given point"               \
     }
 
+#define EFFECTIVE_OPTIONS                                                                          \
+    {"--effective", NULL, false, "count payments by their effective time, not by ledger time"},    \
+    {                                                                                              \
+        "--known-at", POINT_VALUE, false, "with --effective: ignore payments after this point"     \
+    }
+
+#define EFFECTIVE_AT_OPTIONS                                                                       \
+    {"--effective-at", "DATE|TIME", false, "effective time; a date means the start of that day"},  \
+        ZONE_OPTION
+
 /* The zone of --tz. Prints what is wrong. */
 enum client_exit point_zone(struct console *console, struct zone *zone);
 
-/* Appends `final` if --final is given. */
-void point_final(const struct console *console, struct json_writer *writer);
+/* Both read a date or a time, and the second also a month. They take its start, or with `ends` its
+ * end. The option must be given. */
+enum client_exit point_time(struct console *console, const char *option, bool ends,
+                            int64_t *time_ns);
+enum client_exit point_period(struct console *console, const struct zone *zone, const char *period,
+                              bool ends, int64_t *time_ns);
 
-/* Appends the field where the option is given. For an end point, it also calls point_final. */
+/* Appends `final` for --final, and `at` for --known-at. */
+enum client_exit point_known(struct console *console, struct json_writer *writer);
+/* Appends the option as `effective_from`, or with `ends` as `effective_before`. */
+enum client_exit point_effective(struct console *console, struct json_writer *writer,
+                                 const char *option, bool ends);
+
+/*
+ * Appends the field where the option is given; with --effective, it calls point_effective instead.
+ * For an end point, it also calls point_known.
+ */
 enum client_exit point_option(struct console *console, struct json_writer *writer,
                               const char *option, const char *field);
 
 /* "2026-12": `from` and `to` of that month. False where it is none. */
-bool month_write(struct json_writer *writer, const struct zone *zone, const char *month);
+bool month_write(struct json_writer *writer, const struct zone *zone, const char *month,
+                 bool effective);
 
 /*
  * Checks a command's options before it runs. Each TIME is replaced by its text in UTC, which is

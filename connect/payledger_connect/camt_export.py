@@ -28,7 +28,7 @@ HEAD = """<?xml version="1.0" encoding="UTF-8"?>
 """
 BALANCE = "<Bal><Tp><CdOrPrtry><Cd>{}</Cd></CdOrPrtry></Tp>{}<Dt><Dt>{}</Dt></Dt></Bal>\n"
 ENTRY = ("<Ntry>{amount}<Sts><Cd>BOOK</Cd></Sts><BookgDt><Dt>{day}</Dt></BookgDt>"
-         "<ValDt><Dt>{day}</Dt></ValDt><AcctSvcrRef>{id}</AcctSvcrRef>"
+         "<ValDt><Dt>{value_day}</Dt></ValDt><AcctSvcrRef>{id}</AcctSvcrRef>"
          "<BkTxCd><Prtry><Cd>{kind}</Cd></Prtry></BkTxCd>{details}</Ntry>\n")
 DETAILS = "<NtryDtls><TxDtls><RmtInf><Ustrd>{}</Ustrd></RmtInf></TxDtls></NtryDtls>"
 
@@ -66,15 +66,24 @@ def document(client: Client, options: Namespace) -> Iterator[str]:
     end: int | str = next_month
     last_second = datetime.fromisoformat(next_month[:-1]) - timedelta(seconds=1)
     until = local(min(f"{last_second.isoformat()}Z", now), zone)
-    if now < next_month:
+    if options.effective:  # payments can be dated up to the end of a month that has not ended
+        until = local(f"{last_second.isoformat()}Z", zone)
+    elif now < next_month:
         log(f"warning: {first:%Y-%m} has not ended, so the statement ends at {until}")
         end = account["seq"]
     sign = 1 if account["normal"] == "credit" else -1
-    pages = client.account.statement(id=name, from_=start, to=end).pages()
-    for number, page in enumerate(pages):
+    read = client.account.statement
+    statement = (read(id=name, effective_from=start, effective_before=next_month)
+                 if options.effective else read(id=name, from_=start, to=end))
+    for number, page in enumerate(statement.pages()):
         if number == 0:
             # The same statement keeps its id, so that an importer can detect a repeat.
-            id_ = hashlib.sha256(f"{name} {first} {page['seq']}".encode()).hexdigest()[:32]
+            version = f"effective {start} {page['seq']}" if options.effective else page["seq"]
+            if options.effective and page.get("provisional"):
+                log(f"warning: {first:%Y-%m} is still open, so the statement can change")
+            elif options.effective:  # a closed month has the same lines at every later seq
+                version = f"closed {start} {page['opening']} {page['closing']}"
+            id_ = hashlib.sha256(f"{name} {first} {version}".encode()).hexdigest()[:32]
             yield HEAD.format(id=id_, now=now, start=local(start, zone), until=until,
                               currency=currency, account=identification(name, options.iban))
             yield BALANCE.format("OPBD", amount(sign * page["opening"], "the opening balance"),
@@ -87,6 +96,7 @@ def document(client: Client, options: Namespace) -> Iterator[str]:
             yield ENTRY.format(
                 amount=amount(line["credits"] - line["debits"], f"payment {line['payment']}"),
                 day=local(line["time"], zone)[:10], id=line["payment"].replace("-", ""),
+                value_day=local(line.get("effective_at", line["time"]), zone)[:10],
                 kind=line.get("kind", "payment"),
                 details=DETAILS.format(reference) if reference else "")
     yield "</Stmt>\n</BkToCstmrStmt>\n</Document>\n"

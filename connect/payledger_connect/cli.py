@@ -85,6 +85,8 @@ def parser() -> Parser:
     add("--month", required=True, metavar="YYYY-MM", help="the month")
     add("--tz", **zone)
     add("--original-reference", **original)
+    add("--effective", action="store_true",
+        help="select payments by effective time, and write it as the value date")
     add("--iban", help="identify the account by this IBAN instead of its id")
 
     add = command(commands, "reconcile", "reconcile", "compare an account with a bank statement")
@@ -94,6 +96,7 @@ def parser() -> Parser:
     add("--to", dest="end", metavar="DATE", help="the last day (default: that of the files)")
     add("--month", metavar="YYYY-MM", help="the period is this month")
     add("--tz", **zone)
+    add("--effective", action="store_true", help="date the ledger's payments by effective time")
     add("--days", type=int, default=3, help="how far the two dates may differ (default: 3)")
     add("--opening-balance", metavar="AMOUNT", help="the bank's balance before the first day")
     add("--closing-balance", metavar="AMOUNT", help="the bank's balance after the last day")

@@ -82,6 +82,11 @@ DERIVED = [
                 SELECT FROM {{0}}.events WHERE {SETS_ACCOUNT_METADATA}
                     AND body->>'id' = this.body->>'id' AND seq > this.seq)"""),
     ("VIEW", "holds", HOLDS),
+    # A cast would round to microseconds, which can move a payment into the next day.
+    ("VIEW", "effective_entries", """AS
+        SELECT entries.*, time,
+            coalesce((left(body->>'effective_at', 26) || 'Z')::timestamptz, time) AS effective_at
+        FROM {0}.entries JOIN {0}.events USING (seq)"""),
 ]
 EXISTING = """
 SELECT relname, obj_description(oid, 'pg_class') FROM pg_class

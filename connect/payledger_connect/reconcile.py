@@ -135,14 +135,19 @@ class Reconciliation:
         zone, days = self.options.tz or UTC, self.options.days
         if point(self.last, 1) == seq:
             log(f"warning: {self.last} has not ended in the ledger, so the result can change")
-        pages = client.account.statement(id=self.options.account,
-                                         from_=point(self.covered[0], -days),
-                                         to=point(self.covered[1], days + 1)).pages()
-        for number, page in enumerate(pages):
+        (first, last), name = self.covered, self.options.account
+        if self.options.effective:
+            statement = client.account.statement(
+                id=name, at=seq, effective_from=midnight(first, zone, -days),
+                effective_before=midnight(last, zone, days + 1))
+        else:
+            statement = client.account.statement(id=name, from_=point(first, -days),
+                                                 to=point(last, days + 1))
+        for number, page in enumerate(statement.pages()):
             if number == 0:
                 self.ledger_opening = self.ledger_closing = page["opening"]
             for line in page["lines"]:
-                day = date.fromisoformat(local(line["time"], zone)[:10])
+                day = date.fromisoformat(local(line.get("effective_at", line["time"]), zone)[:10])
                 amount = line["debits"] - line["credits"]
                 self.ledger_opening += amount * (day < self.first)
                 self.ledger_closing += amount * (day <= self.last)

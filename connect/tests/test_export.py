@@ -139,6 +139,26 @@ class Quick(ExportCase):
         root = ElementTree.fromstring(self.camt("bank", "2100-01"))
         self.assertEqual((amounts("Bal"), amounts("Ntry")), ([0, -100000], [-100000]))
 
+    def test_camt053_selects_by_effective_time_only_with_the_option(self):
+        def export(*more):
+            done = self.connect("export", "camt053", "late", "--month", "2099-06", *more)
+            root = ElementTree.fromstring(done.out)
+            return done, root, [one.text for one in root.iterfind(".//{*}Ntry//{*}Dt")]
+
+        self.client.account.open(id="late", currency="EUR")
+        pay(self.client, "bank", "late", 7, effective_at="2099-06-30T23:30:00Z")
+        self.assertEqual(export()[2], [])
+        self.assertEqual(export("--effective", "--tz", "+01:00")[2], [])
+        done, root, (booked, value) = export("--effective")
+        self.assertEqual((booked[:4], value), ("2100", "2099-06-30"))
+        self.assertEqual([one.text for one in root.iterfind(".//{*}Bal/{*}Amt")], ["0.00", "0.07"])
+        self.assertIn("still open", done.err)
+        self.client.period.set(closed_before="2099-07-01T00:00:00Z")
+        done, root, _ = export("--effective")
+        pay(self.client, "late", "bank", 7)
+        self.assertEqual((done.err, export("--effective")[1].findtext(".//{*}MsgId")),
+                         ("", root.findtext(".//{*}MsgId")))
+
     def test_camt053_is_valid_by_the_iso_schema(self):
         if not SCHEMA.exists():
             self.skipTest(f"{SCHEMA} is missing")

@@ -93,6 +93,22 @@ class Full(Case):
                 credit, amount, raised, captured, held FROM {self.schema}.holds"""), expected)
         return {hold["status"] for hold in holds}
 
+    def test_effective_entries_add_up_to_the_balances_by_effective_time(self):
+        self.new_ledger()
+        open_books(self.client)
+        pay(self.client, amount=1, effective_at="2020-12-31T23:59:59.9999999Z")
+        pay(self.client, amount=20, effective_at="2021-01-01T00:00:00Z")
+        pay(self.client, amount=300)
+        copier = self.copier()
+        self.catch_up()
+        for before, posted in (("2021-01-01T00:00:00Z", 1), ("2200-01-01T00:00:00Z", 321)):
+            self.assertEqual(self.client.account.get(id="ann", effective_before=before)["posted"],
+                             posted)
+            self.assertEqual(self.query("SELECT sum(amount) FROM payledger.effective_entries "
+                                        f"WHERE account = 'ann' AND effective_at < '{before}'"),
+                             [(posted,)])
+        copier.stop()
+
     def test_the_view_of_holds_agrees_with_the_ledger(self):
         def create(**fields):
             try:

@@ -70,6 +70,17 @@ class Quick(BankCase):
         self.assertEqual([row[0] for row in self.verdicts(content + "2100-01-19,0.00,EUR,\n")],
                          ["matched", "ledger_only"])
 
+    def test_a_late_entry_is_matched_on_its_effective_day(self):
+        self.new_ledger()
+        open_books(self.client)
+        self.client.cluster.clock(advance_to="2100-02-10T00:00:00Z")
+        self.client.payment.create(id=new_id(), debit="bank", credit="ann", amount=700,
+                                   reference="late", effective_at="2100-01-20T10:00:00Z")
+        content = HEAD + "2100-01-20,7.00,EUR,late\n"
+        self.assertEqual(self.verdicts(content), [("bank_only", "7.00", "")])
+        self.assertEqual(self.verdicts(content, "--effective", status=0),
+                         [("matched", "7.00", "late")])
+
     def test_csv_is_read_in_the_forms_that_people_save(self):
         for content in (
                 PLAIN, PLAIN.encode("utf-8-sig"), PLAIN.encode("utf-16"), PLAIN.encode("utf-16-be"),

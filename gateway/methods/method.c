@@ -23,6 +23,7 @@ static const struct method *const rows[METHOD_COUNT] = {
     [METHOD_USER_LIST] = &method_user_list,
     [METHOD_MANDATE_LIST] = &method_mandate_list,
     [METHOD_RULE_LIST] = &method_rule_list,
+    [METHOD_PERIOD_GET] = &method_period_get,
     [METHOD_ACCOUNT_GET] = &method_account_get,
     [METHOD_ACCOUNT_LIST] = &method_account_list,
     [METHOD_ACCOUNT_STATEMENT] = &method_account_statement,

@@ -14,11 +14,12 @@ static void account_set(struct query *query, struct text id)
     query->account_size = (uint8_t)id.size;
 }
 
-enum { GET_ID, GET_AT, GET_MIN_SEQ };
+enum { GET_ID, GET_AT, GET_EFFECTIVE, GET_MIN_SEQ };
 
 static const struct field_spec get_specs[] = {
     {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
     {"at", TYPE_POINT, false, "read the state at this point; default: now"},
+    FIELD_EFFECTIVE_SPEC,
     FIELDS_READ_MODE,
     FIELD_FINAL_SPEC,
 };
@@ -35,6 +36,7 @@ static enum code get_parse(const struct value *params, struct call *call, bool *
     call_set_query(call, QUERY_ACCOUNT_GET);
     fields_account_id(&fields, GET_ID, &id);
     fields_point(&fields, GET_AT, &call->query.to);
+    fields_effective(&fields, GET_EFFECTIVE, &call->query);
     fields_read_mode(&fields, GET_MIN_SEQ, call);
     fields_final(&fields, call);
     account_set(&call->query, id);
@@ -91,11 +93,19 @@ void fields_prefix(struct fields *fields, uint32_t index, struct query *query)
     account_set(query, prefix);
 }
 
-enum { ACCOUNTS_PREFIX, ACCOUNTS_AT, ACCOUNTS_LIMIT, ACCOUNTS_CURSOR, ACCOUNTS_MIN_SEQ };
+enum {
+    ACCOUNTS_PREFIX,
+    ACCOUNTS_AT,
+    ACCOUNTS_EFFECTIVE,
+    ACCOUNTS_LIMIT,
+    ACCOUNTS_CURSOR,
+    ACCOUNTS_MIN_SEQ
+};
 
 static const struct field_spec account_list_specs[] = {
     {"prefix", TYPE_ACCOUNT_ID, false, "list only accounts with this id prefix, sorted by id"},
     {"at", TYPE_POINT, false, "read the state at this point; default: now"},
+    FIELD_EFFECTIVE_SPEC,
     {"limit", TYPE_LIMIT, false, "rows per page; default 100"},
     {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
@@ -113,9 +123,14 @@ static enum code account_list_parse(const struct value *params, struct call *cal
     fields_prefix(&fields, ACCOUNTS_PREFIX, &call->query);
     fields_point(&fields, ACCOUNTS_AT, &call->query.to);
     fields_integer(&fields, ACCOUNTS_LIMIT, 1, LIST_ITEMS_MAX, &limit);
-    fields_cursor(&fields, ACCOUNTS_CURSOR, &call->query.cursor);
+    fields_effective(&fields, ACCOUNTS_EFFECTIVE, &call->query);
     fields_read_mode(&fields, ACCOUNTS_MIN_SEQ, call);
     fields_final(&fields, call);
+    if (call->query.effective) {
+        fields_span_cursor(&fields, ACCOUNTS_CURSOR, call); /* a trial balance needs one state */
+    } else {
+        fields_cursor(&fields, ACCOUNTS_CURSOR, &call->query.cursor);
+    }
     call->query.limit = (uint32_t)limit;
     return fields.code;
 }

@@ -58,6 +58,7 @@ static const struct {
     [SHOWN_USER] = {change_results, ARRAY_COUNT(change_results), user_schema},
     [SHOWN_ACCESS] = {change_results, ARRAY_COUNT(change_results), access_schema},
     [SHOWN_ERASURE] = {erasure_results, ARRAY_COUNT(erasure_results)},
+    [SHOWN_PERIOD] = {change_results, ARRAY_COUNT(change_results), period_schema},
     [SHOWN_MANDATE] = {change_results, ARRAY_COUNT(change_results), mandate_schema},
     [SHOWN_RULE] = {change_results, ARRAY_COUNT(change_results), rule_schema},
 };

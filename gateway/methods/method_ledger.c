@@ -10,21 +10,15 @@ enum { READ_MIN_SEQ_INDEX = 0 };
 static const struct field_spec read_specs[] = {FIELDS_READ_MODE};
 static const struct field_spec read_results[] = {FIELDS_POSITION};
 
-static enum code read_parse(const struct value *params, enum query_kind kind, struct call *call,
-                            struct failure *failure)
-{
-    struct fields fields =
-        fields_read(params, read_specs, ARRAY_COUNT(read_specs), PARENT_NONE, failure);
-    call_set_query(call, kind);
-    fields_read_mode(&fields, READ_MIN_SEQ_INDEX, call);
-    return fields.code;
-}
-
 static enum code info_parse(const struct value *params, struct call *call, bool *immediate,
                             struct failure *failure)
 {
     (void)immediate;
-    return read_parse(params, QUERY_INFO, call, failure);
+    struct fields fields =
+        fields_read(params, read_specs, ARRAY_COUNT(read_specs), PARENT_NONE, failure);
+    call_set_query(call, QUERY_INFO);
+    fields_read_mode(&fields, READ_MIN_SEQ_INDEX, call);
+    return fields.code;
 }
 
 const struct method method_ledger_info = {
@@ -39,11 +33,27 @@ const struct method method_ledger_info = {
     .results_count = ARRAY_COUNT(read_results),
 };
 
+enum { DIGEST_AT, DIGEST_MIN_SEQ };
+
+static const struct field_spec digest_specs[] = {
+    {"at", TYPE_POINT, false, "the digest at this point; default: now"},
+    FIELDS_READ_MODE,
+    FIELD_FINAL_SPEC,
+};
+static const struct field_spec digest_results[] = {FIELDS_POSITION, FIELDS_PROVISIONAL};
+
 static enum code digest_ask_parse(const struct value *params, struct call *call, bool *immediate,
                                   struct failure *failure)
 {
     (void)immediate;
-    return read_parse(params, QUERY_DIGEST, call, failure);
+    struct fields fields =
+        fields_read(params, digest_specs, ARRAY_COUNT(digest_specs), PARENT_NONE, failure);
+    call_set_query(call, QUERY_DIGEST);
+    fields_point(&fields, DIGEST_AT, &call->query.to);
+    fields_read_mode(&fields, DIGEST_MIN_SEQ, call);
+    fields_final(&fields, call);
+    call->kind = query_is_scan(&call->query) ? CALL_SCAN : CALL_READ;
+    return fields.code;
 }
 
 const struct method method_ledger_digest = {
@@ -51,11 +61,11 @@ const struct method method_ledger_digest = {
     .right = RIGHT_OVERSEE,
     .summary = "Returns the responding node's digest, which is equal on all nodes at the same seq",
     .parse = digest_ask_parse,
-    .params = read_specs,
-    .params_count = ARRAY_COUNT(read_specs),
+    .params = digest_specs,
+    .params_count = ARRAY_COUNT(digest_specs),
     .object = digest_schema,
-    .results = read_results,
-    .results_count = ARRAY_COUNT(read_results),
+    .results = digest_results,
+    .results_count = ARRAY_COUNT(digest_results),
 };
 
 /* ---- answered without a call ---------------------------------------------------------------- */

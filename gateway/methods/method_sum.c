@@ -5,12 +5,13 @@
 
 #include <string.h>
 
-enum { SUM_CURRENCY, SUM_PREFIX, SUM_AT, SUM_CURSOR, SUM_MIN_SEQ };
+enum { SUM_CURRENCY, SUM_PREFIX, SUM_AT, SUM_EFFECTIVE, SUM_CURSOR, SUM_MIN_SEQ };
 
 static const struct field_spec specs[] = {
     {"currency", TYPE_CURRENCY, true, "only accounts in this currency"},
     {"prefix", TYPE_ACCOUNT_ID, false, "only accounts whose ids start with this text"},
     {"at", TYPE_POINT, false, "the balances at that point; default: now"},
+    FIELD_EFFECTIVE_SPEC,
     {"cursor", TYPE_CURSOR, false, "from the previous result; repeat the other parameters"},
     FIELDS_READ_MODE,
     FIELD_FINAL_SPEC,
@@ -59,6 +60,7 @@ static enum code parse(const struct value *params, struct call *call, bool *imme
     fields_currency_code(&fields, SUM_CURRENCY, &code);
     fields_prefix(&fields, SUM_PREFIX, &call->query);
     fields_point(&fields, SUM_AT, &call->query.to);
+    fields_effective(&fields, SUM_EFFECTIVE, &call->query);
     fields_read_mode(&fields, SUM_MIN_SEQ, call);
     fields_final(&fields, call);
     write_text(&call->request, code);

@@ -40,6 +40,7 @@ extern const struct method method_currency_list;
 extern const struct method method_user_list;
 extern const struct method method_mandate_list;
 extern const struct method method_rule_list;
+extern const struct method method_period_get;
 extern const struct method method_account_get;
 extern const struct method method_account_list;
 extern const struct method method_account_statement;
@@ -98,7 +99,7 @@ void fields_read_mode(struct fields *fields, uint32_t index, struct call *call);
     }
 #define FIELDS_PROVISIONAL                                                                         \
     {"provisional", TYPE_BOOLEAN, false,                                                           \
-     "true: a point is not reached, so the result can change"},                                    \
+     "true: a point is not reached or a period is open, so the result can change"},                \
     {                                                                                              \
         "warning", TYPE_STRING, false, "with provisional: the reason, for people"                  \
     }
@@ -109,6 +110,15 @@ void fields_final(struct fields *fields, struct call *call);
     {                                                                                              \
         "metadata_erased", TYPE_BOOLEAN, false, "true in place of metadata that was erased"        \
     }
+#define FIELD_EFFECTIVE_SPEC                                                                       \
+    {                                                                                              \
+        "effective_before", TYPE_TIME, false,                                                      \
+            "count the payments with an earlier effective time; must lie on a quarter of an hour"  \
+    }
+/* Reads that field, and makes the query one by effective time if it is given. */
+void fields_effective(struct fields *fields, uint32_t index, struct query *query);
+/* Reads a time that must lie on a quarter of an hour. *time_ns is 0 before. */
+void fields_slot_time(struct fields *fields, uint32_t index, int64_t *time_ns);
 
 /* Fields of the state that was read, or of an outcome's entry. */
 #define FIELDS_POSITION                                                                            \

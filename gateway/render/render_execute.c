@@ -188,6 +188,8 @@ static bool changed_object_render(struct json_writer *writer, enum shown shown,
     case SHOWN_MANDATE:
     case SHOWN_RULE:
         return rule_render(writer, reader, &cursor);
+    case SHOWN_PERIOD:
+        return period_render(writer, reader);
     case SHOWN_ACCESS:
         return access_render(writer, reader);
     case SHOWN_ERASURE:

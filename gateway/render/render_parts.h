@@ -118,6 +118,12 @@ bool events_write(struct json_writer *writer, const struct query *query,
 void subscription_write(struct json_writer *writer, uint32_t number,
                         const struct event_cursor *cursor);
 
+/* Decodes period_settings and writes their members. False if the bytes are damaged. */
+bool period_render(struct json_writer *writer, struct reader *reader);
+/* `lines` and `cursor` of a statement by effective time. Likewise. */
+bool effective_lines_write(struct json_writer *writer, const struct answer_head *head,
+                           struct reader *reader);
+
 /* The result of account.sum as one value, and the currency that its query names. */
 bool sum_result_write(struct json_writer *writer, const struct query *query,
                       const struct answer_head *head, struct reader *reader);

@@ -8,8 +8,11 @@
 const char *unreached_param(const struct query *query, enum unreached unreached)
 {
     const bool at = query->kind == QUERY_ACCOUNT_GET || query->kind == QUERY_ACCOUNT_LIST ||
-                    query->kind == QUERY_SUM;
-    return unreached == UNREACHED_FROM ? "from" : at ? "at" : "to";
+                    query->kind == QUERY_SUM || query->kind == QUERY_DIGEST || query->effective;
+    return unreached == UNREACHED_CLOSE  ? "effective_before"
+           : unreached == UNREACHED_FROM ? "from"
+           : at                          ? "at"
+                                         : "to";
 }
 
 struct text unreached_message(const struct query *query, enum unreached unreached,
@@ -17,6 +20,9 @@ struct text unreached_message(const struct query *query, enum unreached unreache
 {
     const struct point *point = unreached == UNREACHED_FROM ? &query->from : &query->asked_to;
     char hint[UNIX_HINT_BYTES];
+    if (unreached == UNREACHED_CLOSE) {
+        return TEXT("the period is still open, so the result can still change");
+    }
     (void)snprintf(text, FAILURE_MESSAGE_BYTES_MAX,
                    "`%s` is a %s that the ledger has not reached, so the result can still change%s",
                    unreached_param(query, unreached), point->kind == POINT_SEQ ? "seq" : "time",

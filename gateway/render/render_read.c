@@ -235,7 +235,7 @@ static bool payment_render(struct json_writer *writer, struct reader *reader, ui
 static void cursor_write(struct json_writer *writer, const struct query *query,
                          const struct answer_head *head, uint64_t cursor)
 {
-    if (query->kind != QUERY_STATEMENT && query->kind != QUERY_PAYMENT_LIST) {
+    if (query->kind != QUERY_STATEMENT && query->kind != QUERY_PAYMENT_LIST && !query->effective) {
         json_u128(writer, cursor);
         return;
     }
@@ -285,14 +285,15 @@ static bool statement_write(struct json_writer *writer, const struct query *quer
         return false;
     }
     statement_json(writer, &statement);
-    return page_write(writer, "lines", query, head, reader, line_render);
+    return query->effective ? effective_lines_write(writer, head, reader)
+                            : page_write(writer, "lines", query, head, reader, line_render);
 }
 
 /* Writes the members of a result that come before the position of the state. False on damage. */
 static bool members_write(struct json_writer *writer, const struct query *query,
                           const struct answer_head *head, struct reader *reader)
 {
-    const row_render account = query->to.kind == POINT_NOW ? account_render : account_past_render;
+    const row_render account = query_is_past(query) ? account_past_render : account_render;
     uint64_t cursor = 0;
     switch (query->kind) {
     case QUERY_ACCOUNT_GET:
@@ -302,6 +303,8 @@ static bool members_write(struct json_writer *writer, const struct query *query,
     case QUERY_INFO:
         info_json(writer, head);
         return true;
+    case QUERY_PERIOD:
+        return period_render(writer, reader);
     case QUERY_DIGEST:
         digest_json(writer, head);
         return true;
@@ -431,6 +434,10 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
             error.has_position = true;
         } else if (head.code == CODE_NOT_FOUND) {
             absent_message(&call->query, &message);
+        } else if (head.code == CODE_OVERFLOW) {
+            write_format(&message, "a balance by effective time is beyond the limit of 2^126");
+            error.param = TEXT("effective_before");
+            error.unrecorded = true;
         } else if (head.code == CODE_BATCH_TOO_LARGE) {
             write_format(&message, SIMULATE_TOO_LARGE);
         } else if (head.code == CODE_NOT_ALLOWED && call->query.kind == QUERY_ID_LIST) {

@@ -4,11 +4,12 @@
 
 #include <stdio.h>
 
-static void side_write(struct json_writer *writer, const char *key, const struct sum_side *side)
+static void side_write(struct json_writer *writer, const char *key, const struct sum_side *side,
+                       const struct query *query)
 {
     json_key(writer, key);
     json_object_open(writer);
-    sums_json(writer, side);
+    sums_json(writer, side, query);
     json_object_close(writer);
 }
 
@@ -39,8 +40,8 @@ bool sum_result_write(struct json_writer *writer, const struct query *query,
         json_null(writer);
         json_field_text(writer, "currency", sum_currency(query));
         json_field_unsigned(writer, "scale", scale);
-        side_write(writer, "credit_normal", &sum.sides[0]);
-        side_write(writer, "debit_normal", &sum.sides[1]);
+        side_write(writer, "credit_normal", &sum.sides[0], query);
+        side_write(writer, "debit_normal", &sum.sides[1], query);
         position_write(writer, &(struct position_shown){head->seq, head->term, head->time_ns});
     }
     provisional_write(writer, query, head);

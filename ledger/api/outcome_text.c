@@ -236,6 +236,25 @@ static bool extras_message(const struct outcome *outcome, struct buffer *out)
     return true;
 }
 
+/* False: the refusal is not about a period setting, or the code's own text says it. */
+static bool period_message(const struct outcome *outcome, struct buffer *out)
+{
+    const char *text =
+        outcome->code == CODE_NOT_ALLOWED && outcome->field == FIELD_EFFECTIVE_AT
+            ? "effective_at is further from ledger time than this user may set it; period.get "
+              "returns the window"
+        : outcome->kind != COMMAND_PERIOD_SET ? NULL
+        : outcome->code == CODE_NOT_NOW ? "closed_before is later than ledger time: a period can "
+                                          "be closed only after it has ended"
+        : outcome->code == CODE_CHANGED_MEANWHILE
+            ? "must be the current changed_seq of period.get, and is required to reopen a period"
+            : NULL;
+    if (text != NULL) {
+        write_format(out, "%s", text);
+    }
+    return text != NULL;
+}
+
 /* not_allowed, where the subject is the account that a leg lacks. */
 static void leg_message(const struct outcome *outcome, struct buffer *out)
 {
@@ -284,8 +303,8 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
                               : "there is no record with metadata at this seq");
     } else if (outcome->code == CODE_NOT_FOUND && outcome->kind == COMMAND_PAYMENT) {
         write_format(out, "there is no such payment");
-    } else if (!extras_message(outcome, out) && !rule_message(outcome, out) &&
-               !user_message(outcome, out)) {
+    } else if (!period_message(outcome, out) && !extras_message(outcome, out) &&
+               !rule_message(outcome, out) && !user_message(outcome, out)) {
         other_message(outcome, out);
     }
 }

@@ -4,13 +4,15 @@
 #include "base/check.h"
 #include "ledger/model/codec.h"
 
+enum { IS_EFFECTIVE = 128 }; /* a flag in an account's side and in a line's kind */
+
 void account_past_write(struct buffer *out, const struct account_past *view)
 {
     assert(account_id_valid(view->id) && currency_code_valid(view->currency));
     write_text(out, view->id);
     write_text(out, view->currency);
     write_u8(out, view->scale);
-    write_u8(out, view->debit_normal ? 1 : 0);
+    write_u8(out, (view->debit_normal ? 1 : 0) | (view->effective ? IS_EFFECTIVE : 0));
     write_zigzag128(out, view->posted);
     write_varint128(out, view->held);
     write_varint(out, view->entries);
@@ -25,7 +27,9 @@ enum status account_past_read(struct reader *reader, struct account_past *view)
         return STATUS_INVALID;
     }
     read.scale = read_u8(reader);
-    const uint8_t normal = read_u8(reader);
+    const uint8_t flags = read_u8(reader);
+    const uint8_t normal = flags & (IS_EFFECTIVE - 1);
+    read.effective = flags != normal;
     read.debit_normal = normal == 1;
     read.posted = read_zigzag128(reader);
     read.held = read_varint128(reader);
@@ -77,7 +81,13 @@ void line_shown_write(struct buffer *out, const struct line_shown *line)
     write_varint(out, line->seq);
     write_time(out, line->time_ns);
     write_uuid(out, &line->payment);
-    write_u8(out, line->refund ? LINE_REFUND : line->capture ? LINE_CAPTURE : 0);
+    write_u8(out, (line->refund    ? LINE_REFUND
+                   : line->capture ? LINE_CAPTURE
+                                   : 0) |
+                      (line->effective ? IS_EFFECTIVE : 0));
+    if (line->effective) {
+        write_time(out, line->effective_ns);
+    }
     if (line->refund || line->capture) {
         write_uuid(out, &line->original);
         write_text(out, line->original_reference);
@@ -99,7 +109,10 @@ enum status line_shown_read(struct reader *reader, struct line_shown *line)
     if (!read_uuid(reader, &read.payment)) {
         return STATUS_INVALID;
     }
-    const uint8_t kind = read_u8(reader);
+    const uint8_t flags = read_u8(reader);
+    const uint8_t kind = flags & (IS_EFFECTIVE - 1);
+    read.effective = flags != kind;
+    read.effective_ns = read.effective ? read_time(reader) : 0;
     read.refund = kind == LINE_REFUND;
     read.capture = kind == LINE_CAPTURE;
     if (kind > LINE_CAPTURE || (kind != 0 && !read_uuid(reader, &read.original))) {

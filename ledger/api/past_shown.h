@@ -12,6 +12,7 @@ struct account_past {
     struct text currency;
     uint8_t scale;
     bool debit_normal;
+    bool effective; /* `posted` is by effective time, and `held` and `entries` are not known */
     i128 posted;
     u128 held;
     uint64_t entries;
@@ -39,6 +40,8 @@ struct line_shown {
     struct text counterpart; /* the only other account of its legs here; empty: there are several */
     u128 debits, credits;    /* not both 0 */
     i128 posted;             /* after it */
+    bool effective;          /* it is a line of a statement by effective time */
+    int64_t effective_ns;
 };
 
 void account_past_write(struct buffer *out, const struct account_past *view);

@@ -28,7 +28,8 @@ bool query_is_scan(const struct query *query)
 {
     assert(query != NULL);
     return query->kind >= QUERY_ACCOUNT_LIST ||
-           (query->kind == QUERY_ACCOUNT_GET && query->to.kind != POINT_NOW);
+           ((query->kind == QUERY_ACCOUNT_GET || query->kind == QUERY_DIGEST) &&
+            query_is_past(query));
 }
 
 void answer_head_put(uint8_t at[ANSWER_HEAD_BYTES], const struct answer_head *head)
@@ -70,7 +71,7 @@ enum status answer_head_read(struct reader *reader, struct answer_head *head)
     }
     const uint8_t code = at[AT_CODE];
     if ((code != CODE_OK && code_info((enum code)code) == NULL) || get_u64(at + AT_SEQ) > SEQ_MAX ||
-        at[AT_UNREACHED] > UNREACHED_TO) {
+        at[AT_UNREACHED] > UNREACHED_CLOSE) {
         return STATUS_INVALID;
     }
     struct answer_head read = {

@@ -15,6 +15,7 @@ enum query_kind {
     QUERY_INFO,
     QUERY_DIGEST,
     QUERY_SIMULATE,
+    QUERY_PERIOD,
     QUERY_ACCOUNT_LIST, /* scans from here on */
     QUERY_CURRENCY_LIST,
     QUERY_PAYMENT_LIST,
@@ -62,6 +63,11 @@ struct query {
     struct point to;       /* the same: up to there. ACCOUNT_GET, ACCOUNT_LIST: as it was then */
     struct point asked_to; /* `to` as the client gave it; a cursor may have replaced `to` since */
     bool final;            /* a point that is not reached gets CODE_POINT_NOT_REACHED */
+    /* ACCOUNT_GET, ACCOUNT_LIST, SUM, STATEMENT: by effective time, as known at `to`. Both times
+     * start a slot (ledger/dates/dates.h). */
+    bool effective;
+    int64_t effective_from_ns, effective_before_ns;
+    uint32_t cursor_slot; /* of such a statement, with `cursor` */
     /* Lists, TOTALS: 1..LIST_ITEMS_MAX; an answer of many bytes ends earlier. TOTALS, 0: all. */
     uint32_t limit;
     uint64_t cursor; /* the same: 0 from the start; else what an earlier answer gave */
@@ -87,16 +93,23 @@ struct query {
     uint32_t filters_count;
 };
 
+/* Whether accounts are shown as account_past. */
+static inline bool query_is_past(const struct query *query)
+{
+    return query->to.kind != POINT_NOW || query->effective;
+}
+
 bool query_is_scan(const struct query *query);
 
 /* The point of a query that the ledger has not reached. The result can then still change. */
-enum unreached { UNREACHED_NONE, UNREACHED_FROM, UNREACHED_TO };
+enum unreached { UNREACHED_NONE, UNREACHED_FROM, UNREACHED_TO, UNREACHED_CLOSE };
 
 /*
  * The head of every answer, then `count` views:
  *   ACCOUNT_GET, ACCOUNT_LIST: account_shown, of the past account_past; PAYMENT_GET,
  *   PAYMENT_LIST, FOLLOWER_LIST, HOLD_LIST, ID_LIST: payment_shown;
- *   STATEMENT: a statement_head, then line_shown;
+ *   STATEMENT: a statement_head, then line_shown; by effective time also the cursor's u32 slot
+ *   and u64 seq; PERIOD: period_settings;
  *   EVENT_LIST: event_shown, each with a varint count and the places of the filters that took it
  *   (plus filters_count where its viewer has SIGHT_ALONE; the caller veils for these viewers);
  *   then the event_cursor where it goes on. The head's cursor is the seq that was looked at last;

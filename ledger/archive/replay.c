@@ -5,6 +5,7 @@
 #include "ledger/archive/replay.h"
 
 #include "base/check.h"
+#include "ledger/dates/dates.h"
 #include "ledger/engine/internal.h"
 #include "ledger/model/level.h"
 #include "ledger/model/record.h"
@@ -243,10 +244,14 @@ static enum status tables_compare(struct ledger *rebuilt, struct store_txn *from
     if (status == STATUS_OK) {
         status = store_access(from, &theirs);
     }
-    if (status == STATUS_OK && !access_same(&ours, &theirs)) {
+    struct period_settings periods[2];
+    status = status == STATUS_OK ? dates_period(txn, &periods[0]) : status;
+    status = status == STATUS_OK ? dates_period(from, &periods[1]) : status;
+    if (status == STATUS_OK && (!access_same(&ours, &theirs) ||
+                                memcmp(&periods[0], &periods[1], sizeof(periods[0])) != 0)) {
         (void)snprintf(
             error, error_size,
-            "table=meta: the access settings differ from those rebuilt from the journal");
+            "table=meta: the access or period settings differ from those rebuilt from the journal");
         status = STATUS_CORRUPT;
     }
     store_read_end(txn);

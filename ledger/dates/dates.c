@@ -184,3 +184,15 @@ enum status dates_before(struct store_txn *txn, uint64_t account, uint32_t slot,
     }
     return status;
 }
+
+enum status dates_period(struct store_txn *txn, struct period_settings *settings)
+{
+    struct text row = {0};
+    const enum status status = store_value(txn, TABLE_META, TEXT(PERIOD_KEY), &row);
+    struct reader reader = reader_of(row.data, row.size);
+    *settings = (struct period_settings){0};
+    if (status == STATUS_OK && !period_settings_read(&reader, settings)) {
+        return store_found_damage(txn, TABLE_META, TEXT(PERIOD_KEY), "the row makes no sense");
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}

@@ -35,6 +35,12 @@ struct date_change {
     struct u192 amount;
 };
 
+/* A place in the order of a statement. Seq 0 is the start of the slot. */
+struct date_place {
+    uint32_t slot;
+    uint64_t seq;
+};
+
 static inline uint32_t date_slot(int64_t time_ns)
 {
     return time_ns > 0 ? (uint32_t)(time_ns / DATE_SLOT_NS) : 0;
@@ -66,6 +72,9 @@ enum status MUST_CHECK dates_next(struct store_txn *txn, struct date_key *key);
 /* The sum of all slots before `slot`, as of `seq`. Adds the number of seeks to *seeks. */
 enum status MUST_CHECK dates_before(struct store_txn *txn, uint64_t account, uint32_t slot,
                                     uint64_t seq, struct u192 *sum, uint32_t *seeks);
+
+/* The stored settings of period.set. */
+enum status MUST_CHECK dates_period(struct store_txn *txn, struct period_settings *settings);
 
 struct text date_key_write(const struct date_key *key, uint8_t bytes[DATE_KEY_BYTES]);
 /* False if the size is wrong. */

@@ -10,6 +10,7 @@
 #include "ledger/read/read.h"
 #include "ledger/read/read_rules.h"
 #include "ledger/read/read_wait.h"
+#include "ledger/rules/period.h"
 
 /* Everything but the rows, which count nothing until they are filled in. */
 static void outcome_begin(struct outcome *outcome, const struct item *item)
@@ -197,6 +198,15 @@ static bool answer_erasure(struct view *view, const struct item *item,
     return true;
 }
 
+static bool answer_period(struct view *view, const struct item *item,
+                          const struct decision *decision)
+{
+    const struct text settings = period_settings_bytes(period_settings(view));
+    object_add(item, decision, 0, 0, 0);
+    write_bytes(&item->request->outcomes, settings.data, settings.size);
+    return view->error == STATUS_OK;
+}
+
 /* Shows what the command made or changed, as it stands now. */
 static enum status answer_object(struct ledger *ledger, const struct item *item,
                                  const struct decision *decision)
@@ -221,6 +231,9 @@ static enum status answer_object(struct ledger *ledger, const struct item *item,
         break;
     case SHOWN_ERASURE:
         found = answer_erasure(view, item, decision);
+        break;
+    case SHOWN_PERIOD:
+        found = answer_period(view, item, decision);
         break;
     case SHOWN_MANDATE:
     case SHOWN_RULE:
@@ -498,7 +511,9 @@ enum status answer_looked_up(struct ledger *ledger, const struct item *item)
         state_account(ledger->shown, item->account, &account)) {
         outcome.subject = (struct text){.data = account.id, .size = account.id_size};
     }
-    if (item->code == CODE_CHANGED_MEANWHILE || item->code == CODE_ACCOUNT_NOT_EMPTY) {
+    if (item->code == CODE_CHANGED_MEANWHILE && item->kind == COMMAND_PERIOD_SET) {
+        outcome.original.seq = period_settings(&ledger->store_view.view)->changed_seq;
+    } else if (item->code == CODE_CHANGED_MEANWHILE || item->code == CODE_ACCOUNT_NOT_EMPTY) {
         const enum status status = command_row(item->kind)->shown == SHOWN_USER
                                        ? user_stands(ledger, &outcome)
                                        : account_stands(ledger, &account, &outcome);

@@ -113,6 +113,11 @@ enum status records_end(struct ledger *ledger)
     if (!ledger->temporary) {
         state_digest_put(view, position->seq, &position->digest);
     }
+    for (uint64_t mark = view->count[TABLE_DIGEST_MARKS] + 1;
+         mark * DIGEST_MARK_SEQS <= position->seq; mark++) {
+        view_put(view, TABLE_DIGEST_MARKS, key_of_number(&mark),
+                 &(struct digest_mark){position->seq, position->digest});
+    }
     accounts_tell(ledger, accounts_before);
     if (view->error == STATUS_OK) {
         tail_tell(ledger->tail, position->seq, position->accounts_count);

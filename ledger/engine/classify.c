@@ -115,7 +115,8 @@ void item_refuse(struct item *item, const struct command *command, enum code cod
     item->code = code;
     item->replay = 0;
     /* Accounts of a payment that follows one were not named by its client, but the original. */
-    item->field = pays && payment_follows(&command->payment) && field != FIELD_NONE
+    item->field = pays && payment_follows(&command->payment) && field != FIELD_NONE &&
+                          field != FIELD_EFFECTIVE_AT
                       ? payment_kind_field(&command->payment)
                       : field;
     /* The legs are resolved only if the sender can read the original (resolve_new). */

@@ -85,6 +85,8 @@ enum field {
     FIELD_MAY = 47,
     FIELD_RECORD = 48,
     FIELD_RECORD_TIME = 49,
+    FIELD_CLOSED_BEFORE = 50,
+    FIELD_WINDOW_SECONDS = 51,
     FIELD_COUNT
 };
 
@@ -105,6 +107,7 @@ enum command_kind {
     COMMAND_RULE_CREATE = 13,
     COMMAND_RULE_END = 14,
     COMMAND_METADATA_ERASE = 15,
+    COMMAND_PERIOD_SET = 16,
     NEXT_KIND COMMAND_KINDS /* one more than the last */
 };
 
@@ -415,6 +418,16 @@ struct rule_end {
     struct text id;
 };
 
+/* An omitted setting stays. */
+struct period_set {
+    int64_t closed_before_ns;
+    uint64_t window_seconds;
+    uint64_t if_seq;
+    bool has_closed_before;
+    bool has_window_seconds;
+    bool has_if_seq;
+};
+
 struct level_raise {
     uint64_t to; /* 0, of requests that the gateway has not completed yet: the newest */
 };
@@ -441,6 +454,7 @@ struct command {
         struct rule_end rule_end;
         struct level_raise level_raise;
         struct metadata_erase metadata_erase;
+        struct period_set period_set;
         struct payment payment;
     };
 };

@@ -26,6 +26,7 @@ enum shown {
     SHOWN_USER,
     SHOWN_ACCESS,
     SHOWN_ERASURE,
+    SHOWN_PERIOD,
     SHOWN_MANDATE,
     SHOWN_RULE
 };
@@ -206,6 +207,12 @@ enum code metadata_erase_decide(struct view *view, const struct command *command
 void metadata_erase_effect(struct view *view, const struct command *command,
                            struct decision *decision, struct plan *plan);
 enum status metadata_erase_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
+bool period_set_seen(struct view *view, const struct command *command, struct seen *seen);
+enum code period_set_decide(struct view *view, const struct command *command,
+                            struct decision *decision, struct plan *plan);
+void period_set_effect(struct view *view, const struct command *command, struct decision *decision,
+                       struct plan *plan);
+enum status period_set_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
 /* Of mandates and rules alike. */
 bool rule_create_seen(struct view *view, const struct command *command, struct seen *seen);
 enum code rule_create_decide(struct view *view, const struct command *command,

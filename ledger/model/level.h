@@ -24,6 +24,7 @@ enum {
     LEVEL_LEADER_CHECKED = 3, /* a command that a node decides unlike the leader is void */
     LEVEL_WALLET = 3,         /* may, tier, restores, exempt_forced, all_captures */
     LEVEL_ERASURE = 3,        /* new metadata is erasable (ledger/rules/erasure.c) */
+    LEVEL_PERIOD = 3,
     LEVEL_NEWEST = 3 + NEXT_LEVELS
 };
 

@@ -31,6 +31,7 @@ enum table {
     TABLE_ACCOUNT_EVENTS,
     TABLE_ACCOUNT_DUE,
     TABLE_ACCOUNT_DATES,
+    TABLE_DIGEST_MARKS,
     TABLE_COUNT,
     /* The store keeps parts of the tables above in these. Only ledger/storage/ uses them. */
     TABLE_ID_RUNS = TABLE_COUNT,
@@ -86,6 +87,12 @@ enum { ROW_BYTES_MAX = 1024 };
 
 extern const struct table_kind table_kinds[]; /* STORE_TABLE_COUNT */
 
+/* Mark N is the end of the log entry that contains seq N * DIGEST_MARK_SEQS. */
+struct digest_mark {
+    uint64_t seq;
+    struct digest digest;
+};
+
 /* A hold's end and its seq, so that what ends first stands first. */
 enum { DUE_KEY_BYTES = 16 };
 void due_key_write(uint8_t key[DUE_KEY_BYTES], int64_t ends_ns, uint64_t seq);
@@ -126,6 +133,7 @@ enum status scrub_payment(struct scrub *scrub, const struct store_row *row, cons
 enum status scrub_payment_id(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_reference(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_digest(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_digest_mark(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_meta(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_followed(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_due(struct scrub *scrub, const struct store_row *row, const void *value);

@@ -194,3 +194,11 @@ uint64_t account_changed_seq(const struct account *account)
 const char *const account_state_names[] = {"open", "frozen", "closed", NULL};
 static_assert(ARRAY_COUNT(account_state_names) == ACCOUNT_STATE_MAX + 2, "each state has a name");
 const char *const account_normal_names[] = {"credit", "debit", NULL};
+
+bool period_settings_read(struct reader *reader, struct period_settings *settings)
+{
+    settings->closed_before_ns = (int64_t)read_u64(reader);
+    settings->window_seconds = read_u64(reader);
+    settings->changed_seq = read_u64(reader);
+    return !reader->failed;
+}

@@ -86,6 +86,24 @@ struct account {
     uint64_t history_seq[HISTORY_LEVELS];
 };
 
+#define PERIOD_KEY "period" /* in table meta */
+
+/* The settings of period.set, all zero by default. Their row and their response have these bytes.
+ */
+struct period_settings {
+    int64_t closed_before_ns;
+    uint64_t window_seconds;
+    uint64_t changed_seq;
+};
+
+static inline struct text period_settings_bytes(const struct period_settings *settings)
+{
+    return (struct text){.data = (const char *)settings, .size = sizeof(*settings)};
+}
+
+/* False if the reader has too few bytes. */
+bool period_settings_read(struct reader *reader, struct period_settings *settings);
+
 /* Between -2^126 and 2^126. */
 bool balance_valid(i128 balance);
 /* Balance on the normal side: credits - debits, or the mirror image. */

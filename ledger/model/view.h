@@ -56,6 +56,8 @@ struct view {
      * sender. Number 0: nobody, as after each change of any user, and whenever the view begins
      * anew. */
     struct user sender;
+    bool period_known; /* `period` is a copy of its row: see period_settings() */
+    struct period_settings period;
 };
 
 /* Remembers an operating error: the first one stays. */

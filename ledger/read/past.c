@@ -9,7 +9,7 @@
 #include "ledger/model/history.h"
 #include "ledger/model/record.h"
 
-static enum status time_of(struct store_txn *txn, uint64_t seq, int64_t *time_ns)
+enum status past_time(struct store_txn *txn, uint64_t seq, int64_t *time_ns)
 {
     struct text bytes = {0};
     struct text form;
@@ -39,7 +39,7 @@ enum status past_seq(struct store_txn *txn, const struct position *position,
     while (low < high) {
         const uint64_t middle = high - (high - low) / 2;
         int64_t time_ns = 0;
-        const enum status status = time_of(txn, middle, &time_ns);
+        const enum status status = past_time(txn, middle, &time_ns);
         if (status != STATUS_OK) {
             return status;
         }

@@ -10,6 +10,9 @@
 #include "ledger/api/query.h"
 #include "ledger/storage/store.h"
 
+/* The ledger time of a record that exists. */
+enum status MUST_CHECK past_time(struct store_txn *txn, uint64_t seq, int64_t *time_ns);
+
 /* The newest seq that belongs to the state at the point. One that is yet to come is now. */
 enum status MUST_CHECK past_seq(struct store_txn *txn, const struct position *position,
                                 const struct point *point, uint64_t *seq);

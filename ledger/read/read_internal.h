@@ -6,6 +6,7 @@
 #ifndef LEDGER_READ_INTERNAL_H
 #define LEDGER_READ_INTERNAL_H
 
+#include "ledger/api/past_shown.h"
 #include "ledger/read/past.h"
 #include "ledger/read/read.h"
 
@@ -18,11 +19,12 @@ struct run {
     const struct user *viewer; /* who asks; NULL: he sees all */
     struct store_view store;   /* run_view */
     struct buffer *answer;
-    size_t begin;         /* of the answer in the buffer */
-    size_t shown;         /* about the bytes that a list will take as JSON */
-    uint32_t looked;      /* records that were read to find out what is shown */
-    uint32_t patterns;    /* EVENT_LIST: of all filters */
-    struct buffer takers; /* EVENT_LIST: places of the filters that take the present event */
+    size_t begin;           /* of the answer in the buffer */
+    size_t shown;           /* about the bytes that a list will take as JSON */
+    uint32_t looked;        /* records that were read to find out what is shown */
+    uint32_t patterns;      /* EVENT_LIST: of all filters */
+    struct buffer takers;   /* EVENT_LIST: places of the filters that take the present event */
+    uint64_t effective_seq; /* the last seq before effective_before; 0: not looked up yet */
     struct answer_head head;
 };
 
@@ -51,6 +53,8 @@ enum status MUST_CHECK run_named_list(struct run *run, struct row_key *id);
 /* Moves *id to the next of these accounts. STATUS_NOT_FOUND at the end. */
 enum status MUST_CHECK run_named_next(struct run *run, struct row_key *id, uint64_t *number);
 enum status MUST_CHECK run_sum(struct run *run);
+/* The head gets the digest at the end of the log entry that contains the query's point. */
+enum status MUST_CHECK run_digest(struct run *run);
 
 /* Adds the account as it was after run->head.seq; nothing where it was not open yet. */
 enum status MUST_CHECK run_past_account_add(struct run *run, uint64_t number);
@@ -60,6 +64,31 @@ enum status MUST_CHECK run_points_check(struct run *run);
 enum status MUST_CHECK run_past_begin(struct run *run, const struct point *point);
 enum status MUST_CHECK run_payment_list(struct run *run);
 enum status MUST_CHECK run_statement(struct run *run);
+
+/* The payments that a query is about: those behind `from`, up to `to`. */
+struct span {
+    struct account account;
+    struct visit from;
+    struct visit to;
+};
+
+/* The payments after `from`, oldest first: as many as a page may have. */
+enum status MUST_CHECK run_payments_collect(struct run *run, const struct span *span,
+                                            const struct visit *from, uint64_t seqs[LIST_ITEMS_MAX],
+                                            uint32_t *count);
+/* Fills in a record's line. `posted` is the balance by ledger time before the record. */
+enum status MUST_CHECK run_line_fill(struct run *run, const struct account *account,
+                                     const struct record *record, const struct payment *payment,
+                                     i128 posted, struct line_shown *line);
+/* Adds the line, unless it moved nothing. */
+void run_line_add(struct run *run, const struct line_shown *line);
+
+/* By effective time, as of run->head.seq. A balance out of range sets the head's code. */
+enum status MUST_CHECK run_effective_balance(struct run *run, const struct account *account,
+                                             i128 *posted);
+/* `head` has everything but the balances. */
+enum status MUST_CHECK run_effective_statement(struct run *run, const struct account *account,
+                                               struct statement_head *head);
 
 /* What followed the payment that the query names, newest first. */
 enum status MUST_CHECK run_follower_list(struct run *run);

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "ledger/api/past_shown.h"
+#include "ledger/dates/dates.h"
 #include "ledger/model/record.h"
 #include "ledger/read/read_wait.h"
 
@@ -32,7 +33,16 @@ enum status run_points_check(struct run *run)
         status = past_seq(run->txn, run->position, &query->asked_to, &seq);
         to_reached = seq <= query->to.seq;
     }
-    if (!query->has_after && !point_reached(run, &query->from)) {
+    /* Without `at`, a late payment can change a period until it is closed. */
+    struct period_settings period = {0};
+    const bool needs_close = query->effective && query->asked_to.kind == POINT_NOW;
+    if (needs_close) {
+        status = dates_period(run->txn, &period);
+    }
+    if (needs_close && (period.closed_before_ns < query->effective_before_ns ||
+                        (query->to.kind == POINT_SEQ && query->to.seq < period.changed_seq))) {
+        run->head.unreached = UNREACHED_CLOSE;
+    } else if (!query->has_after && !point_reached(run, &query->from)) {
         run->head.unreached = UNREACHED_FROM;
     } else if (!to_reached) {
         run->head.unreached = UNREACHED_TO;
@@ -74,11 +84,13 @@ enum status run_past_account_add(struct run *run, uint64_t number)
     struct visit visit = {0};
     enum status status = run_account_read(run, number, &account, &currency);
     if (status == STATUS_OK && account.seq > run->head.seq) {
-        run->head.code = run->query->kind == QUERY_ACCOUNT_GET ? CODE_NOT_FOUND : CODE_OK;
+        run->head.code = run->query->kind == QUERY_ACCOUNT_GET ? CODE_NOT_FOUND : run->head.code;
         return STATUS_OK;
     }
     if (status == STATUS_OK) {
-        status = past_at_seq(run->txn, &account, run->head.seq, &visit, &run->looked);
+        status = run->query->effective
+                     ? run_effective_balance(run, &account, &visit.posted)
+                     : past_at_seq(run->txn, &account, run->head.seq, &visit, &run->looked);
     }
     if (status != STATUS_OK) {
         return status;
@@ -89,6 +101,7 @@ enum status run_past_account_add(struct run *run, uint64_t number)
                                               .currency = text_of(currency.code),
                                               .scale = currency.scale,
                                               .debit_normal = account.debit_normal,
+                                              .effective = run->query->effective,
                                               .posted = visit.posted,
                                               .held = visit.held,
                                               .entries = visit.last,
@@ -99,13 +112,6 @@ enum status run_past_account_add(struct run *run, uint64_t number)
 }
 
 /* ---- spans ---------------------------------------------------------------------------------- */
-
-/* The payments that a query is about: those behind `from`, up to `to`. */
-struct span {
-    struct account account;
-    struct visit from;
-    struct visit to;
-};
 
 /* `from` becomes what an earlier page ended with. */
 static enum status cursor_read(struct run *run, const struct span *span, struct visit *visit)
@@ -142,10 +148,8 @@ static enum status span_read(struct run *run, struct span *span)
                : past_at_seq(run->txn, &span->account, begin_seq, &span->from, &run->looked);
 }
 
-/* The payments behind `from`, oldest first: as many as a page may have. */
-static enum status payments_collect(struct run *run, const struct span *span,
-                                    const struct visit *from, uint64_t seqs[LIST_ITEMS_MAX],
-                                    uint32_t *count)
+enum status run_payments_collect(struct run *run, const struct span *span, const struct visit *from,
+                                 uint64_t seqs[LIST_ITEMS_MAX], uint32_t *count)
 {
     *count = 0;
     if (from->last >= span->to.last) {
@@ -245,7 +249,7 @@ static enum status oldest_first(struct run *run, const struct span *span)
     struct visit from;
     enum status status = page_begin(run, span, &from);
     if (status == STATUS_OK && run->head.code == CODE_OK) {
-        status = payments_collect(run, span, &from, seqs, &count);
+        status = run_payments_collect(run, span, &from, seqs, &count);
     }
     while (status == STATUS_OK && listed < count && !run_full(run)) {
         status = history_add(run, seqs[listed]);
@@ -307,39 +311,55 @@ static enum status line_add_up(const struct account *account, const struct decis
     return STATUS_OK;
 }
 
+enum status run_line_fill(struct run *run, const struct account *account,
+                          const struct record *record, const struct payment *payment, i128 posted,
+                          struct line_shown *line)
+{
+    uint64_t counterpart = 0;
+    uint32_t ignored = 0;
+    line->posted = posted;
+    enum status status = line_add_up(account, &record->decision, &line->posted, line, &counterpart);
+    if (status != STATUS_OK || (line->debits == 0 && line->credits == 0)) {
+        return status;
+    }
+    line->seq = record->decision.seq;
+    line->time_ns = record->decision.time_ns;
+    line->payment = record->id;
+    line->refund = payment->kind == KIND_REFUND;
+    line->capture = payment->kind == KIND_CAPTURE;
+    line->original = payment->original;
+    line->reference = payment->reference;
+    status = read_original_reference(run->txn, payment, &line->original_reference);
+    return status == STATUS_OK && counterpart != 0
+               ? store_referred(
+                     store_account_id(run->txn, counterpart, &line->counterpart, &ignored))
+               : status;
+}
+
+void run_line_add(struct run *run, const struct line_shown *line)
+{
+    const size_t size_before = run->answer->size;
+    if (line->debits != 0 || line->credits != 0) {
+        line_shown_write(run->answer, line);
+        run_view_added(run, size_before, 0);
+    }
+}
+
 /* *posted: the balance before the payment, then after it. */
 static enum status line_add(struct run *run, const struct account *account, uint64_t seq,
                             i128 *posted)
 {
     struct record record;
     struct command command;
-    struct line_shown line = {.seq = seq};
-    uint64_t counterpart = 0;
-    uint32_t ignored = 0;
+    struct line_shown line = {0};
     enum status status = store_referred(store_command(run->txn, seq, &record, &command));
     run->looked++;
     if (status == STATUS_OK) {
-        status = line_add_up(account, &record.decision, posted, &line, &counterpart);
-    }
-    if (status != STATUS_OK || (line.debits == 0 && line.credits == 0)) {
-        return status;
-    }
-    line.time_ns = record.decision.time_ns;
-    line.payment = record.id;
-    line.refund = command.payment.kind == KIND_REFUND;
-    line.capture = command.payment.kind == KIND_CAPTURE;
-    line.original = command.payment.original;
-    line.reference = command.payment.reference;
-    line.posted = *posted;
-    status = read_original_reference(run->txn, &command.payment, &line.original_reference);
-    if (status == STATUS_OK && counterpart != 0) {
-        status =
-            store_referred(store_account_id(run->txn, counterpart, &line.counterpart, &ignored));
+        status = run_line_fill(run, account, &record, &command.payment, *posted, &line);
     }
     if (status == STATUS_OK) {
-        const size_t size_before = run->answer->size;
-        line_shown_write(run->answer, &line);
-        run_view_added(run, size_before, 0);
+        *posted = line.posted;
+        run_line_add(run, &line);
     }
     return status;
 }
@@ -350,7 +370,7 @@ static enum status lines_add(struct run *run, const struct span *span, const str
     uint32_t count = 0;
     uint32_t listed = 0;
     i128 posted = from->posted;
-    enum status status = payments_collect(run, span, from, seqs, &count);
+    enum status status = run_payments_collect(run, span, from, seqs, &count);
     while (status == STATUS_OK && listed < count && !run_full(run)) {
         status = line_add(run, &span->account, seqs[listed], &posted);
         listed++;
@@ -372,20 +392,24 @@ enum status run_statement(struct run *run)
     if (status == STATUS_OK) {
         status = store_referred(store_currency(run->txn, span.account.currency, &currency));
     }
-    if (status == STATUS_OK) {
-        status = span_read(run, &span);
+    if (status != STATUS_OK) {
+        return status;
     }
+    struct statement_head head = {.id = {.data = span.account.id, .size = span.account.id_size},
+                                  .currency = text_of(currency.code),
+                                  .scale = currency.scale};
+    if (run->query->effective) {
+        return run_effective_statement(run, &span.account, &head);
+    }
+    status = span_read(run, &span);
     if (status == STATUS_OK) {
         status = page_begin(run, &span, &from);
     }
     if (status != STATUS_OK || run->head.code != CODE_OK) {
         return status;
     }
-    statement_head_write(run->answer, &(struct statement_head){.id = {.data = span.account.id,
-                                                                      .size = span.account.id_size},
-                                                               .currency = text_of(currency.code),
-                                                               .scale = currency.scale,
-                                                               .opening = span.from.posted,
-                                                               .closing = span.to.posted});
+    head.opening = span.from.posted;
+    head.closing = span.to.posted;
+    statement_head_write(run->answer, &head);
     return lines_add(run, &span, &from);
 }

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/api/user_shown.h"
+#include "ledger/dates/dates.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/record.h"
 
@@ -171,7 +172,7 @@ static enum status run_account_get(struct run *run)
         run->head.code = CODE_NOT_FOUND;
         return STATUS_OK;
     }
-    if (run->query->to.kind == POINT_NOW) {
+    if (!query_is_past(run->query)) {
         return account_add(run, number);
     }
     const enum status begun = run_past_begin(run, &run->query->to);
@@ -256,8 +257,8 @@ static enum status run_totals(struct run *run)
 
 enum status run_account_show(struct run *run, uint64_t number)
 {
-    return run->query->to.kind == POINT_NOW ? account_add(run, number)
-                                            : run_past_account_add(run, number);
+    return !query_is_past(run->query) ? account_add(run, number)
+                                      : run_past_account_add(run, number);
 }
 
 /* The id of the account that was opened at a seq; STATUS_NOT_FOUND where none was. */
@@ -316,6 +317,14 @@ static enum status run_account_list(struct run *run)
                                                                : run_opened_list(run, &last);
 }
 
+static enum status run_period(struct run *run)
+{
+    struct period_settings settings;
+    const enum status status = dates_period(run->txn, &settings);
+    write_bytes(run->answer, &settings, sizeof(settings));
+    return status;
+}
+
 static enum status run_kind(struct run *run)
 {
     switch (run->query->kind) {
@@ -326,9 +335,12 @@ static enum status run_kind(struct run *run)
     case QUERY_TOTALS:
         return run_totals(run);
     case QUERY_INFO:
-    case QUERY_DIGEST:
     case QUERY_SIMULATE:  /* ledger_query adds the outcomes */
         return STATUS_OK; /* the head says it all */
+    case QUERY_DIGEST:
+        return run_digest(run);
+    case QUERY_PERIOD:
+        return run_period(run);
     case QUERY_SUM:
         return run_sum(run);
     case QUERY_ACCOUNT_LIST:
@@ -364,7 +376,7 @@ static bool heeds_sight(enum query_kind kind)
            kind == QUERY_CURRENCY_LIST || kind == QUERY_PAYMENT_GET || kind == QUERY_PAYMENT_LIST ||
            kind == QUERY_FOLLOWER_LIST || kind == QUERY_HOLD_LIST || kind == QUERY_ID_LIST ||
            kind == QUERY_EVENT_LIST || kind == QUERY_MANDATE_LIST || kind == QUERY_RULE_LIST ||
-           kind == QUERY_SIMULATE || kind == QUERY_SUM;
+           kind == QUERY_SIMULATE || kind == QUERY_PERIOD || kind == QUERY_SUM;
 }
 
 static enum status run_from_cursor(struct run *run)

@@ -7,7 +7,9 @@
 static enum status account_sum(struct run *run, const struct account *account, struct sum *sum)
 {
     struct visit visit = {.posted = account_posted(account), .held = account_held(account)};
-    const enum status status = account->history_seq[0] > sum->seq
+    const enum status status = run->query->effective
+                                   ? run_effective_balance(run, account, &visit.posted)
+                               : account->history_seq[0] > sum->seq
                                    ? past_at_seq(run->txn, account, sum->seq, &visit, &run->looked)
                                    : STATUS_OK;
     struct sum_side *side = &sum->sides[account->debit_normal ? 1 : 0];
@@ -51,8 +53,9 @@ enum status run_sum(struct run *run)
     const struct query *query = run->query;
     struct reader reader = reader_of(query->bytes.data, query->bytes.size);
     const struct text code = read_text(&reader, CURRENCY_CODE_BYTES_MAX);
-    const uint32_t check =
-        crc32c(crc32c(0, query->bytes.data, 1 + code.size), query->account, query->account_size);
+    const uint32_t check = crc32c(
+        crc32c(crc32c(0, query->bytes.data, 1 + code.size), query->account, query->account_size),
+        &query->effective_before_ns, query->effective ? sizeof(int64_t) : 0);
     enum status status = run_past_begin(run, &query->to);
     struct sum sum = {.seq = run->head.seq, .check = check};
     if (reader_left(&reader) > 0 &&

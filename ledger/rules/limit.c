@@ -73,7 +73,9 @@ static bool rule_allows(struct view *view, const struct rule *rule, const struct
         if (rule->per != PERIOD_PAYMENT) {
             state_counter(view, rule->seq, share.account, &counter);
         }
-        const u128 left = counter_left(&counter, rule, window_time_ns(decision));
+        const bool dated = MUTANT("limit-by-effective-time") && payment->has_effective_at;
+        const u128 left = counter_left(&counter, rule,
+                                       dated ? payment->effective_at_ns : window_time_ns(decision));
         if (share.amount <= left) {
             continue;
         }

@@ -12,6 +12,7 @@
 #include "ledger/rules/hold.h"
 #include "ledger/rules/limit.h"
 #include "ledger/rules/original.h"
+#include "ledger/rules/period.h"
 #include "ledger/rules/rights.h"
 #include "ledger/rules/sight.h"
 #include "ledger/rules/sweep.h"
@@ -397,7 +398,9 @@ static enum code decide_step(struct view *view, const struct command *command, s
     }
     if (decision->wait.status == PAYMENT_APPROVED &&
         add_up_recorded(view, payment, plan, decision) &&
-        (!balances_fit(payment, plan, decision) || !none_frozen(payment, plan, decision))) {
+        ((payment->has_effective_at && !MUTANT("approval-ignores-close") &&
+          !period_is_open(view, payment, decision)) ||
+         !balances_fit(payment, plan, decision) || !none_frozen(payment, plan, decision))) {
         decision->wait.status = PAYMENT_REFUSED;
         plan_empty(plan);
     }
@@ -445,12 +448,16 @@ enum code payment_create_decide(struct view *view, const struct command *command
         !rights_on_legs(view, plan->payer, payment, plan->held, decision, &plan->mandates)) {
         return decision->code;
     }
-    if ((payment->has_conditions && !conditions_seen(view, plan->payer, payment, decision)) ||
+    if ((payment->has_effective_at &&
+         !period_window_allows(view, plan->payer, payment, decision)) ||
+        (payment->has_conditions && !conditions_seen(view, plan->payer, payment, decision)) ||
         (!is_his && !accounts_exist(view, payment, plan, decision)) ||
         !currencies_match(payment, plan, decision) ||
         !total_has_currency(payment, plan, decision) || !accounts_differ(payment, plan, decision) ||
         !none_closed(payment, plan, decision) || !reference_free(view, payment, decision) ||
-        !in_time(payment, decision) || (payment->up_to && !sweep_allows(view, payment, decision))) {
+        !in_time(payment, decision) ||
+        (payment->has_effective_at && !period_is_open(view, payment, decision)) ||
+        (payment->up_to && !sweep_allows(view, payment, decision))) {
         return decision->code;
     }
     load_currencies(view, payment, plan);

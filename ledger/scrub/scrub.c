@@ -30,6 +30,7 @@ static bool position_counts(const struct position *position, enum table table, u
         {TABLE_CURRENCY_CODES, position->currencies_count},
         {TABLE_PAYMENTS, position->seq},
         {TABLE_PAYMENT_IDS, position->payments_count},
+        {TABLE_DIGEST_MARKS, position->seq / DIGEST_MARK_SEQS},
         {TABLE_USERS, position->users_count},
         {TABLE_USER_IDS, position->users_count},
     };
@@ -61,8 +62,8 @@ static enum status counts_check(struct scrub *scrub)
     if (scrub->rows[TABLE_DIGESTS] > DIGESTS_KEPT) {
         return whole_table(scrub, TABLE_DIGESTS, "there are too many rows");
     }
-    /* A store without a position is a new one; many have no rules of access. */
-    if (meta != 2 && meta != 3 && (meta != 1 || scrub->rows_all > meta || scrub->begin.index > 0)) {
+    /* A store without a position is a new one; the access and period settings are optional. */
+    if ((meta < 2 || meta > 4) && (meta != 1 || scrub->rows_all > meta || scrub->begin.index > 0)) {
         return whole_table(scrub, TABLE_META, "rows are missing");
     }
     return STATUS_OK;

@@ -1,10 +1,13 @@
 /*
  * The table `account_dates`: each record owns its rows, and each row equals the row before it plus
  * the record's amount. The end of the pass finds rows without an owner by their number.
+ * Also the period settings and the digest marks.
  */
 #include "ledger/scrub/scrub_internal.h"
 
 #include "ledger/dates/dates.h"
+#include "ledger/model/commands.h"
+#include "ledger/read/past.h"
 
 static enum status change_check(struct scrub *scrub, const struct store_row *row,
                                 struct date_change *change)
@@ -43,4 +46,34 @@ enum status scrub_account_date(struct scrub *scrub, const struct store_row *row,
     return date_key_read(row->key, &key) && key.seq <= scrub->now.seq
                ? STATUS_OK
                : scrub_wrong(scrub, row, "the row makes no sense");
+}
+
+/* The settings are not older than this change, and have its values if it is the newest. */
+enum status period_set_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    const struct period_set *set = &scrub->command.period_set;
+    struct period_settings stored = {0};
+    const enum status status = dates_period(scrub->txn, &stored);
+    const bool same =
+        (!set->has_closed_before || set->closed_before_ns == stored.closed_before_ns) &&
+        (!set->has_window_seconds || set->window_seconds == stored.window_seconds);
+    return status != STATUS_OK || stored.changed_seq > seq || (stored.changed_seq == seq && same)
+               ? status
+               : scrub_wrong(scrub, row, "the period settings are older than this change");
+}
+
+/* Only a rebuild recomputes the digest itself. */
+enum status scrub_digest_mark(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    const struct digest_mark *mark = value;
+    const uint64_t seq = number_of(row->key) * DIGEST_MARK_SEQS;
+    int64_t times_ns[2] = {0, 1};
+    enum status status = STATUS_OK;
+    if (seq <= mark->seq && mark->seq <= scrub->now.seq) {
+        status = past_time(scrub->txn, seq, &times_ns[0]);
+        status = status == STATUS_OK ? past_time(scrub->txn, mark->seq, &times_ns[1]) : status;
+    }
+    return status == STATUS_OK && times_ns[0] != times_ns[1]
+               ? scrub_wrong(scrub, row, "it belongs to another log entry")
+               : status;
 }

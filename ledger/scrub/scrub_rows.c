@@ -161,7 +161,7 @@ enum status scrub_meta(struct scrub *scrub, const struct store_row *row, const v
     (void)value;
     /* They are read by those who know them: the version at the opening, the others each time. */
     return text_equal(row->key, TEXT("format")) || text_equal(row->key, TEXT("position")) ||
-                   text_equal(row->key, TEXT(ACCESS_KEY))
+                   text_equal(row->key, TEXT(ACCESS_KEY)) || text_equal(row->key, TEXT(PERIOD_KEY))
                ? STATUS_OK
                : scrub_wrong(scrub, row, "there is no such row");
 }

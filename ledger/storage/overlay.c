@@ -208,6 +208,7 @@ static void overlay_reset_view(struct overlay *overlay, struct view *base)
     overlay->view.level = base->level;
     overlay->view.closed = base->closed;
     overlay->view.sender.number = 0;
+    overlay->view.period_known = false;
     memcpy(overlay->view.count, base->count, sizeof(base->count));
 }
 

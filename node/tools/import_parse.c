@@ -52,8 +52,9 @@ static bool failure_fail(struct input *history, const char *prefix, const struct
 
 static bool method_take(struct text name, enum method_kind *kind)
 {
-    static const uint32_t kinds[] = {COMMAND_PAYMENT, METHOD_PAYMENT_BATCH, COMMAND_ACCOUNT_OPEN,
-                                     COMMAND_ACCOUNT_UPDATE, COMMAND_CURRENCY_CREATE};
+    static const uint32_t kinds[] = {COMMAND_PAYMENT,         METHOD_PAYMENT_BATCH,
+                                     COMMAND_ACCOUNT_OPEN,    COMMAND_ACCOUNT_UPDATE,
+                                     COMMAND_CURRENCY_CREATE, COMMAND_PERIOD_SET};
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
         *kind = (enum method_kind)kinds[i];
         if (text_equal(name, text_of(method_name(*kind)))) {
@@ -103,7 +104,7 @@ static bool line_parse(struct parser *parser, struct text line, int64_t *time_ns
     parser->day_end_ns = day_end_of(value_text(fields.values[LINE_TIME]), *time_ns);
     if (!method_take(value_text(fields.values[LINE_METHOD]), &call->rpc.method)) {
         return input_fail(history, "method: must be currency.create, account.open, account.update, "
-                                   "payment.create or payment.batch");
+                                   "period.set, payment.create or payment.batch");
     }
     const struct value *params = fields.values[LINE_PARAMS];
     if (value_kind(params) != VALUE_OBJECT) {

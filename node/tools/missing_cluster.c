@@ -37,7 +37,8 @@ const struct value *missing_answer(struct missing *missing, struct json_writer *
     }
     if (message_parse(missing->reader, answer, &root, &failure) != CODE_OK ||
         !reply_read(root, &reply) ||
-        (reply.result == NULL && !text_equal(reply.code, TEXT("not_found")))) {
+        (reply.result == NULL && !text_equal(reply.code, TEXT("not_found")) &&
+         !text_equal(reply.code, TEXT("method_not_found")))) {
         (void)fprintf(stderr, "payledgerd: %s:%u replied: %.*s\n", missing->host, missing->ask.port,
                       (int)answer.size, answer.data);
         missing->lacks_key = text_equal(reply.code, TEXT("login_required")) ||

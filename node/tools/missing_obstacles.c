@@ -5,6 +5,7 @@
  */
 #include "node/tools/missing_obstacles.h"
 
+#include "base/system/clock.h"
 #include "ledger/model/rule.h"
 
 #include <search.h>
@@ -60,8 +61,10 @@ struct obstacles {
     struct terms *lifted;
     struct live_rule rules[IN_FORCE_MAX];
     uint32_t rules_count;
-    bool needs_history; /* the cluster has changed an overdraft limit */
-    bool failed;        /* an error was printed */
+    int64_t closed_before_ns, period_seq; /* of the cluster's period.get */
+    uint64_t in_closed_period;            /* lost payments */
+    bool needs_history;                   /* the cluster has changed an overdraft limit */
+    bool failed;                          /* an error was printed */
     uint64_t written;
 };
 
@@ -197,6 +200,18 @@ static bool rules_read(struct obstacles *obstacles)
     return rows != NULL;
 }
 
+/* A node of an earlier release responds with an error, and has no closed period. */
+static bool period_read(struct obstacles *obstacles)
+{
+    struct json_writer writer = missing_question(obstacles->missing, "period.get");
+    const struct value *answer = missing_answer(obstacles->missing, &writer);
+    const struct value *row = value_member(answer, "result");
+    if (time_parse(missing_text(row, "closed_before"), &obstacles->closed_before_ns)) {
+        (void)value_integer(value_member(row, "changed_seq"), &obstacles->period_seq);
+    }
+    return answer != NULL;
+}
+
 static void account_event_take(void *data, const struct value *event)
 {
     struct obstacles *obstacles = data;
@@ -266,7 +281,7 @@ bool obstacles_open(struct obstacles **obstacles, const struct since *since, uin
     opened->missing = since->missing;
     opened->since = since;
     opened->common = common;
-    bool read = rules_read(opened) &&
+    bool read = rules_read(opened) && period_read(opened) &&
                 missing_events(opened->missing, common, accounts, account_event_take, opened) &&
                 (opened->rules_count == 0 ||
                  missing_events(opened->missing, common, payments, payment_event_take, opened));
@@ -448,6 +463,16 @@ bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, 
     if (payment_releases(payment) || since_is_back(obstacles->since, &payment->id)) {
         return true;
     }
+    /* `if_seq` allows only one reopening, and later payments may have earlier dates. */
+    if (payment->has_effective_at && payment_posts(payment) &&
+        payment->effective_at_ns < obstacles->closed_before_ns && is_due(&passage) &&
+        obstacles->in_closed_period++ == 0) {
+        (void)printf(
+            "{\"method\":\"period.set\",\"params\":{\"closed_before\":\"1970-01-01T00:00:00Z\","
+            "\"if_seq\":%lld}}\n",
+            (long long)obstacles->period_seq);
+        obstacles->written++;
+    }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         account_lift(&passage, payment->legs[i].debit.text, false);
         account_lift(&passage, payment->legs[i].credit.text, true);
@@ -490,8 +515,23 @@ static void rule_restore(struct obstacles *obstacles, const struct live_rule *ru
                   rule->has_period ? ", which starts counting at zero" : "");
 }
 
+static void period_restore(struct obstacles *obstacles)
+{
+    char time[TIME_TEXT_BYTES];
+    time_format(obstacles->closed_before_ns, time);
+    (void)printf("{\"method\":\"period.set\",\"params\":{\"closed_before\":\"%s\"}}\n", time);
+    obstacles->written++;
+    (void)fprintf(stderr,
+                  "payledgerd: the period before %s is closed, but has lost payments (%llu): the "
+                  "requests reopen it and close it again, so its reports will change\n",
+                  time, (unsigned long long)obstacles->in_closed_period);
+}
+
 uint64_t obstacles_restore(struct obstacles *obstacles)
 {
+    if (obstacles->in_closed_period > 0) {
+        period_restore(obstacles);
+    }
     for (const struct terms *terms = obstacles->lifted; terms != NULL; terms = terms->lifted_next) {
         char texts[2][U128_TEXT_BYTES];
         if (terms->overdraft_raised != 0) {

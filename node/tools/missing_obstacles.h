@@ -1,7 +1,7 @@
 /*
- * Account states, overdraft limits and rules in the cluster that would reject a payment which the
- * old ledger posted. A rejection consumes the payment's id, so the requests lift each obstacle
- * before the first payment that needs it, and put it back after the last payment.
+ * Account states, overdraft limits, rules and closed periods in the cluster that would reject a
+ * payment which the old ledger posted. A rejection consumes the payment's id, so the requests lift
+ * each obstacle before the first payment that needs it, and put it back after the last payment.
  */
 #ifndef NODE_MISSING_OBSTACLES_H
 #define NODE_MISSING_OBSTACLES_H

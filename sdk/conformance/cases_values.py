@@ -202,6 +202,26 @@ async def lists_go_on_after_empty_pages(t):
 
 
 @case()
+async def reads_by_effective_time_are_paged_and_lack_holds(t):
+    client = await t.client()
+    await client.all([t.pay(amount=day, effective_at=f"2024-12-0{day}T12:00:00Z")
+                      for day in (3, 1, 2)], 1)
+    before = {"effective_before": "2025-01-01T00:00:00Z"}
+    lines = value(await client.iterate(call("account.statement", {
+        "id": t.shop, "limit": 1, "effective_from": "2024-12-02T00:00:00Z", **before})))
+    assert [(one["posted"], one["effective_at"][:10]) for one in lines] == [
+        (3, "2024-12-02"), (6, "2024-12-03")], lines
+    accounts = value(await client.iterate(call("account.list", {
+        "prefix": t.prefix, "limit": 1, **before})))
+    assert {one["id"]: one["posted"] for one in accounts}[t.shop] == 6, accounts
+    assert value(await client.one(call("account.get", {"id": t.shop, **before})))["posted"] == 6
+    sums = value(await client.one(call("account.sum", {"currency": "EUR", "prefix": t.shop,
+                                                       **before})))
+    assert sums["credit_normal"]["posted"] == 6, sums
+    assert value(await client.one(call("period.get", {})))["window_seconds"] == 0
+
+
+@case()
 async def follow_passes_on_what_it_does_not_know(t):
     new = {"type": "moon.landed", "cursor": "c2", "crew": {"size": 3}}
     proxy, client = await t.behind(

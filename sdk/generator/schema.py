@@ -65,7 +65,10 @@ def parameters(name: str) -> Schema:
 
 def members(schema: Schema) -> Iterator[tuple[str, Schema, bool, str]]:
     for name, member in schema["properties"].items():
-        yield name, member, name in schema.get("required", []), member.get("description", "")
+        text = member.get("description", "")
+        # Programs that never pass effective_before rely on the types that these members have had.
+        typed = text.endswith("omitted with effective_before")
+        yield name, member, typed or name in schema.get("required", []), text
 
 
 def named_schemas() -> dict[str, Schema]:

@@ -16,6 +16,7 @@ type Services struct {
 	Mandate  MandateService
 	Metadata MetadataService
 	Payment  PaymentService
+	Period   PeriodService
 	RPC      RPCService
 	Rule     RuleService
 	User     UserService
@@ -33,6 +34,7 @@ func newServices(c *Client) Services {
 		MandateService{c},
 		MetadataService{c},
 		PaymentService{c},
+		PeriodService{c},
 		RPCService{c},
 		RuleService{c},
 		UserService{c},
@@ -281,6 +283,19 @@ func (s PaymentService) Reject(ctx context.Context, params PaymentRejectParams) 
 // Simulate calls payment.simulate. Shows what payments would do, and changes nothing.
 func (s PaymentService) Simulate(ctx context.Context, params PaymentSimulateParams) (*PaymentSimulateResult, error) {
 	return invoke[PaymentSimulateResult](ctx, s.client, "payment.simulate", params)
+}
+
+// PeriodService has the methods period.*.
+type PeriodService struct{ client *Client }
+
+// Get calls period.get. Returns the period close and the window for effective_at.
+func (s PeriodService) Get(ctx context.Context, params PeriodGetParams) (*PeriodGetResult, error) {
+	return invoke[PeriodGetResult](ctx, s.client, "period.get", params)
+}
+
+// Set calls period.set. Closes or reopens a period, or limits dates; safe to retry.
+func (s PeriodService) Set(ctx context.Context, params PeriodSetParams) (*PeriodSetResult, error) {
+	return invoke[PeriodSetResult](ctx, s.client, "period.set", params)
 }
 
 // RPCService has the methods rpc.*.

@@ -107,6 +107,7 @@ const (
 	CodeApprovalNeeded       ErrorCode = "approval_needed"
 	CodeNotApproved          ErrorCode = "not_approved"
 	CodeConditionFailed      ErrorCode = "condition_failed"
+	CodePeriodClosed         ErrorCode = "period_closed"
 	CodeOverloaded           ErrorCode = "overloaded"
 	CodeNoLeader             ErrorCode = "no_leader"
 	CodeLeadershipLost       ErrorCode = "leadership_lost"
@@ -139,6 +140,7 @@ const (
 	EventRuleCreated     EventType = "rule.created"
 	EventRuleEnded       EventType = "rule.ended"
 	EventMetadataErased  EventType = "metadata.erased"
+	EventPeriodChanged   EventType = "period.changed"
 	EventPaymentHeld     EventType = "payment.held"
 	EventPaymentReleased EventType = "payment.released"
 	EventPaymentExpired  EventType = "payment.expired"
@@ -152,16 +154,16 @@ var reads = map[string]bool{
 	"account.get": true, "account.list": true, "account.statement": true, "account.sum": true,
 	"cluster.status": true, "currency.list": true, "event.list": true, "ledger.digest": true,
 	"ledger.info": true, "ledger.totals": true, "mandate.list": true, "payment.get": true,
-	"payment.list": true, "payment.simulate": true, "rpc.discover": true, "rule.list": true,
-	"user.list": true,
+	"payment.list": true, "payment.simulate": true, "period.get": true, "rpc.discover": true,
+	"rule.list": true, "user.list": true,
 }
 
 var eventTypes = map[EventType]bool{
 	"currency.created": true, "account.opened": true, "payment.posted": true, "cluster.upgraded": true,
 	"account.updated": true, "user.created": true, "user.updated": true, "key.created": true,
 	"key.ended": true, "access.changed": true, "mandate.created": true, "mandate.ended": true,
-	"rule.created": true, "rule.ended": true, "metadata.erased": true, "payment.held": true,
-	"payment.released": true, "payment.expired": true, "payment.refused": true,
+	"rule.created": true, "rule.ended": true, "metadata.erased": true, "period.changed": true,
+	"payment.held": true, "payment.released": true, "payment.expired": true, "payment.refused": true,
 	"payment.pending": true, "payment.approved": true, "payment.raised": true,
 }
 
@@ -223,6 +225,8 @@ type Event struct {
 	WithinSeconds int64      `json:"within_seconds,omitempty"`
 	Record        int64      `json:"record,omitempty"`
 	RecordTime    *time.Time `json:"record_time,omitempty"`
+	ClosedBefore  *time.Time `json:"closed_before,omitempty"`
+	WindowSeconds int64      `json:"window_seconds,omitempty"`
 	// Raw is the event as the ledger sent it, with any newer members.
 	Raw json.RawMessage `json:"-"`
 }
@@ -291,7 +295,7 @@ type BatchItem struct {
 	Legs []Leg `json:"legs,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// Reference: your own identifier, unique among payments
 	Reference string `json:"reference,omitempty"`
@@ -411,6 +415,8 @@ type StatementLine struct {
 	Seq int64 `json:"seq"`
 	// Time: ledger time of the payment
 	Time time.Time `json:"time"`
+	// EffectiveAt: with effective_before: effective time of the payment
+	EffectiveAt *time.Time `json:"effective_at,omitempty"`
 	// Payment: id of the payment
 	Payment string `json:"payment"`
 	// Kind: omitted for a plain payment
@@ -469,7 +475,7 @@ type Sums struct {
 	Accounts int64 `json:"accounts"`
 	// Posted: sum of their balances
 	Posted *Amount `json:"posted"`
-	// Held: sum of their outgoing holds
+	// Held: sum of their outgoing holds; omitted with effective_before
 	Held *Amount `json:"held"`
 }
 
@@ -655,7 +661,7 @@ type Account struct {
 	Overdraft Overdraft `json:"overdraft,omitempty"`
 	// Posted: balance on the normal side
 	Posted *Amount `json:"posted"`
-	// Held: outgoing holds
+	// Held: outgoing holds; omitted with effective_before
 	Held *Amount `json:"held"`
 	// Available: posted - held + overdraft; null: unlimited
 	Available *Amount `json:"available,omitempty"`
@@ -667,7 +673,7 @@ type Account struct {
 	DebitsHeld *Amount `json:"debits_held,omitempty"`
 	// CreditsHeld: credits on hold
 	CreditsHeld *Amount `json:"credits_held,omitempty"`
-	// Entries: number of entries in the account's history
+	// Entries: number of entries in the account's history; omitted with effective_before
 	Entries int64 `json:"entries"`
 	// ChangedSeq: seq of the latest change to its state or overdraft
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
@@ -864,7 +870,7 @@ type SimulatedItem struct {
 	Legs []Leg `json:"legs,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// Reference: your own identifier, unique among payments
 	Reference string `json:"reference,omitempty"`
@@ -1402,6 +1408,24 @@ type MetadataEraseResult struct {
 	Replayed bool `json:"replayed"`
 }
 
+// PeriodSetResult is the result of period.set.
+type PeriodSetResult struct {
+	// ClosedBefore: payments with an earlier effective time are refused; null: no period is closed
+	ClosedBefore *time.Time `json:"closed_before"`
+	// WindowSeconds: how far from ledger time a restricted user can set effective_at; 0: no limit
+	WindowSeconds int64 `json:"window_seconds"`
+	// ChangedSeq: seq of the latest change to these settings; 0: none
+	ChangedSeq int64 `json:"changed_seq"`
+	// Seq: sequence number
+	Seq int64 `json:"seq"`
+	// Term: Raft term
+	Term int64 `json:"term"`
+	// Time: ledger time
+	Time time.Time `json:"time"`
+	// Replayed: true if the request changed nothing
+	Replayed bool `json:"replayed"`
+}
+
 // CurrencyListResult is the result of currency.list.
 type CurrencyListResult struct {
 	// Currencies: currencies with code, scale, accounts, created_seq, created_at
@@ -1458,6 +1482,22 @@ type RuleListResult struct {
 	Time time.Time `json:"time"`
 }
 
+// PeriodGetResult is the result of period.get.
+type PeriodGetResult struct {
+	// ClosedBefore: payments with an earlier effective time are refused; null: no period is closed
+	ClosedBefore *time.Time `json:"closed_before"`
+	// WindowSeconds: how far from ledger time a restricted user can set effective_at; 0: no limit
+	WindowSeconds int64 `json:"window_seconds"`
+	// ChangedSeq: seq of the latest change to these settings; 0: none
+	ChangedSeq int64 `json:"changed_seq"`
+	// Seq: sequence number
+	Seq int64 `json:"seq"`
+	// Term: Raft term
+	Term int64 `json:"term"`
+	// Time: ledger time
+	Time time.Time `json:"time"`
+}
+
 // AccountGetResult is the result of account.get.
 type AccountGetResult struct {
 	// ID: id of the account
@@ -1474,7 +1514,7 @@ type AccountGetResult struct {
 	Overdraft Overdraft `json:"overdraft,omitempty"`
 	// Posted: balance on the normal side
 	Posted *Amount `json:"posted"`
-	// Held: outgoing holds
+	// Held: outgoing holds; omitted with effective_before
 	Held *Amount `json:"held"`
 	// Available: posted - held + overdraft; null: unlimited
 	Available *Amount `json:"available,omitempty"`
@@ -1486,7 +1526,7 @@ type AccountGetResult struct {
 	DebitsHeld *Amount `json:"debits_held,omitempty"`
 	// CreditsHeld: credits on hold
 	CreditsHeld *Amount `json:"credits_held,omitempty"`
-	// Entries: number of entries in the account's history
+	// Entries: number of entries in the account's history; omitted with effective_before
 	Entries int64 `json:"entries"`
 	// ChangedSeq: seq of the latest change to its state or overdraft
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
@@ -1506,7 +1546,7 @@ type AccountGetResult struct {
 	Term int64 `json:"term"`
 	// Time: ledger time
 	Time time.Time `json:"time"`
-	// Provisional: true: a point is not reached, so the result can change
+	// Provisional: true: a point is not reached or a period is open, so the result can change
 	Provisional bool `json:"provisional,omitempty"`
 	// Warning: with provisional: the reason, for people
 	Warning string `json:"warning,omitempty"`
@@ -1524,7 +1564,7 @@ type AccountListResult struct {
 	Term int64 `json:"term"`
 	// Time: ledger time
 	Time time.Time `json:"time"`
-	// Provisional: true: a point is not reached, so the result can change
+	// Provisional: true: a point is not reached or a period is open, so the result can change
 	Provisional bool `json:"provisional,omitempty"`
 	// Warning: with provisional: the reason, for people
 	Warning string `json:"warning,omitempty"`
@@ -1553,7 +1593,7 @@ type AccountStatementResult struct {
 	Term int64 `json:"term"`
 	// Time: ledger time
 	Time time.Time `json:"time"`
-	// Provisional: true: a point is not reached, so the result can change
+	// Provisional: true: a point is not reached or a period is open, so the result can change
 	Provisional bool `json:"provisional,omitempty"`
 	// Warning: with provisional: the reason, for people
 	Warning string `json:"warning,omitempty"`
@@ -1577,7 +1617,7 @@ type AccountSumResult struct {
 	Term int64 `json:"term,omitempty"`
 	// Time: ledger time at seq
 	Time *time.Time `json:"time,omitempty"`
-	// Provisional: true: a point is not reached, so the result can change
+	// Provisional: true: a point is not reached or a period is open, so the result can change
 	Provisional bool `json:"provisional,omitempty"`
 	// Warning: with provisional: the reason, for people
 	Warning string `json:"warning,omitempty"`
@@ -1732,7 +1772,7 @@ type PaymentListResult struct {
 	Term int64 `json:"term"`
 	// Time: ledger time
 	Time time.Time `json:"time"`
-	// Provisional: true: a point is not reached, so the result can change
+	// Provisional: true: a point is not reached or a period is open, so the result can change
 	Provisional bool `json:"provisional,omitempty"`
 	// Warning: with provisional: the reason, for people
 	Warning string `json:"warning,omitempty"`
@@ -1752,7 +1792,7 @@ type EventListResult struct {
 	Term int64 `json:"term"`
 	// Time: ledger time
 	Time time.Time `json:"time"`
-	// Provisional: true: a point is not reached, so the result can change
+	// Provisional: true: a point is not reached or a period is open, so the result can change
 	Provisional bool `json:"provisional,omitempty"`
 	// Warning: with provisional: the reason, for people
 	Warning string `json:"warning,omitempty"`
@@ -1801,6 +1841,10 @@ type LedgerDigestResult struct {
 	Term int64 `json:"term"`
 	// Time: ledger time
 	Time time.Time `json:"time"`
+	// Provisional: true: a point is not reached or a period is open, so the result can change
+	Provisional bool `json:"provisional,omitempty"`
+	// Warning: with provisional: the reason, for people
+	Warning string `json:"warning,omitempty"`
 }
 
 // ClusterStatusResult is the result of cluster.status.
@@ -1952,7 +1996,7 @@ type PaymentCreateParams struct {
 	Legs []Leg `json:"legs,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// Reference: your own identifier, unique among payments
 	Reference string `json:"reference,omitempty"`
@@ -2203,6 +2247,25 @@ func (p MetadataEraseParams) MarshalJSON() ([]byte, error) {
 	}{plain(p), unlessZero(p.RecordTime)})
 }
 
+// PeriodSetParams has the parameters of period.set.
+type PeriodSetParams struct {
+	// ClosedBefore: refuse payments with an earlier effective time
+	ClosedBefore time.Time `json:"closed_before,omitempty"`
+	// WindowSeconds: how far from ledger time a restricted user can set effective_at; 0: no limit
+	WindowSeconds *int64 `json:"window_seconds,omitempty"`
+	// IfSeq: the changed_seq that you last read; required to reopen
+	IfSeq *int64 `json:"if_seq,omitempty"`
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p PeriodSetParams) MarshalJSON() ([]byte, error) {
+	type plain PeriodSetParams
+	return marshal(struct {
+		plain
+		ClosedBefore any `json:"closed_before,omitempty"`
+	}{plain(p), unlessZero(p.ClosedBefore)})
+}
+
 // CurrencyListParams has the parameters of currency.list.
 type CurrencyListParams struct {
 	// Limit: rows in each page; default 1,000
@@ -2253,12 +2316,22 @@ type RuleListParams struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
+// PeriodGetParams has the parameters of period.get.
+type PeriodGetParams struct {
+	// MinSeq: read a state that includes this seq
+	MinSeq int64 `json:"min_seq,omitempty"`
+	// Stale: read this node's local state, which may be stale
+	Stale bool `json:"stale,omitempty"`
+}
+
 // AccountGetParams has the parameters of account.get.
 type AccountGetParams struct {
 	// ID: id of the account
 	ID string `json:"id"`
 	// At: read the state at this point; default: now
 	At Point `json:"at,omitempty"`
+	// EffectiveBefore: count the payments with an earlier effective time; must lie on a quarter of an hour
+	EffectiveBefore time.Time `json:"effective_before,omitempty"`
 	// MinSeq: read a state that includes this seq
 	MinSeq int64 `json:"min_seq,omitempty"`
 	// Stale: read this node's local state, which may be stale
@@ -2267,12 +2340,23 @@ type AccountGetParams struct {
 	Final bool `json:"final,omitempty"`
 }
 
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p AccountGetParams) MarshalJSON() ([]byte, error) {
+	type plain AccountGetParams
+	return marshal(struct {
+		plain
+		EffectiveBefore any `json:"effective_before,omitempty"`
+	}{plain(p), unlessZero(p.EffectiveBefore)})
+}
+
 // AccountListParams has the parameters of account.list.
 type AccountListParams struct {
 	// Prefix: list only accounts with this id prefix, sorted by id
 	Prefix string `json:"prefix,omitempty"`
 	// At: read the state at this point; default: now
 	At Point `json:"at,omitempty"`
+	// EffectiveBefore: count the payments with an earlier effective time; must lie on a quarter of an hour
+	EffectiveBefore time.Time `json:"effective_before,omitempty"`
 	// Limit: rows in each page; default 1,000
 	Limit int64 `json:"limit,omitempty"`
 	// Cursor: cursor from the previous page; null: first page
@@ -2283,6 +2367,15 @@ type AccountListParams struct {
 	Stale bool `json:"stale,omitempty"`
 	// Final: true: reject a point that the ledger has not reached
 	Final bool `json:"final,omitempty"`
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p AccountListParams) MarshalJSON() ([]byte, error) {
+	type plain AccountListParams
+	return marshal(struct {
+		plain
+		EffectiveBefore any `json:"effective_before,omitempty"`
+	}{plain(p), unlessZero(p.EffectiveBefore)})
 }
 
 // AccountStatementParams has the parameters of account.statement.
@@ -2293,6 +2386,12 @@ type AccountStatementParams struct {
 	From Point `json:"from,omitempty"`
 	// To: end at this point; default: now
 	To Point `json:"to,omitempty"`
+	// EffectiveFrom: with effective_before: start at this effective time
+	EffectiveFrom time.Time `json:"effective_from,omitempty"`
+	// EffectiveBefore: count the payments with an earlier effective time; must lie on a quarter of an hour
+	EffectiveBefore time.Time `json:"effective_before,omitempty"`
+	// At: with effective_before: as known at this point; default: now
+	At Point `json:"at,omitempty"`
 	// Limit: rows in each page; default 1,000
 	Limit int64 `json:"limit,omitempty"`
 	// Cursor: cursor from the previous page; null: first page
@@ -2305,6 +2404,16 @@ type AccountStatementParams struct {
 	Final bool `json:"final,omitempty"`
 }
 
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p AccountStatementParams) MarshalJSON() ([]byte, error) {
+	type plain AccountStatementParams
+	return marshal(struct {
+		plain
+		EffectiveFrom   any `json:"effective_from,omitempty"`
+		EffectiveBefore any `json:"effective_before,omitempty"`
+	}{plain(p), unlessZero(p.EffectiveFrom), unlessZero(p.EffectiveBefore)})
+}
+
 // AccountSumParams has the parameters of account.sum.
 type AccountSumParams struct {
 	// Currency: only accounts in this currency
@@ -2313,6 +2422,8 @@ type AccountSumParams struct {
 	Prefix string `json:"prefix,omitempty"`
 	// At: the balances at that point; default: now
 	At Point `json:"at,omitempty"`
+	// EffectiveBefore: count the payments with an earlier effective time; must lie on a quarter of an hour
+	EffectiveBefore time.Time `json:"effective_before,omitempty"`
 	// Cursor: from the previous result; repeat the other parameters
 	Cursor string `json:"cursor,omitempty"`
 	// MinSeq: read a state that includes this seq
@@ -2321,6 +2432,15 @@ type AccountSumParams struct {
 	Stale bool `json:"stale,omitempty"`
 	// Final: true: reject a point that the ledger has not reached
 	Final bool `json:"final,omitempty"`
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p AccountSumParams) MarshalJSON() ([]byte, error) {
+	type plain AccountSumParams
+	return marshal(struct {
+		plain
+		EffectiveBefore any `json:"effective_before,omitempty"`
+	}{plain(p), unlessZero(p.EffectiveBefore)})
 }
 
 // PaymentBatchParams has the parameters of payment.batch.
@@ -2479,10 +2599,14 @@ type LedgerInfoParams struct {
 
 // LedgerDigestParams has the parameters of ledger.digest.
 type LedgerDigestParams struct {
+	// At: the digest at this point; default: now
+	At Point `json:"at,omitempty"`
 	// MinSeq: read a state that includes this seq
 	MinSeq int64 `json:"min_seq,omitempty"`
 	// Stale: read this node's local state, which may be stale
 	Stale bool `json:"stale,omitempty"`
+	// Final: true: reject a point that the ledger has not reached
+	Final bool `json:"final,omitempty"`
 }
 
 // ClusterClockParams has the parameters of cluster.clock.
@@ -2562,7 +2686,7 @@ type PayParams struct {
 	Reference string `json:"reference,omitempty"`
 	// Metadata: any JSON object, stored as given
 	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
@@ -2597,7 +2721,7 @@ type RefundParams struct {
 	Reference string `json:"reference,omitempty"`
 	// Metadata: any JSON object, stored as given
 	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
@@ -2641,7 +2765,7 @@ type HoldParams struct {
 	Reference string `json:"reference,omitempty"`
 	// Metadata: any JSON object, stored as given
 	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
@@ -2676,7 +2800,7 @@ type CaptureParams struct {
 	Reference string `json:"reference,omitempty"`
 	// Metadata: any JSON object, stored as given
 	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
@@ -2710,7 +2834,7 @@ type RaiseParams struct {
 	Reference string `json:"reference,omitempty"`
 	// Metadata: any JSON object, stored as given
 	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
@@ -2738,7 +2862,7 @@ type ReleaseParams struct {
 	Reference string `json:"reference,omitempty"`
 	// Metadata: any JSON object, stored as given
 	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: business time; stored, but has no effect on execution
+	// EffectiveAt: the time at which reports by effective time count it
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`

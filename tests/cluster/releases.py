@@ -184,6 +184,27 @@ async def check_answers(client, answers):
         if found := difference(new, old):
             wrong.append(f"{method} {params!r:.200}: {found}: {new!r:.300}")
     assert not wrong, f"{len(wrong)} of {len(answers)} answers differ:\n" + "\n".join(wrong[:5])
+    await check_effective_balances(client)
+
+
+async def check_effective_balances(client):
+    """The balances by effective time equal the sums of the stored payments."""
+    pages = [await client.call("event.list", {"types": ["payment.posted"], "limit": 1000})]
+    while not pages[-1]["end"]:
+        pages.append(await client.call("event.list", {
+            "types": ["payment.posted"], "limit": 1000, "cursor": pages[-1]["cursor"]}))
+    events = [event for page in pages for event in page["events"]]
+    for before, any_money in (("2020-02-29T12:00:00", False), ("2020-02-29T12:15:00", True),
+                              ("2200-01-01T00:00:00", True)):
+        legs = [one for event in events if event.get("effective_at", event["time"]) < before
+                for one in event["legs"]]
+        assert bool(legs) == any_money, before
+        listed = await client.call("account.list", {"effective_before": before + "Z",
+                                                    "at": pages[-1]["seq"], "limit": 1000})
+        for one in listed["accounts"]:
+            net = sum(int(part["amount"]) * ((part["credit"] == one["id"])
+                                             - (part["debit"] == one["id"])) for part in legs)
+            assert int(one["posted"]) == (net if one["normal"] == "credit" else -net), (before, one)
 
 
 async def check_odd_references(client, items_too):

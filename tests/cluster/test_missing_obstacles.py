@@ -210,3 +210,22 @@ async def payments_in_the_log_alone_are_not_passed_over(run):
                  "--accept-loss", check=True)
     done = missing(new, spare.data_dir(1), 1, check=True)
     assert json.loads(done.stdout)["params"]["id"] == loss.paid[0]["id"], done
+
+
+@case(90)
+async def a_closed_period_is_reopened_for_its_lost_payments(run):
+    loss = await Loss.make(run)
+    payer = await loss.book.customer(loss.client, 100)
+    await loss.mark()
+    for amount, day in ((1, "2024-12-31"), (2, "2024-11-01")):
+        await loss.send(payment(payer, loss.shop, amount, effective_at=day + "T12:00:00Z"))
+    await loss.client.call("period.set", {"closed_before": "2025-01-01T00:00:00Z"})
+    new, changes = await loss.restored()
+    assert "period.set" in changes and send(new, changes)[1] == 0
+    found = loss.requests(new)
+    assert "is closed, but has lost payments (2)" in found.stderr, found
+    assert send(new, found.stdout)[1] == 0
+    await loss.check_posted()
+    shop = await loss.client.call("account.get", {
+        "id": loss.shop, "effective_before": "2025-01-01T00:00:00Z", "final": True})
+    assert shop["posted"] == "3" and "period.set" not in loss.requests(new).stdout, shop

@@ -68,6 +68,7 @@ def payments(first):
 ACCOUNTS = ("carol", "shop", "vault", "carola")
 CURSORS = [str(seq) for seq in range(1, 25)]
 NO_KEY = "1" * 64
+EFFECTIVE = {"effective_before": "2200-01-01T00:00:00Z"}
 
 # What a curious user would ask each method. A new method needs its line.
 QUESTIONS = {
@@ -76,7 +77,7 @@ QUESTIONS = {
     "payment.simulate": [{"mode": mode, "items": items} for mode in ("independent", "atomic")
                          for items in (payments(80), *([one] for one in payments(80)))],
     "account.sum": [{"currency": "EUR", **more} for more in (
-        {}, {"at": 20}, {"prefix": "v"}, {"prefix": "car"})],
+        {}, {"at": 20}, {"prefix": "v"}, {"prefix": "car"}, EFFECTIVE)],
     "payment.create": 2 * payments(20),
     "payment.batch": [{"mode": "independent", "items": payments(40)},
                       {"mode": "atomic", "items": payments(60)},
@@ -92,10 +93,13 @@ QUESTIONS = {
         {"reference_prefix": "va", "cursor": one} for one in CURSORS] + [
         {"account": one, "status": "held"} for one in ACCOUNTS] + [
         {"prefix": uid(100)[:-2], "cursor": one} for one in CURSORS],
-    "account.get": [{"id": one, **when} for one in ACCOUNTS for when in ({}, {"at": 20})],
+    "account.get": [{"id": one, **when} for one in ACCOUNTS
+                    for when in ({}, {"at": 20}, EFFECTIVE)],
     "account.list": [{}, {"at": 20}, {"prefix": "v"}, {"prefix": "car", "limit": 1}] + [
-        {"cursor": one} for one in CURSORS],
-    "account.statement": [{"id": one} for one in ACCOUNTS],
+        {"cursor": one} for one in CURSORS] + [EFFECTIVE],
+    "account.statement": [{"id": one, **when} for one in ACCOUNTS for when in ({}, EFFECTIVE)],
+    "period.get": [{}],
+    "period.set": [{"window_seconds": 1}],
     "account.open": [{"id": one, "currency": "EUR"} for one in ACCOUNTS],
     "account.update": [{"id": one, **change} for one in ACCOUNTS for change in (
         {"state": "open"}, {"metadata": {"of": "boss"}}, {"metadata": {}, "if_seq": 1})],

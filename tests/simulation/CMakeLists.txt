@@ -6,6 +6,7 @@ find_library(LMDB_STATIC NAMES liblmdb.a REQUIRED)
 
 add_executable(payledger-sim ${simulation_sources} ${CMAKE_SOURCE_DIR}/tests/support/model.c
                ${CMAKE_SOURCE_DIR}/tests/support/model_batch.c
+               ${CMAKE_SOURCE_DIR}/tests/support/model_dates.c
                ${CMAKE_SOURCE_DIR}/tests/support/model_erasure.c
                ${CMAKE_SOURCE_DIR}/tests/support/model_extras.c
                ${CMAKE_SOURCE_DIR}/tests/support/model_office.c

@@ -6,6 +6,7 @@
 #include "tests/simulation/door.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/payments.h"
+#include "tests/simulation/periods.h"
 #include "tests/simulation/stale.h"
 
 #include <stdio.h>
@@ -466,6 +467,12 @@ static struct operation *make_any(void)
     if (dice_chance(&dice, options.mandates ? 10 : 0)) {
         struct operation *operation = operation_make(OPERATION_UPDATE);
         agents_change(operation, &dice);
+        return operation;
+    }
+    if (periods_begun() && dice_chance(&dice, 3)) {
+        struct operation *operation = operation_make(OPERATION_UPDATE);
+        operation->method = "period.set";
+        periods_change_write(&dice, &operation->request);
         return operation;
     }
     if (dice_chance(&dice, 3)) {

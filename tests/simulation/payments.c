@@ -5,6 +5,7 @@
 #include "gateway/methods/method_table.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/periods.h"
 #include "tests/simulation/stale.h"
 
 #include <stdlib.h>
@@ -87,6 +88,7 @@ static void write_follower(struct dice *dice, struct buffer *out, uint64_t numbe
     if (kinds[kind].field == FIELD_RAISE && (!has_amount || dice_chance(dice, 50))) {
         write_format(out, ",\"hold_seconds\":%llu", (unsigned long long)dice_between(dice, 1, 4));
     }
+    periods_date_write(dice, out);
     write_format(out, "}");
 }
 
@@ -118,6 +120,7 @@ void payments_write(struct dice *dice, struct buffer *out, uint64_t number)
         time_format(at_ns, time);
         write_format(out, ",\"valid_until\":\"%s\"", time);
     }
+    periods_date_write(dice, out);
     write_format(out, "}");
 }
 

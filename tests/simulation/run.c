@@ -8,6 +8,7 @@
 #include "tests/simulation/faults.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/periods.h"
 #include "tests/simulation/scenarios.h"
 #include "tests/simulation/stale.h"
 #include "tests/simulation/times.h"
@@ -154,6 +155,7 @@ void run_heal(struct dice *dice)
     for (uint32_t i = 0; i < processes_count; i++) {
         if (process_serves(&processes[i])) {
             oracle_compare(&processes[i]);
+            periods_compare(&processes[i]);
         }
     }
 }
@@ -173,6 +175,9 @@ static void run_faults(const struct run_options *options, struct dice *dice)
         .reads = (uint32_t)dice_below(dice, 40),
         .doubles = (uint32_t)dice_below(dice, 30),
         .mandates = options->mandates};
+    if (options->seed % 4 == 1 && !stale_begun()) {
+        periods_begin();
+    }
     clients_begin(&clients);
     if (options->joins) {
         joins_begin(options->seed);

@@ -92,6 +92,7 @@ int sent_reference(const struct payment *payment)
 void sent_extras_take(const struct payment *from, struct model_payment *payment)
 {
     payment->keep = from->keep;
+    payment->effective_at_ns = from->has_effective_at ? from->effective_at_ns : 0;
     payment->extend_seconds = from->extends ? from->hold_seconds : 0;
     payment->total = from->has_total ? from->total : 0;
     payment->conditions_count = from->has_conditions ? from->conditions_count : 0;

@@ -1,3 +1,4 @@
+#include "tests/support/model_dates.h"
 #include "tests/support/model_internal.h"
 
 #include "tests/support/check.h"
@@ -347,6 +348,9 @@ static void judge_whole(struct model *model, struct model_books *books, int send
         (void)model_refuse(outcome, CODE_PAYMENT_EXPIRED, FIELD_VALID_UNTIL, 0);
         return;
     }
+    if (!model_period_open(model, payment, outcome)) {
+        return;
+    }
     const bool free = payment->follows == FIELD_RELEASE;
     if (free || ((!model_is_sweep(payment) || model_sweep(books, payment, outcome)) &&
                  check_overflow(books, payment, outcome) &&
@@ -379,13 +383,15 @@ void model_judge(struct model *model, struct model_books *books,
     if (payment->original == 0) {
         whole = *payment;
         if (model_may_pay(model, command, payment, outcome) &&
+            model_window_allows(model, command, outcome) &&
             model_conditions_seen(model_seen_by(model, command->sender), payment, outcome)) {
             judge_whole(model, books, command->sender, &whole, outcome);
         }
     } else if (model_hidden(model, command, payment->original - 1)) {
         (void)model_refuse(outcome, CODE_PAYMENT_NOT_FOUND, payment->follows, 0);
     } else if (model_follow_whole(model, payment, &whole, outcome) &&
-               model_may_pay(model, command, &whole, outcome)) {
+               model_may_pay(model, command, &whole, outcome) &&
+               model_window_allows(model, command, outcome)) {
         const struct model_posted *original = model_posted_payment(model, payment->original - 1);
         const bool frees = payment->follows == FIELD_CAPTURE || payment->follows == FIELD_RELEASE;
         struct model_leg left[LEGS_MAX];
@@ -399,7 +405,8 @@ void model_judge(struct model *model, struct model_books *books,
             model_hold(books, freed, original->legs_count, false);
         }
         const bool of_leg = outcome->code != CODE_OK && outcome->field != FIELD_REFERENCE &&
-                            outcome->field != FIELD_VALID_UNTIL;
+                            outcome->field != FIELD_VALID_UNTIL &&
+                            outcome->field != FIELD_EFFECTIVE_AT;
         outcome->field =
             of_leg ? payment->follows : outcome->field; /* the client named no accounts */
     }
@@ -562,6 +569,9 @@ void model_run(struct model *model, const struct model_command *commands, uint32
         case COMMAND_MANDATE_END:
         case COMMAND_RULE_END:
             model_run_rule_end(model, &commands[i], term, time_ns, &outcomes[i]);
+            break;
+        case COMMAND_PERIOD_SET:
+            model_run_period(model, &commands[i], term, time_ns, &outcomes[i]);
             break;
         case COMMAND_KINDS:
             assert(false);

@@ -51,6 +51,7 @@ struct model_command {
     struct model_change change; /* of users, keys and access */
     struct model_grant grant;   /* of mandates and rules */
     uint64_t level;             /* level.raise */
+    struct period_set period;
     /* currency.create, account.open, account.update */
     int currency;
     int scale;
@@ -106,6 +107,7 @@ struct model_outcome {
     int rule;               /* id of the mandate or rule that a refusal names */
     bool rule_live;         /* of the one that the answer shows */
     u128 rule_left;
+    struct period_settings period;
 };
 
 struct model_account {
@@ -187,6 +189,7 @@ struct model {
     struct model_books books;
     struct model_users users;
     struct model_rules rules;
+    struct period_settings period;
     uint64_t level;
     uint64_t seq;
     uint64_t posted, refused;

@@ -365,6 +365,7 @@ void model_check_past(struct model_world *world)
     struct buffer answer;
     buffer_init(&answer, ANSWER_BYTES_MAX);
     check_ok(ledger_commit(world->leader.ledger));
+    model_check_dates(world, 25);
     lists_make(world);
     for (uint32_t i = 0; i < SPANS; i++) {
         const int account = model_random_account(world);

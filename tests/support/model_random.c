@@ -245,6 +245,7 @@ static struct model_payment *follow_make(struct model_world *world)
     payment->reference =
         model_one_in(world, 8) ? (int)model_below(world, MODEL_REFERENCES) : MODEL_NONE;
     payment->valid_until_ns = model_one_in(world, 20) ? random_time(world) : 0;
+    payment->effective_at_ns = model_one_in(world, 5) ? model_random_date(world) : 0;
     random_metadata(world, payment);
     world->payments[payment->id] = payment;
     return payment;
@@ -429,6 +430,9 @@ static struct model_command random_other(struct model_world *world)
         return (struct model_command){.kind = COMMAND_CURRENCY_CREATE,
                                       .currency = (int)model_below(world, MODEL_CURRENCIES - 1),
                                       .scale = model_one_in(world, 5) ? 3 : 2};
+    }
+    if (world->model.level >= 3 && model_one_in(world, 6)) {
+        return model_random_period(world);
     }
     if (model_one_in(world, 3)) {
         return random_update(world);

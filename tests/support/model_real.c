@@ -1,12 +1,14 @@
 /* A world with its ledger, and the model's commands as clients of the ledger write them. */
 #include "tests/support/model_world.h"
 
+#include "ledger/dates/dates.h"
 #include "tests/support/check.h"
 
 #include <string.h>
 
 void model_world_open(struct model_world *world, uint64_t ids_max)
 {
+    date_group_slots = 2 + (uint32_t)(test_seed() % 3); /* so that all tiers are used */
     memset(world, 0, sizeof(*world));
     world->random = test_seed();
     world->ids_max = ids_max;
@@ -221,6 +223,9 @@ void model_real_command(const struct model *model, const struct model_command *c
     case COMMAND_MANDATE_END:
     case COMMAND_RULE_END:
         real->rule_end.id = text_of(model_rule_name(command->grant.id));
+        break;
+    case COMMAND_PERIOD_SET:
+        real->period_set = command->period;
         break;
     case COMMAND_KINDS:
         fail();

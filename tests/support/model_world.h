@@ -123,10 +123,13 @@ void model_compare_holds(struct model_world *world);
 /* What followed a payment: of many. */
 void model_check_followers(struct model_world *world);
 
-/* ---- model_dates.c ------------------------------------------------------------------------- */
+/* ---- model_random_dates.c ------------------------------------------------------------------ */
 
 /* Near ledger time, on and beside the boundaries of slots, or in the first or last year. */
 int64_t model_random_date(struct model_world *world);
+struct model_command model_random_period(struct model_world *world);
+/* Balances, trial balances and statements by effective time, at random times and seqs. */
+void model_check_dates(struct model_world *world, uint32_t reports);
 
 /* ---- model_events.c ------------------------------------------------------------------------- */
 

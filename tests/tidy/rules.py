@@ -84,6 +84,7 @@ WITHOUT_TEST = {
     "ledger/storage/key_filter.c": "tests/unit/ledger/storage/test_store_keys.c",
     "ledger/read/user_events.c": "tests/cluster/test_large_ledger.py",
     "node/apply/scrub_marker.c": "tests/cluster/test_large_ledger.py",
+    "cli/commands/verb_period.c": "tests/cluster/test_periods.py",
     "ledger/api/sum.c": "tests/cluster/test_sums.py",
     "cli/commands/dry_run.c": "tests/cluster/test_simulate.py",
     "cli/commands/dry_run_parts.c": "tests/cluster/test_simulate.py",

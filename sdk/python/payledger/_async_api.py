@@ -40,6 +40,7 @@ class AccountMethods:
         self, *,
         id: str,
         at: int | str | datetime | None = None,
+        effective_before: str | datetime | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
         final: bool | None = None,
@@ -50,13 +51,16 @@ class AccountMethods:
         Args:
             id: id of the account
             at: read the state at this point; default: now
+            effective_before: count the payments with an earlier effective time; must lie on a
+                quarter of an hour
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
             final: true: reject a point that the ledger has not reached
         """
         fields = present(
             ["id"],
-            {"id": id, "at": at, "min_seq": min_seq, "stale": stale, "final": final})
+            {"id": id, "at": at, "effective_before": effective_before, "min_seq": min_seq,
+             "stale": stale, "final": final})
         result: Coroutine[Any, Any, t.AccountGetResult]
         result = self._client._call("account.get", fields, timeout)
         return result
@@ -65,6 +69,7 @@ class AccountMethods:
         self, *,
         prefix: str | None = None,
         at: int | str | datetime | None = None,
+        effective_before: str | datetime | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         min_seq: int | None = None,
@@ -77,6 +82,8 @@ class AccountMethods:
         Args:
             prefix: list only accounts with this id prefix, sorted by id
             at: read the state at this point; default: now
+            effective_before: count the payments with an earlier effective time; must lie on a
+                quarter of an hour
             limit: rows in each page; default 1,000
             cursor: cursor from the previous page; null: first page
             min_seq: read a state that includes this seq
@@ -85,8 +92,8 @@ class AccountMethods:
         """
         fields = present(
             [],
-            {"prefix": prefix, "at": at, "limit": limit, "cursor": cursor, "min_seq": min_seq,
-             "stale": stale, "final": final})
+            {"prefix": prefix, "at": at, "effective_before": effective_before, "limit": limit,
+             "cursor": cursor, "min_seq": min_seq, "stale": stale, "final": final})
         result: AsyncListing[t.Account, t.AccountListResult]
         result = self._client._list("account.list", "accounts", fields, timeout)
         return result
@@ -123,6 +130,9 @@ class AccountMethods:
         id: str,
         from_: int | str | datetime | None = None,
         to: int | str | datetime | None = None,
+        effective_from: str | datetime | None = None,
+        effective_before: str | datetime | None = None,
+        at: int | str | datetime | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         min_seq: int | None = None,
@@ -136,6 +146,10 @@ class AccountMethods:
             id: id of the account
             from_: start after this point; default: the account's opening
             to: end at this point; default: now
+            effective_from: with effective_before: start at this effective time
+            effective_before: count the payments with an earlier effective time; must lie on a
+                quarter of an hour
+            at: with effective_before: as known at this point; default: now
             limit: rows in each page; default 1,000
             cursor: cursor from the previous page; null: first page
             min_seq: read a state that includes this seq
@@ -144,7 +158,8 @@ class AccountMethods:
         """
         fields = present(
             ["id"],
-            {"id": id, "from": from_, "to": to, "limit": limit, "cursor": cursor,
+            {"id": id, "from": from_, "to": to, "effective_from": effective_from,
+             "effective_before": effective_before, "at": at, "limit": limit, "cursor": cursor,
              "min_seq": min_seq, "stale": stale, "final": final})
         result: AsyncListing[t.StatementLine, t.AccountStatementResult]
         result = self._client._list("account.statement", "lines", fields, timeout)
@@ -155,6 +170,7 @@ class AccountMethods:
         currency: str,
         prefix: str | None = None,
         at: int | str | datetime | None = None,
+        effective_before: str | datetime | None = None,
         cursor: str | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
@@ -167,6 +183,8 @@ class AccountMethods:
             currency: only accounts in this currency
             prefix: only accounts whose ids start with this text
             at: the balances at that point; default: now
+            effective_before: count the payments with an earlier effective time; must lie on a
+                quarter of an hour
             cursor: from the previous result; repeat the other parameters
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
@@ -174,8 +192,8 @@ class AccountMethods:
         """
         fields = present(
             ["currency"],
-            {"currency": currency, "prefix": prefix, "at": at, "cursor": cursor, "min_seq": min_seq,
-             "stale": stale, "final": final})
+            {"currency": currency, "prefix": prefix, "at": at, "effective_before": effective_before,
+             "cursor": cursor, "min_seq": min_seq, "stale": stale, "final": final})
         result: Coroutine[Any, Any, t.AccountSumResult]
         result = self._client._finish("account.sum", fields, timeout)
         return result
@@ -457,19 +475,23 @@ class LedgerMethods:
 
     def digest(
         self, *,
+        at: int | str | datetime | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        final: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.LedgerDigestResult]:
         """Returns the responding node's digest, which is equal on all nodes at the same seq.
 
         Args:
+            at: the digest at this point; default: now
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            final: true: reject a point that the ledger has not reached
         """
         fields = present(
             [],
-            {"min_seq": min_seq, "stale": stale})
+            {"at": at, "min_seq": min_seq, "stale": stale, "final": final})
         result: Coroutine[Any, Any, t.LedgerDigestResult]
         result = self._client._call("ledger.digest", fields, timeout)
         return result
@@ -700,7 +722,7 @@ class PaymentMethods:
             currency: short form: must be the currency of both accounts
             legs: 1 to 64 legs instead of the short form
             valid_until: the payment is refused if ledger time is past this time
-            effective_at: business time; stored, but has no effect on execution
+            effective_at: the time at which reports by effective time count it
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             refund: id of a posted payment to refund; default amount: all that is not yet refunded
@@ -835,6 +857,52 @@ class PaymentMethods:
             {"mode": mode, "items": items, "min_seq": min_seq, "stale": stale})
         result: Coroutine[Any, Any, t.PaymentSimulateResult]
         result = self._client._call("payment.simulate", fields, timeout)
+        return result
+
+
+class PeriodMethods:
+    def __init__(self, client: Api) -> None:
+        self._client = client
+
+    def get(
+        self, *,
+        min_seq: int | None = None,
+        stale: bool | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PeriodGetResult]:
+        """Returns the period close and the window for effective_at.
+
+        Args:
+            min_seq: read a state that includes this seq
+            stale: read this node's local state, which may be stale
+        """
+        fields = present(
+            [],
+            {"min_seq": min_seq, "stale": stale})
+        result: Coroutine[Any, Any, t.PeriodGetResult]
+        result = self._client._call("period.get", fields, timeout)
+        return result
+
+    def set(
+        self, *,
+        closed_before: str | datetime | None = None,
+        window_seconds: int | None = None,
+        if_seq: int | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PeriodSetResult]:
+        """Closes or reopens a period, or limits dates; safe to retry.
+
+        Args:
+            closed_before: refuse payments with an earlier effective time
+            window_seconds: how far from ledger time a restricted user can set effective_at; 0: no
+                limit
+            if_seq: the changed_seq that you last read; required to reopen
+        """
+        fields = present(
+            [],
+            {"closed_before": closed_before, "window_seconds": window_seconds, "if_seq": if_seq})
+        result: Coroutine[Any, Any, t.PeriodSetResult]
+        result = self._client._call("period.set", fields, timeout)
         return result
 
 
@@ -1034,6 +1102,7 @@ class Api:
         self.mandate = MandateMethods(self)
         self.metadata = MetadataMethods(self)
         self.payment = PaymentMethods(self)
+        self.period = PeriodMethods(self)
         self.rpc = RpcMethods(self)
         self.rule = RuleMethods(self)
         self.user = UserMethods(self)
@@ -1082,7 +1151,7 @@ class Api:
             conditions: 1 to 8 tests of accounts that must all pass
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
-            effective_at: business time; stored, but has no effect on execution
+            effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
@@ -1119,7 +1188,7 @@ class Api:
             force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
-            effective_at: business time; stored, but has no effect on execution
+            effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
@@ -1165,7 +1234,7 @@ class Api:
             conditions: 1 to 8 tests of accounts that must all pass
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
-            effective_at: business time; stored, but has no effect on execution
+            effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
@@ -1202,7 +1271,7 @@ class Api:
             keep: with capture and an amount: the rest stays held
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
-            effective_at: business time; stored, but has no effect on execution
+            effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
@@ -1238,7 +1307,7 @@ class Api:
             hold_seconds: create a hold that expires after this many seconds
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
-            effective_at: business time; stored, but has no effect on execution
+            effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
@@ -1268,7 +1337,7 @@ class Api:
             release: id of a hold to release
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
-            effective_at: business time; stored, but has no effect on execution
+            effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(

@@ -10,5 +10,6 @@ AMOUNT_NAMES = frozenset([
 READS = frozenset([
     'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.status',
     'currency.list', 'event.list', 'ledger.digest', 'ledger.info', 'ledger.totals', 'mandate.list',
-    'payment.get', 'payment.list', 'payment.simulate', 'rpc.discover', 'rule.list', 'user.list'
+    'payment.get', 'payment.list', 'payment.simulate', 'period.get', 'rpc.discover', 'rule.list',
+    'user.list'
 ])

@@ -29,8 +29,8 @@ ErrorCode = Literal[
     "reference_conflict", "payment_expired", "overflow", "insufficient_funds", "batch_aborted",
     "payment_not_found", "original_differs", "hold_ended", "exceeds_original", "account_frozen",
     "account_closed", "limit_exceeded", "approval_needed", "not_approved", "condition_failed",
-    "overloaded", "no_leader", "leadership_lost", "storage_full", "shutting_down", "read_timeout",
-    "unknown", "internal", "not_now", "not_supported_yet"]
+    "period_closed", "overloaded", "no_leader", "leadership_lost", "storage_full", "shutting_down",
+    "read_timeout", "unknown", "internal", "not_now", "not_supported_yet"]
 
 
 class _Leg(TypedDict):
@@ -84,7 +84,7 @@ class BatchItem(_BatchItem, _BatchItemWords, total=False):
     legs: Sequence[Leg]
     #: the payment is refused if ledger time is past this time
     valid_until: str | datetime
-    #: business time; stored, but has no effect on execution
+    #: the time at which reports by effective time count it
     effective_at: str | datetime
     #: your own identifier, unique among payments
     reference: str
@@ -199,6 +199,8 @@ class _StatementLine(TypedDict):
 
 
 class StatementLine(_StatementLine, total=False):
+    #: with effective_before: effective time of the payment
+    effective_at: str
     #: omitted for a plain payment
     kind: PaymentKind
     #: the captured hold or the refunded payment
@@ -249,7 +251,7 @@ class Sums(TypedDict):
     accounts: int
     #: sum of their balances
     posted: int
-    #: sum of their outgoing holds
+    #: sum of their outgoing holds; omitted with effective_before
     held: int
 
 
@@ -425,9 +427,9 @@ class _Account(TypedDict):
     normal: Literal["credit", "debit"]
     #: balance on the normal side
     posted: int
-    #: outgoing holds
+    #: outgoing holds; omitted with effective_before
     held: int
-    #: number of entries in the account's history
+    #: number of entries in the account's history; omitted with effective_before
     entries: int
     #: seq of its opening
     opened_seq: int
@@ -653,7 +655,7 @@ class SimulatedItem(TypedDict, _SimulatedItemWords, total=False):
     legs: Sequence[Leg]
     #: the payment is refused if ledger time is past this time
     valid_until: str | datetime
-    #: business time; stored, but has no effect on execution
+    #: the time at which reports by effective time count it
     effective_at: str | datetime
     #: your own identifier, unique among payments
     reference: str
@@ -712,9 +714,9 @@ class Simulated(_Simulated, total=False):
 EventType = Literal[
     "currency.created", "account.opened", "payment.posted", "cluster.upgraded", "account.updated",
     "user.created", "user.updated", "key.created", "key.ended", "access.changed", "mandate.created",
-    "mandate.ended", "rule.created", "rule.ended", "metadata.erased", "payment.held",
-    "payment.released", "payment.expired", "payment.refused", "payment.pending", "payment.approved",
-    "payment.raised"]
+    "mandate.ended", "rule.created", "rule.ended", "metadata.erased", "period.changed",
+    "payment.held", "payment.released", "payment.expired", "payment.refused", "payment.pending",
+    "payment.approved", "payment.raised"]
 
 
 class _CurrencyCreatedEvent(TypedDict):
@@ -1134,11 +1136,33 @@ class MetadataErasedEvent(_MetadataErasedEvent, total=False):
     by: str
 
 
+class _PeriodChangedEvent(TypedDict):
+    #: continues after this event
+    cursor: str
+    #: what happened
+    type: Literal["period.changed"]
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+
+
+class PeriodChangedEvent(_PeriodChangedEvent, total=False):
+    #: refuse payments with an earlier effective time
+    closed_before: str
+    #: how far from ledger time a restricted user can set effective_at; 0: no limit
+    window_seconds: int
+    #: the user who sent the request
+    by: str
+
+
 Event = Union[
     CurrencyCreatedEvent, AccountOpenedEvent, PaymentEvent, ClusterUpgradedEvent,
     AccountUpdatedEvent, UserCreatedEvent, UserUpdatedEvent, KeyCreatedEvent, KeyEndedEvent,
     AccessChangedEvent, MandateCreatedEvent, MandateEndedEvent, RuleCreatedEvent, RuleEndedEvent,
-    MetadataErasedEvent]
+    MetadataErasedEvent, PeriodChangedEvent]
 
 
 class CurrencyCreateResult(TypedDict):
@@ -1627,6 +1651,23 @@ class MetadataEraseResult(TypedDict):
     replayed: bool
 
 
+class PeriodSetResult(TypedDict):
+    #: payments with an earlier effective time are refused; null: no period is closed
+    closed_before: str | None
+    #: how far from ledger time a restricted user can set effective_at; 0: no limit
+    window_seconds: int
+    #: seq of the latest change to these settings; 0: none
+    changed_seq: int
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+    #: true if the request changed nothing
+    replayed: bool
+
+
 class CurrencyListResult(TypedDict):
     #: currencies with code, scale, accounts, created_seq, created_at
     currencies: List[Currency]
@@ -1679,6 +1720,21 @@ class RuleListResult(TypedDict):
     time: str
 
 
+class PeriodGetResult(TypedDict):
+    #: payments with an earlier effective time are refused; null: no period is closed
+    closed_before: str | None
+    #: how far from ledger time a restricted user can set effective_at; 0: no limit
+    window_seconds: int
+    #: seq of the latest change to these settings; 0: none
+    changed_seq: int
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+
+
 class _AccountGetResult(TypedDict):
     #: id of the account
     id: str
@@ -1690,9 +1746,9 @@ class _AccountGetResult(TypedDict):
     normal: Literal["credit", "debit"]
     #: balance on the normal side
     posted: int
-    #: outgoing holds
+    #: outgoing holds; omitted with effective_before
     held: int
-    #: number of entries in the account's history
+    #: number of entries in the account's history; omitted with effective_before
     entries: int
     #: seq of its opening
     opened_seq: int
@@ -1729,7 +1785,7 @@ class AccountGetResult(_AccountGetResult, total=False):
     metadata: Dict[str, Any]
     #: true in place of metadata that was erased
     metadata_erased: bool
-    #: true: a point is not reached, so the result can change
+    #: true: a point is not reached or a period is open, so the result can change
     provisional: bool
     #: with provisional: the reason, for people
     warning: str
@@ -1749,7 +1805,7 @@ class _AccountListResult(TypedDict):
 
 
 class AccountListResult(_AccountListResult, total=False):
-    #: true: a point is not reached, so the result can change
+    #: true: a point is not reached or a period is open, so the result can change
     provisional: bool
     #: with provisional: the reason, for people
     warning: str
@@ -1780,7 +1836,7 @@ class _AccountStatementResult(TypedDict):
 
 
 class AccountStatementResult(_AccountStatementResult, total=False):
-    #: true: a point is not reached, so the result can change
+    #: true: a point is not reached or a period is open, so the result can change
     provisional: bool
     #: with provisional: the reason, for people
     warning: str
@@ -1806,7 +1862,7 @@ class AccountSumResult(_AccountSumResult, total=False):
     term: int
     #: ledger time at seq
     time: str
-    #: true: a point is not reached, so the result can change
+    #: true: a point is not reached or a period is open, so the result can change
     provisional: bool
     #: with provisional: the reason, for people
     warning: str
@@ -1964,7 +2020,7 @@ class _PaymentListResult(TypedDict):
 
 
 class PaymentListResult(_PaymentListResult, total=False):
-    #: true: a point is not reached, so the result can change
+    #: true: a point is not reached or a period is open, so the result can change
     provisional: bool
     #: with provisional: the reason, for people
     warning: str
@@ -1986,7 +2042,7 @@ class _EventListResult(TypedDict):
 
 
 class EventListResult(_EventListResult, total=False):
-    #: true: a point is not reached, so the result can change
+    #: true: a point is not reached or a period is open, so the result can change
     provisional: bool
     #: with provisional: the reason, for people
     warning: str
@@ -2023,7 +2079,7 @@ class LedgerInfoResult(TypedDict):
     time: str
 
 
-class LedgerDigestResult(TypedDict):
+class _LedgerDigestResult(TypedDict):
     #: the responding node's own digest of the state at seq
     digest: str
     #: sequence number
@@ -2032,6 +2088,13 @@ class LedgerDigestResult(TypedDict):
     term: int
     #: ledger time
     time: str
+
+
+class LedgerDigestResult(_LedgerDigestResult, total=False):
+    #: true: a point is not reached or a period is open, so the result can change
+    provisional: bool
+    #: with provisional: the reason, for people
+    warning: str
 
 
 class ClusterStatusResult(TypedDict):

@@ -50,6 +50,7 @@ static bool first_field_fits(const struct command_row *row)
     case SHOWN_ERASURE:
     case SHOWN_LEVEL:
     case SHOWN_ACCESS:
+    case SHOWN_PERIOD:
         break;
     }
     return true;

@@ -200,6 +200,17 @@ export abstract class Api {
       this.call('payment.simulate', params, options) as Promise<t.PaymentSimulateResult>,
   }
 
+  readonly period = {
+    /** Returns the period close and the window for effective_at. */
+    get: (params?: t.PeriodGetParams, options?: CallOptions):
+    Promise<t.PeriodGetResult> =>
+      this.call('period.get', params, options) as Promise<t.PeriodGetResult>,
+    /** Closes or reopens a period, or limits dates; safe to retry. */
+    set: (params?: t.PeriodSetParams, options?: CallOptions):
+    Promise<t.PeriodSetResult> =>
+      this.call('period.set', params, options) as Promise<t.PeriodSetResult>,
+  }
+
   readonly rpc = {
     /** Returns this OpenRPC document. */
     discover: (params?: Record<string, never>, options?: CallOptions):

@@ -10,7 +10,8 @@ export const AMOUNT_NAMES = new Set([
 export const READS = new Set([
   'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.status',
   'currency.list', 'event.list', 'ledger.digest', 'ledger.info', 'ledger.totals', 'mandate.list',
-  'payment.get', 'payment.list', 'payment.simulate', 'rpc.discover', 'rule.list', 'user.list'
+  'payment.get', 'payment.list', 'payment.simulate', 'period.get', 'rpc.discover', 'rule.list',
+  'user.list'
 ])
 export const WRAPPERS: Record<string, { posts: boolean, required: string[], allowed: string[] }> = {
   pay: { posts: true, required: ['id'], allowed: ['id', 'debit', 'credit', 'amount', 'currency',

@@ -18,9 +18,9 @@ export type ErrorCode = 'malformed_json' | 'duplicate_key' | 'nesting_too_deep' 
   'currency_mismatch' | 'same_account' | 'reference_conflict' | 'payment_expired' | 'overflow' |
   'insufficient_funds' | 'batch_aborted' | 'payment_not_found' | 'original_differs' | 'hold_ended' |
   'exceeds_original' | 'account_frozen' | 'account_closed' | 'limit_exceeded' | 'approval_needed' |
-  'not_approved' | 'condition_failed' | 'overloaded' | 'no_leader' | 'leadership_lost' |
-  'storage_full' | 'shutting_down' | 'read_timeout' | 'unknown' | 'internal' | 'not_now' |
-  'not_supported_yet'
+  'not_approved' | 'condition_failed' | 'period_closed' | 'overloaded' | 'no_leader' |
+  'leadership_lost' | 'storage_full' | 'shutting_down' | 'read_timeout' | 'unknown' | 'internal' |
+  'not_now' | 'not_supported_yet'
 
 export interface Leg {
   /** account to debit */
@@ -61,7 +61,7 @@ export interface BatchItem {
   legs?: readonly Leg[] | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** your own identifier, unique among payments */
   reference?: string | undefined
@@ -161,6 +161,8 @@ export interface StatementLine {
   seq: number
   /** ledger time of the payment */
   time: string
+  /** with effective_before: effective time of the payment */
+  effective_at?: string
   /** id of the payment */
   payment: string
   /** omitted for a plain payment */
@@ -216,7 +218,7 @@ export interface Sums {
   accounts: number
   /** sum of their balances */
   posted: bigint
-  /** sum of their outgoing holds */
+  /** sum of their outgoing holds; omitted with effective_before */
   held: bigint
 }
 
@@ -393,7 +395,7 @@ export interface Account {
   overdraft?: bigint | 'unlimited'
   /** balance on the normal side */
   posted: bigint
-  /** outgoing holds */
+  /** outgoing holds; omitted with effective_before */
   held: bigint
   /** posted - held + overdraft; null: unlimited */
   available?: bigint | null
@@ -405,7 +407,7 @@ export interface Account {
   debits_held?: bigint
   /** credits on hold */
   credits_held?: bigint
-  /** number of entries in the account's history */
+  /** number of entries in the account's history; omitted with effective_before */
   entries: number
   /** seq of the latest change to its state or overdraft */
   changed_seq?: number
@@ -596,7 +598,7 @@ export interface SimulatedItem {
   legs?: readonly Leg[] | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** your own identifier, unique among payments */
   reference?: string | undefined
@@ -654,8 +656,8 @@ export interface Simulated {
 export type EventType = 'currency.created' | 'account.opened' | 'payment.posted' |
   'cluster.upgraded' | 'account.updated' | 'user.created' | 'user.updated' | 'key.created' |
   'key.ended' | 'access.changed' | 'mandate.created' | 'mandate.ended' | 'rule.created' |
-  'rule.ended' | 'metadata.erased' | 'payment.held' | 'payment.released' | 'payment.expired' |
-  'payment.refused' | 'payment.pending' | 'payment.approved' | 'payment.raised'
+  'rule.ended' | 'metadata.erased' | 'period.changed' | 'payment.held' | 'payment.released' |
+  'payment.expired' | 'payment.refused' | 'payment.pending' | 'payment.approved' | 'payment.raised'
 
 export interface CurrencyCreatedEvent {
   /** continues after this event */
@@ -1028,10 +1030,29 @@ export interface MetadataErasedEvent {
   time: string
 }
 
+export interface PeriodChangedEvent {
+  /** continues after this event */
+  cursor: string
+  /** what happened */
+  type: 'period.changed'
+  /** refuse payments with an earlier effective time */
+  closed_before?: string
+  /** how far from ledger time a restricted user can set effective_at; 0: no limit */
+  window_seconds?: number
+  /** the user who sent the request */
+  by?: string
+  /** sequence number */
+  seq: number
+  /** Raft term */
+  term: number
+  /** ledger time */
+  time: string
+}
+
 export type Event = CurrencyCreatedEvent | AccountOpenedEvent | PaymentEvent | ClusterUpgradedEvent
   | AccountUpdatedEvent | UserCreatedEvent | UserUpdatedEvent | KeyCreatedEvent | KeyEndedEvent |
   AccessChangedEvent | MandateCreatedEvent | MandateEndedEvent | RuleCreatedEvent | RuleEndedEvent |
-  MetadataErasedEvent
+  MetadataErasedEvent | PeriodChangedEvent
 
 export interface CurrencyCreateResult {
   /** code of the currency */
@@ -1486,6 +1507,23 @@ export interface MetadataEraseResult {
   replayed: boolean
 }
 
+export interface PeriodSetResult {
+  /** payments with an earlier effective time are refused; null: no period is closed */
+  closed_before: string | null
+  /** how far from ledger time a restricted user can set effective_at; 0: no limit */
+  window_seconds: number
+  /** seq of the latest change to these settings; 0: none */
+  changed_seq: number
+  /** sequence number */
+  seq: number
+  /** Raft term */
+  term: number
+  /** ledger time */
+  time: string
+  /** true if the request changed nothing */
+  replayed: boolean
+}
+
 export interface CurrencyListResult {
   /** currencies with code, scale, accounts, created_seq, created_at */
   currencies: Currency[]
@@ -1538,6 +1576,21 @@ export interface RuleListResult {
   time: string
 }
 
+export interface PeriodGetResult {
+  /** payments with an earlier effective time are refused; null: no period is closed */
+  closed_before: string | null
+  /** how far from ledger time a restricted user can set effective_at; 0: no limit */
+  window_seconds: number
+  /** seq of the latest change to these settings; 0: none */
+  changed_seq: number
+  /** sequence number */
+  seq: number
+  /** Raft term */
+  term: number
+  /** ledger time */
+  time: string
+}
+
 export interface AccountGetResult {
   /** id of the account */
   id: string
@@ -1553,7 +1606,7 @@ export interface AccountGetResult {
   overdraft?: bigint | 'unlimited'
   /** balance on the normal side */
   posted: bigint
-  /** outgoing holds */
+  /** outgoing holds; omitted with effective_before */
   held: bigint
   /** posted - held + overdraft; null: unlimited */
   available?: bigint | null
@@ -1565,7 +1618,7 @@ export interface AccountGetResult {
   debits_held?: bigint
   /** credits on hold */
   credits_held?: bigint
-  /** number of entries in the account's history */
+  /** number of entries in the account's history; omitted with effective_before */
   entries: number
   /** seq of the latest change to its state or overdraft */
   changed_seq?: number
@@ -1585,7 +1638,7 @@ export interface AccountGetResult {
   term: number
   /** ledger time */
   time: string
-  /** true: a point is not reached, so the result can change */
+  /** true: a point is not reached or a period is open, so the result can change */
   provisional?: boolean
   /** with provisional: the reason, for people */
   warning?: string
@@ -1602,7 +1655,7 @@ export interface AccountListResult {
   term: number
   /** ledger time */
   time: string
-  /** true: a point is not reached, so the result can change */
+  /** true: a point is not reached or a period is open, so the result can change */
   provisional?: boolean
   /** with provisional: the reason, for people */
   warning?: string
@@ -1630,7 +1683,7 @@ export interface AccountStatementResult {
   term: number
   /** ledger time */
   time: string
-  /** true: a point is not reached, so the result can change */
+  /** true: a point is not reached or a period is open, so the result can change */
   provisional?: boolean
   /** with provisional: the reason, for people */
   warning?: string
@@ -1653,7 +1706,7 @@ export interface AccountSumResult {
   term?: number
   /** ledger time at seq */
   time?: string
-  /** true: a point is not reached, so the result can change */
+  /** true: a point is not reached or a period is open, so the result can change */
   provisional?: boolean
   /** with provisional: the reason, for people */
   warning?: string
@@ -1802,7 +1855,7 @@ export interface PaymentListResult {
   term: number
   /** ledger time */
   time: string
-  /** true: a point is not reached, so the result can change */
+  /** true: a point is not reached or a period is open, so the result can change */
   provisional?: boolean
   /** with provisional: the reason, for people */
   warning?: string
@@ -1821,7 +1874,7 @@ export interface EventListResult {
   term: number
   /** ledger time */
   time: string
-  /** true: a point is not reached, so the result can change */
+  /** true: a point is not reached or a period is open, so the result can change */
   provisional?: boolean
   /** with provisional: the reason, for people */
   warning?: string
@@ -1867,6 +1920,10 @@ export interface LedgerDigestResult {
   term: number
   /** ledger time */
   time: string
+  /** true: a point is not reached or a period is open, so the result can change */
+  provisional?: boolean
+  /** with provisional: the reason, for people */
+  warning?: string
 }
 
 export interface ClusterStatusResult {
@@ -2000,7 +2057,7 @@ export interface PaymentCreateParams {
   legs?: readonly Leg[] | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** your own identifier, unique among payments */
   reference?: string | undefined
@@ -2158,6 +2215,15 @@ export interface MetadataEraseParams {
   record_time: string | Date
 }
 
+export interface PeriodSetParams {
+  /** refuse payments with an earlier effective time */
+  closed_before?: string | Date | undefined
+  /** how far from ledger time a restricted user can set effective_at; 0: no limit */
+  window_seconds?: number | undefined
+  /** the changed_seq that you last read; required to reopen */
+  if_seq?: number | undefined
+}
+
 export interface CurrencyListParams {
   /** rows in each page; default 1,000 */
   limit?: number | undefined
@@ -2204,11 +2270,20 @@ export interface RuleListParams {
   stale?: boolean | undefined
 }
 
+export interface PeriodGetParams {
+  /** read a state that includes this seq */
+  min_seq?: number | undefined
+  /** read this node's local state, which may be stale */
+  stale?: boolean | undefined
+}
+
 export interface AccountGetParams {
   /** id of the account */
   id: string
   /** read the state at this point; default: now */
   at?: number | string | Date | undefined
+  /** count the payments with an earlier effective time; must lie on a quarter of an hour */
+  effective_before?: string | Date | undefined
   /** read a state that includes this seq */
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
@@ -2222,6 +2297,8 @@ export interface AccountListParams {
   prefix?: string | undefined
   /** read the state at this point; default: now */
   at?: number | string | Date | undefined
+  /** count the payments with an earlier effective time; must lie on a quarter of an hour */
+  effective_before?: string | Date | undefined
   /** rows in each page; default 1,000 */
   limit?: number | undefined
   /** cursor from the previous page; null: first page */
@@ -2241,6 +2318,12 @@ export interface AccountStatementParams {
   from?: number | string | Date | undefined
   /** end at this point; default: now */
   to?: number | string | Date | undefined
+  /** with effective_before: start at this effective time */
+  effective_from?: string | Date | undefined
+  /** count the payments with an earlier effective time; must lie on a quarter of an hour */
+  effective_before?: string | Date | undefined
+  /** with effective_before: as known at this point; default: now */
+  at?: number | string | Date | undefined
   /** rows in each page; default 1,000 */
   limit?: number | undefined
   /** cursor from the previous page; null: first page */
@@ -2260,6 +2343,8 @@ export interface AccountSumParams {
   prefix?: string | undefined
   /** the balances at that point; default: now */
   at?: number | string | Date | undefined
+  /** count the payments with an earlier effective time; must lie on a quarter of an hour */
+  effective_before?: string | Date | undefined
   /** from the previous result; repeat the other parameters */
   cursor?: string | null | undefined
   /** read a state that includes this seq */
@@ -2388,10 +2473,14 @@ export interface LedgerInfoParams {
 }
 
 export interface LedgerDigestParams {
+  /** the digest at this point; default: now */
+  at?: number | string | Date | undefined
   /** read a state that includes this seq */
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** true: reject a point that the ledger has not reached */
+  final?: boolean | undefined
 }
 
 export interface ClusterClockParams {
@@ -2439,7 +2528,7 @@ export interface PayParams {
   reference?: string | undefined
   /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
@@ -2460,7 +2549,7 @@ export interface RefundParams {
   reference?: string | undefined
   /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
@@ -2491,7 +2580,7 @@ export interface HoldParams {
   reference?: string | undefined
   /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
@@ -2512,7 +2601,7 @@ export interface CaptureParams {
   reference?: string | undefined
   /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
@@ -2533,7 +2622,7 @@ export interface RaiseParams {
   reference?: string | undefined
   /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
@@ -2548,7 +2637,7 @@ export interface ReleaseParams {
   reference?: string | undefined
   /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
-  /** business time; stored, but has no effect on execution */
+  /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined

@@ -70,7 +70,8 @@ static bool has_its_own(uint32_t kind)
 {
     return kind == COMMAND_PAYMENT || kind == COMMAND_USER_CREATE || kind == COMMAND_KEY_CREATE ||
            kind == COMMAND_ACCESS_SET || kind == COMMAND_MANDATE_CREATE ||
-           kind == COMMAND_RULE_CREATE || kind == COMMAND_METADATA_ERASE;
+           kind == COMMAND_RULE_CREATE || kind == COMMAND_METADATA_ERASE ||
+           kind == COMMAND_PERIOD_SET;
 }
 
 /* A command that is new in the ledger's table is there without another line. */

@@ -11,7 +11,7 @@ static bool month_is(const char *month, const char *wanted)
 {
     buffer_clear(&out);
     struct json_writer writer = json_writer_of(&out);
-    const bool done = month_write(&writer, &(struct zone){0}, month);
+    const bool done = month_write(&writer, &(struct zone){0}, month, false);
     return done && out.size == strlen(wanted) && memcmp(out.data, wanted, out.size) == 0;
 }
 
@@ -27,7 +27,7 @@ static void a_month_ends_where_the_next_begins(void **state)
                                          "",        "2026-12-01", "abcd-ef"};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         struct json_writer writer = json_writer_of(&out);
-        assert_false(month_write(&writer, &(struct zone){0}, others[i]));
+        assert_false(month_write(&writer, &(struct zone){0}, others[i], false));
     }
     buffer_deinit(&out);
 }

@@ -44,7 +44,7 @@ static size_t bytes_used;
 /* Which rows there are is said by nobody else, or by the store itself. */
 static bool is_guarded(enum table table)
 {
-    return table != TABLE_META && table != TABLE_DIGESTS;
+    return table != TABLE_META && table != TABLE_DIGESTS && table != TABLE_DIGEST_MARKS;
 }
 
 static struct text keep(struct text text)

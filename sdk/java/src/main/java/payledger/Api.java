@@ -88,6 +88,11 @@ import payledger.model.PaymentRejectParams;
 import payledger.model.PaymentRejectResult;
 import payledger.model.PaymentSimulateParams;
 import payledger.model.PaymentSimulateResult;
+import payledger.model.PeriodChangedEvent;
+import payledger.model.PeriodGetParams;
+import payledger.model.PeriodGetResult;
+import payledger.model.PeriodSetParams;
+import payledger.model.PeriodSetResult;
 import payledger.model.RaiseParams;
 import payledger.model.RefundParams;
 import payledger.model.ReleaseParams;
@@ -118,7 +123,7 @@ public abstract class Api {
   static final Set<String> READS = Set.of("account.get", "account.list", "account.statement",
       "account.sum", "cluster.status", "currency.list", "event.list", "ledger.digest",
       "ledger.info", "ledger.totals", "mandate.list", "payment.get", "payment.list",
-      "payment.simulate", "rpc.discover", "rule.list", "user.list");
+      "payment.simulate", "period.get", "rpc.discover", "rule.list", "user.list");
   static final Map<String, Class<? extends Event>> EVENTS = Map.ofEntries(
       Map.entry("currency.created", CurrencyCreatedEvent.class),
       Map.entry("account.opened", AccountOpenedEvent.class),
@@ -141,7 +146,8 @@ public abstract class Api {
       Map.entry("mandate.ended", MandateEndedEvent.class),
       Map.entry("rule.created", RuleCreatedEvent.class),
       Map.entry("rule.ended", RuleEndedEvent.class),
-      Map.entry("metadata.erased", MetadataErasedEvent.class));
+      Map.entry("metadata.erased", MetadataErasedEvent.class),
+      Map.entry("period.changed", PeriodChangedEvent.class));
 
   /** POSTED: a payment that is not posted fails. CONTINUED: the cursor is followed to its end. */
   enum Mode { PLAIN, POSTED, CONTINUED }
@@ -745,6 +751,56 @@ public abstract class Api {
     /** Like simulate, without blocking. */
     public CompletableFuture<PaymentSimulateResult> simulateAsync(PaymentSimulateParams params) {
       return invokeAsync("payment.simulate", params, PaymentSimulateResult.class, Mode.PLAIN);
+    }
+  }
+
+  /** Returns the methods of the group period. */
+  public PeriodMethods period() {
+    return new PeriodMethods();
+  }
+
+  /** The methods of the group period. */
+  public final class PeriodMethods {
+    private PeriodMethods() {}
+
+    /** Returns the period close and the window for effective_at. */
+    public PeriodGetResult get() {
+      return invoke("period.get", null, PeriodGetResult.class, Mode.PLAIN);
+    }
+
+    /** Like get, without blocking. */
+    public CompletableFuture<PeriodGetResult> getAsync() {
+      return invokeAsync("period.get", null, PeriodGetResult.class, Mode.PLAIN);
+    }
+
+    /** Returns the period close and the window for effective_at. */
+    public PeriodGetResult get(PeriodGetParams params) {
+      return invoke("period.get", params, PeriodGetResult.class, Mode.PLAIN);
+    }
+
+    /** Like get, without blocking. */
+    public CompletableFuture<PeriodGetResult> getAsync(PeriodGetParams params) {
+      return invokeAsync("period.get", params, PeriodGetResult.class, Mode.PLAIN);
+    }
+
+    /** Closes or reopens a period, or limits dates; safe to retry. */
+    public PeriodSetResult set() {
+      return invoke("period.set", null, PeriodSetResult.class, Mode.PLAIN);
+    }
+
+    /** Like set, without blocking. */
+    public CompletableFuture<PeriodSetResult> setAsync() {
+      return invokeAsync("period.set", null, PeriodSetResult.class, Mode.PLAIN);
+    }
+
+    /** Closes or reopens a period, or limits dates; safe to retry. */
+    public PeriodSetResult set(PeriodSetParams params) {
+      return invoke("period.set", params, PeriodSetResult.class, Mode.PLAIN);
+    }
+
+    /** Like set, without blocking. */
+    public CompletableFuture<PeriodSetResult> setAsync(PeriodSetParams params) {
+      return invokeAsync("period.set", params, PeriodSetResult.class, Mode.PLAIN);
     }
   }
 

@@ -43,6 +43,12 @@ public final class AccountGetParams extends Params {
     return this;
   }
 
+  /** Count the payments with an earlier effective time; must lie on a quarter of an hour. */
+  public AccountGetParams effectiveBefore(Instant value) {
+    set("effective_before", value);
+    return this;
+  }
+
   /** Read a state that includes this seq. */
   public AccountGetParams minSeq(long value) {
     set("min_seq", value);

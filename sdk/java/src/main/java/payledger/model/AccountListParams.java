@@ -38,6 +38,12 @@ public final class AccountListParams extends Params {
     return this;
   }
 
+  /** Count the payments with an earlier effective time; must lie on a quarter of an hour. */
+  public AccountListParams effectiveBefore(Instant value) {
+    set("effective_before", value);
+    return this;
+  }
+
   /** Rows in each page; default 1,000. */
   public AccountListParams limit(long value) {
     set("limit", value);

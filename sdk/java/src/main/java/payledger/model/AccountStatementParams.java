@@ -55,6 +55,30 @@ public final class AccountStatementParams extends Params {
     return this;
   }
 
+  /** With effective_before: start at this effective time. */
+  public AccountStatementParams effectiveFrom(Instant value) {
+    set("effective_from", value);
+    return this;
+  }
+
+  /** Count the payments with an earlier effective time; must lie on a quarter of an hour. */
+  public AccountStatementParams effectiveBefore(Instant value) {
+    set("effective_before", value);
+    return this;
+  }
+
+  /** With effective_before: as known at this point; default: now. */
+  public AccountStatementParams at(long value) {
+    set("at", value);
+    return this;
+  }
+
+  /** With effective_before: as known at this point; default: now. */
+  public AccountStatementParams at(Instant value) {
+    set("at", value);
+    return this;
+  }
+
   /** Rows in each page; default 1,000. */
   public AccountStatementParams limit(long value) {
     set("limit", value);

@@ -44,6 +44,12 @@ public final class AccountSumParams extends Params {
     return this;
   }
 
+  /** Count the payments with an earlier effective time; must lie on a quarter of an hour. */
+  public AccountSumParams effectiveBefore(Instant value) {
+    set("effective_before", value);
+    return this;
+  }
+
   /** From the previous result; repeat the other parameters. */
   public AccountSumParams cursor(String value) {
     set("cursor", value);

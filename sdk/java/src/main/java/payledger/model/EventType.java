@@ -18,6 +18,7 @@ public final class EventType {
   public static final String RULE_CREATED = "rule.created";
   public static final String RULE_ENDED = "rule.ended";
   public static final String METADATA_ERASED = "metadata.erased";
+  public static final String PERIOD_CHANGED = "period.changed";
   public static final String PAYMENT_HELD = "payment.held";
   public static final String PAYMENT_RELEASED = "payment.released";
   public static final String PAYMENT_EXPIRED = "payment.expired";

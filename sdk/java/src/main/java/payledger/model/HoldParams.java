@@ -131,7 +131,7 @@ public final class HoldParams extends Params {
     return this;
   }
 
-  /** Business time; stored, but has no effect on execution. */
+  /** The time at which reports by effective time count it. */
   public HoldParams effectiveAt(Instant value) {
     set("effective_at", value);
     return this;

@@ -3,6 +3,7 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Instant;
 import payledger.Params;
 
 /** The parameters of ledger.digest. */
@@ -19,6 +20,18 @@ public final class LedgerDigestParams extends Params {
     restore(json);
   }
 
+  /** The digest at this point; default: now. */
+  public LedgerDigestParams at(long value) {
+    set("at", value);
+    return this;
+  }
+
+  /** The digest at this point; default: now. */
+  public LedgerDigestParams at(Instant value) {
+    set("at", value);
+    return this;
+  }
+
   /** Read a state that includes this seq. */
   public LedgerDigestParams minSeq(long value) {
     set("min_seq", value);
@@ -28,6 +41,12 @@ public final class LedgerDigestParams extends Params {
   /** Read this node's local state, which may be stale. */
   public LedgerDigestParams stale(boolean value) {
     set("stale", value);
+    return this;
+  }
+
+  /** True: reject a point that the ledger has not reached. */
+  public LedgerDigestParams finalOnly(boolean value) {
+    set("final", value);
     return this;
   }
 }

@@ -9,4 +9,6 @@ public record LedgerDigestResult(
     @JsonProperty("digest") String digest,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) {}
+    @JsonProperty("time") Instant time,
+    @JsonProperty("provisional") boolean provisional,
+    @JsonProperty("warning") String warning) {}

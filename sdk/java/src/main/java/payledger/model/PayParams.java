@@ -125,7 +125,7 @@ public final class PayParams extends Params {
     return this;
   }
 
-  /** Business time; stored, but has no effect on execution. */
+  /** The time at which reports by effective time count it. */
   public PayParams effectiveAt(Instant value) {
     set("effective_at", value);
     return this;

@@ -83,7 +83,7 @@ public final class RaiseParams extends Params {
     return this;
   }
 
-  /** Business time; stored, but has no effect on execution. */
+  /** The time at which reports by effective time count it. */
   public RaiseParams effectiveAt(Instant value) {
     set("effective_at", value);
     return this;

@@ -83,7 +83,7 @@ public final class RefundParams extends Params {
     return this;
   }
 
-  /** Business time; stored, but has no effect on execution. */
+  /** The time at which reports by effective time count it. */
   public RefundParams effectiveAt(Instant value) {
     set("effective_at", value);
     return this;

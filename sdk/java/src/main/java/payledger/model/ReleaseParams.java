@@ -57,7 +57,7 @@ public final class ReleaseParams extends Params {
     return this;
   }
 
-  /** Business time; stored, but has no effect on execution. */
+  /** The time at which reports by effective time count it. */
   public ReleaseParams effectiveAt(Instant value) {
     set("effective_at", value);
     return this;

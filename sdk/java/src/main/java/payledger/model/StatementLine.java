@@ -10,6 +10,7 @@ import java.util.UUID;
 public record StatementLine(
     @JsonProperty("seq") long seq,
     @JsonProperty("time") Instant time,
+    @JsonProperty("effective_at") Instant effectiveAt,
     @JsonProperty("payment") UUID payment,
     @JsonProperty("kind") String kind,
     @JsonProperty("original") UUID original,

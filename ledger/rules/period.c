@@ -1,0 +1,95 @@
+/* period.set, and the two checks that its settings add to a dated payment. */
+#include "ledger/rules/period.h"
+
+#include "base/mutant.h"
+#include "ledger/model/commands.h"
+#include "ledger/rules/sight.h"
+
+const struct period_settings *period_settings(struct view *view)
+{
+    struct text row = {0};
+    if (view->period_known) {
+        return &view->period;
+    }
+    view->period = (struct period_settings){0};
+    if (view_get(view, TABLE_META, TEXT(PERIOD_KEY), &row)) {
+        struct reader reader = reader_of(row.data, row.size);
+        if (!period_settings_read(&reader, &view->period)) {
+            view_fail(view, STATUS_CORRUPT);
+        }
+    }
+    view->period_known = true;
+    return &view->period;
+}
+
+static bool refuse(struct decision *decision, enum code code)
+{
+    decision->code = code;
+    decision->field = FIELD_EFFECTIVE_AT;
+    decision->leg = 0;
+    return false;
+}
+
+bool period_is_open(struct view *view, const struct payment *payment, struct decision *decision)
+{
+    return !payment_posts(payment) ||
+           payment->effective_at_ns >= period_settings(view)->closed_before_ns ||
+           refuse(decision, CODE_PERIOD_CLOSED);
+}
+
+bool period_window_allows(struct view *view, const struct user *payer,
+                          const struct payment *payment, struct decision *decision)
+{
+    const i128 window_ns = (i128)period_settings(view)->window_seconds * 1000000000;
+    const i128 distance_ns = (i128)payment->effective_at_ns - decision->time_ns;
+    return window_ns == 0 || !payment_posts(payment) ||
+           (distance_ns >= -window_ns && distance_ns <= window_ns) || sight_viewer(payer) == NULL ||
+           refuse(decision, CODE_NOT_ALLOWED);
+}
+
+bool period_set_seen(struct view *view, const struct command *command, struct seen *seen)
+{
+    const struct period_settings *settings = period_settings(view);
+    seen->number = 0;
+    seen->code = CODE_OK;
+    seen->command.period_set = command->period_set;
+    seen->command.period_set.closed_before_ns = settings->closed_before_ns;
+    seen->command.period_set.window_seconds = settings->window_seconds;
+    return true;
+}
+
+enum code period_set_decide(struct view *view, const struct command *command,
+                            struct decision *decision, struct plan *plan)
+{
+    (void)plan;
+    const struct period_set *set = &command->period_set;
+    const struct period_settings *settings = period_settings(view);
+    const bool reopens = set->has_closed_before &&
+                         set->closed_before_ns < settings->closed_before_ns &&
+                         !MUTANT("reopened-without-if-seq");
+    if (set->has_if_seq ? settings->changed_seq > set->if_seq : reopens) {
+        decision->field = FIELD_IF_SEQ;
+        return CODE_CHANGED_MEANWHILE;
+    }
+    /* Ledger time never goes back, so a payment without `effective_at` needs no check. */
+    if (set->has_closed_before && set->closed_before_ns > decision->time_ns) {
+        decision->field = FIELD_CLOSED_BEFORE;
+        return CODE_NOT_NOW;
+    }
+    return CODE_OK;
+}
+
+void period_set_effect(struct view *view, const struct command *command, struct decision *decision,
+                       struct plan *plan)
+{
+    (void)plan;
+    const struct period_set *set = &command->period_set;
+    const struct period_settings before = *period_settings(view);
+    view->period = (struct period_settings){
+        .closed_before_ns =
+            set->has_closed_before ? set->closed_before_ns : before.closed_before_ns,
+        .window_seconds = set->has_window_seconds ? set->window_seconds : before.window_seconds,
+        .changed_seq = decision->seq};
+    const struct text row = period_settings_bytes(&view->period);
+    view_put(view, TABLE_META, TEXT(PERIOD_KEY), &row);
+}
