@@ -258,7 +258,7 @@ async def readers_of_the_past_all_arrive(run):
     for found in await asyncio.gather(*(seqs("from=0", last) for _ in range(10))):
         assert found == list(range(1, last + 1))
     # Where a page of a scan ends says nothing of the events that it leaves out.
-    pages = [await client.call("event.list", {"accounts": [name, "other:*"], "user": "nobody"})
+    pages = [await client.call("event.list", {"accounts": [name, "*"], "user": "nobody"})
              for name in (busy, rare, "absent")]
     assert len({page["cursor"] for page in pages}) == 1, pages
     await pay()
