@@ -106,13 +106,17 @@ bool approvals_account_is(const struct account *account, uint64_t seq)
            account_held(account) == (u128)money[seq][account->number].held;
 }
 
+bool approvals_are_varied(void)
+{
+    return office_count(&office, PAYMENT_APPROVED) > 0 && office_count(&office, PAYMENT_LAPSED) > 0;
+}
+
 void approvals_end(void)
 {
     if (office_count(&office, PAYMENT_PENDING) > 0) {
         world_fail("a payment waits long after its deadline");
     }
-    if (office_count(&office, PAYMENT_APPROVED) == 0 ||
-        office_count(&office, PAYMENT_LAPSED) == 0) {
+    if (!approvals_are_varied()) {
         world_fail("scenario: no payment was approved, or none ran out");
     }
 }

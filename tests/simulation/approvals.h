@@ -18,6 +18,8 @@ void approvals_receive(const char *text);
 enum code approvals_logged(const struct command *command, uint64_t seq, int64_t time_ns);
 /* Whether an account is as it must be at that seq. */
 bool approvals_account_is(const struct account *account, uint64_t seq);
+/* Was a payment approved, and has another one run out? */
+bool approvals_are_varied(void);
 /* Long after the last request: nothing waits any more. */
 void approvals_end(void);
 

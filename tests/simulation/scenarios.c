@@ -493,7 +493,7 @@ static void approvals(struct dice *dice)
 {
     const uint32_t all = (1U << processes_count) - 1;
     approvals_begin();
-    for (uint32_t round = 0; round < ROUNDS; round++) {
+    for (uint32_t round = 0; round < (approvals_are_varied() ? ROUNDS : 3 * ROUNDS); round++) {
         approve_for(dice, dice_between(dice, 2000, 4000));
         struct process *leader = leader_of(all);
         if (dice_chance(dice, 50)) {
