@@ -42,7 +42,7 @@ class Context:
             made.pause()
         return self.systems[name]
 
-    def own(self, **options):
+    def own(self, **options) -> payledger.Payledger:
         """A cluster for one scenario only; the caller closes it."""
         return payledger.Payledger(self.space, self.build, label="payledger-own", **options)
 
@@ -108,7 +108,7 @@ class Context:
         """The rate of 64 pipelined connections of a cluster of this program."""
         return system.run(self.timed(SINGLE))["payments_per_s"]
 
-    def open_loop(self, system, rate, seconds, load=OPEN):
+    def open_loop(self, system, rate, seconds, load=OPEN) -> dict:
         """A fixed arrival rate; with its series by seconds."""
         return system.run(self.timed(load, rate=max(1, int(rate)), seconds=seconds))
 

@@ -61,6 +61,6 @@ def percent_text(value: float | None) -> str:
     return "-" if value is None else f"{value * 100:.0f} %"
 
 
-def time_s(text):
+def time_s(text: str) -> float:
     """A time of ISO 8601, as seconds since 1970."""
     return datetime.datetime.fromisoformat(text.replace("Z", "+00:00")).timestamp()

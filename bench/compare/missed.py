@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import dataclasses
 import re
+import statistics
 import time
 
 from . import figures
@@ -69,8 +70,8 @@ def _measure(context: Context, system: Payledger, orders: int) -> dict[str, floa
     if not sizes or not seen:
         raise Failed(f"node {follower} had no state transfer during the load")
     return {"stored": stored, "votes_s": took, "bytes": sum(map(int, sizes)),
-            "p99_us": figures.median(seen), "p99_max_us": max(seen),
-            "calm_p99_us": figures.median([row["p99_us"] for row in seconds_of(calm)])}
+            "p99_us": statistics.median(seen), "p99_max_us": max(seen),
+            "calm_p99_us": statistics.median([row["p99_us"] for row in seconds_of(calm)])}
 
 
 def missed(context: Context) -> Outcome:

@@ -96,7 +96,7 @@ class Payledger:
             self.paused = False
             self.ready()
 
-    def close(self):
+    def close(self) -> None:
         for number in self.cluster.nodes:
             self.cluster.signal(number, signal.SIGCONT)
         self.cluster.close()

@@ -52,7 +52,7 @@ def tls(context):
                    f"{figures.percent_text(share)}", share >= 0.75, rates(results))
 
 
-def seconds_of(result):
+def seconds_of(result) -> list:
     """The measured seconds of a run: without its warm-up (negative numbers) and what came after."""
     return [row for row in result["series"] if 0 <= row["second"] < result["seconds"]]
 

@@ -271,7 +271,7 @@ def time_to_ready(system, number: int) -> float:
     return time.monotonic() - begin
 
 
-def settle_disk(system):
+def settle_disk(system) -> None:
     """What storing so much has left to write is not what is measured."""
     settle(system)
     os.sync()

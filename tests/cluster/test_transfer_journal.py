@@ -111,6 +111,25 @@ async def a_download_that_does_not_continue_is_deleted(run):
     assert "does not continue the download" in log and "rejected" not in log, log
 
 
+@case(90, slow=True)
+async def an_offer_that_no_peer_serves_is_dropped_with_its_download(run):
+    other, scene = await other_journal(run), await plain(run)
+    cluster, own = scene.cluster, folder(scene.cluster)
+    (own / "ledger.new").mkdir()
+    (own / "ledger.new/1.journal").write_bytes(other.as_from(cluster))
+    (own / "offered").write_bytes(sealed(struct.pack("<8sIIQQ", b"paylOFFR", 1, 16, 1, 10**6)))
+    cluster.start(VICTIM)
+    await victim_logs(cluster, "continuing with the local ledger")
+    assert leftovers(cluster) == ["ledger.new"], "the leader may repeat its offer"
+    cluster.start()
+    await pay(run, scene, 1)
+
+    async def removed():
+        return not leftovers(cluster)
+    await wait_until("the download to be removed", 20, removed)
+    await check_transferred(run, scene)
+
+
 @case(90)
 async def a_corrupt_or_foreign_journal_changes_nothing(run):
     other, scene = await other_journal(run), await marked_corrupt(run)

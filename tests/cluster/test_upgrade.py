@@ -150,7 +150,8 @@ async def a_state_is_copied_between_store_formats(run):
         cluster.start(1, 2, build=givers)
         cluster.start(3, build=taker)
         await cluster.wait_leader(30)
-        assert "ledger.new has store format" in cluster.log_text(3)[begin:]
+        log = cluster.log_text(3)[begin:]
+        assert "the journal after seq 0" in log and "has store format" not in log, log
         assert await cluster.wait_equal() == end
 
 
