@@ -239,7 +239,8 @@ enum replay_result journal_replay_step(struct journal_replay *replay)
         return REPLAY_FAILED;
     }
     if (status != STATUS_FULL && !directory_is_full(replay->path, status)) {
-        fail_stop(status == STATUS_NEWER ? EXIT_NEWER : EXIT_DISK, PART,
+        const bool is_disk = status != STATUS_NEWER && status != STATUS_AGAIN;
+        fail_stop(is_disk ? EXIT_DISK : datadir_exit(status), PART,
                   "%s: cannot replay the state transfer: %s. The next start continues it",
                   replay->path, status_text(status));
     }
