@@ -1,7 +1,7 @@
 // The list of accounts, and the page of one account.
 import { freezeButton } from './actions.js'
 import { read, scan, session } from './api.js'
-import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState,
+import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, timeSwitch,
   zoned, zoneOf, zoneSelect } from './calendar.js'
 import { chart } from './chart.js'
 import { downloadBar, statementCsv } from './csv.js'
@@ -188,7 +188,7 @@ export async function accountView(route) {
         empty: 'No payments in this period.',
         rows: (page) => page.payments.map((one) => activityRow(account, one, zone)) })],
     statement: async () =>
-      [part(async () => statement(account, period(), route))],
+      [timeSwitch(query, address), part(async () => statement(account, period(), route))],
     holds: async () => [holds(signal, id)],
     approvals: async () => [pending(signal, id)],
     refused: async () => [refusals(signal, { ...period(), id: undefined, accounts: [id] })],
@@ -207,7 +207,7 @@ export async function accountView(route) {
     account.state === 'frozen' && frozenNote(account, zone, signal),
     facts('figures', { Balance: money(account.posted, account), Held: money(account.held, account),
       Available: available(account) }),
-    periodForm(query, address), drawn.chart,
+    periodForm(query, address), !(tab === 'statement' && byEffective(query)) && drawn.chart,
     make('nav', { className: 'tabs', ariaLabel: 'Account' }, ...Object.keys(tabs).map((name) =>
       make('a', { id: `tab-${name}`, href: address({ tab: name }), ariaCurrent: `${name === tab}` },
         name))), part(tabs[tab])]

@@ -1,7 +1,7 @@
 // Sums and balances of the accounts with a prefix, at the end of a day.
 import { ACCOUNT_PREFIX, PREFIX_HELP } from './accounts.js'
 import { read, session } from './api.js'
-import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState,
+import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, timeSwitch,
   zoneOf, zoneSelect } from './calendar.js'
 import { balancesCsv, downloadBar } from './csv.js'
 import { badge, heading, link, make, paged, part, section } from './dom.js'
@@ -86,7 +86,8 @@ export async function financeView({ query, signal }) {
   return [heading('Finance'), make('p', 'about', 'Sums and balances at the end of a day.'),
     make('div', 'bar', choices('Date', query, address, { Now: { date: '' },
       'End of last month': { date: dayOf(zone, 0, 0) },
-      'End of last year': { date: `${Number(dayOf(zone, 0).slice(0, 4)) - 1}-12-31` } })),
+      'End of last year': { date: `${Number(dayOf(zone, 0).slice(0, 4)) - 1}-12-31` } }),
+    timeSwitch(query, address)),
     make('form', { className: 'dates', onsubmit: (event) => {
       event.preventDefault()
       if (prefix.value.includes('plk1_')) return // an API key must not get into the address

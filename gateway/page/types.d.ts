@@ -11,8 +11,7 @@ export type Status = t.ClusterStatusResult
 export type Results = Wire<{
   'account.get': t.AccountGetResult & { tier?: string }
   'account.list': t.AccountListResult
-  'account.statement': Omit<t.AccountStatementResult, 'lines'>
-    & { lines: (t.StatementLine & { effective_at?: string })[] }
+  'account.statement': t.AccountStatementResult
   'account.sum': t.AccountSumResult
   'account.update': t.AccountUpdateResult
   'cluster.status': t.ClusterStatusResult
@@ -23,7 +22,7 @@ export type Results = Wire<{
   'payment.get': t.PaymentGetResult
   'payment.list': t.PaymentListResult
   'payment.reject': t.PaymentRejectResult
-  'period.get': { closed_before: string | null }
+  'period.get': t.PeriodGetResult
   'rule.list': t.RuleListResult
 }>
 export type List = Extract<keyof Results, `${string}.${'list' | 'statement' | 'totals'}`>

@@ -244,3 +244,34 @@ async def finance_gets_sums_and_balances_in_a_time_zone(run):
         for address, text in (("date=2200-01-01", "has not ended"), ("prefix=a*", "at most 64"),
                               ("date=2017-01-01", "nothing to add up"), ("tz=Mars", "such as Eur")):
             await show.go(f"#finance?{address}", text)
+
+
+@case(120)
+async def reports_switch_to_effective_time_and_erased_metadata_is_marked(run):
+    cluster, client = await old_books(run)
+    await client.call("cluster.upgrade")
+    async with page(cluster, address="#finance?date=2018-11-03&prefix=wallet:0000") as show:
+        await show.screen(1280)
+        await show.sees("0.00 EUR\t1.00 EUR")
+        await show.click("#choice-Effective-time")
+        await show.sees("still open", "0.00 EUR\t4\u202f001.00 EUR")
+        assert await show.download("balances_wallet-0000_2018-11-03_effective.csv") == pay_tool(
+            cluster, "account", "list", "--csv", "--prefix", "wallet:0000", "--at", "2018-11-03",
+            "--effective").stdout
+        await show("document.getElementById('known').value = '2018-11-19'")
+        await show.click("#apply")
+        await show.sees("after 2018-11-19 are left out", "0.00 EUR\t1.00 EUR")
+        await client.call("period.set", {"closed_before": "2018-11-04T00:00:00Z"})
+        await show.go("#account/wallet:0000?tab=statement&to=2018-11-03", "Closing balance\n1.00")
+        await show.click("#choice-Effective-time")
+        await show.sees("Closing balance\n4\u202f001.00", "late", "This period is closed")
+        assert await show.download("statement_wallet_0000_2018-11-03_effective.csv") == pay_tool(
+            cluster, "statement", "wallet:0000", "--csv", "--to=2018-11-03", "--effective").stdout
+        await show.click("#choice-All-time")
+        await show.sees("still open", "closed before 2018-11-04 00:00 UTC", "4\u202f301.00")
+
+        await show.go(f"#payment/{uid(5)}", "Carol")
+        late = await client.call("payment.get", {"id": uid(5)})
+        await client.call("metadata.erase", {"record": late["seq"], "record_time": late["time"]})
+        await show.go("#holds")
+        assert "Carol" not in await show.go(f"#payment/{uid(5)}", "Metadata\nerased")
