@@ -33,6 +33,8 @@ static const struct field_spec account_open_fields[] = {
     {"metadata", TYPE_METADATA, false, "any JSON object, stored as given", FIELD_METADATA,
      offsetof(struct account_open, metadata), .has = offsetof(struct account_open, has_metadata),
      .level = LEVEL_ACCOUNT_METADATA},
+    {"tier", TYPE_TIER, false, "selects the rules with this tier; default: none", FIELD_TIER,
+     offsetof(struct account_open, tier), .level = LEVEL_WALLET},
     NEXT_FIELD /* only where upgrades are tested */
 };
 
@@ -113,6 +115,9 @@ static const struct field_spec payment_fields[] = {
     {"raise", TYPE_UUID, false, "id of a hold: adds amounts to it, or extends it by hold_seconds",
      FIELD_RAISE, offsetof(struct payment, original), .has = offsetof(struct payment, kind),
      .is = KIND_RAISE, .level = LEVEL_PAYMENT_EXTRAS},
+    {"all_captures", TYPE_BOOLEAN, false,
+     "with refund: it names a hold, and refunds from all its captures", FIELD_ALL_CAPTURES,
+     offsetof(struct payment, all_captures), .level = LEVEL_WALLET},
 };
 
 static const struct field_spec account_update_fields[] = {
@@ -130,6 +135,9 @@ static const struct field_spec account_update_fields[] = {
     {"metadata", TYPE_METADATA, false, "replaces all of its metadata; {} removes it",
      FIELD_METADATA, offsetof(struct account_update, metadata),
      .has = offsetof(struct account_update, has_metadata), .level = LEVEL_ACCOUNT_METADATA},
+    {"tier", TYPE_TIER, false, "selects the rules with this tier; empty: none", FIELD_TIER,
+     offsetof(struct account_update, tier), .has = offsetof(struct account_update, has_tier),
+     .level = LEVEL_WALLET},
 };
 
 static const struct field_spec user_create_fields[] = {
@@ -207,6 +215,8 @@ static const struct field_spec mandate_create_fields[] = {
      offsetof(struct rule_create, per), .choices = period_names},
     {"until", TYPE_TIME, false, "when the mandate expires", FIELD_UNTIL,
      offsetof(struct rule_create, until_ns), .has = offsetof(struct rule_create, has_until)},
+    {"restores", TYPE_BOOLEAN, false, "what a hold releases returns to the period that counted it",
+     FIELD_RESTORES, offsetof(struct rule_create, restores), .level = LEVEL_WALLET},
 };
 
 static const struct field_spec rule_create_fields[] = {
@@ -229,6 +239,13 @@ static const struct field_spec rule_create_fields[] = {
     {"within_seconds", TYPE_INTEGER, false, "seconds allowed for approval; default 86400",
      FIELD_WITHIN_SECONDS, offsetof(struct rule_create, within_seconds),
      .has = offsetof(struct rule_create, has_within_seconds)},
+    {"restores", TYPE_BOOLEAN, false, "what a hold releases returns to the period that counted it",
+     FIELD_RESTORES, offsetof(struct rule_create, restores), .level = LEVEL_WALLET},
+    {"exempt_forced", TYPE_BOOLEAN, false, "neither count nor refuse forced refunds",
+     FIELD_EXEMPT_FORCED, offsetof(struct rule_create, exempt_forced), .level = LEVEL_WALLET},
+    {"tier", TYPE_TIER, false, "limit only accounts of this tier; empty: those without one",
+     FIELD_TIER, offsetof(struct rule_create, tier), .has = offsetof(struct rule_create, has_tier),
+     .level = LEVEL_WALLET},
 };
 
 static const struct field_spec rule_end_fields[] = {
@@ -319,7 +336,7 @@ static const struct command_row rows[] = {
     [COMMAND_ACCOUNT_UPDATE] =
         {.method = "account.update",
          .level = 1,
-         .summary = "Changes an account's state, overdraft or metadata; safe to retry",
+         .summary = "Changes an account's state, overdraft, metadata or tier; safe to retry",
          .fields = account_update_fields,
          .fields_count = ARRAY_COUNT(account_update_fields),
          .event = "account.updated",

@@ -73,6 +73,10 @@ void account_print(struct console *console, const struct value *account)
     account_row(&table, account);
     table_print(&table, console->out);
     table_deinit(&table);
+    const struct text tier = member_text(account, "tier");
+    if (tier.size > 0) {
+        (void)fprintf(console->out, "tier %.*s\n", (int)tier.size, tier.data);
+    }
     if (member(account, "metadata") != NULL) {
         table_init(&table, "metadata");
         table_cell(&table, value_source(member(account, "metadata")));

@@ -41,9 +41,10 @@ static enum client_exit capture_find(struct console *console, struct uuid *origi
         return end;
     }
     if (captures.count > 1 || captures.more) {
-        return console_usage(console,
-                             "PAYMENT: the hold was captured in parts. Refund each capture "
-                             "by its own id, which `payledger payment get` shows");
+        return console_usage(
+            console,
+            "PAYMENT: the hold was captured in parts. Add --all-captures, or refund each capture "
+            "by its own id, which `payledger payment get` shows");
     }
     *original = captures.ids[0];
     return CLIENT_DONE;
@@ -65,8 +66,9 @@ static enum client_exit original_look(struct console *console, struct follow *fo
     if (!uuid_parse(member_text(reply.result, "id"), &follow->original)) {
         return console_fail(console, "the node's response has no id");
     }
-    const bool captured =
-        strcmp(console->verb->name, "refund") == 0 && payment_captured(reply.result);
+    const bool captured = strcmp(console->verb->name, "refund") == 0 &&
+                          !args_has(&console->args, "--all-captures") &&
+                          payment_captured(reply.result);
     const struct value *legs = member(reply.result, "legs");
     const uint32_t legs_count = legs == NULL ? 0 : value_count(legs);
     if (follow->has_money && legs_count > 1 && !is_divisible(console, legs)) {
@@ -131,6 +133,9 @@ static enum client_exit follow_write(struct console *console, const struct follo
     }
     if (args_has(&console->args, "--keep")) {
         json_field_boolean(&writer, "keep", true);
+    }
+    if (args_has(&console->args, "--all-captures")) {
+        json_field_boolean(&writer, "all_captures", true);
     }
     if (args_has(&console->args, "--force")) {
         json_field_boolean(&writer, "force", true);

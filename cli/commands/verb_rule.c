@@ -20,6 +20,7 @@
 struct rules {
     struct console *console; /* knows all currencies */
     bool mandates;
+    bool of_account;
     struct table table;
 };
 
@@ -27,9 +28,12 @@ static void rules_begin(struct rules *rules, struct console *console)
 {
     rules->console = console;
     rules->mandates = strncmp(console->verb->name, "mandate", strlen("mandate")) == 0;
+    rules->of_account = args_has(&console->args, "--account");
     table_init(&rules->table, rules->mandates
-                                  ? "mandate|holder|debit|credit|>max||per|>available|until"
-                                  : "rule|debit|credit|>max||per|beyond it");
+                                  ? "mandate|holder|debit|credit|>max||per|>available|until|"
+                              : rules->of_account
+                                  ? "rule|debit|credit|>max||per|>available|resets (UTC)|beyond it|"
+                                  : "rule|debit|credit|>max||per|beyond it|");
 }
 
 static void rules_end(struct rules *rules, FILE *out)
@@ -73,6 +77,20 @@ static void approvers_cell(struct table *table, const struct value *rule)
     table_string(table, text);
 }
 
+static void options_cell(struct table *table, const struct value *rule)
+{
+    char text[TIER_BYTES_MAX + sizeof(", tier , restores, exempts forced refunds")];
+    const struct text tier = member_text(rule, "tier");
+    (void)snprintf(text, sizeof(text), "%s%.*s%s%s",
+                   tier.size > 0                  ? ", tier "
+                   : member(rule, "tier") != NULL ? ", no tier"
+                                                  : "",
+                   (int)tier.size, tier.size > 0 ? tier.data : "",
+                   member_boolean(rule, "restores") ? ", restores" : "",
+                   member_boolean(rule, "exempt_forced") ? ", exempts forced refunds" : "");
+    table_string(table, text[0] != '\0' ? text + strlen(", ") : "");
+}
+
 static void rule_row(void *data, const struct value *rule)
 {
     struct rules *rules = data;
@@ -93,8 +111,11 @@ static void rule_row(void *data, const struct value *rule)
                                                     : "?");
     table_cell(table, currency);
     table_cell(table, member_text(rule, "per"));
-    if (rules->mandates) {
+    if (rules->mandates || rules->of_account) {
         table_string(table, known ? member_amount(rule, "available", scale, amount) : "?");
+    }
+    if (rules->of_account) {
+        table_cell(table, member_time(rule, "resets_at"));
     }
     if (member_boolean(rule, "ended")) {
         table_string(table, "ENDED");
@@ -103,6 +124,7 @@ static void rule_row(void *data, const struct value *rule)
     } else {
         approvers_cell(table, rule);
     }
+    options_cell(table, rule);
 }
 
 static void rule_print(struct console *console, const struct value *rule, FILE *out)
@@ -124,6 +146,13 @@ enum client_exit rule_list_run(struct console *console)
         }
         (void)snprintf(params, sizeof(params), "\"holder\":\"%s\"", console->args.words[0]);
     }
+    const char *account = args_value(&console->args, "--account", 0);
+    if (account != NULL && !account_id_valid(text_of(account))) {
+        return console_usage(console, "--account '%.80s': must be an account id", account);
+    }
+    if (account != NULL) {
+        (void)snprintf(params, sizeof(params), "\"account\":\"%s\"", account);
+    }
     rules_begin(&rules, console);
     const struct list list = {.method = rules.mandates ? "mandate.list" : "rule.list",
                               .rows = rules.mandates ? "mandates" : "rules",
@@ -131,7 +160,8 @@ enum client_exit rule_list_run(struct console *console)
                               .row = rule_row,
                               .data = &rules};
     enum client_exit end = console_currencies(console);
-    if (end == CLIENT_DONE && params[0] != '\0' && !args_has(&console->args, "--stale")) {
+    if (end == CLIENT_DONE && console->args.words_count > 0 &&
+        !args_has(&console->args, "--stale")) {
         end = filter_note(console, true, console->args.words[0]);
     }
     end = end == CLIENT_DONE ? list_run(console, &list) : end;
@@ -178,13 +208,19 @@ static enum client_exit limit_read(struct console *console, struct limit *limit)
 static struct json_writer params_begin(struct console *console, const char *id,
                                        const struct limit *limit)
 {
-    static const char *const options[] = {"--debit", "--credit", "--per"};
+    static const char *const options[] = {"--debit", "--credit", "--per", "--tier"};
     struct json_writer writer = console_params(console);
     json_field_string(&writer, "id", id);
     for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
         if (args_has(&console->args, options[i])) {
             json_field_string(&writer, options[i] + 2, args_value(&console->args, options[i], 0));
         }
+    }
+    if (args_has(&console->args, "--restores")) {
+        json_field_boolean(&writer, "restores", true);
+    }
+    if (args_has(&console->args, "--exempt-forced")) {
+        json_field_boolean(&writer, "exempt_forced", true);
     }
     if (limit->currency.size > 0) {
         json_field_text(&writer, "currency", limit->currency);

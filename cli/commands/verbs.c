@@ -167,6 +167,7 @@ static const struct option refund_options[] = {
     EFFECTIVE_AT_OPTIONS,
     {"--force", NULL, false,
      "force a chargeback, even from a frozen account or beyond its overdraft limit"},
+    {"--all-captures", NULL, false, "PAYMENT is a hold: refund from all its captures"},
     OPTIONS_END};
 
 #define FOLLOW_OPTIONS                                                                             \
@@ -276,6 +277,7 @@ static const struct option mandate_options[] = {
      "period that --max applies to, in UTC (default payment)"},
     {"--for", "SPAN", false, "expire the mandate after this time, such as 30m, 8h or 7d"},
     {"--until", "TIME", false, "expire the mandate at this time (RFC 3339)"},
+    {"--restores", NULL, false, "return what a hold releases to the period that counted it"},
     {"--id", "ID", false, "mandate id (default: generated)"},
     {"--maker", "USER", false,
      "confirm that the holder's parent user, who can act as the holder, is trusted too"},
@@ -295,6 +297,15 @@ static const struct option rule_options[] = {
      "confirm that these parent users, who can act as the approvers, are trusted too"},
     {"--need", "N", false, "number of approvals required (default 1)"},
     {"--within", "SPAN", false, "time allowed for approval: 30m, 8h, 7d (default 24h)"},
+    {"--restores", NULL, false, "return what a hold releases to the period that counted it"},
+    {"--exempt-forced", NULL, false, "neither count nor refuse forced refunds"},
+    {"--tier", "TIER", false, "limit only accounts of this tier; '' means those without one"},
+    OPTIONS_END};
+
+static const struct option rules_options[] = {
+    {"--account", "ID", false, "show only this account's rules, with their remaining limits"},
+    {"--limit", "N", false, "maximum number of rows (default: all)"},
+    CONSOLE_READ_OPTIONS,
     OPTIONS_END};
 
 static const struct verb verbs[] = {
@@ -460,7 +471,7 @@ static const struct verb verbs[] = {
      "one.\n"
      "    payledger rule create cap --debit 'customer:*' --max \"500.00 EUR\" --per day\n",
      rule_options, 1, 1, rule_create_run},
-    {"rule list", "", "list active rules", "", list_options, 0, 0, rule_list_run},
+    {"rule list", "[--account ID]", "list active rules", "", rules_options, 0, 0, rule_list_run},
     {"cluster add", "NODE NODE...", "add nodes to the cluster",
      "First create their certificates with payledger pki add, then run payledgerd join and start "
      "on\n"

@@ -30,7 +30,8 @@ static const struct field_spec leg_result[] = {
     {"asked", TYPE_AMOUNT, false, "the ceiling of an up_to leg"},
     {"raised", TYPE_AMOUNT, false, "the sum of the raises of a hold"},
     {"captured", TYPE_AMOUNT, false, "the part of a hold that was captured"},
-    {"refunded", TYPE_AMOUNT, false, "the part that has been refunded"},
+    {"refunded", TYPE_AMOUNT, false,
+     "the part that has been refunded; of a hold, from all its captures"},
     {NULL},
 };
 

@@ -148,6 +148,16 @@ static void pattern_fill(struct fields *fields, uint32_t index, void *value)
     }
 }
 
+static void tier_fill(struct fields *fields, uint32_t index, void *value)
+{
+    struct text *tier = value;
+    *tier = value_text(fields->values[index]);
+    if (value_kind(fields->values[index]) != VALUE_STRING || !tier_valid(*tier)) {
+        fields_fail(fields, index, CODE_FIELD_INVALID,
+                    "must be a string with up to 32 of A-Z a-z 0-9 : . _ -, or empty for no tier");
+    }
+}
+
 static void max_fill(struct fields *fields, uint32_t index, void *value)
 {
     const enum code code = amount_read(fields->values[index], value);
@@ -343,12 +353,14 @@ const struct field_json field_json[TYPE_COUNT] = {
     [TYPE_STRING] = {"String", "{\"type\":\"string\"}"},
     [TYPE_DIGEST] = {"Digest", "{\"type\":\"string\",\"pattern\":\"^[0-9a-f]{64}$\"}", digest_fill,
                      digest_write, "SHA256"},
+    [TYPE_TIER] = {"Tier", "{\"type\":\"string\",\"pattern\":\"^[A-Za-z0-9:._-]{0,32}$\"}",
+                   tier_fill, text_write, "TIER"},
     [TYPE_ARRAY] = {"Array", "{\"type\":\"array\",\"items\":{}}"},
     [TYPE_OBJECT] = {"Object", "{\"type\":\"object\"}"},
 };
 
 static_assert(LEGS_MAX == 64 && BATCH_ITEMS_MAX == 8192 && LIST_ITEMS_MAX == 1000 &&
-                  METADATA_BYTES_MAX == 4096 && CURRENCY_SCALE_MAX == 18,
+                  METADATA_BYTES_MAX == 4096 && CURRENCY_SCALE_MAX == 18 && TIER_BYTES_MAX == 32,
               "the texts above name these bounds");
 
 void choices_json_write(struct json_writer *writer, const char *const *choices, uint8_t set)

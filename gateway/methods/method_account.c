@@ -249,11 +249,33 @@ const struct method method_mandate_list = {
     .results_count = ARRAY_COUNT(mandate_list_results),
 };
 
+enum { RULES_LIMIT, RULES_CURSOR, RULES_MIN_SEQ, RULES_STALE, RULES_ACCOUNT };
+
+static const struct field_spec rule_list_specs[] = {
+    {"limit", TYPE_LIMIT, false, "rows per page; default 100"},
+    {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
+    FIELDS_READ_MODE,
+    {"account", TYPE_ACCOUNT_ID, false,
+     "list only the rules that limit this account, with available and resets_at"},
+};
+static_assert(ARRAY_COUNT(rule_list_specs) == RULES_ACCOUNT + 1, "the account comes last");
+
 static enum code rule_list_parse(const struct value *params, struct call *call, bool *immediate,
                                  struct failure *failure)
 {
     (void)immediate;
-    return list_parse(params, QUERY_RULE_LIST, call, failure);
+    struct fields fields =
+        fields_read(params, rule_list_specs, ARRAY_COUNT(rule_list_specs), PARENT_NONE, failure);
+    struct text account = TEXT("");
+    int64_t limit = LIST_ITEMS_DEFAULT;
+    call_set_query(call, QUERY_RULE_LIST);
+    fields_integer(&fields, RULES_LIMIT, 1, LIST_ITEMS_MAX, &limit);
+    fields_cursor(&fields, RULES_CURSOR, &call->query.cursor);
+    fields_read_mode(&fields, RULES_MIN_SEQ, call);
+    fields_account_id(&fields, RULES_ACCOUNT, &account);
+    account_set(&call->query, account);
+    call->query.limit = (uint32_t)limit;
+    return fields.code;
 }
 
 static const struct field_spec rule_list_results[] = {
@@ -265,10 +287,10 @@ static const struct field_spec rule_list_results[] = {
 const struct method method_rule_list = {
     .name = "rule.list",
     .right = RIGHT_USER,
-    .summary = "Lists active rules",
+    .summary = "Lists active rules, or those of one account with their remaining limits",
     .parse = rule_list_parse,
-    .params = list_specs,
-    .params_count = ARRAY_COUNT(list_specs),
+    .params = rule_list_specs,
+    .params_count = ARRAY_COUNT(rule_list_specs),
     .results = rule_list_results,
     .results_count = ARRAY_COUNT(rule_list_results),
 };

@@ -27,7 +27,8 @@ enum {
     PAYMENT_TOTAL = 17,
     PAYMENT_CONDITIONS = 18,
     PAYMENT_KEEP = 19,
-    PAYMENT_RAISES = 20
+    PAYMENT_RAISES = 20,
+    PAYMENT_ALL_CAPTURES = 21
 };
 
 /* ---- one payment ---------------------------------------------------------------------------- */
@@ -194,7 +195,7 @@ static void amounts_parse(struct fields *fields, struct payment *payment)
     }
 }
 
-/* Which fields of level 2 go with which others. */
+/* Which fields from level 2 on go with which others. */
 static void extras_check(struct fields *fields)
 {
     const bool raises = fields_has(fields, PAYMENT_RAISES);
@@ -214,6 +215,10 @@ static void extras_check(struct fields *fields)
     }
     if (fields_has(fields, PAYMENT_KEEP) && !captures) {
         fields_fail(fields, PAYMENT_KEEP, CODE_FIELDS_EXCLUSIVE, "keep needs capture");
+    }
+    if (fields_has(fields, PAYMENT_ALL_CAPTURES) && !fields_has(fields, PAYMENT_REFUND)) {
+        fields_fail(fields, PAYMENT_ALL_CAPTURES, CODE_FIELDS_EXCLUSIVE,
+                    "all_captures needs refund");
     }
     if (raises && !has_amount && !fields_has(fields, PAYMENT_HOLD_SECONDS)) {
         fields_fail(fields, PAYMENT_AMOUNT, CODE_MISSING_FIELD,

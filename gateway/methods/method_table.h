@@ -137,6 +137,7 @@ void fields_slot_time(struct fields *fields, uint32_t index, int64_t *time_ns);
         {"force", TYPE_BOOLEAN, false,                                                             \
          "true: a forced refund, which ignores freezes and overdraft limits"},                     \
         {"keep", TYPE_BOOLEAN, false, "true: a capture that leaves the rest held"},                \
+        {"all_captures", TYPE_BOOLEAN, false, "true: a refund whose original is a hold"},          \
         {"pending_seq", TYPE_INTEGER, false, "seq at which the payment became pending approval"},  \
         {"approvals", TYPE_ARRAY, false, "per rule that required approval: rule, need, by",        \
          .schema = "Approval"},                                                                    \

@@ -61,6 +61,9 @@ void kind_write(struct json_writer *writer, const struct payment *payment)
     if (payment->force) {
         json_field_boolean(writer, "force", true);
     }
+    if (payment->all_captures) {
+        json_field_boolean(writer, "all_captures", true);
+    }
     if (payment->keep) {
         json_field_boolean(writer, "keep", true);
     }

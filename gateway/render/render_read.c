@@ -55,9 +55,12 @@ static void legs_write(struct json_writer *writer, const struct payment_shown *v
         if (view->outcome.code == CODE_OK && payment_shown_raised(view, i) != 0) {
             json_field_u128(writer, "raised", view->raised[i]);
         }
-        if (view->outcome.code == CODE_OK && view->taken[i] != 0) {
-            json_field_u128(writer, view->payment.kind == KIND_HOLD ? "captured" : "refunded",
-                            view->taken[i]);
+        if (view->outcome.code == CODE_OK && view->payment.kind == KIND_HOLD &&
+            view->taken[i] != 0) {
+            json_field_u128(writer, "captured", view->taken[i]);
+        }
+        if (view->outcome.code == CODE_OK && payment_shown_refunded(view, i) != 0) {
+            json_field_u128(writer, "refunded", payment_shown_refunded(view, i));
         }
         json_object_close(writer);
     }
@@ -380,10 +383,10 @@ static struct text refused_param(enum code code, const struct query *query)
     if (query->reference_size > 0) {
         return TEXT("reference");
     }
-    return query->kind == QUERY_PAYMENT_LIST    ? TEXT("account")
-           : query->kind == QUERY_FOLLOWER_LIST ? TEXT("original")
-           : query->kind == QUERY_HOLD_LIST     ? TEXT("party")
-                                                : TEXT("id");
+    return query->kind == QUERY_PAYMENT_LIST || query->kind == QUERY_RULE_LIST ? TEXT("account")
+           : query->kind == QUERY_FOLLOWER_LIST                                ? TEXT("original")
+           : query->kind == QUERY_HOLD_LIST                                    ? TEXT("party")
+                                                                               : TEXT("id");
 }
 
 /* The object that is not there, by its id: "there is no such account: bob". */

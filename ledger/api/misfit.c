@@ -55,11 +55,16 @@ void misfit_message(const struct outcome *outcome, struct buffer *out)
     } else if (uuid_valid(&outcome->payment)) {
         char payment[UUID_TEXT_BYTES];
         uuid_format(&outcome->payment, payment);
-        write_format(out, "it is a hold, captured by %s: refund that capture", payment);
+        write_format(out,
+                     "it is a hold, captured by %s: refund that capture, or set all_captures to "
+                     "refund from all its captures",
+                     payment);
     } else if (misfit->status == MISFIT_UNKNOWN) {
         write_format(out, "%s", code_info(outcome->code)->text);
     } else if (misfit->status == MISFIT_REFUSED) {
         write_format(out, "that %s was refused: it moved no money", kind);
+    } else if (outcome->field == FIELD_ALL_CAPTURES) {
+        write_format(out, "it is a %s: with all_captures, refund must name a hold", kind);
     } else if (outcome->field == FIELD_AMOUNTS) {
         write_format(out, "that %s has %u leg%s: give one amount for each in `amounts`, or none",
                      kind, misfit->legs_count, misfit->legs_count == 1 ? "" : "s");

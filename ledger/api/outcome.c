@@ -25,7 +25,7 @@ enum {
 enum { ROW_HAS_REST = 1, ROW_UNLIMITED = 2, ROW_FLAGS_ALL = 3 };
 
 /* Beside an account's state. Nodes of feature level 1 never meet it. */
-enum { ACCOUNT_HAS_METADATA = 128, ACCOUNT_METADATA_ERASED = 64 };
+enum { ACCOUNT_HAS_METADATA = 128, ACCOUNT_METADATA_ERASED = 64, ACCOUNT_HAS_TIER = 32 };
 
 /* An account id, a currency code, or a reference. */
 enum { SUBJECT_BYTES_MAX = REFERENCE_BYTES_MAX };
@@ -309,7 +309,11 @@ void account_shown_write(struct buffer *out, const struct account_shown *view)
     write_text(out, view->currency);
     write_u8(out, view->scale);
     write_u8(out, (uint8_t)(view->state | (view->metadata_seq != 0 ? ACCOUNT_HAS_METADATA : 0U) |
-                            (view->metadata_erased ? ACCOUNT_METADATA_ERASED : 0U)));
+                            (view->metadata_erased ? ACCOUNT_METADATA_ERASED : 0U) |
+                            (view->tier.size > 0 ? ACCOUNT_HAS_TIER : 0U)));
+    if (view->tier.size > 0) {
+        write_text(out, view->tier);
+    }
     if (view->metadata_seq != 0) {
         write_varint(out, view->metadata_seq);
         write_text(out, view->metadata);
@@ -340,8 +344,12 @@ enum status account_shown_read(struct reader *reader, struct account_shown *view
     }
     read.scale = read_u8(reader);
     const uint8_t flags = read_u8(reader);
-    unsigned state = flags & ~(unsigned)ACCOUNT_HAS_METADATA;
-    if (state != flags) {
+    unsigned state = flags & ~(unsigned)(ACCOUNT_HAS_METADATA | ACCOUNT_HAS_TIER);
+    if ((flags & ACCOUNT_HAS_TIER) != 0 &&
+        (!read_account_id(reader, &read.tier) || !tier_valid(read.tier))) {
+        return STATUS_INVALID;
+    }
+    if ((flags & ACCOUNT_HAS_METADATA) != 0) {
         read.metadata_erased = (state & ACCOUNT_METADATA_ERASED) != 0;
         state &= ~(unsigned)ACCOUNT_METADATA_ERASED;
         if (!read_number(reader, SEQ_MAX, &read.metadata_seq) || read.metadata_seq == 0) {

@@ -93,11 +93,12 @@ struct account_shown {
     struct u192 debits_posted, credits_posted;
     u128 debits_held, credits_held;
     uint64_t entries;
-    uint64_t changed_seq;  /* of the newest change of state or terms; first that of its opening */
+    uint64_t changed_seq;  /* of the newest change of state, terms or tier, or of its opening */
     uint64_t metadata_seq; /* 0: it never had any */
     struct text metadata;  /* empty: none */
     bool metadata_erased;
-    uint64_t seq; /* of its opening */
+    struct text tier; /* empty: none */
+    uint64_t seq;     /* of its opening */
     uint64_t term;
     int64_t time_ns;
 };
@@ -130,8 +131,9 @@ struct payment_shown {
     struct outcome outcome; /* code, seq, term, time, detail; rows as recorded (posted only) */
     struct payment payment; /* as it was asked for, with names */
     struct entry_shown entries[2 * LEGS_MAX]; /* if it made any: leg 0 debit, leg 0 credit ... */
-    u128 taken[LEGS_MAX];  /* posted only, of each leg: refunded since, or captured of a hold */
-    u128 raised[LEGS_MAX]; /* only of a hold with payment.has_end */
+    u128 taken[LEGS_MAX];    /* posted only, of each leg: refunded since, or captured of a hold */
+    u128 raised[LEGS_MAX];   /* only of a hold with payment.has_end */
+    u128 refunded[LEGS_MAX]; /* only of a hold: with all_captures, and from its captures */
     struct text original_reference; /* of what it follows, posted only; empty: none, or an event */
     struct sender_shown by;
     struct wait_shown wait; /* where its status says that it waited */
@@ -145,6 +147,11 @@ static inline bool payment_shown_has_entries(const struct payment_shown *view)
 static inline u128 payment_shown_raised(const struct payment_shown *view, uint32_t leg)
 {
     return view->payment.has_end && view->payment.kind == KIND_HOLD ? view->raised[leg] : 0;
+}
+
+static inline u128 payment_shown_refunded(const struct payment_shown *view, uint32_t leg)
+{
+    return view->payment.kind == KIND_HOLD ? view->refunded[leg] : view->taken[leg];
 }
 
 /* An outcome; for a CODE_OK of account.open or currency.create the view follows it directly. */

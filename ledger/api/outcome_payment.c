@@ -35,6 +35,9 @@ void payment_shown_write(struct buffer *out, const struct payment_shown *view)
     }
     for (uint32_t i = 0; view->outcome.code == CODE_OK && i < view->payment.legs_count; i++) {
         write_varint128(out, view->taken[i]);
+        if (view->payment.kind == KIND_HOLD) {
+            write_varint128(out, view->refunded[i]);
+        }
         if (view->payment.has_end) {
             write_varint128(out, payment_shown_raised(view, i));
         }
@@ -66,6 +69,7 @@ enum status payment_shown_read(struct reader *reader, struct payment_shown *view
     }
     for (uint32_t i = 0; view->outcome.code == CODE_OK && i < view->payment.legs_count; i++) {
         view->taken[i] = read_varint128(reader);
+        view->refunded[i] = view->payment.kind == KIND_HOLD ? read_varint128(reader) : 0;
         view->raised[i] = view->payment.has_end ? read_varint128(reader) : 0;
         if (reader->failed || view->raised[i] != payment_shown_raised(view, i) ||
             view->taken[i] > view->payment.legs[i].amount + view->raised[i]) {

@@ -85,7 +85,8 @@ static bool rule_message(const struct outcome *outcome, struct buffer *out)
 /* Who may, where a role allows a part of a command. */
 static const char *const allowed_texts[COMMAND_KINDS] = {
     [COMMAND_ACCOUNT_OPEN] = "the role pay can open only its own accounts, credit-normal and "
-                             "without an overdraft; other accounts require an administrator",
+                             "without an overdraft, and with a tier only if its `may` allows that; "
+                             "other accounts require an administrator",
     [COMMAND_ACCOUNT_UPDATE] =
         "an operator can only freeze an account; a pay user can set the metadata of its own "
         "accounts, and their state or tier if its `may` allows that; other changes, such as "

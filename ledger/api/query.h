@@ -46,8 +46,8 @@ struct point {
 struct query {
     enum query_kind kind;
     struct sender asker; /* the answer has what he sees now (ledger/rules/sight.h) */
-    /* ACCOUNT_GET, PAYMENT_LIST, STATEMENT; of ACCOUNT_LIST how ids begin, of MANDATE_LIST the
-     * holder, or nothing */
+    /* ACCOUNT_GET, PAYMENT_LIST, STATEMENT, RULE_LIST; of ACCOUNT_LIST how ids begin, of
+     * MANDATE_LIST the holder, or nothing */
     char account[ACCOUNT_ID_BYTES_MAX + 1];
     uint8_t account_size;
     /* PAYMENT_GET: the reference; ID_LIST: a reference_prefix_key. Size 0: by the id. */

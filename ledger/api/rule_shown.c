@@ -4,6 +4,8 @@
 #include "ledger/model/codec.h"
 #include "ledger/model/rule_row.h"
 
+enum { SHOWN_LIVE = 1, SHOWN_OF_ACCOUNT = 2, SHOWN_FLAGS_ALL = 3 };
+
 void rule_shown_write(struct buffer *out, const struct rule_shown *shown)
 {
     uint8_t row[ROW_BYTES_MAX];
@@ -16,7 +18,8 @@ void rule_shown_write(struct buffer *out, const struct rule_shown *shown)
     for (uint32_t i = 0; i < rule->approvers_count; i++) {
         write_text(out, shown->approvers[i]);
     }
-    write_u8(out, shown->live ? 1 : 0);
+    write_u8(out, (uint8_t)((shown->live ? SHOWN_LIVE : 0) |
+                            (shown->of_account ? SHOWN_OF_ACCOUNT : 0)));
     write_varint128(out, shown->available);
     write_time(out, shown->resets_ns);
 }
@@ -34,10 +37,12 @@ enum status rule_shown_read(struct reader *reader, struct rule_shown *shown)
     for (uint32_t i = 0; i < shown->rule.approvers_count; i++) {
         shown->approvers[i] = read_text(reader, ACCOUNT_ID_BYTES_MAX);
     }
-    const uint8_t live = read_u8(reader);
-    shown->live = live == 1;
+    const uint8_t flags = read_u8(reader);
+    shown->live = (flags & SHOWN_LIVE) != 0;
+    shown->of_account = (flags & SHOWN_OF_ACCOUNT) != 0;
     shown->available = read_varint128(reader);
     shown->resets_ns = read_time(reader);
-    return reader->failed || live > 1 || shown->available > shown->rule.max ? STATUS_INVALID
-                                                                            : STATUS_OK;
+    return reader->failed || flags > SHOWN_FLAGS_ALL || shown->available > shown->rule.max
+               ? STATUS_INVALID
+               : STATUS_OK;
 }

@@ -9,7 +9,8 @@ struct rule_shown {
     struct text holder, giver, currency; /* empty: none; a giver only where it is lent */
     struct text approvers[APPROVERS_MAX];
     bool live;
-    u128 available;    /* of a mandate with a limit */
+    bool of_account;   /* a rule as it applies to one account */
+    u128 available;    /* of that, and of a mandate with a limit */
     int64_t resets_ns; /* INT64_MAX: never */
 };
 

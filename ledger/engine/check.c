@@ -23,7 +23,7 @@ uint32_t check_verdict(struct view *view, const struct item *items, uint32_t cou
         uint8_t bytes[26] = {(uint8_t)item->disposition, (uint8_t)item->code};
         put_u64(bytes + 2, item->replay);
         put_u64(bytes + 10, followed.newest_seq + account.entries_count);
-        put_u64(bytes + 18, account.changed_seq + account.metadata_seq);
+        put_u64(bytes + 18, account.changed_seq + account.metadata_seq + account.tier_seq);
         verdict = crc32c(verdict, bytes, sizeof(bytes));
     }
     return verdict;

@@ -16,7 +16,8 @@ struct survey {
     uint32_t count; /* payments that go into the entry */
     uint32_t sides; /* of their legs */
     uint32_t wide_legs;
-    bool hopeless; /* a mismatch, or a replay of a payment that is refused or waits */
+    uint32_t hold_ends; /* payments that end a hold */
+    bool hopeless;      /* a mismatch, or a replay of a payment that is refused or waits */
     bool too_large;
     /* An up_to amount depends on the effects of the items before it. A survey that meets a payment
      * with extras therefore starts again, and then executes each item on the trial overlay. */
@@ -65,7 +66,9 @@ static bool survey_new(struct ledger *ledger, const struct execution *execution,
     const struct text form = {.data = (const char *)scratch->data + form_at,
                               .size = scratch->size - form_at};
     const uint32_t legs = survey->sides / 2 + command->payment.legs_count;
-    if (survey->executes && limits_counters_max(&ledger->trial.view, legs) > OVERLAY_KEYS_MAX) {
+    survey->hold_ends += payment_ends_hold(&command->payment) ? 1 : 0;
+    if (survey->executes &&
+        limits_counters_max(&ledger->trial.view, legs, survey->hold_ends) > OVERLAY_KEYS_MAX) {
         survey->too_large = true;
         return true;
     }
@@ -236,7 +239,8 @@ static enum place place_batch(struct ledger *ledger, struct pending *pending,
         return PLACE_FAILED;
     }
     const size_t size = ledger->scratch.size + HEAD_BYTES_MAX;
-    const uint32_t counters = limits_counters_max(&ledger->overlay.view, survey.sides / 2);
+    const uint32_t counters =
+        limits_counters_max(&ledger->overlay.view, survey.sides / 2, survey.hold_ends);
     if (survey.too_large || counters > OVERLAY_KEYS_MAX ||
         size > ENTRY_BYTES_MAX - ENTRY_HEADER_BYTES) {
         pending->items_count = items_before;

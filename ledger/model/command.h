@@ -87,6 +87,10 @@ enum field {
     FIELD_RECORD_TIME = 49,
     FIELD_CLOSED_BEFORE = 50,
     FIELD_WINDOW_SECONDS = 51,
+    FIELD_TIER = 52,
+    FIELD_RESTORES = 53,
+    FIELD_EXEMPT_FORCED = 54,
+    FIELD_ALL_CAPTURES = 55,
     FIELD_COUNT
 };
 
@@ -167,18 +171,20 @@ struct payment {
     bool force;
     /* And: the legs are whole, as the leader found them. Else only their amounts mean anything. */
     bool has_legs;
-    /* The features of level 2 (ledger/model/extras.h). A plain payment only tests `extras`. */
+    /* The features from level 2 on (ledger/model/extras.h). A plain payment only tests `extras`. */
     union {
-        uint64_t extras;
+        u128 extras;
         struct {
             bool up_to;   /* at least one leg is */
             bool decided; /* the leader has fixed the amounts of those legs */
             bool has_total;
             bool divided; /* the leader has divided the client's one amount, now `total` */
             bool has_conditions;
-            bool keep;    /* of a capture: the rest stays held */
-            bool extends; /* of a raise: it has hold_seconds */
-            bool has_end; /* only in responses, of a raise or a hold that has changed */
+            bool keep;         /* of a capture: the rest stays held */
+            bool extends;      /* of a raise: it has hold_seconds */
+            bool has_end;      /* only in responses, of a raise or a hold that has changed */
+            bool all_captures; /* of a refund: its original is a hold */
+            bool unused[7];    /* so that an initializer zeroes all of `extras` */
         };
     };
     int64_t ends_ns;
@@ -217,6 +223,12 @@ static inline bool payment_follows(const struct payment *payment)
 static inline bool payment_releases(const struct payment *payment)
 {
     return payment->kind == KIND_RELEASE || payment->kind == KIND_END;
+}
+
+/* Does it free what is left of a hold? */
+static inline bool payment_ends_hold(const struct payment *payment)
+{
+    return payment_releases(payment) || (payment->kind == KIND_CAPTURE && !payment->keep);
 }
 
 /* Does it change what is held? */
@@ -324,6 +336,7 @@ struct account_open {
     bool has_metadata;
     struct overdraft overdraft;
     struct text metadata;
+    struct text tier; /* empty: none */
 };
 
 /* In the place of a leg: changed_meanwhile is about the metadata. */
@@ -340,6 +353,8 @@ struct account_update {
     struct overdraft overdraft;
     uint64_t if_seq;      /* refused where the account was changed after it */
     struct text metadata; /* replaces all of it; {} removes it */
+    bool has_tier;
+    struct text tier; /* empty: removes it */
 };
 
 struct user_create {
@@ -393,6 +408,7 @@ struct rule_create {
     struct ref currency;
     u128 max;
     uint8_t per; /* enum period */
+    bool restores;
 
     /* Of a mandate. */
     struct ref holder;
@@ -406,6 +422,9 @@ struct rule_create {
     bool has_within_seconds;
     uint64_t need;
     uint64_t within_seconds;
+    bool exempt_forced;
+    bool has_tier;
+    struct text tier;
 };
 
 /* Is it a refusal by a mandate or rule, which records and outcomes then name? */

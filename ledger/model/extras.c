@@ -1,4 +1,4 @@
-/* Encodes and validates the payment fields of level 2. */
+/* Encodes and validates the payment fields from level 2 on. */
 #include "ledger/model/extras.h"
 
 #include "base/check.h"
@@ -13,7 +13,8 @@ enum {
     EXTRA_KEEP = 32,
     EXTRA_EXTENDS = 64,
     EXTRA_END = 128,
-    EXTRAS_ALL = 255
+    EXTRA_ALL_CAPTURES = 256,
+    EXTRAS_ALL = 511
 };
 
 enum { TEST_MIN = 1, TEST_MAX = 2, TEST_ENTRIES = 4, TESTS_ALL = 7 };
@@ -101,7 +102,8 @@ void extras_write(struct buffer *out, const struct payment *payment)
                  (payment->has_total ? EXTRA_TOTAL : 0U) | (payment->divided ? EXTRA_DIVIDED : 0U) |
                  (payment->has_conditions ? EXTRA_CONDITIONS : 0U) |
                  (payment->keep ? EXTRA_KEEP : 0U) | (payment->extends ? EXTRA_EXTENDS : 0U) |
-                 (payment->has_end ? EXTRA_END : 0U));
+                 (payment->has_end ? EXTRA_END : 0U) |
+                 (payment->all_captures ? EXTRA_ALL_CAPTURES : 0U));
     if (payment->up_to) {
         up_to_write(out, payment);
     }
@@ -129,6 +131,7 @@ static bool flags_fit(const struct payment *payment)
            payment->divided == (payment->short_form && payment->legs_count > 1) &&
            IMPLIES(payment->divided, divisible && payment->has_legs) &&
            IMPLIES(payment->keep, payment->kind == KIND_CAPTURE) &&
+           IMPLIES(payment->all_captures, payment->kind == KIND_REFUND) &&
            IMPLIES(payment->extends, payment->kind == KIND_RAISE) &&
            IMPLIES(payment->has_end, payment_reserves(payment));
 }
@@ -147,6 +150,7 @@ enum status extras_read(struct reader *reader, struct payment *payment)
     payment->keep = (flags & EXTRA_KEEP) != 0;
     payment->extends = (flags & EXTRA_EXTENDS) != 0;
     payment->has_end = (flags & EXTRA_END) != 0;
+    payment->all_captures = (flags & EXTRA_ALL_CAPTURES) != 0;
     if (!flags_fit(payment) || (payment->up_to && !up_to_read(reader, payment)) ||
         ((payment->has_total || payment->divided) && !read_amount(reader, &payment->total)) ||
         (payment->has_total && !payment_total_fits(payment)) ||

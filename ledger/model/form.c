@@ -46,6 +46,13 @@ static bool reference_read(struct reader *reader, void *value)
     return text->size > 0;
 }
 
+static bool tier_read(struct reader *reader, void *value)
+{
+    struct text *tier = value;
+    *tier = read_text(reader, TIER_BYTES_MAX);
+    return tier_valid(*tier);
+}
+
 static bool metadata_read(struct reader *reader, void *value)
 {
     struct text *text = value;
@@ -350,6 +357,7 @@ static const struct type_row types[TYPE_COUNT] = {
                     patterns_none},
     [TYPE_MAX] = {sizeof(u128), max_write, max_read},
     [TYPE_DIGEST] = {sizeof(struct digest), digest_write, digest_read},
+    [TYPE_TIER] = {sizeof(struct text), text_write, tier_read, text_same, text_none},
 };
 
 static const struct type_row *type_of(const struct field_spec *field)

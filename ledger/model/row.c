@@ -25,6 +25,8 @@ enum {
     ROW_POSTED_SHIFT = 10,   /* two bits: posted counters have so many times 8 bytes more than 8 */
     ROW_WIDE_HELD = 1 << 12, /* held counters have 16 bytes, else 8 */
     ROW_METADATA = 1 << 13,  /* the seq of its metadata is there, else it is 0 */
+    ROW_TIER = 1 << 14,      /* after the id: the seq of its tier, the tier, and its size */
+    ROW_TIER_FIXED_BYTES = 9,
     ROW_TWO_BITS = 3,
     ROW_POSTED_STEPS_MAX = 2,
     ROW_LEVELS_STEP = 2, /* levels come in steps, else a growing account would grow too often */
@@ -44,10 +46,10 @@ enum {
     ACCOUNT_NUMBERS_COUNT = 3 /* that are always there */
 };
 static_assert(ACCOUNT_NUMBERS + 8 * (ACCOUNT_NUMBERS_COUNT + 2 + HISTORY_LEVELS) + 2 * 24 + 2 * 16 +
-                      16 + ACCOUNT_ID_BYTES_MAX ==
+                      16 + ACCOUNT_ID_BYTES_MAX + ROW_TIER_FIXED_BYTES + TIER_BYTES_MAX ==
                   ACCOUNT_ROW_BYTES_MAX,
               "the longest row has all fields in their widest form");
-static_assert(ACCOUNT_ROW_BYTES_MAX <= 260, "accounts are rewritten for every payment");
+static_assert(ACCOUNT_ROW_BYTES_MAX <= 304, "accounts are rewritten for every payment");
 static_assert(CURRENCIES_MAX == UINT16_MAX, "a currency's number takes two bytes");
 
 /* Where the fields of a currency stand. */
@@ -170,7 +172,8 @@ static unsigned flags_of(const struct account *account)
            (account->changed_seq != 0 ? ROW_CHANGED : 0U) | steps << ROW_LEVELS_SHIFT |
            (unsigned)account->state << ROW_STATE_SHIFT | posted_steps(account) << ROW_POSTED_SHIFT |
            (held > UINT64_MAX ? ROW_WIDE_HELD : 0U) |
-           (account->metadata_seq != 0 ? ROW_METADATA : 0U);
+           (account->metadata_seq != 0 ? ROW_METADATA : 0U) |
+           (account->tier_seq != 0 ? ROW_TIER : 0U);
 }
 
 static unsigned row_flags(struct text row)
@@ -178,9 +181,17 @@ static unsigned row_flags(struct text row)
     return get_u16((const uint8_t *)row.data + ACCOUNT_FLAGS);
 }
 
+/* Bytes after the id. */
+static size_t tier_bytes(struct text row, unsigned flags)
+{
+    return (flags & ROW_TIER) == 0 ? 0
+                                   : ROW_TIER_FIXED_BYTES + (size_t)(uint8_t)row.data[row.size - 1];
+}
+
 struct text account_row_id(struct text row)
 {
     const size_t fixed = fixed_bytes(row_flags(row));
+    row.size -= tier_bytes(row, row_flags(row));
     assert(row.size > fixed);
     return (struct text){.data = row.data + fixed, .size = row.size - fixed};
 }
@@ -236,7 +247,14 @@ size_t account_row_write(uint8_t row[ACCOUNT_ROW_BYTES_MAX], const struct accoun
         at += 16;
     }
     memcpy(at, account->id, account->id_size);
-    return (size_t)(at - row) + account->id_size;
+    at += account->id_size;
+    if ((flags & ROW_TIER) != 0) {
+        put_u64(at, account->tier_seq);
+        memcpy(at + 8, account->tier, account->tier_size);
+        at += ROW_TIER_FIXED_BYTES + account->tier_size;
+        at[-1] = account->tier_size;
+    }
+    return (size_t)(at - row);
 }
 
 /* The counters behind the numbers, and the limit. */
@@ -263,6 +281,13 @@ void account_row_decode(struct text row, uint64_t number, struct account *accoun
     memcpy(account->id, id.data, id.size);
     account->id[id.size] = '\0';
     account->id_size = (uint8_t)id.size;
+    account->tier_seq = 0;
+    account->tier_size = 0;
+    if ((flags & ROW_TIER) != 0) {
+        account->tier_seq = get_u64((const uint8_t *)id.data + id.size);
+        account->tier_size = begin[row.size - 1];
+        memcpy(account->tier, id.data + id.size + 8, account->tier_size);
+    }
     account->debit_normal = (flags & ROW_DEBIT_NORMAL) != 0;
     account->overdraft_kind = (flags & ROW_UNLIMITED) != 0 ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT;
     account->state = flags >> ROW_STATE_SHIFT & ROW_TWO_BITS;
@@ -291,7 +316,8 @@ enum status account_row_read(struct text row, uint64_t number, struct account *a
     if ((flags >> ROW_LEVELS_SHIFT & ROW_TWO_BITS) > ROW_LEVELS_STEPS_MAX ||
         (flags >> ROW_POSTED_SHIFT & ROW_TWO_BITS) > ROW_POSTED_STEPS_MAX ||
         (flags >> ROW_STATE_SHIFT & ROW_TWO_BITS) > ACCOUNT_STATE_MAX ||
-        row.size <= fixed_bytes(flags) || row.size > fixed_bytes(flags) + ACCOUNT_ID_BYTES_MAX ||
+        row.size <= fixed_bytes(flags) + tier_bytes(row, flags) ||
+        tier_bytes(row, flags) > ROW_TIER_FIXED_BYTES + TIER_BYTES_MAX ||
         !account_id_valid(account_row_id(row))) {
         return STATUS_CORRUPT;
     }
@@ -299,7 +325,8 @@ enum status account_row_read(struct text row, uint64_t number, struct account *a
     account_row_decode(row, number, &read);
     if (!balance_valid(account_posted(&read)) || read.debits_held >= BALANCE_LIMIT ||
         read.credits_held >= BALANCE_LIMIT || read.overdraft_limit >= STORED_AMOUNT_LIMIT ||
-        read.currency < 1 || read.currency > CURRENCIES_MAX || flags_of(&read) != flags) {
+        read.currency < 1 || read.currency > CURRENCIES_MAX || flags_of(&read) != flags ||
+        !tier_valid(account_tier(&read))) {
         return STATUS_CORRUPT;
     }
     *account = read;
@@ -376,6 +403,9 @@ enum { FOLLOWED_STATUS_SHIFT = 56 };
 /* The same with the raises as second amounts, followed by the end and two seqs. */
 #define FOLLOWED_HAS_RAISES ((uint64_t)1 << 62)
 enum { FOLLOWED_TAIL_BYTES = 24 };
+/* The row ends with two more amounts for each leg, and two seqs: the refunds of a hold. */
+#define FOLLOWED_HAS_REFUNDS ((uint64_t)1 << 61)
+enum { REFUNDS_LEG_BYTES = 32, REFUNDS_FIXED_BYTES = 16 };
 
 static bool has_pending(const struct followed *followed)
 {
@@ -386,6 +416,37 @@ static bool has_pending(const struct followed *followed)
     return any != 0;
 }
 
+/* Returns the size of this part. */
+static size_t refunds_write(uint8_t *at, const struct followed *followed)
+{
+    if (followed->refund_seq == 0) {
+        return 0;
+    }
+    put_u64(at, followed->refund_seq);
+    put_u64(at + 8, followed->capture_seq);
+    for (size_t i = 0; i < followed->legs_count; i++) {
+        put_u128(at + REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * i, followed->refunded[i]);
+        put_u128(at + REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * i + 16, followed->refunding[i]);
+    }
+    return REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * (size_t)followed->legs_count;
+}
+
+/* at NULL: the row has no such part. */
+static bool refunds_read(const uint8_t *at, struct followed *followed)
+{
+    bool valid = true;
+    followed->refund_seq = at == NULL ? 0 : get_u64(at);
+    followed->capture_seq = at == NULL ? followed->capture_seq : get_u64(at + 8);
+    for (size_t i = 0; i < followed->legs_count; i++) {
+        const size_t offset = REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * i;
+        followed->refunded[i] = at == NULL ? 0 : get_u128(at + offset);
+        followed->refunding[i] = at == NULL ? 0 : get_u128(at + offset + 16);
+        valid = valid && followed->refunding[i] <= followed->refunded[i];
+    }
+    return valid && (at == NULL || followed->refund_seq != 0) &&
+           followed->capture_seq <= followed->newest_seq;
+}
+
 size_t followed_row_write(uint8_t row[FOLLOWED_ROW_BYTES_MAX], const struct followed *followed)
 {
     const size_t count = followed->legs_count;
@@ -393,19 +454,20 @@ size_t followed_row_write(uint8_t row[FOLLOWED_ROW_BYTES_MAX], const struct foll
     const bool raises = followed->ends_ns != 0;
     assert(followed->newest_seq > 0 && count <= LEGS_MAX && !(pending && raises));
     put_u64(row, followed->newest_seq | (uint64_t)followed->status << FOLLOWED_STATUS_SHIFT |
-                     (pending ? FOLLOWED_HAS_PENDING : 0) | (raises ? FOLLOWED_HAS_RAISES : 0));
+                     (pending ? FOLLOWED_HAS_PENDING : 0) | (raises ? FOLLOWED_HAS_RAISES : 0) |
+                     (followed->refund_seq != 0 ? FOLLOWED_HAS_REFUNDS : 0));
     for (size_t i = 0; i < count; i++) {
         put_u128(row + 8 + 16 * i, followed->taken[i]);
         put_u128(row + 8 + 16 * (count + i), raises ? followed->raised[i] : followed->pending[i]);
     }
-    if (!raises) {
-        return 8 + (pending ? 32 : 16) * count;
+    size_t size = 8 + (pending || raises ? 32 : 16) * count;
+    if (raises) {
+        put_u64(row + size, (uint64_t)followed->ends_ns);
+        put_u64(row + size + 8, followed->capture_seq);
+        put_u64(row + size + 16, followed->raise_seq);
+        size += FOLLOWED_TAIL_BYTES;
     }
-    uint8_t *tail = row + 8 + 32 * count;
-    put_u64(tail, (uint64_t)followed->ends_ns);
-    put_u64(tail + 8, followed->capture_seq);
-    put_u64(tail + 16, followed->raise_seq);
-    return 8 + 32 * count + FOLLOWED_TAIL_BYTES;
+    return size + refunds_write(row + size, followed);
 }
 
 /* tail NULL: the row has none. */
@@ -426,8 +488,10 @@ enum status followed_row_read(struct text row, struct followed *followed)
     const uint64_t head = row.size < 8 ? 0 : get_u64(at);
     const bool pending = (head & FOLLOWED_HAS_PENDING) != 0;
     const bool raises = (head & FOLLOWED_HAS_RAISES) != 0;
-    const size_t leg_bytes = pending || raises ? 32 : 16;
-    const size_t fixed_bytes = raises ? 8 + FOLLOWED_TAIL_BYTES : 8;
+    const bool refunds = (head & FOLLOWED_HAS_REFUNDS) != 0;
+    const size_t leg_bytes = (pending || raises ? 32U : 16U) + (refunds ? REFUNDS_LEG_BYTES : 0U);
+    const size_t fixed_bytes =
+        (raises ? 8U + FOLLOWED_TAIL_BYTES : 8U) + (refunds ? REFUNDS_FIXED_BYTES : 0U);
     const size_t count = row.size < fixed_bytes ? 0 : (row.size - fixed_bytes) / leg_bytes;
     if (count < 1 || count > LEGS_MAX || row.size != fixed_bytes + count * leg_bytes ||
         (pending && raises)) {
@@ -435,7 +499,7 @@ enum status followed_row_read(struct text row, struct followed *followed)
     }
     followed->newest_seq = head & (((uint64_t)1 << FOLLOWED_STATUS_SHIFT) - 1);
     followed->status =
-        (enum payment_status)((head & (FOLLOWED_HAS_RAISES - 1)) >> FOLLOWED_STATUS_SHIFT);
+        (enum payment_status)((head & (FOLLOWED_HAS_REFUNDS - 1)) >> FOLLOWED_STATUS_SHIFT);
     followed->legs_count = (uint32_t)count;
     for (size_t i = 0; i < count; i++) {
         followed->taken[i] = get_u128(at + 8 + 16 * i);
@@ -447,7 +511,9 @@ enum status followed_row_read(struct text row, struct followed *followed)
         }
     }
     const bool ended = followed->status >= PAYMENT_CAPTURED && followed->status <= PAYMENT_LAPSED;
+    const size_t refunds_bytes = REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * count;
     return followed_tail_read(raises ? at + 8 + 32 * count : NULL, followed) &&
+                   refunds_read(refunds ? at + row.size - refunds_bytes : NULL, followed) &&
                    followed->newest_seq > 0 && followed->newest_seq <= SEQ_MAX &&
                    (followed->status == PAYMENT_PLAIN || ended) && pending == has_pending(followed)
                ? STATUS_OK

@@ -27,11 +27,11 @@ struct position {
 };
 
 enum {
-    ACCOUNT_ROW_BYTES_MAX = 196 + ACCOUNT_ID_BYTES_MAX, /* everything wide; the id is at the end */
-    CURRENCY_ROW_FIXED_BYTES = 136,                     /* then the code */
+    ACCOUNT_ROW_BYTES_MAX = 205 + ACCOUNT_ID_BYTES_MAX + TIER_BYTES_MAX, /* everything wide */
+    CURRENCY_ROW_FIXED_BYTES = 136,                                      /* then the code */
     CURRENCY_ROW_BYTES_MAX = CURRENCY_ROW_FIXED_BYTES + CURRENCY_CODE_BYTES_MAX,
     POSITION_ROW_BYTES = 88,
-    FOLLOWED_ROW_BYTES_MAX = 32 + 32 * LEGS_MAX
+    FOLLOWED_ROW_BYTES_MAX = 48 + 64 * LEGS_MAX
 };
 
 /* Gives the size of the row. */

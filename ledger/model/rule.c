@@ -26,6 +26,13 @@ void name_set(struct own_name *name, struct text text)
     memcpy(name->bytes, text.data, text.size);
 }
 
+bool rule_applies(const struct rule *rule, const struct account *account)
+{
+    return account->currency == rule->currency &&
+           pattern_takes(name_text(&rule->debit), (struct text){account->id, account->id_size}) &&
+           (!rule->has_tier || text_equal(name_text(&rule->tier), account_tier(account)));
+}
+
 bool rule_touches(const struct rule *rule, struct text pattern)
 {
     return pattern_within(pattern, name_text(&rule->debit)) ||

@@ -44,6 +44,7 @@ struct rule {
     uint32_t currency;             /* number; 0: all */
     bool has_max;                  /* then it has a currency; a rule always has both */
     uint8_t per;                   /* enum period */
+    bool restores;                 /* what a hold frees returns to the period that counted it */
     u128 max;
     uint64_t giver; /* the user who made it, as in struct sender; 0: it was made without a key */
 
@@ -57,6 +58,9 @@ struct rule {
     uint8_t need;                      /* 1..approvers_count; 0 without approvers */
     uint32_t within_seconds;           /* 1..HOLD_SECONDS_MAX; likewise */
     uint32_t approvers[APPROVERS_MAX]; /* numbers of users, each once */
+    bool exempt_forced;
+    bool has_tier;
+    struct own_name tier; /* empty: accounts without one */
 };
 
 /* The bit of a user's place among its approvers; 0: he is none of them. */
@@ -80,6 +84,8 @@ static inline enum table rule_table(const struct rule *rule)
     return rule->holder != 0 ? TABLE_MANDATES : TABLE_RULES;
 }
 
+/* Does a rule limit the debits of this account, given its id, currency and tier? */
+bool rule_applies(const struct rule *rule, const struct account *account);
 /* Does the pattern take any of the accounts that it is about? */
 bool rule_touches(const struct rule *rule, struct text pattern);
 /*

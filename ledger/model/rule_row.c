@@ -4,10 +4,18 @@
 #include "base/check.h"
 #include "base/system/clock.h"
 
-enum { PERIOD_BITS = 3, ROW_HAS_MAX = 4, ROW_LENT = 8, ROW_FLAGS_ALL = 15 };
+enum {
+    PERIOD_BITS = 3,
+    ROW_HAS_MAX = 4,
+    ROW_LENT = 8,
+    ROW_RESTORES = 16,
+    ROW_EXEMPT_FORCED = 32,
+    ROW_HAS_TIER = 64,
+    ROW_FLAGS_ALL = 127
+};
 enum { RULE_FIXED_BYTES = 55, IN_FORCE_FIXED_BYTES = 16, COUNTER_BYTES = 56 };
 
-static_assert(RULE_FIXED_BYTES + 4 * APPROVERS_MAX + 3 * sizeof(struct own_name) <= ROW_BYTES_MAX &&
+static_assert(RULE_FIXED_BYTES + 4 * APPROVERS_MAX + 4 * sizeof(struct own_name) <= ROW_BYTES_MAX &&
                   IN_FORCE_FIXED_BYTES + 8 * IN_FORCE_MAX <= ROW_BYTES_MAX,
               "each fits its row");
 
@@ -36,7 +44,9 @@ static bool name_read(struct reader *reader, bool (*valid)(struct text text), st
     if (reader->failed || !valid(text)) {
         return false;
     }
-    name_set(name, text);
+    if (text.size > 0) {
+        name_set(name, text);
+    }
     return true;
 }
 
@@ -44,7 +54,10 @@ size_t rule_row_write(const void *value, uint8_t *row)
 {
     const struct rule *rule = value;
     assert(rule->approvers_count <= APPROVERS_MAX && rule->holder < USER_LOCAL);
-    row[0] = (uint8_t)(rule->per | (rule->has_max ? ROW_HAS_MAX : 0) | (rule->lent ? ROW_LENT : 0));
+    row[0] = (uint8_t)(rule->per | (rule->has_max ? ROW_HAS_MAX : 0) | (rule->lent ? ROW_LENT : 0) |
+                       (rule->restores ? ROW_RESTORES : 0) |
+                       (rule->exempt_forced ? ROW_EXEMPT_FORCED : 0) |
+                       (rule->has_tier ? ROW_HAS_TIER : 0));
     row[1] = rule->approvers_count;
     row[2] = rule->need;
     put_u32(row + 3, rule->within_seconds);
@@ -60,7 +73,8 @@ size_t rule_row_write(const void *value, uint8_t *row)
     }
     at = name_put(at, &rule->id);
     at = name_put(at, &rule->debit);
-    return (size_t)(name_put(at, &rule->credit) - row);
+    at = name_put(at, &rule->credit);
+    return (size_t)((rule->has_tier ? name_put(at, &rule->tier) : at) - row);
 }
 
 static bool rule_makes_sense(const struct rule *rule)
@@ -68,8 +82,9 @@ static bool rule_makes_sense(const struct rule *rule)
     const bool waits = rule->approvers_count > 0;
     const bool limit_fits = rule->has_max ? rule->currency != 0 && rule->max < AMOUNT_LIMIT
                                           : rule->max == 0 && rule->per == PERIOD_PAYMENT;
-    const bool kind_fits =
-        rule->holder != 0 ? !waits : rule->has_max && !rule->lent && rule->until_ns == INT64_MAX;
+    const bool kind_fits = rule->holder != 0
+                               ? !waits && !rule->has_tier && !rule->exempt_forced
+                               : rule->has_max && !rule->lent && rule->until_ns == INT64_MAX;
     return limit_fits && kind_fits && rule->seq != 0 && rule->seq <= SEQ_MAX &&
            rule->currency <= CURRENCIES_MAX &&
            (rule->ended_seq == 0 || (rule->ended_seq > rule->seq && rule->ended_seq <= SEQ_MAX)) &&
@@ -89,7 +104,10 @@ enum status rule_row_read(struct text key, struct text row, void *value)
     *rule = (struct rule){.seq = get_u64((const uint8_t *)key.data),
                           .per = flags & PERIOD_BITS,
                           .has_max = (flags & ROW_HAS_MAX) != 0,
-                          .lent = (flags & ROW_LENT) != 0};
+                          .lent = (flags & ROW_LENT) != 0,
+                          .restores = (flags & ROW_RESTORES) != 0,
+                          .exempt_forced = (flags & ROW_EXEMPT_FORCED) != 0,
+                          .has_tier = (flags & ROW_HAS_TIER) != 0};
     rule->approvers_count = read_u8(&reader);
     rule->need = read_u8(&reader);
     rule->within_seconds = read_u32(&reader);
@@ -106,7 +124,9 @@ enum status rule_row_read(struct text key, struct text row, void *value)
     }
     return valid && name_read(&reader, account_id_valid, &rule->id) &&
                    name_read(&reader, pattern_valid, &rule->debit) &&
-                   name_read(&reader, pattern_valid, &rule->credit) && reader_left(&reader) == 0
+                   name_read(&reader, pattern_valid, &rule->credit) &&
+                   (!rule->has_tier || name_read(&reader, tier_valid, &rule->tier)) &&
+                   reader_left(&reader) == 0
                ? STATUS_OK
                : STATUS_CORRUPT;
 }

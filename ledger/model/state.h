@@ -32,6 +32,10 @@ struct followed {
     uint64_t capture_seq; /* of the newest capture; 0: none */
     uint64_t raise_seq;   /* of the newest raise; 0: none */
     u128 raised[LEGS_MAX];
+    /* Of a hold: its own refunds and those of its captures. With any, capture_seq is set too. */
+    uint64_t refund_seq; /* of the newest record that changed them; 0: there are none */
+    u128 refunded[LEGS_MAX];
+    u128 refunding[LEGS_MAX]; /* of that: by refunds that are pending approval */
 };
 
 /* What is left of a leg: its amount, plus raises, minus captures or refunds. */
@@ -109,7 +113,7 @@ struct decision {
     struct wait wait;
     uint32_t sides_count;                  /* 2 * legs or 0: payment_makes_entries */
     struct entry_side sides[2 * LEGS_MAX]; /* leg 0 debit, leg 0 credit, leg 1 debit ... */
-    struct covers counted;                 /* whose counters it moves (ledger/rules/limit.h) */
+    struct covers counted;                 /* whose counters it moves: down if it ends a hold */
 };
 
 /* Does it change more than its record? A refusal only where it ends a wait. */

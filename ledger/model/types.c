@@ -188,7 +188,26 @@ i128 account_available(const struct account *account)
 
 uint64_t account_changed_seq(const struct account *account)
 {
-    return account->changed_seq != 0 ? account->changed_seq : account->seq;
+    const uint64_t terms_seq = account->changed_seq != 0 ? account->changed_seq : account->seq;
+    return account->tier_seq > terms_seq ? account->tier_seq : terms_seq;
+}
+
+bool tier_valid(struct text tier)
+{
+    return tier.size == 0 || (tier.size <= TIER_BYTES_MAX && account_id_valid(tier));
+}
+
+void account_tier_set(struct account *account, struct text tier, uint64_t seq)
+{
+    assert(tier.size <= sizeof(account->tier));
+    if (text_equal(tier, account_tier(account))) {
+        return;
+    }
+    if (tier.size > 0) {
+        memcpy(account->tier, tier.data, tier.size);
+    }
+    account->tier_size = (uint8_t)tier.size;
+    account->tier_seq = seq;
 }
 
 const char *const account_state_names[] = {"open", "frozen", "closed", NULL};

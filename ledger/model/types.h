@@ -30,6 +30,8 @@ bool uuid_equal(const struct uuid *a, const struct uuid *b);
 
 /* 1-64 of [A-Za-z0-9:._-] */
 bool account_id_valid(struct text id);
+/* 0-32 of the characters of an account id. Empty stands for no tier. */
+bool tier_valid(struct text tier);
 /* [A-Z][A-Z0-9]{1,11} */
 bool currency_code_valid(struct text code);
 
@@ -67,13 +69,15 @@ struct account {
     bool debit_normal;
     uint8_t overdraft_kind; /* enum overdraft_kind */
     uint8_t state;          /* enum account_state */
-    uint32_t currency;      /* number */
+    uint8_t tier_size;
+    uint32_t currency; /* number */
     u128 overdraft_limit;
     uint64_t seq; /* of its opening */
     uint64_t term;
     int64_t time_ns;
     uint64_t changed_seq;  /* of the newest change of state or terms; 0: none */
     uint64_t metadata_seq; /* of the record that has its metadata; 0: none */
+    uint64_t tier_seq;     /* of the newest change of its tier; 0: it never had one */
     /* Gross counters in minor units. The posted ones only grow and are never judged; their
      * difference is the balance. */
     struct u192 debits_posted;
@@ -84,6 +88,7 @@ struct account {
      * level 0 is simply the newest. 0: none yet. */
     uint64_t entries_count;
     uint64_t history_seq[HISTORY_LEVELS];
+    char tier[TIER_BYTES_MAX];
 };
 
 #define PERIOD_KEY "period" /* in table meta */
@@ -110,8 +115,16 @@ bool balance_valid(i128 balance);
 i128 account_posted(const struct account *account);
 /* Outgoing holds: debits_held of a credit-normal account, credits_held of a debit-normal one. */
 u128 account_held(const struct account *account);
-/* Of the newest command that changed its state or terms; the opening is the first. */
+/* Of the newest command that changed its state, terms or tier; the opening is the first. */
 uint64_t account_changed_seq(const struct account *account);
+
+static inline struct text account_tier(const struct account *account)
+{
+    return (struct text){.data = account->tier, .size = account->tier_size};
+}
+
+/* Changes nothing if the account already has this tier. */
+void account_tier_set(struct account *account, struct text tier, uint64_t seq);
 /* "open", "frozen", "closed" */
 extern const char *const account_state_names[]; /* NULL behind the last */
 /* By whether it is debit-normal; likewise. */

@@ -37,6 +37,7 @@ void account_shown_of(const struct account *account, const struct currency *curr
         .entries = account->entries_count,
         .changed_seq = account_changed_seq(account),
         .metadata_seq = account->metadata_seq,
+        .tier = account_tier(account),
         .seq = account->seq,
         .term = account->term,
         .time_ns = account->time_ns,
@@ -384,6 +385,7 @@ enum status read_payment_then(struct store_txn *txn, const struct record *record
     if (status == STATUS_OK) {
         view->outcome.status = status_then(&record->decision, payment);
         memset(view->taken, 0, payment->legs_count * sizeof(view->taken[0]));
+        memset(view->refunded, 0, payment->legs_count * sizeof(view->refunded[0]));
         view->original_reference = TEXT("");
     }
     return status == STATUS_OK && payment_waited(wait->status) ? read_wait(txn, wait, command, view)
@@ -405,6 +407,7 @@ static enum status taken_fill(struct store_txn *txn, uint64_t seq, struct paymen
     for (uint32_t i = 0; i < legs_count; i++) {
         view->taken[i] = status == STATUS_OK ? followed.taken[i] - followed.pending[i] : 0;
         view->raised[i] = status == STATUS_OK ? followed.raised[i] : 0;
+        view->refunded[i] = status == STATUS_OK ? followed.refunded[i] - followed.refunding[i] : 0;
     }
     return STATUS_OK;
 }

@@ -46,6 +46,18 @@ static enum status names_fill(struct store_txn *txn, struct rule_shown *shown)
     return store_referred(status);
 }
 
+/* account: its number, or 0 for a mandate. */
+static enum status available_fill(struct store_txn *txn, uint64_t account, int64_t time_ns,
+                                  struct rule_shown *shown)
+{
+    uint8_t key[COUNTER_KEY_BYTES];
+    struct counter counter = {0};
+    const enum status status =
+        store_value(txn, TABLE_COUNTERS, counter_key(key, shown->rule.seq, account), &counter);
+    shown->available = counter_left(&counter, &shown->rule, time_ns);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 enum status read_rule_shown(struct store_txn *txn, const struct rule *rule, int64_t time_ns,
                             struct rule_shown *shown)
 {
@@ -57,17 +69,10 @@ enum status read_rule_shown(struct store_txn *txn, const struct rule *rule, int6
                             .currency = TEXT(""),
                             .live = live,
                             .resets_ns = live ? period_resets_ns(rule->per, time_ns) : INT64_MAX};
-    if (live && rule->holder != 0 && rule->has_max) {
-        uint8_t key[COUNTER_KEY_BYTES];
-        struct counter counter = {0};
-        const enum status status =
-            store_value(txn, TABLE_COUNTERS, counter_key(key, rule->seq, 0), &counter);
-        if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-            return status;
-        }
-        shown->available = counter_left(&counter, rule, time_ns);
-    }
-    return names_fill(txn, shown);
+    const enum status status = live && rule->holder != 0 && rule->has_max
+                                   ? available_fill(txn, 0, time_ns, shown)
+                                   : STATUS_OK;
+    return status == STATUS_OK ? names_fill(txn, shown) : status;
 }
 
 enum status read_rule_refusal(struct store_txn *txn, const struct decision *decision,
@@ -142,15 +147,21 @@ static bool is_seen(struct run *run, const struct rule *rule)
     return false;
 }
 
-static enum status rule_add(struct run *run, const struct rule *rule)
+/* account: NULL, or the one account whose rules are listed. */
+static enum status rule_add(struct run *run, const struct rule *rule, const struct account *account)
 {
     struct rule_shown shown;
     run->looked++;
     run->head.cursor = rule->seq;
-    if (!rule_is_live(rule, run->head.time_ns) || !is_seen(run, rule)) {
+    if (!rule_is_live(rule, run->head.time_ns) || !is_seen(run, rule) ||
+        (account != NULL && !rule_applies(rule, account))) {
         return STATUS_OK;
     }
-    const enum status status = read_rule_shown(run->txn, rule, run->head.time_ns, &shown);
+    enum status status = read_rule_shown(run->txn, rule, run->head.time_ns, &shown);
+    if (status == STATUS_OK && account != NULL) {
+        shown.of_account = true;
+        status = available_fill(run->txn, account->number, run->head.time_ns, &shown);
+    }
     if (status == STATUS_OK) {
         const size_t size_before = run->answer->size;
         rule_shown_write(run->answer, &shown);
@@ -159,7 +170,7 @@ static enum status rule_add(struct run *run, const struct rule *rule)
     return status;
 }
 
-static enum status in_force_list(struct run *run, uint64_t holder)
+static enum status in_force_list(struct run *run, uint64_t holder, const struct account *account)
 {
     struct in_force in_force;
     enum status status = in_force_read(run->txn, holder, &in_force);
@@ -170,11 +181,27 @@ static enum status in_force_list(struct run *run, uint64_t holder)
         }
         if (in_force.seqs[i] > run->query->cursor) {
             status = store_referred(read_rule(run->txn, in_force.seqs[i], &rule));
-            status = status == STATUS_OK ? rule_add(run, &rule) : status;
+            status = status == STATUS_OK ? rule_add(run, &rule, account) : status;
         }
     }
     run->head.cursor = 0;
     return status;
+}
+
+/* What an account has spent is visible only with the account, even to a holder or an approver. */
+static enum status account_rules_list(struct run *run)
+{
+    struct account account;
+    uint64_t number = 0;
+    enum status status = run_account(run, &number);
+    if (status == STATUS_OK && number == 0) {
+        run->head.code = CODE_NOT_FOUND;
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        status = store_referred(store_account(run->txn, number, &account));
+    }
+    return status == STATUS_OK ? in_force_list(run, 0, &account) : status;
 }
 
 static enum status mandates_list(struct run *run)
@@ -182,7 +209,7 @@ static enum status mandates_list(struct run *run)
     struct rule mandate;
     enum status status = mandate_next(run->txn, run->query->cursor, &mandate);
     while (status == STATUS_OK && !run_full(run)) {
-        status = rule_add(run, &mandate);
+        status = rule_add(run, &mandate, NULL);
         status = status == STATUS_OK ? mandate_next(run->txn, mandate.seq, &mandate) : status;
     }
     run->head.cursor = status == STATUS_OK ? run->head.cursor : 0;
@@ -200,7 +227,7 @@ enum status run_rule_list(struct run *run)
     }
     run->head.time_ns = query->now_ns > run->head.time_ns ? query->now_ns : run->head.time_ns;
     if (query->kind == QUERY_RULE_LIST) {
-        return in_force_list(run, 0);
+        return id.size == 0 ? in_force_list(run, 0, NULL) : account_rules_list(run);
     }
     if (id.size == 0) {
         return mandates_list(run);
@@ -209,5 +236,5 @@ enum status run_rule_list(struct run *run)
     if (status == STATUS_NOT_FOUND) {
         return STATUS_OK; /* which users there are is not everybody's business */
     }
-    return status == STATUS_OK ? in_force_list(run, holder) : status;
+    return status == STATUS_OK ? in_force_list(run, holder, NULL) : status;
 }

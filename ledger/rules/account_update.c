@@ -1,6 +1,6 @@
 /*
- * account.update: which changes of an account's state, overdraft and metadata are allowed. What is
- * so already is no change, whoever made it; so a retry is answered with what stands.
+ * account.update: which changes of an account's state, overdraft, metadata and tier are allowed.
+ * What is so already is no change, whoever made it; so a retry is answered with what stands.
  */
 #include "base/mutant.h"
 #include "base/text/json_same.h"
@@ -16,15 +16,26 @@ static struct text metadata_of(struct view *view, const struct account *account)
     return metadata.size > 0 || erased ? metadata : TEXT("{}");
 }
 
-/* Metadata has its own seq: else a stolen key could make every freeze with if_seq fail. */
+/* Metadata and tier have their own seqs, or a stolen key could fail every freeze with if_seq. */
 static bool changes_terms(const struct account_update *update, const struct account *account)
 {
     const struct overdraft *overdraft = &update->overdraft;
     const bool same_overdraft =
         overdraft->kind == account->overdraft_kind &&
         (overdraft->kind == OVERDRAFT_UNLIMITED || overdraft->limit == account->overdraft_limit);
-    return !update->has_metadata || (update->has_state && update->state != account->state) ||
+    return (!update->has_metadata && !update->has_tier) ||
+           (update->has_state && update->state != account->state) ||
            (update->has_overdraft && !same_overdraft);
+}
+
+/* Has the state, overdraft or tier changed since if_seq, and would the update change it again? */
+static bool is_late(const struct account_update *update, const struct account *account)
+{
+    const bool changes_tier = update->has_tier && !text_equal(update->tier, account_tier(account));
+    const bool changes = changes_terms(update, account);
+    return (changes && account->changed_seq > update->if_seq) ||
+           (changes_tier && account->tier_seq > update->if_seq) ||
+           ((changes || changes_tier) && account->seq > update->if_seq);
 }
 
 bool account_update_seen(struct view *view, const struct command *command, struct seen *seen)
@@ -44,6 +55,9 @@ bool account_update_seen(struct view *view, const struct command *command, struc
     }
     if (stands->has_metadata) {
         stands->metadata = metadata_of(view, &account);
+    }
+    if (stands->has_tier && !text_equal(stands->tier, account_tier(&account))) {
+        stands->has_tier = false; /* differs from the request, without borrowing from `account` */
     }
     seen->number = account.number;
     seen->code = CODE_OK;
@@ -68,8 +82,7 @@ enum code account_update_decide(struct view *view, const struct command *command
         decision->field = FIELD_OVERDRAFT;
         return CODE_AMOUNT_OUT_OF_RANGE;
     }
-    if (update->has_if_seq && changes_terms(update, &account) &&
-        account_changed_seq(&account) > update->if_seq) {
+    if (update->has_if_seq && is_late(update, &account)) {
         decision->field = FIELD_IF_SEQ;
         return CODE_CHANGED_MEANWHILE;
     }
@@ -111,6 +124,9 @@ void account_update_effect(struct view *view, const struct command *command,
     if (update->has_overdraft) {
         account.overdraft_kind = (uint8_t)update->overdraft.kind;
         account.overdraft_limit = update->overdraft.limit;
+    }
+    if (update->has_tier) {
+        account_tier_set(&account, update->tier, decision->seq);
     }
     state_account_put(view, &account);
 }

@@ -114,6 +114,7 @@ bool approval_end(struct view *view, uint64_t seq, struct command *end)
 static bool is_step_of(const struct payment *step, const struct payment *first)
 {
     bool same = step->kind == first->kind && step->force == first->force &&
+                step->all_captures == first->all_captures &&
                 step->legs_count == first->legs_count &&
                 step->has_effective_at == first->has_effective_at &&
                 step->effective_at_ns == first->effective_at_ns &&
@@ -259,7 +260,7 @@ void approval_effect(struct view *view, const struct payment *payment,
     } else if (wait->status != PAYMENT_PENDING) {
         state_due_delete(view, wait->ends_ns, wait->first_seq);
         if (payment_follows(payment)) {
-            original_settle(view, payment, wait->status == PAYMENT_APPROVED);
+            original_settle(view, payment, decision);
         }
     }
 }

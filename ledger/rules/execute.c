@@ -143,6 +143,7 @@ void account_open_effect(struct view *view, const struct command *command,
     assert(open->id.size > 0 && open->id.size < sizeof(account.id));
     assert(open->overdraft.limit < STORED_AMOUNT_LIMIT);
     memcpy(account.id, open->id.data, open->id.size);
+    account_tier_set(&account, open->tier, decision->seq);
     state_account_put(view, &account);
     currency.accounts_count++;
     state_currency_put(view, &currency);

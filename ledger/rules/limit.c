@@ -1,12 +1,13 @@
 /*
  * Decides whether a payment fits into all mandates and rules that cover it. Nothing is counted
- * before all of them have agreed, and nothing is ever given back.
+ * before all of them have agreed. Only ledger/rules/restore.c gives anything back.
  */
 #include "ledger/rules/limit.h"
 
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/system/clock.h"
+#include "ledger/model/level.h"
 #include "ledger/model/rule.h"
 
 struct share share_take(const struct rule *rule, const struct payment *payment, uint64_t *legs)
@@ -34,11 +35,14 @@ static uint64_t legs_covered(const struct rule *rule, const struct payment *paym
                              const struct plan *plan)
 {
     uint64_t legs = 0;
+    if (rule->exempt_forced &&
+        (payment->force || (payment->kind == KIND_REFUND && MUTANT("every-refund-exempt")))) {
+        return 0;
+    }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const struct account *debit = &plan->accounts[plan->side_account[2 * i]];
         const struct account *credit = &plan->accounts[plan->side_account[2 * i + 1]];
-        if (debit->currency == rule->currency &&
-            pattern_takes(name_text(&rule->debit), (struct text){debit->id, debit->id_size}) &&
+        if (rule_applies(rule, debit) &&
             pattern_takes(name_text(&rule->credit), (struct text){credit->id, credit->id_size})) {
             legs |= leg_bit(i);
         }
@@ -46,7 +50,7 @@ static uint64_t legs_covered(const struct rule *rule, const struct payment *paym
     return legs;
 }
 
-static uint64_t legs_moving(const struct payment *payment)
+uint64_t legs_moving(const struct payment *payment)
 {
     uint64_t legs = 0;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
@@ -72,6 +76,10 @@ static bool rule_allows(struct view *view, const struct rule *rule, const struct
         struct counter counter = {0};
         if (rule->per != PERIOD_PAYMENT) {
             state_counter(view, rule->seq, share.account, &counter);
+        }
+        if (MUTANT("tier-starts-afresh") && rule->has_tier &&
+            counter.changed_seq < plan->accounts[plan->side_account[2 * share.leg]].tier_seq) {
+            counter.used = 0;
         }
         const bool dated = MUTANT("limit-by-effective-time") && payment->has_effective_at;
         const u128 left = counter_left(&counter, rule,
@@ -205,9 +213,10 @@ void limits_count(struct view *view, const struct payment *payment, const struct
     }
 }
 
-uint32_t limits_counters_max(struct view *view, uint32_t legs_count)
+uint32_t limits_counters_max(struct view *view, uint32_t legs_count, uint32_t ends_count)
 {
     struct in_force rules;
     const bool any = view->count[TABLE_RULES] != 0 && state_in_force(view, 0, &rules);
-    return IN_FORCE_MAX + (any ? rules.count * legs_count : 0);
+    const bool restores = view_level(view) >= LEVEL_WALLET && view->count[TABLE_MANDATES] != 0;
+    return IN_FORCE_MAX * (1 + (restores ? ends_count : 0)) + (any ? rules.count * legs_count : 0);
 }

@@ -44,8 +44,12 @@ void limits_refuse_beyond(const struct beyond *beyond, struct decision *decision
 void limits_count(struct view *view, const struct payment *payment,
                   const struct decision *decision);
 
-/* How many counters the payments of one sender, with so many legs in all, may move. */
-uint32_t limits_counters_max(struct view *view, uint32_t legs_count);
+/* How many counters the payments of one sender, with so many legs in all, may move.
+ * ends_count: how many of them end a hold, and so may restore the mandates of other senders. */
+uint32_t limits_counters_max(struct view *view, uint32_t legs_count, uint32_t ends_count);
+
+/* A bit for each leg whose amount is not 0. */
+uint64_t legs_moving(const struct payment *payment);
 
 /* What one counter takes of a payment. */
 struct share {

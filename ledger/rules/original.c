@@ -17,7 +17,35 @@ struct original {
     int64_t time_ns;
     struct command command;
     struct followed followed;
+    /* Of a refund: the hold whose captures it draws on, which may be the original. NULL: none. */
+    struct followed *hold;
+    uint64_t hold_seq;
+    struct followed hold_room;
 };
+
+/* The hold is consulted at every level, so that `all_captures` is right for older holds too. */
+static void hold_find(struct view *view, const struct payment *payment, struct original *original)
+{
+    const struct payment *first = &original->command.payment;
+    original->hold = NULL;
+    if (payment->kind != KIND_REFUND || original->code != CODE_OK) {
+        return;
+    }
+    if (payment->all_captures && first->kind == KIND_HOLD) {
+        original->hold = &original->followed;
+        original->hold_seq = original->seq;
+    } else if (first->kind == KIND_CAPTURE && !MUTANT("capture-refund-skips-hold")) {
+        if (!state_payment_seq(view, &first->original, &original->hold_seq)) {
+            view_fail(view, STATUS_CORRUPT);
+            return;
+        }
+        original->hold = &original->hold_room;
+        state_followed(view, original->hold_seq, first->legs_count, original->hold);
+        if (original->hold->newest_seq < original->seq) {
+            view_fail(view, STATUS_CORRUPT); /* the hold's row lacks this capture */
+        }
+    }
+}
 
 /* False where there is none, or after an error of the view. */
 static bool original_find(struct view *view, const struct payment *payment,
@@ -41,13 +69,15 @@ static bool original_find(struct view *view, const struct payment *payment,
         payment_as_asked(&original->command.payment);
     }
     state_followed(view, seen.now_seq, original->command.payment.legs_count, &original->followed);
+    hold_find(view, payment, original);
     return view->error == STATUS_OK;
 }
 
-/* Payments and captures are refunded, once and for all; holds are captured, released and raised. */
+/* Payments and captures are refunded. Holds are captured, released, raised, or refunded with
+ * `all_captures`. */
 static bool is_of_kind(const struct payment *payment, const struct payment *original)
 {
-    return payment->kind == KIND_REFUND
+    return payment->kind == KIND_REFUND && !payment->all_captures
                ? payment_is_plain(original) || original->kind == KIND_CAPTURE
                : original->kind == KIND_HOLD;
 }
@@ -61,9 +91,17 @@ static struct leg leg_of(const struct payment *payment, const struct payment *or
                         .credit = payment->kind == KIND_REFUND ? debit : credit};
 }
 
+/* A refund of a hold or of a capture gets at most what the hold has captured and not refunded. */
 static u128 amount_left(const struct original *original, uint32_t leg)
 {
-    return followed_left(&original->followed, &original->command.payment, leg);
+    const struct followed *hold = original->hold;
+    const u128 left = followed_left(&original->followed, &original->command.payment, leg);
+    if (hold == NULL) {
+        return left;
+    }
+    const u128 captured = hold->taken[leg] + (MUTANT("held-is-refunded") ? left : 0);
+    const u128 unrefunded = captured > hold->refunded[leg] ? captured - hold->refunded[leg] : 0;
+    return hold == &original->followed || unrefunded < left ? unrefunded : left;
 }
 
 static int64_t end_of(const struct original *hold)
@@ -267,6 +305,9 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
         return refuse(decision, CODE_PAYMENT_NOT_FOUND, field);
     }
     const struct payment *first = &original.command.payment;
+    if (original.code == CODE_OK && payment->all_captures && first->kind != KIND_HOLD) {
+        return refuse(decision, CODE_ORIGINAL_DIFFERS, FIELD_ALL_CAPTURES);
+    }
     if (original.code != CODE_OK || !is_of_kind(payment, first)) {
         /* Who names a hold to be refunded means its capture. */
         if (original.followed.status == PAYMENT_CAPTURED || original.followed.capture_seq != 0) {
@@ -344,6 +385,29 @@ static void hold_take(struct view *view, const struct payment *payment, struct o
     }
 }
 
+/* Writes the original's row, and that of its hold if a refund has changed it. */
+static void original_put(struct view *view, struct original *original, uint64_t seq)
+{
+    if (original->hold != NULL) {
+        original->hold->refund_seq = seq;
+    }
+    if (original->hold == &original->hold_room) {
+        state_followed_put(view, original->hold_seq, original->hold);
+    }
+    state_followed_put(view, original->seq, &original->followed);
+}
+
+static void hold_refund(struct followed *hold, const struct payment *refund, bool pending)
+{
+    if (hold->capture_seq == 0 && hold->status == PAYMENT_CAPTURED) {
+        hold->capture_seq = hold->newest_seq; /* refunds may follow the one capture now */
+    }
+    for (uint32_t i = 0; i < refund->legs_count; i++) {
+        hold->refunded[i] += refund->legs[i].amount;
+        hold->refunding[i] += pending ? refund->legs[i].amount : 0;
+    }
+}
+
 void original_follow(struct view *view, const struct payment *payment, struct decision *decision)
 {
     struct original original;
@@ -353,41 +417,58 @@ void original_follow(struct view *view, const struct payment *payment, struct de
         return;
     }
     struct followed *followed = &original.followed;
+    const bool pending = decision->wait.status == PAYMENT_PENDING;
+    if (original.hold != NULL) {
+        hold_refund(original.hold, payment, pending);
+    }
     decision->follower_before = followed->newest_seq;
     followed->newest_seq = decision->seq;
-    for (uint32_t i = 0; payment->kind != KIND_RAISE && i < payment->legs_count; i++) {
+    const bool takes = payment->kind != KIND_RAISE && !payment->all_captures;
+    for (uint32_t i = 0; takes && i < payment->legs_count; i++) {
         /* Before an atomic batch is judged its refunds may add up to more than there is. */
         const u128 amount = payment_releases(payment) ? 0 : payment->legs[i].amount;
         const u128 taken = followed->taken[i] + amount;
         followed->taken[i] = taken < STORED_AMOUNT_LIMIT ? taken : STORED_AMOUNT_LIMIT - 1;
-        followed->pending[i] += decision->wait.status == PAYMENT_PENDING ? amount : 0;
+        followed->pending[i] += pending ? amount : 0;
     }
     if (payment->kind == KIND_RAISE) {
         hold_raise(view, payment, &original, decision);
     } else if (payment->kind != KIND_REFUND) {
         hold_take(view, payment, &original, decision->seq);
     }
-    state_followed_put(view, original.seq, followed);
+    original_put(view, &original, decision->seq);
 }
 
-void original_settle(struct view *view, const struct payment *refund, bool posted)
+/* False if less is pending than the refund has. */
+static bool pending_settle(const struct payment *refund, bool posted, u128 *taken, u128 *pending)
 {
+    for (uint32_t i = 0; i < refund->legs_count; i++) {
+        const u128 amount = refund->legs[i].amount;
+        if (amount > pending[i]) {
+            return false;
+        }
+        pending[i] -= amount;
+        taken[i] -= posted ? 0 : amount;
+    }
+    return true;
+}
+
+void original_settle(struct view *view, const struct payment *refund,
+                     const struct decision *decision)
+{
+    const bool posted = decision->wait.status == PAYMENT_APPROVED;
     struct original original;
     struct followed *followed = &original.followed;
-    if (!original_find(view, refund, &original) || followed->newest_seq == 0) {
+    if (!original_find(view, refund, &original) || followed->newest_seq == 0 ||
+        (!refund->all_captures &&
+         !pending_settle(refund, posted, followed->taken, followed->pending)) ||
+        (original.hold != NULL &&
+         !pending_settle(refund, posted || MUTANT("rejected-refund-stays"), original.hold->refunded,
+                         original.hold->refunding))) {
         view_fail(view, STATUS_CORRUPT);
         return;
     }
-    for (uint32_t i = 0; i < refund->legs_count; i++) {
-        const u128 amount = refund->legs[i].amount;
-        if (amount > followed->pending[i]) {
-            view_fail(view, STATUS_CORRUPT);
-            return;
-        }
-        followed->pending[i] -= amount;
-        followed->taken[i] -= posted ? 0 : amount;
-    }
-    state_followed_put(view, original.seq, followed);
+    original_put(view, &original, decision->seq);
 }
 
 bool original_gave_reference_back(struct view *view, uint64_t seq)

@@ -4,7 +4,8 @@
  *
  * The client names the original alone. The leader fills in the legs before the command goes into
  * the log, so that each record says by itself who paid whom how much; every node judges them
- * against the original anew. How much of each leg was taken stands in table `followed`.
+ * against the original anew. How much of each leg was taken stands in table `followed`. The
+ * row of a hold also adds up its own refunds (`all_captures`) and those of its captures.
  */
 #ifndef LEDGER_ORIGINAL_H
 #define LEDGER_ORIGINAL_H
@@ -31,7 +32,8 @@ void original_recall(struct view *view, const struct payment *payment, u128 held
 void original_follow(struct view *view, const struct payment *payment, struct decision *decision);
 
 /* A refund waits for approval no longer: what it has taken stays so only where it is posted. */
-void original_settle(struct view *view, const struct payment *refund, bool posted);
+void original_settle(struct view *view, const struct payment *refund,
+                     const struct decision *decision);
 
 /* Whether the payment that took seq came to nothing: its reference is free again. */
 bool original_gave_reference_back(struct view *view, uint64_t seq);

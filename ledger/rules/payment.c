@@ -13,6 +13,7 @@
 #include "ledger/rules/limit.h"
 #include "ledger/rules/original.h"
 #include "ledger/rules/period.h"
+#include "ledger/rules/restore.h"
 #include "ledger/rules/rights.h"
 #include "ledger/rules/sight.h"
 #include "ledger/rules/sweep.h"
@@ -498,7 +499,9 @@ void payment_create_effect(struct view *view, const struct command *command,
     if (payment->step != STEP_NONE) {
         return; /* all else was done when it began to wait */
     }
-    if (decision->counted.count > 0) {
+    if (payment_ends_hold(payment)) {
+        restore_limits(view, payment, plan->held, decision);
+    } else if (decision->counted.count > 0) {
         limits_count(view, payment, decision);
     }
     if (payment->has_reference) {

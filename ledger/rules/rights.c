@@ -92,7 +92,8 @@ bool account_open_allowed(struct view *view, const struct command *command, cons
     (void)view;
     const struct account_open *open = &command->account_open;
     return !open->debit_normal && open->overdraft.kind == OVERDRAFT_LIMIT &&
-           open->overdraft.limit == 0 && user_has_account(user, open->id);
+           open->overdraft.limit == 0 && user_has_account(user, open->id) &&
+           (open->tier.size == 0 || (user->may & MAY_TIER) != 0);
 }
 
 /* The permissions that a `pay` user needs for an update. */
@@ -100,7 +101,7 @@ static uint32_t may_needed(const struct account_update *update)
 {
     static const uint8_t by_state[] = {
         [ACCOUNT_OPEN] = MAY_UNFREEZE, [ACCOUNT_FROZEN] = MAY_FREEZE, [ACCOUNT_CLOSED] = MAY_CLOSE};
-    return update->has_state ? by_state[update->state] : 0U;
+    return (update->has_state ? by_state[update->state] : 0U) | (update->has_tier ? MAY_TIER : 0U);
 }
 
 /* Operators only freeze. Only an administrator reopens an account or changes its overdraft. */
@@ -121,7 +122,8 @@ bool account_update_allowed(struct view *view, const struct command *command,
                (user_has_account(user, exists ? text_of(account.id) : update->account.text) ||
                 (needed != 0 && MUTANT("may-reaches-foreign")));
     }
-    return update->has_state && update->state == ACCOUNT_FROZEN && !update->has_metadata;
+    return update->has_state && update->state == ACCOUNT_FROZEN && !update->has_metadata &&
+           !update->has_tier;
 }
 
 /*

@@ -217,6 +217,7 @@ void rule_create_effect(struct view *view, const struct command *command, struct
                         .currency = (uint32_t)create->currency.number,
                         .has_max = has_max,
                         .per = create->per,
+                        .restores = create->restores,
                         .max = has_max ? create->max : 0,
                         .giver = command->sender.user,
                         .until_ns = INT64_MAX};
@@ -231,8 +232,15 @@ void rule_create_effect(struct view *view, const struct command *command, struct
         rule.holder = user.number;
         rule.lent = lender_find(view, &command->sender, &user);
         rule.until_ns = create->has_until ? create->until_ns : INT64_MAX;
-    } else if (create->approvers.count > 0) {
-        approvers_set(view, create, &rule);
+    } else {
+        rule.exempt_forced = create->exempt_forced;
+        rule.has_tier = create->has_tier;
+        if (create->has_tier && create->tier.size > 0) {
+            name_set(&rule.tier, create->tier);
+        }
+        if (create->approvers.count > 0) {
+            approvers_set(view, create, &rule);
+        }
     }
     rule_put(view, &rule, decision);
 }

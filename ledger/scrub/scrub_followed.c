@@ -44,6 +44,49 @@ enum status scrub_follower(struct scrub *scrub, const struct store_row *row)
     return status;
 }
 
+/* The id of the hold whose captures a refund draws on. STATUS_NOT_FOUND: it refunds no capture. */
+static enum status refunded_hold(struct scrub *scrub, struct uuid *id)
+{
+    struct record record;
+    struct command command;
+    uint64_t seq = 0;
+    *id = scrub->command.payment.original;
+    if (scrub->command.payment.all_captures) {
+        return STATUS_OK;
+    }
+    enum status status = store_payment_seq(scrub->txn, id, &seq);
+    status = status == STATUS_OK ? store_command(scrub->txn, seq, &record, &command) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (command.kind != COMMAND_PAYMENT || command.payment.kind != KIND_CAPTURE) {
+        return STATUS_NOT_FOUND;
+    }
+    *id = command.payment.original;
+    return STATUS_OK;
+}
+
+enum status scrub_refund(struct scrub *scrub, const struct store_row *row)
+{
+    const struct decision *decision = &scrub->record.decision;
+    struct followed followed;
+    struct uuid id;
+    uint64_t seq = 0;
+    if (!payment_makes_entries(&scrub->command.payment, decision->code, decision->wait.status)) {
+        return STATUS_OK;
+    }
+    enum status status = refunded_hold(scrub, &id);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* scrub_follower checks the id */
+    }
+    status = store_payment_seq(scrub->txn, &id, &seq);
+    status = status == STATUS_OK ? store_followed(scrub->txn, seq, &followed) : status;
+    return status == STATUS_NOT_FOUND ||
+                   (status == STATUS_OK && followed.refund_seq < decision->seq)
+               ? scrub_wrong(scrub, row, "its hold does not show the refund")
+               : status;
+}
+
 /* As scrub_payment_at, of a payment that must have been posted. */
 static enum status posted_at(struct scrub *scrub, const struct store_row *row, uint64_t seq)
 {
@@ -71,7 +114,8 @@ enum status scrub_followed(struct scrub *scrub, const struct store_row *row, con
     const struct payment *payment = &scrub->command.payment;
     bool fits = payment->legs_count == followed.legs_count;
     for (uint32_t i = 0; fits && i < followed.legs_count; i++) {
-        fits = followed.taken[i] <= payment->legs[i].amount + followed.raised[i];
+        fits = followed.taken[i] <= payment->legs[i].amount + followed.raised[i] &&
+               followed.refunded[i] <= followed.taken[i];
     }
     if (!fits) {
         return scrub_wrong(scrub, row, "more was taken of the payment than it posted");

@@ -70,6 +70,8 @@ enum status MUST_CHECK scrub_wait_row(struct scrub *scrub, const struct store_ro
 enum status MUST_CHECK scrub_hold(struct scrub *scrub, const struct store_row *row);
 /* Of the posted payment in `record` and `command`, which follows another one: does that know it? */
 enum status MUST_CHECK scrub_follower(struct scrub *scrub, const struct store_row *row);
+/* Of a refund, or of the decision that ends its wait: the row of its hold, if it has one. */
+enum status MUST_CHECK scrub_refund(struct scrub *scrub, const struct store_row *row);
 /* Of the record in `record` and `command`: does it have its rows in the indexes by account? */
 enum status MUST_CHECK scrub_events_indexed(struct scrub *scrub, const struct store_row *row,
                                             uint64_t seq);

@@ -84,7 +84,8 @@ enum status scrub_account(struct scrub *scrub, const struct store_row *row, cons
     const struct account *account = value;
     const uint64_t number = account->number;
     uint64_t found = 0;
-    if (account->currency > scrub->now.currencies_count || account->metadata_seq > scrub->now.seq) {
+    if (account->currency > scrub->now.currencies_count || account->metadata_seq > scrub->now.seq ||
+        account->tier_seq > scrub->now.seq) {
         return scrub_wrong(scrub, row, "the row makes no sense");
     }
     const struct text id = {.data = account->id, .size = account->id_size};
@@ -136,8 +137,10 @@ enum status account_update_scrub(struct scrub *scrub, const struct store_row *ro
     const bool same = (!update->has_state || account.state == update->state) &&
                       (!update->has_overdraft || overdraft_is(&account, &update->overdraft));
     const bool behind =
-        update->has_metadata ? account.metadata_seq < seq : account.changed_seq < seq;
-    if (behind || (account.changed_seq <= seq && !same) ||
+        update->has_metadata ? account.metadata_seq < seq : account_changed_seq(&account) < seq;
+    const bool other_tier = update->has_tier && account.tier_seq <= seq &&
+                            !text_equal(account_tier(&account), update->tier);
+    if (behind || other_tier || (account.changed_seq <= seq && !same) ||
         (account.metadata_seq == seq && !update->has_metadata)) {
         return scrub_damage(scrub, TABLE_ACCOUNTS,
                             (struct text){.data = (const char *)&update->account.number, .size = 8},
@@ -249,6 +252,9 @@ enum status payment_create_scrub(struct scrub *scrub, const struct store_row *ro
     if (status == STATUS_OK && payment_waited(scrub->record.decision.wait.status)) {
         status = scrub_wait(scrub, row);
     }
+    if (status == STATUS_OK && payment->kind == KIND_REFUND) {
+        status = scrub_refund(scrub, row);
+    }
     if (status != STATUS_OK || payment->step != STEP_NONE) {
         return status == STATUS_OK ? sides_reached(scrub, row) : status;
     }
@@ -280,6 +286,7 @@ static bool terms_are(const struct account *account, const struct account_open *
 {
     return account->debit_normal == open->debit_normal &&
            account->currency == open->currency.number &&
+           (account->tier_seq > account->seq || text_equal(account_tier(account), open->tier)) &&
            (open->has_metadata ? account->metadata_seq != 0
                                : account->metadata_seq != account->seq) &&
            (account->changed_seq != 0 ||

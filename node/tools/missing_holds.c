@@ -126,21 +126,40 @@ static bool has_expired(struct missing *missing, const struct payment *capture, 
     }
     struct json_writer writer = missing_question(missing, "payment.list");
     json_field_uuid(&writer, "original", &capture->original);
-    json_field_unsigned(&writer, "limit", 1);
     const struct value *answer = missing_answer(missing, &writer);
     found = value_first(value_member(value_member(answer, "result"), "payments"));
+    while (found != NULL && text_equal(missing_text(found, "kind"), TEXT("refund"))) {
+        found = value_next(found);
+    }
     *expired = text_equal(missing_text(found, "status"), TEXT("expired"));
     return answer != NULL;
 }
 
-bool missing_capture_detach(struct missing *missing, uint64_t seq, struct payment *payment)
+static bool is_detached(const struct buffer *detached, const struct uuid *hold)
 {
-    bool expired = false;
+    const struct uuid *list = (const void *)detached->data;
+    bool found = false;
+    for (size_t i = 0; i < detached->size / sizeof(*list) && !found; i++) {
+        found = uuid_equal(&list[i], hold);
+    }
+    return found;
+}
+
+bool missing_capture_detach(struct missing *missing, struct buffer *detached, uint64_t seq,
+                            struct payment *payment)
+{
+    const char *kind = payment_kinds[payment->kind].name;
+    bool expired = payment->all_captures && is_detached(detached, &payment->original);
     if (payment->kind == KIND_CAPTURE && !has_expired(missing, payment, &expired)) {
         return false;
     }
     if (!expired) {
         return true;
+    }
+    write_bytes(detached, &payment->original, sizeof(payment->original));
+    if (detached->failed) {
+        (void)fprintf(stderr, "payledgerd: not enough memory to track the expired holds\n");
+        return false;
     }
     uint32_t count = 0;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
@@ -153,11 +172,12 @@ bool missing_capture_detach(struct missing *missing, uint64_t seq, struct paymen
     payment->legs_count = count;
     payment->short_form = count == 1;
     payment->has_amounts = false;
+    payment->force = false;
     char id[UUID_TEXT_BYTES];
     uuid_format(&payment->id, id);
     (void)fprintf(stderr,
-                  "payledgerd: seq %llu: the hold of capture %s has expired in the cluster: the "
-                  "capture comes back as a plain payment with the same id\n",
-                  (unsigned long long)seq, id);
+                  "payledgerd: seq %llu: the hold of %s %s has expired in the cluster: the "
+                  "%s comes back as a plain payment with the same id\n",
+                  (unsigned long long)seq, kind, id, kind);
     return true;
 }

@@ -25,12 +25,14 @@ struct name {
 struct terms {
     struct name name;
     bool is_changed; /* in either history */
-    bool is_asked;   /* the next three fields are the cluster's, or else those of the opening */
+    bool is_asked;   /* the next four fields are the cluster's, or else those of the opening */
+    char tier[TIER_BYTES_MAX + 1];
     bool debit_normal;
     uint8_t state; /* enum account_state */
     u128 overdraft;
     u128 overdraft_old; /* the highest that the lost payments had so far */
     bool is_opened;     /* by a request that was written */
+    bool is_retiered;   /* its tier was changed, in either history */
     u128 overdraft_raised;
     struct terms *lifted_next;
 };
@@ -46,7 +48,8 @@ struct live_rule {
     struct own_name id, debit, credit, currency;
     u128 max;
     uint64_t seq;
-    bool has_period, has_approvers;
+    bool has_period, has_approvers, has_tier, exempt_forced;
+    struct own_name tier;
     bool was_ended; /* in the old ledger */
     bool is_lifted;
     char params[RULE_PARAMS_BYTES]; /* the JSON members that create it, without the id */
@@ -123,6 +126,12 @@ static u128 limit_of(const struct overdraft *overdraft)
     return overdraft->kind == OVERDRAFT_UNLIMITED ? UNLIMITED : overdraft->limit;
 }
 
+static void tier_take(struct terms *terms, struct text tier)
+{
+    (void)snprintf(terms->tier, sizeof(terms->tier), "%.*s", (int)tier.size,
+                   tier.size > 0 ? tier.data : "");
+}
+
 static bool rule_covers(const struct live_rule *rule, const struct leg *leg)
 {
     return leg->amount > 0 && text_equal(name_text(&rule->currency), leg->currency.text) &&
@@ -154,6 +163,8 @@ static void member_copy(struct live_rule *rule, const char *name, const struct v
     params_add(rule, ",\"", text_of(name), "\":");
     if (value_kind(value) == VALUE_STRING) {
         params_add(rule, "\"", value_text(value), "\"");
+    } else if (value_kind(value) == VALUE_BOOLEAN) {
+        params_add(rule, "true", TEXT(""), ""); /* a rule omits what is false */
     } else if (value_kind(value) == VALUE_ARRAY) {
         for (const struct value *id = value_first(value); id != NULL; id = value_next(id)) {
             params_add(rule, id == value_first(value) ? "[\"" : "\"", value_text(id),
@@ -166,8 +177,9 @@ static void member_copy(struct live_rule *rule, const char *name, const struct v
 
 static void rule_take(struct live_rule *rule, const struct value *row)
 {
-    static const char *const members[] = {"debit", "credit",    "currency", "max",
-                                          "per",   "approvers", "need",     "within_seconds"};
+    static const char *const members[] = {"debit",    "credit",        "currency", "max",
+                                          "per",      "approvers",     "need",     "within_seconds",
+                                          "restores", "exempt_forced", "tier"};
     const struct value *created = value_member(row, "created_seq");
     int64_t seq = 0;
     name_take(&rule->id, row, "id");
@@ -178,6 +190,9 @@ static void rule_take(struct live_rule *rule, const struct value *row)
     rule->seq = created != NULL && value_integer(created, &seq) ? (uint64_t)seq : 0;
     rule->has_period = !text_equal(missing_text(row, "per"), text_of(period_names[PERIOD_PAYMENT]));
     rule->has_approvers = value_member(row, "approvers") != NULL;
+    rule->exempt_forced = value_member(row, "exempt_forced") != NULL;
+    rule->has_tier = value_member(row, "tier") != NULL;
+    name_take(&rule->tier, row, "tier");
     for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
         const struct value *value = value_member(row, members[i]);
         if (value != NULL) {
@@ -215,12 +230,13 @@ static bool period_read(struct obstacles *obstacles)
 static void account_event_take(void *data, const struct value *event)
 {
     struct obstacles *obstacles = data;
+    const bool updates = text_equal(missing_text(event, "type"), TEXT("account.updated"));
     struct terms *terms = terms_find(obstacles, missing_text(event, "id"), true);
     if (terms != NULL) {
         terms->is_changed = true;
+        terms->is_retiered = terms->is_retiered || (updates && value_member(event, "tier") != NULL);
     }
-    if (text_equal(missing_text(event, "type"), TEXT("account.updated")) &&
-        value_member(event, "overdraft") != NULL) {
+    if (updates && value_member(event, "overdraft") != NULL) {
         obstacles->needs_history = true;
     }
 }
@@ -309,6 +325,7 @@ bool obstacles_note(struct obstacles *obstacles, const struct command *command)
         terms = terms_find(obstacles, open->id, true);
         if (terms != NULL) {
             terms->debit_normal = open->debit_normal;
+            tier_take(terms, open->tier);
             terms->overdraft = limit_of(&open->overdraft);
             terms->overdraft_old = terms->overdraft;
         }
@@ -317,6 +334,7 @@ bool obstacles_note(struct obstacles *obstacles, const struct command *command)
         if (terms != NULL) {
             const u128 limit = update->has_overdraft ? limit_of(&update->overdraft) : 0;
             terms->is_changed = true;
+            terms->is_retiered = terms->is_retiered || update->has_tier;
             terms->overdraft_old = limit > terms->overdraft_old ? limit : terms->overdraft_old;
         }
     }
@@ -366,6 +384,7 @@ static void terms_ask(struct obstacles *obstacles, struct terms *terms)
     const struct text state = missing_text(row, "state");
     terms->debit_normal = text_equal(missing_text(row, "normal"), TEXT("debit"));
     terms->overdraft = amount_of(row, "overdraft");
+    tier_take(terms, missing_text(row, "tier"));
     terms->state = text_equal(state, text_of(account_state_names[ACCOUNT_FROZEN])) ? ACCOUNT_FROZEN
                    : text_equal(state, text_of(account_state_names[ACCOUNT_CLOSED]))
                        ? ACCOUNT_CLOSED
@@ -423,10 +442,20 @@ static void account_lift(struct passage *passage, struct text id, bool is_credit
     }
 }
 
+/* The account if it has the rule's tier in the cluster, where a lost change of tier is absent. */
+static const struct terms *terms_of_tier(struct obstacles *obstacles, const struct live_rule *rule,
+                                         struct text id)
+{
+    struct terms *terms = terms_find(obstacles, id, true);
+    if (terms != NULL && !terms->is_asked) {
+        terms_ask(obstacles, terms);
+    }
+    return terms != NULL && text_equal(text_of(terms->tier), name_text(&rule->tier)) ? terms : NULL;
+}
+
 /*
- * The cluster does not report how much of a rule an account has used. Usage before the common seq
- * left room for the lost payments, unless the rule was ended for them or new payments have taken
- * that room.
+ * Usage before the common seq left room for the lost payments, unless the rule was ended for them,
+ * new payments have taken that room, or the account had another tier.
  */
 static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
                             const struct payment *payment)
@@ -435,7 +464,12 @@ static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
     bool rejects = false;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const struct leg *leg = &payment->legs[i];
-        if (!rule_covers(rule, leg)) {
+        if (!rule_covers(rule, leg) || (rule->exempt_forced && payment->force)) {
+            continue;
+        }
+        const struct terms *terms =
+            rule->has_tier ? terms_of_tier(obstacles, rule, leg->debit.text) : NULL;
+        if (rule->has_tier && terms == NULL) {
             continue;
         }
         u128 sum = 0;
@@ -449,8 +483,9 @@ static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
         if (usage != NULL) {
             usage->sum += leg->amount;
             sum = usage->sum;
-            rejects =
-                rejects || (rule->seq <= obstacles->common && (rule->was_ended || usage->has_new));
+            rejects = rejects ||
+                      (rule->seq <= obstacles->common && (rule->was_ended || usage->has_new ||
+                                                          (terms != NULL && terms->is_retiered)));
         }
         rejects = rejects || sum > rule->max;
     }

@@ -37,12 +37,14 @@ struct requests {
     uint64_t written, left_out, alike;
     struct since since;
     struct obstacles *obstacles;
-    struct buffer waited;  /* struct waited_refund */
-    struct buffer dropped; /* for missing_amounts_fix */
+    struct buffer waited;   /* struct waited_refund */
+    struct buffer dropped;  /* for missing_amounts_fix */
+    struct buffer detached; /* for missing_capture_detach */
 };
 
 struct waited_refund {
     struct uuid id, original;
+    bool all_captures; /* then it may have taken from any capture */
 };
 
 static void request_print(struct requests *requests, FILE *out)
@@ -150,7 +152,7 @@ static bool had_less_left(const struct requests *requests, const struct payment 
     const struct waited_refund *list = (const void *)requests->waited.data;
     bool found = requests->waited.failed;
     for (size_t i = 0; i < requests->waited.size / sizeof(*list) && !found; i++) {
-        found = uuid_equal(&list[i].original, &refund->original) &&
+        found = (list[i].all_captures || uuid_equal(&list[i].original, &refund->original)) &&
                 !uuid_equal(&list[i].id, &refund->id);
     }
     return found;
@@ -179,7 +181,9 @@ static void together_add(struct requests *requests, uint64_t seq, const struct c
     }
     struct json_writer writer = json_writer_of(&requests->together);
     if (again.payment.kind == KIND_REFUND && !again.payment.has_amounts) {
-        again.payment.has_amounts = had_less_left(requests, &again.payment);
+        /* With all_captures, more may be left now: the cluster may have captured more since. */
+        again.payment.has_amounts =
+            again.payment.all_captures || had_less_left(requests, &again.payment);
     }
     command_params_write(&writer, &again);
     requests->together_count++;
@@ -247,7 +251,8 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
     if (way == BACK_LASTING) {
         missing_hold_lengthen(&again.payment);
     }
-    if (way == BACK_AS_ASKED && !missing_capture_detach(requests->missing, seq, &again.payment)) {
+    if (way == BACK_AS_ASKED &&
+        !missing_capture_detach(requests->missing, &requests->detached, seq, &again.payment)) {
         requests->failed = true;
         return;
     }
@@ -334,7 +339,8 @@ static void waited_use(struct requests *requests, const struct decision *decisio
     char id[UUID_TEXT_BYTES];
     uuid_format(&command->payment.id, id);
     if (command->payment.kind == KIND_REFUND) {
-        const struct waited_refund refund = {command->payment.id, command->payment.original};
+        const struct waited_refund refund = {command->payment.id, command->payment.original,
+                                             command->payment.all_captures};
         write_bytes(&requests->waited, &refund, sizeof(refund));
     }
     if (decision->wait.status == PAYMENT_APPROVED) {
@@ -410,6 +416,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     buffer_init(&requests.request, MESSAGE_BYTES_MAX);
     buffer_init(&requests.waited, MESSAGE_BYTES_MAX);
     buffer_init(&requests.dropped, MESSAGE_BYTES_MAX);
+    buffer_init(&requests.detached, MESSAGE_BYTES_MAX);
     /* Less than a message, for what is around it. */
     buffer_init(&requests.together, MESSAGE_BYTES_MAX - AROUND_BYTES);
     enum exit_status status = since_read(&requests.since, missing, common, last);
@@ -435,6 +442,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     buffer_deinit(&requests.request);
     buffer_deinit(&requests.waited);
     buffer_deinit(&requests.dropped);
+    buffer_deinit(&requests.detached);
     buffer_deinit(&requests.together);
     *written = requests.written;
     return status != EXIT_DONE                        ? status

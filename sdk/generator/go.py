@@ -12,7 +12,10 @@ PLAIN = {"string": "string", "uuid": "string", "integer": "int64", "scale": "int
          "boolean": "bool", "date-time": "time.Time", "amount": "*Amount", "any": "any",
          "overdraft": "Overdraft", "Metadata": "Metadata", "Point": "Point"}
 # Optional parameters in which zero or false means the same as absence. Others are pointers.
-ZERO_IS_ABSENT = {"limit", "min_seq", "stale", "wait", "force", "keep", "up_to", "set", "final"}
+ZERO_IS_ABSENT = {"limit", "min_seq", "stale", "wait", "force", "keep", "up_to", "set", "final",
+                  "all_captures", "restores", "exempt_forced"}
+# Strings in which "" differs from absence.
+EMPTY_IS_A_VALUE = {"tier"}
 PREFIXES = {"ErrorCode": "Code", "EventType": "Event", "PaymentStatus": "Status",
             "PaymentKind": "Kind", "ClockState": "Clock"}
 EVENT_METHODS = """
@@ -63,6 +66,8 @@ def field_type(field: str, member: Schema, required: bool, given: bool) -> str:
     if kind in ("integer", "scale", "boolean"):
         optional = given and not required and field not in ZERO_IS_ABSENT
         return "*" * (optional or is_nullable(member)) + text
+    if field in EMPTY_IS_A_VALUE:
+        return "*" + text
     if kind == "date-time":
         return "*" * (not given and (not required or is_nullable(member))) + text
     return "*" * ("properties" in SCHEMAS.get(kind, {}) and not required) + text

@@ -21,7 +21,7 @@ LEGS = "debit credit amount currency legs up_to total conditions" + ANY_PAYMENT
 # name: (required fields, optional fields, whether it must end as posted, summary)
 WRAPPERS = {
     "pay": ("id", LEGS, True, "Posts a payment. It returns only once the payment is posted"),
-    "refund": ("id refund", "amount amounts force" + ANY_PAYMENT, True,
+    "refund": ("id refund", "amount amounts force" + ANY_PAYMENT + " all_captures", True,
                "Refunds a payment, in full by default. It returns only once the refund is posted"),
     "hold": ("id hold_seconds", LEGS, False,
              "Reserves money. A replay reports the hold's current status"),

@@ -118,7 +118,7 @@ func (s AccountService) Sum(ctx context.Context, params AccountSumParams) (*Acco
 	}
 }
 
-// Update calls account.update. Changes an account's state, overdraft or metadata; safe to retry.
+// Update calls account.update. Changes an account's state, overdraft, metadata or tier; safe to retry.
 func (s AccountService) Update(ctx context.Context, params AccountUpdateParams) (*AccountUpdateResult, error) {
 	return invoke[AccountUpdateResult](ctx, s.client, "account.update", params)
 }
@@ -319,7 +319,7 @@ func (s RuleService) End(ctx context.Context, params RuleEndParams) (*RuleEndRes
 	return invoke[RuleEndResult](ctx, s.client, "rule.end", params)
 }
 
-// List calls rule.list. Lists active rules.
+// List calls rule.list. Lists active rules, or those of one account with their remaining limits.
 func (s RuleService) List(ctx context.Context, params RuleListParams) *List[Rule, RuleListResult] {
 	return newList(ctx, s.client, "rule.list", params, func(page *RuleListResult) ([]Rule, string, bool) {
 		return page.Rules, page.Cursor, page.Cursor == ""

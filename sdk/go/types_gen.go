@@ -184,10 +184,12 @@ type Event struct {
 	Overdraft         Overdraft     `json:"overdraft,omitempty"`
 	Metadata          Metadata      `json:"metadata,omitempty"`
 	MetadataErased    bool          `json:"metadata_erased,omitempty"`
+	Tier              *string       `json:"tier,omitempty"`
 	Kind              PaymentKind   `json:"kind,omitempty"`
 	Original          string        `json:"original,omitempty"`
 	Force             bool          `json:"force,omitempty"`
 	Keep              bool          `json:"keep,omitempty"`
+	AllCaptures       bool          `json:"all_captures,omitempty"`
 	PendingSeq        int64         `json:"pending_seq,omitempty"`
 	Approvals         []Approval    `json:"approvals,omitempty"`
 	EndsAt            *time.Time    `json:"ends_at,omitempty"`
@@ -220,9 +222,11 @@ type Event struct {
 	Max         *Amount    `json:"max,omitempty"`
 	// Per: one of payment, day, month, total
 	Per           string     `json:"per,omitempty"`
+	Restores      bool       `json:"restores,omitempty"`
 	Approvers     []string   `json:"approvers,omitempty"`
 	Need          int64      `json:"need,omitempty"`
 	WithinSeconds int64      `json:"within_seconds,omitempty"`
+	ExemptForced  bool       `json:"exempt_forced,omitempty"`
 	Record        int64      `json:"record,omitempty"`
 	RecordTime    *time.Time `json:"record_time,omitempty"`
 	ClosedBefore  *time.Time `json:"closed_before,omitempty"`
@@ -323,6 +327,8 @@ type BatchItem struct {
 	Keep bool `json:"keep,omitempty"`
 	// Raise: id of a hold: adds amounts to it, or extends it by hold_seconds
 	Raise string `json:"raise,omitempty"`
+	// AllCaptures: with refund: it names a hold, and refunds from all its captures
+	AllCaptures bool `json:"all_captures,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -379,7 +385,7 @@ type LegResult struct {
 	Raised *Amount `json:"raised,omitempty"`
 	// Captured: the part of a hold that was captured
 	Captured *Amount `json:"captured,omitempty"`
-	// Refunded: the part that has been refunded
+	// Refunded: the part that has been refunded; of a hold, from all its captures
 	Refunded *Amount `json:"refunded,omitempty"`
 }
 
@@ -659,6 +665,8 @@ type Account struct {
 	State string `json:"state,omitempty"`
 	// Overdraft: overdraft limit
 	Overdraft Overdraft `json:"overdraft,omitempty"`
+	// Tier: selects the rules with this tier; omitted if it has none
+	Tier *string `json:"tier,omitempty"`
 	// Posted: balance on the normal side
 	Posted *Amount `json:"posted"`
 	// Held: outgoing holds; omitted with effective_before
@@ -675,7 +683,7 @@ type Account struct {
 	CreditsHeld *Amount `json:"credits_held,omitempty"`
 	// Entries: number of entries in the account's history; omitted with effective_before
 	Entries int64 `json:"entries"`
-	// ChangedSeq: seq of the latest change to its state or overdraft
+	// ChangedSeq: seq of the latest change to its state, overdraft or tier
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// MetadataSeq: seq of the latest change of its metadata
 	MetadataSeq int64 `json:"metadata_seq,omitempty"`
@@ -727,6 +735,8 @@ type Mandate struct {
 	Max *Amount `json:"max,omitempty"`
 	// Per: the period that max applies to; one of payment, day, month, total
 	Per string `json:"per,omitempty"`
+	// Restores: true: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
 	// Giver: the user who delegated the permission; omitted if an administrator granted it
 	Giver string `json:"giver,omitempty"`
 	// Until: when it expires; null: never
@@ -761,6 +771,16 @@ type Rule struct {
 	Need int64 `json:"need,omitempty"`
 	// WithinSeconds: seconds allowed for approval
 	WithinSeconds int64 `json:"within_seconds,omitempty"`
+	// Restores: true: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
+	// ExemptForced: true: it neither counts nor refuses forced refunds
+	ExemptForced bool `json:"exempt_forced,omitempty"`
+	// Tier: it limits only accounts of this tier; empty: those without one
+	Tier *string `json:"tier,omitempty"`
+	// Available: rule.list with account: the remaining limit of that account
+	Available *Amount `json:"available,omitempty"`
+	// ResetsAt: rule.list with account: when the limit resets; null: never
+	ResetsAt *time.Time `json:"resets_at,omitempty"`
 	// Ended: true: it is no longer active
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
@@ -779,6 +799,8 @@ type Payment struct {
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
+	// AllCaptures: true: a refund whose original is a hold
+	AllCaptures bool `json:"all_captures,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -832,6 +854,8 @@ type BatchResult struct {
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
+	// AllCaptures: true: a refund whose original is a hold
+	AllCaptures bool `json:"all_captures,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -898,6 +922,8 @@ type SimulatedItem struct {
 	Keep bool `json:"keep,omitempty"`
 	// Raise: id of a hold: adds amounts to it, or extends it by hold_seconds
 	Raise string `json:"raise,omitempty"`
+	// AllCaptures: with refund: it names a hold, and refunds from all its captures
+	AllCaptures bool `json:"all_captures,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -928,6 +954,8 @@ type Simulated struct {
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
+	// AllCaptures: true: a refund whose original is a hold
+	AllCaptures bool `json:"all_captures,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
 	Approvals []Approval `json:"approvals,omitempty"`
 	// EndsAt: hold, raise or pending payment: when it expires
@@ -970,6 +998,8 @@ type AccountOpenResult struct {
 	State string `json:"state"`
 	// Overdraft: overdraft limit
 	Overdraft Overdraft `json:"overdraft"`
+	// Tier: selects the rules with this tier; omitted if it has none
+	Tier *string `json:"tier,omitempty"`
 	// Posted: balance on the normal side
 	Posted *Amount `json:"posted"`
 	// Held: outgoing holds
@@ -986,7 +1016,7 @@ type AccountOpenResult struct {
 	CreditsHeld *Amount `json:"credits_held"`
 	// Entries: number of entries in the account's history
 	Entries int64 `json:"entries"`
-	// ChangedSeq: seq of the latest change to its state or overdraft
+	// ChangedSeq: seq of the latest change to its state, overdraft or tier
 	ChangedSeq int64 `json:"changed_seq"`
 	// MetadataSeq: seq of the latest change of its metadata
 	MetadataSeq int64 `json:"metadata_seq,omitempty"`
@@ -1020,6 +1050,8 @@ type PaymentCreateResult struct {
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
+	// AllCaptures: true: a refund whose original is a hold
+	AllCaptures bool `json:"all_captures,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -1070,6 +1102,8 @@ type AccountUpdateResult struct {
 	State string `json:"state"`
 	// Overdraft: overdraft limit
 	Overdraft Overdraft `json:"overdraft"`
+	// Tier: selects the rules with this tier; omitted if it has none
+	Tier *string `json:"tier,omitempty"`
 	// Posted: balance on the normal side
 	Posted *Amount `json:"posted"`
 	// Held: outgoing holds
@@ -1086,7 +1120,7 @@ type AccountUpdateResult struct {
 	CreditsHeld *Amount `json:"credits_held"`
 	// Entries: number of entries in the account's history
 	Entries int64 `json:"entries"`
-	// ChangedSeq: seq of the latest change to its state or overdraft
+	// ChangedSeq: seq of the latest change to its state, overdraft or tier
 	ChangedSeq int64 `json:"changed_seq"`
 	// MetadataSeq: seq of the latest change of its metadata
 	MetadataSeq int64 `json:"metadata_seq,omitempty"`
@@ -1264,6 +1298,8 @@ type MandateCreateResult struct {
 	Max *Amount `json:"max,omitempty"`
 	// Per: the period that max applies to; one of payment, day, month, total
 	Per string `json:"per,omitempty"`
+	// Restores: true: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
 	// Giver: the user who delegated the permission; omitted if an administrator granted it
 	Giver string `json:"giver,omitempty"`
 	// Until: when it expires; null: never
@@ -1302,6 +1338,8 @@ type MandateEndResult struct {
 	Max *Amount `json:"max,omitempty"`
 	// Per: the period that max applies to; one of payment, day, month, total
 	Per string `json:"per,omitempty"`
+	// Restores: true: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
 	// Giver: the user who delegated the permission; omitted if an administrator granted it
 	Giver string `json:"giver,omitempty"`
 	// Until: when it expires; null: never
@@ -1344,6 +1382,16 @@ type RuleCreateResult struct {
 	Need int64 `json:"need,omitempty"`
 	// WithinSeconds: seconds allowed for approval
 	WithinSeconds int64 `json:"within_seconds,omitempty"`
+	// Restores: true: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
+	// ExemptForced: true: it neither counts nor refuses forced refunds
+	ExemptForced bool `json:"exempt_forced,omitempty"`
+	// Tier: it limits only accounts of this tier; empty: those without one
+	Tier *string `json:"tier,omitempty"`
+	// Available: rule.list with account: the remaining limit of that account
+	Available *Amount `json:"available,omitempty"`
+	// ResetsAt: rule.list with account: when the limit resets; null: never
+	ResetsAt *time.Time `json:"resets_at,omitempty"`
 	// Ended: true: it is no longer active
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
@@ -1378,6 +1426,16 @@ type RuleEndResult struct {
 	Need int64 `json:"need,omitempty"`
 	// WithinSeconds: seconds allowed for approval
 	WithinSeconds int64 `json:"within_seconds,omitempty"`
+	// Restores: true: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
+	// ExemptForced: true: it neither counts nor refuses forced refunds
+	ExemptForced bool `json:"exempt_forced,omitempty"`
+	// Tier: it limits only accounts of this tier; empty: those without one
+	Tier *string `json:"tier,omitempty"`
+	// Available: rule.list with account: the remaining limit of that account
+	Available *Amount `json:"available,omitempty"`
+	// ResetsAt: rule.list with account: when the limit resets; null: never
+	ResetsAt *time.Time `json:"resets_at,omitempty"`
 	// Ended: true: it is no longer active
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
@@ -1512,6 +1570,8 @@ type AccountGetResult struct {
 	State string `json:"state,omitempty"`
 	// Overdraft: overdraft limit
 	Overdraft Overdraft `json:"overdraft,omitempty"`
+	// Tier: selects the rules with this tier; omitted if it has none
+	Tier *string `json:"tier,omitempty"`
 	// Posted: balance on the normal side
 	Posted *Amount `json:"posted"`
 	// Held: outgoing holds; omitted with effective_before
@@ -1528,7 +1588,7 @@ type AccountGetResult struct {
 	CreditsHeld *Amount `json:"credits_held,omitempty"`
 	// Entries: number of entries in the account's history; omitted with effective_before
 	Entries int64 `json:"entries"`
-	// ChangedSeq: seq of the latest change to its state or overdraft
+	// ChangedSeq: seq of the latest change to its state, overdraft or tier
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// MetadataSeq: seq of the latest change of its metadata
 	MetadataSeq int64 `json:"metadata_seq,omitempty"`
@@ -1667,6 +1727,8 @@ type PaymentApproveResult struct {
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
+	// AllCaptures: true: a refund whose original is a hold
+	AllCaptures bool `json:"all_captures,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -1719,6 +1781,8 @@ type PaymentGetResult struct {
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
+	// AllCaptures: true: a refund whose original is a hold
+	AllCaptures bool `json:"all_captures,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -1969,6 +2033,8 @@ type AccountOpenParams struct {
 	Overdraft Overdraft `json:"overdraft,omitempty"`
 	// Metadata: any JSON object, stored as given
 	Metadata Metadata `json:"metadata,omitempty"`
+	// Tier: selects the rules with this tier; default: none
+	Tier *string `json:"tier,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2024,6 +2090,8 @@ type PaymentCreateParams struct {
 	Keep bool `json:"keep,omitempty"`
 	// Raise: id of a hold: adds amounts to it, or extends it by hold_seconds
 	Raise string `json:"raise,omitempty"`
+	// AllCaptures: with refund: it names a hold, and refunds from all its captures
+	AllCaptures bool `json:"all_captures,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2058,6 +2126,8 @@ type AccountUpdateParams struct {
 	IfSeq *int64 `json:"if_seq,omitempty"`
 	// Metadata: replaces all of its metadata; {} removes it
 	Metadata Metadata `json:"metadata,omitempty"`
+	// Tier: selects the rules with this tier; empty: none
+	Tier *string `json:"tier,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2175,6 +2245,8 @@ type MandateCreateParams struct {
 	Per string `json:"per,omitempty"`
 	// Until: when the mandate expires
 	Until time.Time `json:"until,omitempty"`
+	// Restores: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2213,6 +2285,12 @@ type RuleCreateParams struct {
 	Need *int64 `json:"need,omitempty"`
 	// WithinSeconds: seconds allowed for approval; default 86400
 	WithinSeconds *int64 `json:"within_seconds,omitempty"`
+	// Restores: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
+	// ExemptForced: neither count nor refuse forced refunds
+	ExemptForced bool `json:"exempt_forced,omitempty"`
+	// Tier: limit only accounts of this tier; empty: those without one
+	Tier *string `json:"tier,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2314,6 +2392,8 @@ type RuleListParams struct {
 	MinSeq int64 `json:"min_seq,omitempty"`
 	// Stale: read this node's local state, which may be stale
 	Stale bool `json:"stale,omitempty"`
+	// Account: list only the rules that limit this account, with available and resets_at
+	Account string `json:"account,omitempty"`
 }
 
 // PeriodGetParams has the parameters of period.get.
@@ -2725,6 +2805,8 @@ type RefundParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// AllCaptures: with refund: it names a hold, and refunds from all its captures
+	AllCaptures bool `json:"all_captures,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.

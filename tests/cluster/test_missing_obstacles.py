@@ -175,15 +175,43 @@ async def a_capture_outlives_its_hold(run):
     loss.seq = (await loss.client.call("payment.create", hold))["seq"]
     await loss.send({"id": new_id(), "capture": hold["id"], "amount": "40"})
     await loss.send({"id": new_id(), "refund": loss.paid[0]["id"], "amount": "15"})
+    await loss.send({"id": new_id(), "refund": hold["id"], "all_captures": True, "amount": "5"})
     new, _ = await loss.restored()
 
     async def expired():
         return (await loss.client.call("payment.get", {"id": hold["id"]}))["status"] == "expired"
     await wait_until("the hold to expire", 10, expired)
     for _ in range(2):
-        assert send(new, loss.requests(new).stdout) == (2, 0)
+        assert send(new, loss.requests(new).stdout) == (3, 0)
         await loss.check_posted()
-        assert await posted(loss.client, loss.shop) == 25
+        assert await posted(loss.client, loss.shop) == 20
+
+
+@case(60)
+async def a_refund_of_a_hold_keeps_its_amount_and_only_the_right_tier_is_lifted(run):
+    loss = await Loss.make(run)
+    account = await loss.book.customer(loss.client, 1000)
+    await loss.rule("basic", account, 250, "total", tier="", restores=True)
+    await loss.rule("other", account, 1, "total", tier="other")
+    hold = payment(account, loss.shop, 100, hold_seconds=600)
+    loss.seq = (await loss.client.call("payment.create", hold))["seq"]
+    await loss.update(account, tier="gold")
+    await loss.pay(account, 200)
+    await loss.send({"id": new_id(), "capture": hold["id"], "amount": "30", "keep": True})
+    await loss.send({"id": new_id(), "refund": hold["id"], "all_captures": True})
+    new, changes = await loss.restored()
+    assert '"tier":"gold"' in changes, changes
+    await loss.client.call("payment.create",
+                           {"id": new_id(), "capture": hold["id"], "amount": "7", "keep": True})
+    requests = loss.requests(new).stdout
+    for _ in range(2):
+        assert send(new, requests)[1] == 0, requests
+        await loss.check_posted()
+        assert await posted(loss.client, loss.shop) == 207
+    assert send(new, loss.requests(new).stdout)[1] == 0
+    rules = (await loss.client.call("rule.list"))["rules"]
+    assert [(one["id"][:5], one["tier"], one.get("restores")) for one in rules] == \
+        [("other", "other", None), ("basic", "", True)], rules
 
 
 @case(60)

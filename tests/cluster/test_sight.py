@@ -115,7 +115,7 @@ QUESTIONS = {
     "mandate.list": [{}, {"holder": "boss"}],
     "rule.create": [{"id": "boss", "debit": "bank", "currency": "EUR", "max": "1000"}],
     "rule.end": [{"id": "boss"}],
-    "rule.list": [{}],
+    "rule.list": [{}, {"account": "carol"}, {"account": "shop"}, {"account": "bank"}],
     "metadata.erase": [{"record": seq, "record_time": "2026-01-01T00:00:00Z"} for seq in (9, 999)],
     "access.set": [{"closed": True}],
     "session.login": [{"key": key_of("carol")}],

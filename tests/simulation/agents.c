@@ -8,6 +8,7 @@ enum { STANDING_MAX = 6 };
 
 static struct model_grant grants[MODEL_RULES]; /* by id */
 static int made, ended;
+static bool hired;
 
 /* The agent's keys: how many were asked for, and what the log has. */
 static struct {
@@ -18,6 +19,11 @@ static struct {
 struct sender agents_sender(void)
 {
     return (struct sender){.user = 1, .key = keys.oldest};
+}
+
+bool agents_hired(void)
+{
+    return hired;
 }
 
 bool agents_key_ended(const struct sender *sender)
@@ -41,6 +47,7 @@ static void key_change(struct operation *operation)
 
 void agents_hire(struct operation *operation)
 {
+    hired = true;
     operation->method = "user.create";
     write_format(&operation->request,
                  "{\"id\":\"%s\",\"role\":\"read\",\"accounts\":[\"*\"],\"fingerprint\":\"%064d\"}",
@@ -53,12 +60,17 @@ static struct model_grant grant_draw(int id, struct dice *dice)
     struct model_grant grant = {.id = id, .debit = MODEL_NONE, .credit = MODEL_NONE};
     grant.per = (enum period)dice_below(dice, PERIOD_MAX + 1);
     grant.max = dice_below(dice, grant.per == PERIOD_PAYMENT ? 500 : 3000);
+    grant.restores = dice_chance(dice, 70);
     if (id == 0) {
         return grant;
     }
     grant.holder = dice_chance(dice, 30) ? MODEL_NONE : 0;
     grant.debit = dice_chance(dice, 30) ? (int)dice_below(dice, ORACLE_ACCOUNTS) : MODEL_NONE;
     grant.credit = dice_chance(dice, 15) ? 0 : MODEL_NONE;
+    if (grant.holder == MODEL_NONE) {
+        grant.exempt_forced = dice_chance(dice, 50);
+        grant.tier = (int)dice_below(dice, MODEL_TIER_LAST);
+    }
     if (grant.holder != MODEL_NONE && dice_chance(dice, 30)) {
         grant.until_ns =
             clock_wall_ns(&processes[0].clock) + (int64_t)dice_below(dice, 3 * SECONDS);
@@ -79,6 +91,11 @@ static void grant_write(struct buffer *out, const struct model_grant *grant)
     if (grant->credit != MODEL_NONE) {
         write_format(out, ",\"credit\":\"%s\"", model_account_name(grant->credit));
     }
+    write_format(out, "%s%s", grant->restores ? ",\"restores\":true" : "",
+                 grant->exempt_forced ? ",\"exempt_forced\":true" : "");
+    if (grant->tier != 0) {
+        write_format(out, ",\"tier\":\"%s\"", model_tier(grant->tier));
+    }
     if (grant->until_ns != 0) {
         time_format(grant->until_ns, until);
         write_format(out, ",\"until\":\"%s\"", until);
@@ -89,6 +106,14 @@ void agents_change(struct operation *operation, struct dice *dice)
 {
     if (dice_chance(dice, 30)) {
         key_change(operation);
+        return;
+    }
+    if (dice_chance(dice, 30)) {
+        const int account = (int)dice_below(dice, ORACLE_ACCOUNTS);
+        operation->method = "account.update";
+        write_format(&operation->request, "{\"id\":\"%s\",\"tier\":\"%s\"}",
+                     model_account_name(account),
+                     model_tier(MODEL_TIER_EMPTY + (int)dice_below(dice, 2)));
         return;
     }
     const bool ends = (int)dice_below(dice, STANDING_MAX) < made - ended;

@@ -10,6 +10,8 @@
 
 /* The only user: a reader of all accounts. */
 struct sender agents_sender(void);
+/* Whether this run has the agent. Only then do clients use the fields of feature level 3. */
+bool agents_hired(void);
 /* Does the canonical log have the end of this key? */
 bool agents_key_ended(const struct sender *sender);
 

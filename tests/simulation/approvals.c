@@ -30,7 +30,7 @@ void approvals_ask(struct process *process, struct dice *dice)
 {
     struct command command =
         opened < OFFICE_OPENING
-            ? office_opening(opened)
+            ? office_opening(opened, 3)
             : office_draw(&office, dice_below(dice, UINT64_MAX), clock_wall_ns(&process->clock));
     const bool pays = command.kind == COMMAND_PAYMENT;
     char id[UUID_TEXT_BYTES] = "none"; /* of the request: that of its payment */

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "gateway/methods/method_table.h"
+#include "tests/simulation/agents.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/periods.h"
@@ -57,6 +58,30 @@ static void write_legs(struct dice *dice, struct buffer *out, uint64_t number, u
     }
 }
 
+/* The numbers of the newest hold, of the newest capture of such a hold, and of that one's hold. */
+static struct {
+    uint64_t hold, capture, captured;
+} newest;
+
+/* Prefers these to `drawn`, so that holds are raised, captured in parts and refunded. */
+static uint64_t original_choose(struct dice *dice, enum field follows, uint64_t number,
+                                uint64_t drawn)
+{
+    if (!agents_hired() || newest.hold == 0 || dice_chance(dice, 25)) {
+        return drawn;
+    }
+    if (follows == FIELD_REFUND) {
+        return newest.capture == 0     ? drawn
+               : dice_chance(dice, 50) ? newest.capture
+                                       : newest.captured;
+    }
+    if (follows == FIELD_CAPTURE) {
+        newest.capture = number;
+        newest.captured = newest.hold;
+    }
+    return newest.hold;
+}
+
 /* Gives an earlier payment back, or takes what was held; often of the last few, which may be of the
  * same batch, or not have happened. */
 static void write_follower(struct dice *dice, struct buffer *out, uint64_t number, const char *id)
@@ -71,7 +96,8 @@ static void write_follower(struct dice *dice, struct buffer *out, uint64_t numbe
                  {FIELD_RAISE, "raise"}};
     const uint64_t kind = dice_below(dice, ARRAY_COUNT(kinds));
     const uint64_t reach = number - 1 < 12 ? number - 1 : 12;
-    const uint64_t original = number - 1 - dice_below(dice, reach);
+    const uint64_t original =
+        original_choose(dice, kinds[kind].field, number, number - 1 - dice_below(dice, reach));
     const bool has_amount = kinds[kind].field != FIELD_RELEASE && dice_chance(dice, 50);
     const uint64_t amount = has_amount ? dice_between(dice, 1, 300) : 0;
     const struct uuid uuid = payment_uuid(original);
@@ -81,6 +107,10 @@ static void write_follower(struct dice *dice, struct buffer *out, uint64_t numbe
     write_format(out, "{\"id\":\"%s\",\"%s\":\"%s\"", id, kinds[kind].name, original_id);
     if (has_amount) {
         write_format(out, ",\"amount\":\"%llu\"", (unsigned long long)amount);
+    }
+    if (kinds[kind].field == FIELD_REFUND && agents_hired()) {
+        write_format(out, "%s%s", original == newest.captured ? ",\"all_captures\":true" : "",
+                     dice_chance(dice, 30) ? ",\"force\":true" : "");
     }
     if (kinds[kind].field == FIELD_CAPTURE && has_amount && dice_chance(dice, 70)) {
         write_format(out, ",\"keep\":true");
@@ -107,6 +137,7 @@ void payments_write(struct dice *dice, struct buffer *out, uint64_t number)
     if (dice_chance(dice, 15)) {
         const uint64_t seconds = dice_between(dice, 1, 4);
         oracle_expect_hold(number, seconds);
+        newest.hold = number;
         write_format(out, ",\"hold_seconds\":%llu", (unsigned long long)seconds);
     }
     if (stale_begun() && dice_chance(dice, 30)) { /* often one of the last few again */

@@ -26,6 +26,7 @@ void forms_account_shown(struct forms *forms, struct account_shown *view)
         .credits_held = forms_counter(forms),
         .entries = forms_below(forms, 1000000),
         .changed_seq = forms_below(forms, SEQ_MAX + 1),
+        .tier = forms_coin(forms) ? TEXT("verified") : (struct text){0},
         .seq = forms_below(forms, SEQ_MAX + 1),
         .term = forms_below(forms, 1000),
         .time_ns = forms_time(forms),
@@ -61,6 +62,7 @@ void forms_payment_shown(struct forms *forms, struct payment_shown *view)
     }
     for (uint32_t i = 0; view->outcome.code == CODE_OK && i < view->payment.legs_count; i++) {
         view->taken[i] = forms_coin(forms) ? view->payment.legs[i].amount : 0;
+        view->refunded[i] = view->taken[i] / 2;
     }
     view->by = forms_coin(forms) ? (struct sender_shown){"app"} : (struct sender_shown){""};
     view->wait = (struct wait_shown){.first_seq = 7,

@@ -229,6 +229,7 @@ static bool check_frozen(const struct model_books *books, const struct model_pay
         const int index = debited ? payment->legs[i / 2].debit : payment->legs[i / 2].credit;
         const struct model_account *account = &books->accounts[index];
         if (account->state == ACCOUNT_FROZEN && account->debit_normal != debited &&
+            (payment->forced >> index & 1) == 0 &&
             (cost_of(books, payment, index) > 0 || payment->extend_seconds != 0)) {
             return model_refuse(outcome, CODE_ACCOUNT_FROZEN, debited ? FIELD_DEBIT : FIELD_CREDIT,
                                 i / 2);
@@ -242,7 +243,8 @@ static bool side_is_short(const struct model_books *books, const struct model_pa
                           int index, bool debited, struct model_outcome *outcome)
 {
     const struct model_account *account = &books->accounts[index];
-    if (account->unlimited || account->debit_normal == debited) {
+    if (account->unlimited || account->debit_normal == debited ||
+        (payment->forced >> index & 1) != 0) {
         return false;
     }
     const i128 fall = cost_of(books, payment, index);
@@ -353,10 +355,8 @@ static void judge_whole(struct model *model, struct model_books *books, int send
     }
     const bool free = payment->follows == FIELD_RELEASE;
     if (free || ((!model_is_sweep(payment) || model_sweep(books, payment, outcome)) &&
-                 check_overflow(books, payment, outcome) &&
-                 (payment->force || check_frozen(books, payment, outcome)) &&
-                 (payment->force || payment->follows == FIELD_CAPTURE ||
-                  check_limits(books, payment, outcome)) &&
+                 check_overflow(books, payment, outcome) && check_frozen(books, payment, outcome) &&
+                 (payment->follows == FIELD_CAPTURE || check_limits(books, payment, outcome)) &&
                  model_conditions_met(books, payment, outcome) &&
                  model_rules_allow(model, sender, payment, outcome))) {
         model_rules_note(model, sender, payment, outcome->time_ns);
@@ -396,6 +396,7 @@ void model_judge(struct model *model, struct model_books *books,
         const bool frees = payment->follows == FIELD_CAPTURE || payment->follows == FIELD_RELEASE;
         struct model_leg left[LEGS_MAX];
         model_left(model, original, original->newest, left);
+        whole.forced = model_forced(model, command);
         const struct model_leg *freed = payment->keep ? whole.legs : left;
         if (frees) {
             model_hold(books, freed, original->legs_count, true);

@@ -32,9 +32,11 @@ struct model_payment {
     int metadata_value;      /* texts that say the same have the same; 0: nothing */
     enum field follows;      /* FIELD_REFUND, FIELD_CAPTURE, FIELD_RELEASE, FIELD_RAISE, or none */
     bool force;              /* of a refund */
-    uint64_t original;       /* 1 + id of the payment that it follows; 0: none */
-    bool amounts_given;      /* of one that follows: else all that is left */
-    uint64_t hold_seconds;   /* 0: it posts at once */
+    bool all_captures;
+    uint64_t forced;       /* while it is judged: the set of accounts that `force` applies to */
+    uint64_t original;     /* 1 + id of the payment that it follows; 0: none */
+    bool amounts_given;    /* of one that follows: else all that is left */
+    uint64_t hold_seconds; /* 0: it posts at once */
     bool keep;
     uint64_t extend_seconds; /* of a raise; 0: not given */
     u128 total;              /* 0: not given */
@@ -64,6 +66,7 @@ struct model_command {
     enum account_state state;
     uint64_t if_seq;
     int metadata; /* 0: not given; else as in model_metadata */
+    int tier;     /* 0: not given; else as in model_tier */
     struct metadata_erase erase;
     struct model_payment *payment; /* kept by the caller for as long as the model lives */
 };
@@ -98,7 +101,7 @@ struct model_outcome {
     struct {                /* of accounts, as the answer shows them */
         i128 posted;
         uint64_t entries, changed_seq, metadata_seq;
-        int metadata;
+        int metadata, tier;
         enum account_state state;
         bool unlimited;
         u128 limit;
@@ -122,6 +125,8 @@ struct model_account {
     uint64_t changed_seq; /* the opening is the first change */
     uint64_t metadata_seq;
     int metadata, metadata_first;
+    int tier, tier_first; /* 0: none */
+    uint64_t tier_seq;
     u128 debits;
     u128 credits;
     u128 debits_held;
@@ -225,6 +230,10 @@ void model_text_note(struct model *model, const struct model_command *command, u
                      int64_t time_ns);
 /* An erasure of a recent record with metadata, if there is one; sometimes a wrong one. */
 struct metadata_erase model_erasure_draw(const struct model *model, uint64_t random);
+/* Of accounts and rules. The empty one is "", and 0 is no text. */
+enum { MODEL_TIER_EMPTY = 1, MODEL_TIER_LAST = 3 };
+const char *model_tier(int tier);
+int model_tier_of(struct text name);
 
 i128 model_posted(const struct model_account *account);
 enum payment_status model_status(const struct model *model, uint64_t id);
@@ -233,6 +242,12 @@ u128 model_held(const struct model_account *account);
 /* What was left of each leg once the follower at this place (1 + index; 0: none) had happened. */
 void model_left(const struct model *model, const struct model_posted *original, uint64_t place,
                 struct model_leg left[LEGS_MAX]);
+/* Of a hold: what its captures took of a leg, and what was refunded of it and of its captures. */
+u128 model_captured(const struct model *model, const struct model_posted *hold, uint32_t leg);
+u128 model_refunded(const struct model *model, const struct model_posted *hold, uint32_t leg);
+/* Whether a rule limits the account now, and then how much it has left. */
+bool model_rule_left(const struct model *model, const struct model_rule *rule, int account,
+                     int64_t time_ns, u128 *left);
 bool model_is_sweep(const struct model_payment *payment);
 /* NULL: not posted. */
 const struct model_posted *model_posted_payment(const struct model *model, uint64_t id);

@@ -195,6 +195,7 @@ enum field model_extras_differ(const struct model_payment *now, const struct mod
            : !same                                       ? FIELD_CONDITIONS
            : now->keep != then->keep                     ? FIELD_KEEP
            : raises != raised                            ? FIELD_RAISE
+           : now->all_captures != then->all_captures     ? FIELD_ALL_CAPTURES
            : now->extend_seconds != then->extend_seconds ? FIELD_HOLD_SECONDS
                                                          : FIELD_NONE;
 }

@@ -23,11 +23,53 @@ void model_left(const struct model *model, const struct model_posted *original, 
         for (uint64_t at = place; at != 0; at = model->list[at - 1].before) {
             const struct model_posted *follower = &model->list[at - 1];
             *(follower->follows == FIELD_RAISE ? &left[i].amount : &taken) +=
-                follower->legs[i].amount;
+                follower->follows == FIELD_REFUND && original->ends_ns != 0
+                    ? 0
+                    : follower->legs[i].amount;
         }
         assert_true(left[i].amount >= taken);
         left[i].before = left[i].amount;
         left[i].amount -= taken;
+    }
+}
+
+static u128 followers_sum(const struct model *model, const struct model_posted *original,
+                          enum field follows, uint32_t leg)
+{
+    u128 sum = 0;
+    for (uint64_t at = original->newest; at != 0; at = model->list[at - 1].before) {
+        sum += model->list[at - 1].follows == follows ? model->list[at - 1].legs[leg].amount : 0;
+    }
+    return sum;
+}
+
+u128 model_captured(const struct model *model, const struct model_posted *hold, uint32_t leg)
+{
+    return followers_sum(model, hold, FIELD_CAPTURE, leg);
+}
+
+u128 model_refunded(const struct model *model, const struct model_posted *hold, uint32_t leg)
+{
+    u128 sum = followers_sum(model, hold, FIELD_REFUND, leg);
+    for (uint64_t at = hold->newest; at != 0; at = model->list[at - 1].before) {
+        sum += followers_sum(model, &model->list[at - 1], FIELD_REFUND, leg);
+    }
+    return sum;
+}
+
+/* What a new payment may take. The refunds of a hold and its captures share what was captured. */
+static void left_for(const struct model *model, const struct model_payment *payment,
+                     const struct model_posted *original, struct model_leg left[LEGS_MAX])
+{
+    const struct model_posted *hold = payment->all_captures ? original
+                                      : original->follows == FIELD_CAPTURE
+                                          ? &model->list[original->original - 1]
+                                          : NULL;
+    model_left(model, original, original->newest, left);
+    for (uint32_t i = 0; hold != NULL && i < hold->legs_count; i++) {
+        assert_true(model_refunded(model, hold, i) <= model_captured(model, hold, i));
+        const u128 rest = model_captured(model, hold, i) - model_refunded(model, hold, i);
+        left[i].amount = hold == original || rest < left[i].amount ? rest : left[i].amount;
     }
 }
 
@@ -52,6 +94,9 @@ static enum payment_status status_of(const struct model *model, const struct mod
     bool open = posted->expired_seq == 0;
     if (open && posted->newest != 0) {
         const struct model_posted *newest = &model->list[posted->newest - 1];
+        while (newest->follows == FIELD_REFUND) {
+            newest = &model->list[newest->before - 1];
+        }
         struct model_leg left[LEGS_MAX];
         model_left(model, posted, posted->newest, left);
         open = newest->follows == FIELD_RAISE;
@@ -144,7 +189,7 @@ void model_list_cut(struct model *model, uint64_t count)
 /* A hold may be captured or released, anything else that moved money be refunded, but no refund. */
 static bool fits(const struct model_payment *payment, const struct model_posted *original)
 {
-    if (payment->follows != FIELD_REFUND) {
+    if (payment->follows != FIELD_REFUND || payment->all_captures) {
         return original->ends_ns != 0;
     }
     return original->ends_ns == 0 &&
@@ -156,7 +201,8 @@ static bool refuse_kind(const struct model *model, const struct model_payment *p
                         const struct model_posted *original, struct model_outcome *outcome)
 {
     outcome->owner = newest_capture(model, original);
-    return model_refuse(outcome, CODE_ORIGINAL_DIFFERS, payment->follows, 0);
+    return model_refuse(outcome, CODE_ORIGINAL_DIFFERS,
+                        payment->all_captures ? FIELD_ALL_CAPTURES : payment->follows, 0);
 }
 
 static bool check_held(const struct model *model, const struct model_payment *payment,
@@ -177,7 +223,7 @@ static bool divide(const struct model *model, const struct model_posted *origina
 {
     const u128 total = payment->legs[0].amount;
     u128 sum = 0;
-    model_left(model, original, original->newest, payment->legs);
+    left_for(model, payment, original, payment->legs);
     for (uint32_t i = 0; i < original->legs_count; i++) {
         sum += payment->legs[i].amount;
     }
@@ -211,7 +257,7 @@ static bool check_left(const struct model *model, const struct model_payment *pa
 {
     u128 sum = 0;
     struct model_leg lefts[LEGS_MAX];
-    model_left(model, original, original->newest, lefts);
+    left_for(model, payment, original, lefts);
     for (uint32_t i = 0; i < original->legs_count; i++) {
         const struct model_leg *leg = &original->legs[i];
         const bool back = payment->follows == FIELD_REFUND;

@@ -36,6 +36,8 @@ void model_run_access(struct model *model, const struct model_command *command, 
 
 /* May the sender call this at all, at that time? Else the code, which is never recorded. */
 enum code model_may(struct model *model, const struct model_command *command, int64_t time_ns);
+/* The set of accounts whose freezes and overdraft limits the payment ignores. */
+uint64_t model_forced(const struct model *model, const struct model_command *command);
 /* May he pay all legs of the payment, which has them whole? */
 bool model_may_pay(const struct model *model, const struct model_command *command,
                    const struct model_payment *whole, struct model_outcome *outcome);

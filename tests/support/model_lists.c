@@ -1,6 +1,7 @@
 /* What is held, and what followed a payment: the ledger's lists against the model's own. */
 #include "tests/support/model_world.h"
 
+#include "ledger/api/rule_shown.h"
 #include "tests/support/check.h"
 
 enum { ORIGINALS = 3000 };
@@ -93,4 +94,32 @@ void model_check_followers(struct model_world *world)
         compare_list(world, query, &expected);
         free(expected.places);
     }
+}
+
+void model_compare_limits(struct model_world *world, int account)
+{
+    const struct model *model = &world->model;
+    const struct text id = text_of(model_account_name(account));
+    struct query query = {.kind = QUERY_RULE_LIST, .limit = IN_FORCE_MAX};
+    struct answer_head head;
+    struct buffer answer;
+    memcpy(query.account, id.data, id.size);
+    query.account_size = (uint8_t)id.size;
+    buffer_init(&answer, ANSWER_BYTES_MAX);
+    check_ok(ledger_commit(world->leader.ledger));
+    check_ok(ledger_scan(world->leader.ledger, &query, &answer));
+    struct reader reader = reader_of(answer.data, answer.size);
+    check_ok(answer_head_read(&reader, &head));
+    assert_int_equal(head.code, model->books.accounts[account].exists ? CODE_OK : CODE_NOT_FOUND);
+    for (int i = 0; head.code == CODE_OK && i < model->rules.standing_count; i++) {
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        struct rule_shown shown;
+        u128 left = 0;
+        if (model_rule_left(model, rule, account, head.time_ns, &left)) {
+            check_ok(rule_shown_read(&reader, &shown));
+            assert_true(shown.rule.seq == rule->seq && shown.of_account && shown.available == left);
+        }
+    }
+    assert_int_equal(reader_left(&reader), 0);
+    buffer_deinit(&answer);
 }

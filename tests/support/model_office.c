@@ -69,7 +69,7 @@ static bool is_active_hold(const struct office_payment *one)
 
 /* ---- what is asked for ---------------------------------------------------------------------- */
 
-static struct command user_of(uint32_t user)
+static struct command user_of(uint32_t user, bool is_level_3)
 {
     struct command command = {.kind = COMMAND_USER_CREATE,
                               .user_create = {.id = text_of(users[user]),
@@ -79,13 +79,14 @@ static struct command user_of(uint32_t user)
                                               .fingerprint = digest_of(&user, sizeof(user))}};
     if (user == OFFICE_CLERK) {
         command.user_create.accounts = (struct patterns){2, {TEXT("seller"), TEXT("shop")}};
+        command.user_create.may = is_level_3 ? 2 * MAY_TIER - 1 : 0;
     } else if (user == OFFICE_BOT) {
         command.sender = (struct sender){OFFICE_CLERK, 1};
     }
     return command;
 }
 
-static struct command rule_of(uint32_t i)
+static struct command rule_of(uint32_t i, bool is_level_3)
 {
     struct command command = {.kind = COMMAND_RULE_CREATE,
                               .rule_create = {.id = text_of(rules[i].id),
@@ -94,6 +95,9 @@ static struct command rule_of(uint32_t i)
                                               .max = (u128)rules[i].max,
                                               .has_max = true,
                                               .per = (uint8_t)rules[i].per,
+                                              .restores = is_level_3,
+                                              .exempt_forced = is_level_3 && i == 0,
+                                              .has_tier = is_level_3 && i == 0,
                                               .has_need = true,
                                               .need = rules[i].need,
                                               .has_within_seconds = true,
@@ -107,7 +111,7 @@ static struct command rule_of(uint32_t i)
     return command;
 }
 
-struct command office_opening(uint32_t index)
+struct command office_opening(uint32_t index, uint32_t level)
 {
     enum {
         USERS_AT = OFFICE_SHOP + 1,
@@ -126,7 +130,8 @@ struct command office_opening(uint32_t index)
                                                  .overdraft = {.limit = OFFICE_OVERDRAFT}}};
     }
     if (index < MANDATES_AT) {
-        return index < RULES_AT ? user_of(index - USERS_AT + 1) : rule_of(index - RULES_AT);
+        return index < RULES_AT ? user_of(index - USERS_AT + 1, level >= 3)
+                                : rule_of(index - RULES_AT, level >= 3);
     }
     const bool first = index == MANDATES_AT;
     return (struct command){
@@ -163,6 +168,8 @@ static struct command payment_of(const struct office *office, uint32_t number)
     payment->legs_count = one->kind == KIND_RELEASE ? 0 : by_total ? 1 : one->legs_count;
     payment->short_form = payment->legs_count == 1;
     payment->keep = one->keep;
+    payment->force = one->force;
+    payment->all_captures = one->all_captures;
     payment->up_to = one->up_to[0] || one->up_to[1];
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         payment->legs[i] = (struct leg){.debit = {.text = text_of(accounts[one->from])},
@@ -201,6 +208,16 @@ static void follower_draw(const struct office *office, uint64_t *random, struct 
         one->asked[0] = 1 + one->asked[0] / 5;
         one->keep = one->kind == KIND_CAPTURE && below(random, 4) != 0;
     }
+    uint32_t capture = one->kind == KIND_REFUND && below(random, 2) == 0 ? office->count : 0;
+    while (capture > 0 && office->payments[capture].kind != KIND_CAPTURE) {
+        capture--;
+    }
+    if (capture > 0) {
+        one->all_captures = below(random, 2) == 0;
+        one->original = one->all_captures ? office->payments[capture].original : capture;
+        one->asked[0] = 1 + one->asked[0] / 20;
+    }
+    one->force = one->kind == KIND_REFUND && below(random, 3) == 0;
     const struct office_payment *original = &office->payments[one->original];
     one->from = one->kind == KIND_REFUND ? other(original->from) : original->from;
     one->legs_count = original->legs_count;
@@ -265,8 +282,11 @@ struct command office_draw(struct office *office, uint64_t random, int64_t time_
     if (what < 35) {
         return (struct command){
             .kind = COMMAND_ACCOUNT_UPDATE,
+            .sender = {OFFICE_CLERK, 1},
             .account_update = {.account = {.text = text_of(accounts[1 + user % 2])},
-                               .has_state = true,
+                               .has_state = what > 30,
+                               .has_tier = what == 30,
+                               .tier = text_of(frozen ? "gold" : ""),
                                .state = frozen ? ACCOUNT_FROZEN : ACCOUNT_OPEN}};
     }
     return (struct command){.kind = COMMAND_PAYMENT,
@@ -283,7 +303,7 @@ static int64_t leg_now(const struct office *office, uint32_t number, uint32_t le
     int64_t sum = office->payments[number].legs[leg];
     for (uint32_t i = 1; i <= office->count; i++) {
         const struct office_payment *one = &office->payments[i];
-        if (stands(one) && one->original == number) {
+        if (stands(one) && one->original == number && !one->all_captures) {
             sum += one->kind == KIND_RAISE ? one->legs[leg] : left ? -one->legs[leg] : 0;
         }
     }
@@ -293,6 +313,30 @@ static int64_t leg_now(const struct office *office, uint32_t number, uint32_t le
 static int64_t legs_now(const struct office *office, uint32_t number, bool left)
 {
     return leg_now(office, number, 0, left) + leg_now(office, number, 1, left);
+}
+
+/* The sum of a leg over what followed a hold or its captures, and is of this kind. */
+static int64_t hold_sum(const struct office *office, uint32_t hold, enum payment_kind kind,
+                        uint32_t leg)
+{
+    int64_t sum = 0;
+    for (uint32_t i = 1; i <= office->count; i++) {
+        const struct office_payment *one = &office->payments[i];
+        const bool follows =
+            one->original == hold || office->payments[one->original].original == hold;
+        sum += stands(one) && follows && one->kind == kind ? one->legs[leg] : 0;
+    }
+    return sum;
+}
+
+static int64_t left_for(const struct office *office, const struct office_payment *one, uint32_t leg)
+{
+    const struct office_payment *original = &office->payments[one->original];
+    const uint32_t hold = one->all_captures ? one->original : original->original;
+    const int64_t left = leg_now(office, one->original, leg, true);
+    const int64_t rest =
+        hold_sum(office, hold, KIND_CAPTURE, leg) - hold_sum(office, hold, KIND_REFUND, leg);
+    return one->all_captures || (hold != 0 && rest < left) ? rest : left;
 }
 
 static bool reserves(const struct office_payment *one)
@@ -327,15 +371,6 @@ int64_t office_held(const struct office *office, uint32_t account)
     return sum;
 }
 
-uint32_t office_count(const struct office *office, enum payment_status wait)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 1; i <= office->count; i++) {
-        count += office->payments[i].wait == wait ? 1 : 0;
-    }
-    return count;
-}
-
 /* ---- payments ------------------------------------------------------------------------------- */
 
 static bool is_live(const struct office *office, uint32_t user)
@@ -347,22 +382,22 @@ static bool is_live(const struct office *office, uint32_t user)
 static enum code original_judge(const struct office *office, struct office_payment *one)
 {
     const struct office_payment *original = &office->payments[one->original];
-    const bool fits = one->kind != KIND_REFUND
+    const bool fits = one->kind != KIND_REFUND || one->all_captures
                           ? original->kind == KIND_HOLD
                           : original->kind == KIND_PLAIN || original->kind == KIND_CAPTURE;
     if (!stands(original) || original->wait == PAYMENT_PENDING || !fits) {
         return original->known ? CODE_ORIGINAL_DIFFERS : CODE_PAYMENT_NOT_FOUND;
     }
-    if (original->ended || one->kind == KIND_RAISE) {
+    if ((original->ended && !one->all_captures) || one->kind == KIND_RAISE) {
         return original->ended ? CODE_HOLD_ENDED : CODE_OK;
     }
-    const int64_t left = legs_now(office, one->original, true);
+    const int64_t left = left_for(office, one, 0) + left_for(office, one, 1);
     const int64_t total = one->kind == KIND_RELEASE ? left : one->asked[0];
     if (total > left) {
         return CODE_EXCEEDS_ORIGINAL;
     }
     /* Of two legs, the first has the larger remainder from one half on. */
-    one->legs[0] = (2 * total * leg_now(office, one->original, 0, true) + left) / (2 * left);
+    one->legs[0] = (2 * total * left_for(office, one, 0) + left) / (2 * left);
     one->legs[1] = total - one->legs[0];
     return CODE_OK;
 }
@@ -389,13 +424,13 @@ static enum code money_judge(const struct office *office, struct office_payment 
     const int64_t payee_most = office_posted(office, other(one->from)) + held + one->amount;
     const bool fails = (one->condition == FIELD_MIN && room - one->amount < one->bound) ||
                        (one->condition == FIELD_MAX && payee_most > one->bound);
-    return !swept                                  ? CODE_INSUFFICIENT_FUNDS
-           : one->kind == KIND_RELEASE             ? CODE_OK
-           : office->account_frozen[one->from]     ? CODE_ACCOUNT_FROZEN
-           : one->kind == KIND_CAPTURE             ? CODE_OK
-           : one->amount > room + OFFICE_OVERDRAFT ? CODE_INSUFFICIENT_FUNDS
-           : fails                                 ? CODE_CONDITION_FAILED
-                                                   : CODE_OK;
+    return !swept                                    ? CODE_INSUFFICIENT_FUNDS
+           : one->kind == KIND_RELEASE || one->force ? CODE_OK
+           : office->account_frozen[one->from]       ? CODE_ACCOUNT_FROZEN
+           : one->kind == KIND_CAPTURE               ? CODE_OK
+           : one->amount > room + OFFICE_OVERDRAFT   ? CODE_INSUFFICIENT_FUNDS
+           : fails                                   ? CODE_CONDITION_FAILED
+                                                     : CODE_OK;
 }
 
 static enum code payment_judge(const struct office *office, struct office_payment *one,
@@ -424,9 +459,13 @@ static enum code rules_apply(const struct office *office, struct office_payment 
     for (uint32_t i = 1; i <= office->count; i++) {
         const struct office_payment *earlier = &office->payments[i];
         total += earlier->counted && earlier->from == one->from ? earlier->amount : 0;
+        for (uint32_t leg = 0; earlier->ended && earlier->from == one->from && leg < 2; leg++) {
+            total -= leg_now(office, i, leg, false) - hold_sum(office, i, KIND_CAPTURE, leg);
+        }
     }
     const int64_t before = one->kind == KIND_RAISE ? legs_now(office, one->original, false) : 0;
-    const bool each = one->from == OFFICE_SELLER && before + one->amount > rules[0].max;
+    const bool each = one->from == OFFICE_SELLER && !office->has_tier[OFFICE_SELLER] &&
+                      !one->force && before + one->amount > rules[0].max;
     if (reserves(one) && (each || total > rules[1].max)) {
         return CODE_APPROVAL_NEEDED;
     }
@@ -514,39 +553,43 @@ static enum code step_run(struct office *office, const struct command *command, 
     }
     one->code = office->user_frozen[one->sender] || office->user_frozen[OFFICE_CLERK]
                     ? CODE_NOT_APPROVED
-                : office->account_frozen[one->from] ? CODE_ACCOUNT_FROZEN
-                                                    : CODE_OK;
+                : office->account_frozen[one->from] && !one->force ? CODE_ACCOUNT_FROZEN
+                                                                   : CODE_OK;
     one->wait = one->code == CODE_OK ? PAYMENT_APPROVED : PAYMENT_REFUSED;
     return one->code;
 }
 
 /* Gives whether that is a change. */
-static bool frozen_set(bool *flags, const char *const *names, const struct ref *ref, bool frozen)
+static bool flag_set(bool *flags, const char *const *names, const struct ref *ref, bool value)
 {
     uint64_t number = ref->number;
     while (ref->number == 0 && !text_equal(ref->text, text_of(names[number]))) {
         number++;
     }
     const bool before = flags[number];
-    flags[number] = frozen;
-    return before != frozen;
+    flags[number] = value;
+    return before != value;
 }
 
 enum code office_run(struct office *office, const struct command *command, int64_t time_ns,
                      bool *recorded)
 {
-    if (command->kind != COMMAND_PAYMENT) {
-        *recorded =
-            command->kind == COMMAND_USER_UPDATE
-                ? frozen_set(office->user_frozen, users, &command->user_update.user,
-                             command->user_update.frozen)
-                : frozen_set(office->account_frozen, accounts, &command->account_update.account,
-                             command->account_update.state == ACCOUNT_FROZEN);
-        return CODE_OK;
-    }
+    const struct account_update *update = &command->account_update;
     *recorded = false;
     if (!is_live(office, (uint32_t)command->sender.user)) {
         return CODE_KEY_UNKNOWN;
+    }
+    if (command->kind == COMMAND_USER_UPDATE) {
+        *recorded = flag_set(office->user_frozen, users, &command->user_update.user,
+                             command->user_update.frozen);
+        return CODE_OK;
+    }
+    if (command->kind == COMMAND_ACCOUNT_UPDATE) {
+        *recorded =
+            flag_set(update->has_tier ? office->has_tier : office->account_frozen, accounts,
+                     &update->account,
+                     update->has_tier ? update->tier.size > 0 : update->state == ACCOUNT_FROZEN);
+        return CODE_OK;
     }
     return command->payment.step != STEP_NONE
                ? step_run(office, command, time_ns, recorded)

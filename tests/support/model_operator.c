@@ -48,11 +48,37 @@ static int metadata_kept(int metadata)
     return metadata == MODEL_METADATA_EMPTY ? 0 : metadata;
 }
 
+const char *model_tier(int tier)
+{
+    static const char *const names[MODEL_TIER_LAST + 1] = {"", "", "gold", "golden"};
+    return names[tier];
+}
+
+int model_tier_of(struct text name)
+{
+    int tier = MODEL_TIER_LAST;
+    while (tier > MODEL_TIER_EMPTY && !text_equal(name, text_of(model_tier(tier)))) {
+        tier--;
+    }
+    return tier;
+}
+
+static int tier_kept(int tier)
+{
+    return tier == MODEL_TIER_EMPTY ? 0 : tier;
+}
+
+static uint64_t changed_seq_shown(const struct model_account *account)
+{
+    return account->tier_seq > account->changed_seq ? account->tier_seq : account->changed_seq;
+}
+
 static void show_account(const struct model_account *account, struct model_outcome *outcome)
 {
     outcome->shown.posted = model_posted(account);
     outcome->shown.entries = account->entries;
-    outcome->shown.changed_seq = account->changed_seq;
+    outcome->shown.changed_seq = changed_seq_shown(account);
+    outcome->shown.tier = account->tier;
     outcome->shown.metadata_seq = account->metadata_seq;
     outcome->shown.metadata = account->metadata;
     outcome->shown.state = account->state;
@@ -76,14 +102,16 @@ void model_run_update(struct model *model, const struct model_command *command, 
         other_overdraft || (command->has_state && account->state != command->state);
     const bool other_metadata =
         command->metadata != 0 && metadata_kept(command->metadata) != account->metadata;
-    const bool late_terms = other_terms && command->if_seq < account->changed_seq;
+    const bool other_tier = command->tier != 0 && tier_kept(command->tier) != account->tier;
+    const bool late_terms = (other_terms && command->if_seq < account->changed_seq) ||
+                            (other_tier && command->if_seq < account->tier_seq);
     const bool late_metadata = other_metadata && command->if_seq < account->metadata_seq;
-    if (!other_terms && !other_metadata) {
+    if (!other_terms && !other_metadata && !other_tier) {
         outcome->replayed = true;
     } else if (command->has_if_seq && (late_terms || late_metadata)) {
         outcome->code = CODE_CHANGED_MEANWHILE;
         outcome->field = FIELD_IF_SEQ;
-        outcome->original_seq = late_terms ? account->changed_seq : account->metadata_seq;
+        outcome->original_seq = late_terms ? changed_seq_shown(account) : account->metadata_seq;
         return;
     } else if (command->has_state && command->state == ACCOUNT_CLOSED &&
                (model_posted(account) != 0 || account->debits_held + account->credits_held != 0)) {
@@ -101,6 +129,8 @@ void model_run_update(struct model *model, const struct model_command *command, 
     } else {
         model_begin(model, term, time_ns, outcome);
         account->changed_seq = other_terms ? outcome->seq : account->changed_seq;
+        account->tier = other_tier ? tier_kept(command->tier) : account->tier;
+        account->tier_seq = other_tier ? outcome->seq : account->tier_seq;
         if (command->metadata != 0) {
             account->metadata = metadata_kept(command->metadata);
             account->metadata_seq = outcome->seq;
@@ -139,6 +169,10 @@ void model_run_account(struct model *model, const struct model_command *command,
             outcome->field = FIELD_METADATA;
             return;
         }
+        if (account->tier_first != tier_kept(command->tier)) {
+            outcome->field = FIELD_TIER;
+            return;
+        }
         outcome->code = CODE_OK;
         outcome->replayed = true;
     } else if (!currency->exists) {
@@ -155,6 +189,9 @@ void model_run_account(struct model *model, const struct model_command *command,
                                           .unlimited_first = command->unlimited,
                                           .limit_first = command->limit,
                                           .changed_seq = outcome->seq,
+                                          .tier = tier_kept(command->tier),
+                                          .tier_first = tier_kept(command->tier),
+                                          .tier_seq = outcome->seq,
                                           .metadata = metadata_kept(command->metadata),
                                           .metadata_first = metadata_kept(command->metadata),
                                           .metadata_seq = command->metadata != 0 ? outcome->seq : 0,

@@ -22,6 +22,12 @@ int model_random_account(struct model_world *world)
     return (int)model_below(world, model_one_in(world, 4) ? MODEL_ACCOUNTS : 12);
 }
 
+int model_random_tier(struct model_world *world)
+{
+    const bool given = world->model.level >= 3 && model_one_in(world, 3);
+    return given ? 1 + (int)model_below(world, MODEL_TIER_LAST) : 0;
+}
+
 /* The largest mostly in one currency, where two accounts are full (test_model.c). */
 static u128 random_amount(struct model_world *world, int account)
 {
@@ -203,6 +209,19 @@ static uint64_t random_hold(struct model_world *world)
     return random_original(world);
 }
 
+/* A recent capture, or its hold, where there is one. */
+static uint64_t random_captured(struct model_world *world, bool hold)
+{
+    const struct model *model = &world->model;
+    for (uint64_t back = model_below(world, 200); back < model->list_count && back < 400; back++) {
+        const struct model_posted *posted = &model->list[model->list_count - 1 - back];
+        if (posted->follows == FIELD_CAPTURE) {
+            return hold ? model->list[posted->original - 1].id : posted->id;
+        }
+    }
+    return random_original(world);
+}
+
 static struct model_payment *follow_make(struct model_world *world)
 {
     const bool has_extras = world->model.level >= 2;
@@ -211,14 +230,19 @@ static struct model_payment *follow_make(struct model_world *world)
                                : kind < 7  ? FIELD_CAPTURE
                                : kind == 7 ? FIELD_RELEASE
                                            : FIELD_RAISE;
-    const uint64_t original = follows != FIELD_REFUND && !model_one_in(world, 10)
-                                  ? random_hold(world)
-                                  : random_original(world);
+    const bool all_captures =
+        follows == FIELD_REFUND && world->model.level >= 3 && model_one_in(world, 3);
+    const uint64_t original =
+        follows != FIELD_REFUND && !model_one_in(world, 10) ? random_hold(world)
+        : follows == FIELD_REFUND && !model_one_in(world, all_captures ? 8 : 2)
+            ? random_captured(world, all_captures)
+            : random_original(world);
     struct model_payment *payment = model_payment_new(world);
     payment->id = world->next_id++;
     assert_true(payment->id < world->ids_max);
     payment->follows = follows;
-    payment->force = follows == FIELD_REFUND && model_one_in(world, 20);
+    payment->all_captures = all_captures;
+    payment->force = follows == FIELD_REFUND && model_one_in(world, 5);
     payment->original = 1 + (model_one_in(world, 50) ? world->ids_max - 1 : original);
     const struct model_payment *first = world->payments[original];
     payment->amounts_given = follows != FIELD_RELEASE && !model_one_in(world, 3);
@@ -270,7 +294,7 @@ static void follow_vary(struct model_world *world, struct model_payment *payment
         random_metadata(world, payment);
         break;
     case 4:
-        payment->force = false;
+        payment->force = payment->all_captures = false;
         payment->follows = payment->amounts_given || payment->follows == FIELD_REFUND
                                ? FIELD_CAPTURE
                                : FIELD_RELEASE;
@@ -279,6 +303,7 @@ static void follow_vary(struct model_world *world, struct model_payment *payment
         break;
     case 5:
         payment->keep = false;
+        payment->all_captures = false;
         payment->extend_seconds /= 2;
         break;
     default:
@@ -382,6 +407,7 @@ struct model_command model_account_command(struct model_world *world, int accoun
                                     .currency = account % 3,
                                     .debit_normal = account % 5 == 4,
                                     .unlimited = account % 4 == 3,
+                                    .tier = model_random_tier(world),
                                     .metadata = account_metadata(world),
                                     .limit = account % 2 == 0 ? 0 : 1000};
     if (account > 30) {
@@ -409,6 +435,7 @@ static struct model_command random_update(struct model_world *world)
                                     .limit = model_below(world, 2000),
                                     .if_seq = account->changed_seq};
     command.metadata = account_metadata(world);
+    command.tier = model_random_tier(world);
     command.has_state = command.has_state && (command.metadata == 0 || model_one_in(world, 2));
     /* Mostly open, or there would soon be no payments. */
     if (model_one_in(world, 6)) {

@@ -15,6 +15,9 @@ static struct model_grant random_grant(struct model_world *world, bool is_rule)
         grant.per = (enum period)model_below(world, PERIOD_MAX + 1);
         grant.max = model_below(world, grant.per == PERIOD_PAYMENT ? 500 : is_rule ? 20000 : 1500);
     }
+    grant.restores = model->level >= 3 && !model_one_in(world, 3);
+    grant.exempt_forced = model->level >= 3 && is_rule && model_one_in(world, 2);
+    grant.tier = is_rule ? model_random_tier(world) : 0;
     if (!is_rule) {
         const uint64_t made = model_below(world, (uint64_t)model->users.made_count + 1);
         grant.holder = model->users.made[made % MODEL_USERS];

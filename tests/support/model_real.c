@@ -63,6 +63,7 @@ static void real_payment(const struct model_payment *payment, struct command *co
                      : payment->follows == FIELD_RAISE   ? KIND_RAISE
                                                          : KIND_RELEASE;
         real->force = payment->force;
+        real->all_captures = payment->all_captures;
         real->extends = payment->extend_seconds != 0;
         real->hold_seconds = payment->extend_seconds;
         real->original = uuid_of(payment->original);
@@ -115,6 +116,7 @@ static void real_change(const struct model_change *change, struct command *real)
                                  .has_role = change->has_role,
                                  .role = change->has_role ? (uint8_t)change->role : 0,
                                  .accounts = real_patterns(change),
+                                 .may = change->may,
                                  .has_fingerprint = change->has_key};
         if (change->has_key) {
             real->user_create.fingerprint = fingerprint_of(change->key);
@@ -127,6 +129,8 @@ static void real_change(const struct model_change *change, struct command *real)
                                  .role = change->has_role ? (uint8_t)change->role : 0,
                                  .accounts = real_patterns(change),
                                  .has_frozen = change->has_frozen,
+                                 .has_may = change->has_may,
+                                 .may = change->may,
                                  .frozen = change->has_frozen && change->frozen,
                                  .has_if_seq = change->has_if_seq,
                                  .if_seq = change->has_if_seq ? change->if_seq : 0};
@@ -158,6 +162,10 @@ static struct rule_create real_grant(const struct model_grant *grant)
         .has_max = has_max,
         .max = grant->max,
         .per = (uint8_t)grant->per,
+        .restores = grant->restores,
+        .exempt_forced = grant->exempt_forced,
+        .has_tier = grant->tier != 0,
+        .tier = text_of(model_tier(grant->tier)),
         .has_until = grant->until_ns != 0,
         .until_ns = grant->until_ns};
 }
@@ -179,6 +187,7 @@ void model_real_command(const struct model *model, const struct model_command *c
             .id = text_of(model_account_name(command->account)),
             .currency = {.text = text_of(model_currency_name(command->currency))},
             .debit_normal = command->debit_normal,
+            .tier = text_of(model_tier(command->tier)),
             .has_metadata = command->metadata != 0,
             .metadata = text_of(model_metadata(command->metadata)),
             .overdraft = {.kind = command->unlimited ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT,
@@ -188,6 +197,8 @@ void model_real_command(const struct model *model, const struct model_command *c
         real->account_update = (struct account_update){
             .account = {.text = text_of(model_account_name(command->account))},
             .has_state = command->has_state,
+            .has_tier = command->tier != 0,
+            .tier = text_of(model_tier(command->tier)),
             .has_overdraft = command->has_overdraft,
             .has_if_seq = command->has_if_seq,
             .has_metadata = command->metadata != 0,

@@ -30,7 +30,29 @@ static int window_of(enum period per, int64_t time_ns)
                : date.tm_year * 1000 + (per == PERIOD_DAY ? date.tm_yday : date.tm_mon);
 }
 
-static u128 left_of(const struct model_rule *rule, int debit, int64_t time_ns)
+/* Once a hold has ended, a restoring limit counts only what was captured of it, oldest part first.
+ */
+static u128 still_spent(const struct model *model, const struct model_rule *rule,
+                        const struct model_spent *spent)
+{
+    const struct model_posted *part = &model->list[spent->place];
+    const struct model_posted *hold =
+        part->follows == FIELD_RAISE ? &model->list[part->original - 1] : part;
+    if (!rule->grant.restores || hold->ends_ns == 0 ||
+        model_status(model, hold->id) == PAYMENT_HELD) {
+        return spent->amount;
+    }
+    struct model_leg earlier[LEGS_MAX];
+    model_left(model, hold, part->before, earlier);
+    const u128 older = part == hold ? 0 : earlier[spent->leg].before;
+    const u128 captured = model_captured(model, hold, spent->leg);
+    return captured <= older                  ? 0
+           : captured - older < spent->amount ? captured - older
+                                              : spent->amount;
+}
+
+static u128 left_of(const struct model *model, const struct model_rule *rule, int debit,
+                    int64_t time_ns)
 {
     const int window = window_of(rule->grant.per, time_ns);
     u128 sum = 0;
@@ -38,11 +60,30 @@ static u128 left_of(const struct model_rule *rule, int debit, int64_t time_ns)
         const struct model_spent *spent = &rule->spent[i];
         if (spent->window == window &&
             (rule->grant.holder != MODEL_NONE || spent->debit == debit)) {
-            sum += spent->amount;
+            sum += still_spent(model, rule, spent);
         }
     }
     assert_true(sum <= rule->grant.max);
     return rule->grant.max - sum;
+}
+
+static bool has_tier_of(const struct model *model, const struct model_rule *rule, int account)
+{
+    const int tier = model->books.accounts[account].tier;
+    return rule->grant.tier == 0 || rule->grant.tier == (tier == 0 ? MODEL_TIER_EMPTY : tier);
+}
+
+bool model_rule_left(const struct model *model, const struct model_rule *rule, int account,
+                     int64_t time_ns, u128 *left)
+{
+    const struct model_grant *grant = &rule->grant;
+    if (grant->holder != MODEL_NONE || (grant->debit != MODEL_NONE && grant->debit != account) ||
+        grant->currency != model->books.accounts[account].currency ||
+        !has_tier_of(model, rule, account)) {
+        return false;
+    }
+    *left = left_of(model, rule, account, time_ns);
+    return true;
 }
 
 /* ---- payments ------------------------------------------------------------------------------- */
@@ -139,6 +180,7 @@ static bool counts(const struct model *model, const struct model_rule *rule, int
            payment->follows != FIELD_CAPTURE && payment->follows != FIELD_RELEASE &&
            (leg->amount > 0 || is_for_whole_hold(rule, payment)) &&
            rule->grant.currency != MODEL_NONE && is_live(rule, time_ns) &&
+           has_tier_of(model, rule, leg->debit) && !(rule->grant.exempt_forced && payment->force) &&
            rule_lack(model, rule, leg) == FIELD_NONE;
 }
 
@@ -161,7 +203,7 @@ static bool fits(const struct model *model, const struct model_rule *rule, int s
             }
         }
         needed += needed > 0 ? before : 0;
-        const u128 left = left_of(rule, debit, outcome->time_ns);
+        const u128 left = left_of(model, rule, debit, outcome->time_ns);
         if (needed > left) {
             outcome->available = (i128)left;
             outcome->needed = needed;
@@ -201,6 +243,7 @@ void model_rules_note(struct model *model, int sender, const struct model_paymen
             rule->spent[rule->spent_count++] =
                 (struct model_spent){.place = model->list_count,
                                      .window = window_of(rule->grant.per, time_ns),
+                                     .leg = k,
                                      .debit = payment->legs[k].debit,
                                      .amount = payment->legs[k].amount};
         }
@@ -294,6 +337,9 @@ static enum field grants_differ(const struct model_grant *a, const struct model_
            : a->credit != b->credit                            ? FIELD_CREDIT
            : a->per != b->per                                  ? FIELD_PER
            : a->until_ns != b->until_ns                        ? FIELD_UNTIL
+           : a->restores != b->restores                        ? FIELD_RESTORES
+           : a->exempt_forced != b->exempt_forced              ? FIELD_EXEMPT_FORCED
+           : a->tier != b->tier                                ? FIELD_TIER
                                                                : FIELD_NONE;
 }
 
@@ -353,8 +399,9 @@ void model_run_rule(struct model *model, const struct model_command *command, ui
         rules->holders |= grant->holder != MODEL_NONE ? (uint64_t)1 << grant->holder : 0;
     }
     outcome->rule_live = is_live(rule, time_ns);
-    outcome->rule_left =
-        outcome->rule_live && grant->holder != MODEL_NONE ? left_of(rule, MODEL_NONE, time_ns) : 0;
+    outcome->rule_left = outcome->rule_live && grant->holder != MODEL_NONE
+                             ? left_of(model, rule, MODEL_NONE, time_ns)
+                             : 0;
 }
 
 void model_run_rule_end(struct model *model, const struct model_command *command, uint64_t term,

@@ -18,11 +18,14 @@ struct model_grant {
     u128 max;
     enum period per;
     int64_t until_ns; /* 0: not given */
+    bool restores, exempt_forced;
+    int tier; /* 0: not given; else as in model_tier */
 };
 
 struct model_spent {
     uint64_t place; /* of its payment in the list of posted ones */
     int window;
+    uint32_t leg;
     int debit;
     u128 amount;
 };

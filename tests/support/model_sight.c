@@ -33,11 +33,13 @@ static void follower_note(const struct model *model, const struct model_command 
     const struct model_payment *payment = command->payment;
     const uint64_t id = payment->original - 1;
     const struct model_record *first = &model->records[id];
-    const bool fits = (first->payment != NULL || model_posted_payment(model, id) != NULL) &&
-                      !model_hidden(model, command, id) && first->legs_count > 0 &&
-                      (payment->follows == FIELD_REFUND ? first->is_refundable : first->is_hold) &&
-                      (!payment->amounts_given || payment->legs_count == first->legs_count ||
-                       model_divides(model, payment, first->legs_count, first->has_one_payer));
+    const bool fits =
+        (first->payment != NULL || model_posted_payment(model, id) != NULL) &&
+        !model_hidden(model, command, id) && first->legs_count > 0 &&
+        (payment->follows == FIELD_REFUND && !payment->all_captures ? first->is_refundable
+                                                                    : first->is_hold) &&
+        (!payment->amounts_given || payment->legs_count == first->legs_count ||
+         model_divides(model, payment, first->legs_count, first->has_one_payer));
     kept->has_one_payer = first->has_one_payer;
     kept->accounts = fits ? first->accounts : 0;
     kept->legs_count = fits ? first->legs_count : 0;

@@ -72,20 +72,37 @@ static bool has_account(const struct model_user *user, int account)
     return (user->accounts >> account & 1) != 0;
 }
 
-static bool pays(const struct model_command *command)
+static bool pays(const struct model_user *user, const struct model_command *command)
 {
-    return command->kind == COMMAND_PAYMENT && !command->payment->force;
+    return command->kind == COMMAND_PAYMENT &&
+           (!command->payment->force || (user->may & MAY_FORCE) != 0);
+}
+
+static bool may_set_state(const struct model_user *user, enum account_state from,
+                          enum account_state to)
+{
+    if (to == ACCOUNT_CLOSED) {
+        return (user->may & MAY_CLOSE) != 0;
+    }
+    return from != ACCOUNT_CLOSED &&
+           (user->may & (to == ACCOUNT_OPEN ? MAY_UNFREEZE : MAY_FREEZE)) != 0;
 }
 
 /* What of it a payer may: pay, and open accounts that can't make money. */
-static bool payer_may(const struct model_user *user, const struct model_command *command)
+static bool payer_may(const struct model *model, const struct model_user *user,
+                      const struct model_command *command)
 {
+    const bool sets_tier = (user->may & MAY_TIER) != 0;
     if (command->kind == COMMAND_ACCOUNT_UPDATE) {
-        return command->metadata != 0 && !command->has_state && !command->has_overdraft &&
+        const enum account_state state = model->books.accounts[command->account].state;
+        return (command->metadata != 0 || command->has_state || command->tier != 0) &&
+               (!command->has_state || may_set_state(user, state, command->state)) &&
+               (command->tier == 0 || sets_tier) && !command->has_overdraft &&
                has_account(user, command->account);
     }
-    return pays(command) ||
-           (command->kind == COMMAND_ACCOUNT_OPEN && !command->debit_normal &&
+    return pays(user, command) ||
+           (command->kind == COMMAND_ACCOUNT_OPEN &&
+            (command->tier <= MODEL_TIER_EMPTY || sets_tier) && !command->debit_normal &&
             !command->unlimited && command->limit == 0 && has_account(user, command->account));
 }
 
@@ -98,6 +115,7 @@ static bool lends(const struct model_users *users, const struct model_command *c
         return change->user < MODEL_USERS && lender(users, change->user) == user;
     }
     return command->kind == COMMAND_USER_CREATE && change->has_role && change->role == ROLE_READ &&
+           change->may == 0 &&
            (!change->has_accounts || (change->accounts & ~user->accounts) == 0) &&
            (user->accounts == UINT64_MAX || change->user == command->sender - 1 + HALF) &&
            (!users->users[change->user].exists || lender(users, change->user) == user);
@@ -109,12 +127,13 @@ static bool operator_may(const struct model *model, const struct model_command *
     const struct model_change *change = &command->change;
     if (command->kind == COMMAND_USER_UPDATE) {
         return change->has_frozen && change->frozen && !change->has_role && !change->has_accounts &&
+               !change->has_may &&
                (change->user == MODEL_USERS || !model->users.users[change->user].exists ||
                 model->users.users[change->user].role != ROLE_ADMIN);
     }
     if (command->kind == COMMAND_ACCOUNT_UPDATE) {
         return command->has_state && command->state == ACCOUNT_FROZEN && !command->has_overdraft &&
-               command->metadata == 0 &&
+               command->metadata == 0 && command->tier == 0 &&
                model->books.accounts[command->account].state != ACCOUNT_CLOSED;
     }
     return command->kind == COMMAND_LEVEL_RAISE;
@@ -137,10 +156,10 @@ enum code model_may(struct model *model, const struct model_command *command, in
     const bool may = user->role == ROLE_ADMIN ||
                      (user->role == ROLE_PAY && lends(&model->users, command)) ||
                      (user->role == ROLE_PAY && model_payer_gives(model, command)) ||
-                     (user->role == ROLE_READ && pays(command) &&
+                     (user->role == ROLE_READ && pays(user, command) &&
                       (model->rules.holders >> (command->sender - 1) & 1) != 0) ||
                      (user->role == ROLE_OPERATE && operator_may(model, command)) ||
-                     (user->role == ROLE_PAY && payer_may(user, command));
+                     (user->role == ROLE_PAY && payer_may(model, user, command));
     return may ? CODE_OK : CODE_NOT_ALLOWED;
 }
 
@@ -151,6 +170,12 @@ static const struct model_user *bound(const struct model *model,
     const struct model_user *user =
         command->sender > 0 ? &model->users.users[command->sender - 1] : NULL;
     return user == NULL || user->role == ROLE_ADMIN ? NULL : user;
+}
+
+uint64_t model_forced(const struct model *model, const struct model_command *command)
+{
+    const struct model_user *user = bound(model, command);
+    return !command->payment->force ? 0 : user == NULL ? UINT64_MAX : user->accounts;
 }
 
 bool model_may_pay(const struct model *model, const struct model_command *command,
@@ -174,6 +199,11 @@ bool model_may_pay(const struct model *model, const struct model_command *comman
             leg++;
         }
         return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_RELEASE, leg);
+    }
+    for (uint32_t i = 0; whole->force && i < whole->legs_count; i++) {
+        if (whole->legs[i].amount > 0 && !has_account(user, whole->legs[i].debit)) {
+            return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_REFUND, i);
+        }
     }
     struct model_leg left[LEGS_MAX];
     if (ends_hold) {
@@ -251,6 +281,7 @@ static enum field create_differs(const struct model_change *a, const struct mode
            : a->has_accounts != b->has_accounts || (a->has_accounts && a->accounts != b->accounts)
                ? FIELD_ACCOUNTS
            : a->has_key != b->has_key || (a->has_key && a->key != b->key) ? FIELD_FINGERPRINT
+           : a->may != b->may                                             ? FIELD_MAY
                                                                           : FIELD_NONE;
 }
 
@@ -270,9 +301,13 @@ void model_run_user(struct model *model, const struct model_command *command, ui
     } else if (change->has_key && users->key_user[change->key] != 0) {
         (void)model_refuse(outcome, CODE_ALREADY_EXISTS, FIELD_FINGERPRINT, 0);
         return;
+    } else if (change->may != 0 && change->has_role && change->role != ROLE_PAY) {
+        (void)model_refuse(outcome, CODE_FIELD_INVALID, FIELD_MAY, 0);
+        return;
     } else {
         model_begin(model, term, time_ns, outcome);
         *user = (struct model_user){.exists = true,
+                                    .may = change->may,
                                     .role = change->has_role ? change->role : ROLE_PAY,
                                     .accounts = change->has_accounts ? change->accounts : 0,
                                     .maker = bound(model, command) != NULL ? command->sender : 0,
@@ -315,8 +350,9 @@ void model_run_user_update(struct model *model, const struct model_command *comm
     user->role = change->has_role ? change->role : user->role;
     user->accounts = change->has_accounts ? change->accounts : user->accounts;
     user->frozen = change->has_frozen ? change->frozen : user->frozen;
+    user->may = change->has_may ? change->may : user->role == ROLE_PAY ? user->may : 0;
     if (user->role == before.role && user->accounts == before.accounts &&
-        user->frozen == before.frozen) {
+        user->frozen == before.frozen && user->may == before.may) {
         outcome->replayed = true;
         return;
     }
@@ -324,6 +360,11 @@ void model_run_user_update(struct model *model, const struct model_command *comm
         *user = before;
         outcome->original_seq = before.changed_seq;
         (void)model_refuse(outcome, CODE_CHANGED_MEANWHILE, FIELD_IF_SEQ, 0);
+        return;
+    }
+    if (user->may != 0 && user->role != ROLE_PAY) {
+        *user = before;
+        (void)model_refuse(outcome, CODE_FIELD_INVALID, FIELD_MAY, 0);
         return;
     }
     if (!locks_out(model, user, &before, FIELD_ID, outcome)) {

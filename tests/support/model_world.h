@@ -77,6 +77,8 @@ void model_real_command(const struct model *model, const struct model_command *c
 uint64_t model_below(struct model_world *world, uint64_t bound);
 bool model_one_in(struct model_world *world, uint64_t bound);
 int model_random_account(struct model_world *world);
+/* 0, or from feature level 3 sometimes a tier. */
+int model_random_tier(struct model_world *world);
 struct model_payment *model_payment_new(struct model_world *world);
 /* Changes one field, or only the way in which the same thing is said. */
 void model_payment_vary(struct model_world *world, struct model_payment *payment);
@@ -120,6 +122,8 @@ void model_compare_simulation(struct model_world *world, const struct model_flig
 void model_check_past(struct model_world *world);
 /* All that is held now, in the order of its ends. */
 void model_compare_holds(struct model_world *world);
+/* What each rule has left for the account, after a commit of the leader. */
+void model_compare_limits(struct model_world *world, int account);
 /* What followed a payment: of many. */
 void model_check_followers(struct model_world *world);
 

@@ -106,6 +106,7 @@ class AccountMethods:
         normal: Literal["credit", "debit"] | None = None,
         overdraft: int | Literal["unlimited"] | None = None,
         metadata: Mapping[str, Any] | None = None,
+        tier: str | None = None,
         timeout: float | None = None,
     ) -> t.AccountOpenResult:
         """Opens an account; safe to retry.
@@ -116,11 +117,12 @@ class AccountMethods:
             normal: normal side: the side that increases the balance; default credit
             overdraft: how far the balance may fall below zero; default "0"
             metadata: any JSON object, stored as given
+            tier: selects the rules with this tier; default: none
         """
         fields = present(
             ["id", "currency"],
             {"id": id, "currency": currency, "normal": normal, "overdraft": overdraft,
-             "metadata": metadata})
+             "metadata": metadata, "tier": tier})
         result: t.AccountOpenResult
         result = self._client._call("account.open", fields, timeout)
         return result
@@ -206,9 +208,10 @@ class AccountMethods:
         overdraft: int | Literal["unlimited"] | None = None,
         if_seq: int | None = None,
         metadata: Mapping[str, Any] | None = None,
+        tier: str | None = None,
         timeout: float | None = None,
     ) -> t.AccountUpdateResult:
-        """Changes an account's state, overdraft or metadata; safe to retry.
+        """Changes an account's state, overdraft, metadata or tier; safe to retry.
 
         Args:
             id: id of the account
@@ -216,11 +219,12 @@ class AccountMethods:
             overdraft: how far the balance may fall below zero
             if_seq: update only if the account has not changed since this seq
             metadata: replaces all of its metadata; {} removes it
+            tier: selects the rules with this tier; empty: none
         """
         fields = present(
             ["id"],
             {"id": id, "state": state, "overdraft": overdraft, "if_seq": if_seq,
-             "metadata": metadata})
+             "metadata": metadata, "tier": tier})
         result: t.AccountUpdateResult
         result = self._client._call("account.update", fields, timeout)
         return result
@@ -554,6 +558,7 @@ class MandateMethods:
         max: int | None = None,
         per: Literal["payment", "day", "month", "total"] | None = None,
         until: str | datetime | None = None,
+        restores: bool | None = None,
         timeout: float | None = None,
     ) -> t.MandateCreateResult:
         """Lets a user pay from accounts that it does not own; safe to retry.
@@ -567,11 +572,12 @@ class MandateMethods:
             max: spending limit; requires currency; default: no limit
             per: the period that max applies to; days and months are in UTC; default payment
             until: when the mandate expires
+            restores: what a hold releases returns to the period that counted it
         """
         fields = present(
             ["id", "holder", "debit"],
             {"id": id, "holder": holder, "debit": debit, "credit": credit, "currency": currency,
-             "max": max, "per": per, "until": until})
+             "max": max, "per": per, "until": until, "restores": restores})
         result: t.MandateCreateResult
         result = self._client._call("mandate.create", fields, timeout)
         return result
@@ -710,6 +716,7 @@ class PaymentMethods:
         conditions: Sequence[t.Condition] | None = None,
         keep: bool | None = None,
         raise_: str | UUID | None = None,
+        all_captures: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Posts a payment: all its legs or none.
@@ -736,6 +743,7 @@ class PaymentMethods:
             conditions: 1 to 8 tests of accounts that must all pass
             keep: with capture and an amount: the rest stays held
             raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
+            all_captures: with refund: it names a hold, and refunds from all its captures
         """
         fields = present(
             ["id"],
@@ -744,7 +752,7 @@ class PaymentMethods:
              "reference": reference, "metadata": metadata, "refund": refund, "amounts": amounts,
              "hold_seconds": hold_seconds, "capture": capture, "release": release, "force": force,
              "up_to": up_to, "total": total, "conditions": conditions, "keep": keep,
-             "raise": raise_})
+             "raise": raise_, "all_captures": all_captures})
         result: t.PaymentCreateResult
         result = self._client._call("payment.create", fields, timeout)
         return result
@@ -939,6 +947,9 @@ class RuleMethods:
         approvers: Sequence[str] | None = None,
         need: int | None = None,
         within_seconds: int | None = None,
+        restores: bool | None = None,
+        exempt_forced: bool | None = None,
+        tier: str | None = None,
         timeout: float | None = None,
     ) -> t.RuleCreateResult:
         """Sets a spending limit or approval requirement on accounts; safe to retry.
@@ -953,11 +964,15 @@ class RuleMethods:
             approvers: users who can approve payments above max, which are otherwise refused
             need: number of approvals required; default 1
             within_seconds: seconds allowed for approval; default 86400
+            restores: what a hold releases returns to the period that counted it
+            exempt_forced: neither count nor refuse forced refunds
+            tier: limit only accounts of this tier; empty: those without one
         """
         fields = present(
             ["id", "debit", "currency", "max"],
             {"id": id, "debit": debit, "currency": currency, "max": max, "credit": credit,
-             "per": per, "approvers": approvers, "need": need, "within_seconds": within_seconds})
+             "per": per, "approvers": approvers, "need": need, "within_seconds": within_seconds,
+             "restores": restores, "exempt_forced": exempt_forced, "tier": tier})
         result: t.RuleCreateResult
         result = self._client._call("rule.create", fields, timeout)
         return result
@@ -985,19 +1000,22 @@ class RuleMethods:
         cursor: str | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        account: str | None = None,
         timeout: float | None = None,
     ) -> Listing[t.Rule, t.RuleListResult]:
-        """Lists active rules.
+        """Lists active rules, or those of one account with their remaining limits.
 
         Args:
             limit: rows in each page; default 1,000
             cursor: cursor from the previous page; null: first page
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            account: list only the rules that limit this account, with available and resets_at
         """
         fields = present(
             [],
-            {"limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale})
+            {"limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale,
+             "account": account})
         result: Listing[t.Rule, t.RuleListResult]
         result = self._client._list("rule.list", "rules", fields, timeout)
         return result
@@ -1176,6 +1194,7 @@ class Api:
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
         valid_until: str | datetime | None = None,
+        all_captures: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Refunds a payment, in full by default. It returns only once the refund is posted.
@@ -1190,12 +1209,13 @@ class Api:
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
+            all_captures: with refund: it names a hold, and refunds from all its captures
         """
         fields = present(
             ["id", "refund"],
             {"id": id, "refund": refund, "amount": amount, "amounts": amounts, "force": force,
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
-             "valid_until": valid_until})
+             "valid_until": valid_until, "all_captures": all_captures})
         result: t.PaymentCreateResult
         result = self._pay(fields, timeout, True)
         return result

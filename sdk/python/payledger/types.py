@@ -110,6 +110,8 @@ class BatchItem(_BatchItem, _BatchItemWords, total=False):
     conditions: Sequence[Condition]
     #: with capture and an amount: the rest stays held
     keep: bool
+    #: with refund: it names a hold, and refunds from all its captures
+    all_captures: bool
 
 
 class _AccountBalance(TypedDict):
@@ -156,7 +158,7 @@ class LegResult(_LegResult, total=False):
     raised: int
     #: the part of a hold that was captured
     captured: int
-    #: the part that has been refunded
+    #: the part that has been refunded; of a hold, from all its captures
     refunded: int
 
 
@@ -442,6 +444,8 @@ class Account(_Account, total=False):
     state: Literal["open", "frozen", "closed"]
     #: overdraft limit
     overdraft: int | Literal["unlimited"]
+    #: selects the rules with this tier; omitted if it has none
+    tier: str
     #: posted - held + overdraft; null: unlimited
     available: int | None
     #: sum of all debits
@@ -452,7 +456,7 @@ class Account(_Account, total=False):
     debits_held: int
     #: credits on hold
     credits_held: int
-    #: seq of the latest change to its state or overdraft
+    #: seq of the latest change to its state, overdraft or tier
     changed_seq: int
     #: seq of the latest change of its metadata
     metadata_seq: int
@@ -514,6 +518,8 @@ class Mandate(_Mandate, total=False):
     max: int
     #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
+    #: true: what a hold releases returns to the period that counted it
+    restores: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
@@ -544,6 +550,16 @@ class Rule(_Rule, total=False):
     need: int
     #: seconds allowed for approval
     within_seconds: int
+    #: true: what a hold releases returns to the period that counted it
+    restores: bool
+    #: true: it neither counts nor refuses forced refunds
+    exempt_forced: bool
+    #: it limits only accounts of this tier; empty: those without one
+    tier: str
+    #: rule.list with account: the remaining limit of that account
+    available: int
+    #: rule.list with account: when the limit resets; null: never
+    resets_at: str | None
 
 
 class _Payment(TypedDict):
@@ -571,6 +587,8 @@ class Payment(_Payment, total=False):
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
+    #: true: a refund whose original is a hold
+    all_captures: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -625,6 +643,8 @@ class BatchResult(_BatchResult, total=False):
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
+    #: true: a refund whose original is a hold
+    all_captures: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -681,6 +701,8 @@ class SimulatedItem(TypedDict, _SimulatedItemWords, total=False):
     conditions: Sequence[Condition]
     #: with capture and an amount: the rest stays held
     keep: bool
+    #: with refund: it names a hold, and refunds from all its captures
+    all_captures: bool
 
 
 class _Simulated(TypedDict):
@@ -701,6 +723,8 @@ class Simulated(_Simulated, total=False):
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
+    #: true: a refund whose original is a hold
+    all_captures: bool
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
     #: hold, raise or pending payment: when it expires
@@ -767,6 +791,8 @@ class AccountOpenedEvent(_AccountOpenedEvent, total=False):
     metadata: Dict[str, Any]
     #: true in place of metadata that was erased
     metadata_erased: bool
+    #: selects the rules with this tier; default: none
+    tier: str
     #: the user who sent the request
     by: str
 
@@ -802,6 +828,8 @@ class PaymentEvent(_PaymentEvent, total=False):
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
+    #: true: a refund whose original is a hold
+    all_captures: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -874,6 +902,8 @@ class AccountUpdatedEvent(_AccountUpdatedEvent, total=False):
     metadata: Dict[str, Any]
     #: true in place of metadata that was erased
     metadata_erased: bool
+    #: selects the rules with this tier; empty: none
+    tier: str
     #: the user who sent the request
     by: str
 
@@ -1034,6 +1064,8 @@ class MandateCreatedEvent(_MandateCreatedEvent, total=False):
     max: int
     #: when the mandate expires
     until: str
+    #: what a hold releases returns to the period that counted it
+    restores: bool
     #: the user who sent the request
     by: str
 
@@ -1090,6 +1122,12 @@ class RuleCreatedEvent(_RuleCreatedEvent, total=False):
     need: int
     #: seconds allowed for approval; default 86400
     within_seconds: int
+    #: what a hold releases returns to the period that counted it
+    restores: bool
+    #: neither count nor refuse forced refunds
+    exempt_forced: bool
+    #: limit only accounts of this tier; empty: those without one
+    tier: str
     #: the user who sent the request
     by: str
 
@@ -1209,7 +1247,7 @@ class _AccountOpenResult(TypedDict):
     credits_held: int
     #: number of entries in the account's history
     entries: int
-    #: seq of the latest change to its state or overdraft
+    #: seq of the latest change to its state, overdraft or tier
     changed_seq: int
     #: seq of its opening
     opened_seq: int
@@ -1226,6 +1264,8 @@ class _AccountOpenResult(TypedDict):
 
 
 class AccountOpenResult(_AccountOpenResult, total=False):
+    #: selects the rules with this tier; omitted if it has none
+    tier: str
     #: seq of the latest change of its metadata
     metadata_seq: int
     #: as given; omitted if it is empty
@@ -1260,6 +1300,8 @@ class PaymentCreateResult(_PaymentCreateResult, total=False):
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
+    #: true: a refund whose original is a hold
+    all_captures: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -1312,7 +1354,7 @@ class _AccountUpdateResult(TypedDict):
     credits_held: int
     #: number of entries in the account's history
     entries: int
-    #: seq of the latest change to its state or overdraft
+    #: seq of the latest change to its state, overdraft or tier
     changed_seq: int
     #: seq of its opening
     opened_seq: int
@@ -1329,6 +1371,8 @@ class _AccountUpdateResult(TypedDict):
 
 
 class AccountUpdateResult(_AccountUpdateResult, total=False):
+    #: selects the rules with this tier; omitted if it has none
+    tier: str
     #: seq of the latest change of its metadata
     metadata_seq: int
     #: as given; omitted if it is empty
@@ -1520,6 +1564,8 @@ class MandateCreateResult(_MandateCreateResult, total=False):
     max: int
     #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
+    #: true: what a hold releases returns to the period that counted it
+    restores: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
@@ -1560,6 +1606,8 @@ class MandateEndResult(_MandateEndResult, total=False):
     max: int
     #: the period that max applies to
     per: Literal["payment", "day", "month", "total"]
+    #: true: what a hold releases returns to the period that counted it
+    restores: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
@@ -1598,6 +1646,16 @@ class RuleCreateResult(_RuleCreateResult, total=False):
     need: int
     #: seconds allowed for approval
     within_seconds: int
+    #: true: what a hold releases returns to the period that counted it
+    restores: bool
+    #: true: it neither counts nor refuses forced refunds
+    exempt_forced: bool
+    #: it limits only accounts of this tier; empty: those without one
+    tier: str
+    #: rule.list with account: the remaining limit of that account
+    available: int
+    #: rule.list with account: when the limit resets; null: never
+    resets_at: str | None
 
 
 class _RuleEndResult(TypedDict):
@@ -1634,6 +1692,16 @@ class RuleEndResult(_RuleEndResult, total=False):
     need: int
     #: seconds allowed for approval
     within_seconds: int
+    #: true: what a hold releases returns to the period that counted it
+    restores: bool
+    #: true: it neither counts nor refuses forced refunds
+    exempt_forced: bool
+    #: it limits only accounts of this tier; empty: those without one
+    tier: str
+    #: rule.list with account: the remaining limit of that account
+    available: int
+    #: rule.list with account: when the limit resets; null: never
+    resets_at: str | None
 
 
 class MetadataEraseResult(TypedDict):
@@ -1767,6 +1835,8 @@ class AccountGetResult(_AccountGetResult, total=False):
     state: Literal["open", "frozen", "closed"]
     #: overdraft limit
     overdraft: int | Literal["unlimited"]
+    #: selects the rules with this tier; omitted if it has none
+    tier: str
     #: posted - held + overdraft; null: unlimited
     available: int | None
     #: sum of all debits
@@ -1777,7 +1847,7 @@ class AccountGetResult(_AccountGetResult, total=False):
     debits_held: int
     #: credits on hold
     credits_held: int
-    #: seq of the latest change to its state or overdraft
+    #: seq of the latest change to its state, overdraft or tier
     changed_seq: int
     #: seq of the latest change of its metadata
     metadata_seq: int
@@ -1924,6 +1994,8 @@ class PaymentApproveResult(_PaymentApproveResult, total=False):
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
+    #: true: a refund whose original is a hold
+    all_captures: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -1976,6 +2048,8 @@ class PaymentGetResult(_PaymentGetResult, total=False):
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
+    #: true: a refund whose original is a hold
+    all_captures: bool
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by

@@ -69,7 +69,7 @@ export abstract class Api {
     sum: (params: t.AccountSumParams, options?: CallOptions):
     Promise<t.AccountSumResult> =>
       this.finish('account.sum', params, options) as Promise<t.AccountSumResult>,
-    /** Changes an account's state, overdraft or metadata; safe to retry. */
+    /** Changes an account's state, overdraft, metadata or tier; safe to retry. */
     update: (params: t.AccountUpdateParams, options?: CallOptions):
     Promise<t.AccountUpdateResult> =>
       this.call('account.update', params, options) as Promise<t.AccountUpdateResult>,
@@ -227,7 +227,7 @@ export abstract class Api {
     end: (params: t.RuleEndParams, options?: CallOptions):
     Promise<t.RuleEndResult> =>
       this.call('rule.end', params, options) as Promise<t.RuleEndResult>,
-    /** Lists active rules. */
+    /** Lists active rules, or those of one account with their remaining limits. */
     list: (params?: t.RuleListParams, options?: CallOptions):
     Listing<t.Rule, t.RuleListResult> =>
       this.list('rule.list', 'rules', params, options),

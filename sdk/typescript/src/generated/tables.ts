@@ -18,7 +18,7 @@ export const WRAPPERS: Record<string, { posts: boolean, required: string[], allo
     'legs', 'up_to', 'total', 'conditions', 'reference', 'metadata', 'effective_at', 'valid_until']
     },
   refund: { posts: true, required: ['id', 'refund'], allowed: ['id', 'refund', 'amount', 'amounts',
-    'force', 'reference', 'metadata', 'effective_at', 'valid_until'] },
+    'force', 'reference', 'metadata', 'effective_at', 'valid_until', 'all_captures'] },
   hold: { posts: false, required: ['id', 'hold_seconds'], allowed: ['id', 'hold_seconds', 'debit',
     'credit', 'amount', 'currency', 'legs', 'up_to', 'total', 'conditions', 'reference', 'metadata',
     'effective_at', 'valid_until'] },

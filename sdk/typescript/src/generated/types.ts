@@ -89,6 +89,8 @@ export interface BatchItem {
   keep?: boolean | undefined
   /** id of a hold: adds amounts to it, or extends it by hold_seconds */
   raise?: string | undefined
+  /** with refund: it names a hold, and refunds from all its captures */
+  all_captures?: boolean | undefined
 }
 
 export interface AccountBalance {
@@ -129,7 +131,7 @@ export interface LegResult {
   raised?: bigint
   /** the part of a hold that was captured */
   captured?: bigint
-  /** the part that has been refunded */
+  /** the part that has been refunded; of a hold, from all its captures */
   refunded?: bigint
 }
 
@@ -393,6 +395,8 @@ export interface Account {
   state?: 'open' | 'frozen' | 'closed'
   /** overdraft limit */
   overdraft?: bigint | 'unlimited'
+  /** selects the rules with this tier; omitted if it has none */
+  tier?: string
   /** balance on the normal side */
   posted: bigint
   /** outgoing holds; omitted with effective_before */
@@ -409,7 +413,7 @@ export interface Account {
   credits_held?: bigint
   /** number of entries in the account's history; omitted with effective_before */
   entries: number
-  /** seq of the latest change to its state or overdraft */
+  /** seq of the latest change to its state, overdraft or tier */
   changed_seq?: number
   /** seq of the latest change of its metadata */
   metadata_seq?: number
@@ -459,6 +463,8 @@ export interface Mandate {
   max?: bigint
   /** the period that max applies to */
   per?: 'payment' | 'day' | 'month' | 'total'
+  /** true: what a hold releases returns to the period that counted it */
+  restores?: boolean
   /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
   /** when it expires; null: never */
@@ -492,6 +498,16 @@ export interface Rule {
   need?: number
   /** seconds allowed for approval */
   within_seconds?: number
+  /** true: what a hold releases returns to the period that counted it */
+  restores?: boolean
+  /** true: it neither counts nor refuses forced refunds */
+  exempt_forced?: boolean
+  /** it limits only accounts of this tier; empty: those without one */
+  tier?: string
+  /** rule.list with account: the remaining limit of that account */
+  available?: bigint
+  /** rule.list with account: when the limit resets; null: never */
+  resets_at?: string | null
   /** true: it is no longer active */
   ended: boolean
   /** seq of its creation */
@@ -509,6 +525,8 @@ export interface Payment {
   force?: boolean
   /** true: a capture that leaves the rest held */
   keep?: boolean
+  /** true: a refund whose original is a hold */
+  all_captures?: boolean
   /** seq at which the payment became pending approval */
   pending_seq?: number
   /** per rule that required approval: rule, need, by */
@@ -561,6 +579,8 @@ export interface BatchResult {
   force?: boolean
   /** true: a capture that leaves the rest held */
   keep?: boolean
+  /** true: a refund whose original is a hold */
+  all_captures?: boolean
   /** seq at which the payment became pending approval */
   pending_seq?: number
   /** per rule that required approval: rule, need, by */
@@ -626,6 +646,8 @@ export interface SimulatedItem {
   keep?: boolean | undefined
   /** id of a hold: adds amounts to it, or extends it by hold_seconds */
   raise?: string | undefined
+  /** with refund: it names a hold, and refunds from all its captures */
+  all_captures?: boolean | undefined
 }
 
 export interface Simulated {
@@ -641,6 +663,8 @@ export interface Simulated {
   force?: boolean
   /** true: a capture that leaves the rest held */
   keep?: boolean
+  /** true: a refund whose original is a hold */
+  all_captures?: boolean
   /** per rule that required approval: rule, need, by */
   approvals?: Approval[]
   /** hold, raise or pending payment: when it expires */
@@ -695,6 +719,8 @@ export interface AccountOpenedEvent {
   metadata?: Record<string, unknown>
   /** true in place of metadata that was erased */
   metadata_erased?: boolean
+  /** selects the rules with this tier; default: none */
+  tier?: string
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -721,6 +747,8 @@ export interface PaymentEvent {
   force?: boolean
   /** true: a capture that leaves the rest held */
   keep?: boolean
+  /** true: a refund whose original is a hold */
+  all_captures?: boolean
   /** seq at which the payment became pending approval */
   pending_seq?: number
   /** per rule that required approval: rule, need, by */
@@ -792,6 +820,8 @@ export interface AccountUpdatedEvent {
   metadata?: Record<string, unknown>
   /** true in place of metadata that was erased */
   metadata_erased?: boolean
+  /** selects the rules with this tier; empty: none */
+  tier?: string
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -934,6 +964,8 @@ export interface MandateCreatedEvent {
   per: 'payment' | 'day' | 'month' | 'total'
   /** when the mandate expires */
   until?: string
+  /** what a hold releases returns to the period that counted it */
+  restores?: boolean
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -984,6 +1016,12 @@ export interface RuleCreatedEvent {
   need?: number
   /** seconds allowed for approval; default 86400 */
   within_seconds?: number
+  /** what a hold releases returns to the period that counted it */
+  restores?: boolean
+  /** neither count nor refuse forced refunds */
+  exempt_forced?: boolean
+  /** limit only accounts of this tier; empty: those without one */
+  tier?: string
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -1082,6 +1120,8 @@ export interface AccountOpenResult {
   state: 'open' | 'frozen' | 'closed'
   /** overdraft limit */
   overdraft: bigint | 'unlimited'
+  /** selects the rules with this tier; omitted if it has none */
+  tier?: string
   /** balance on the normal side */
   posted: bigint
   /** outgoing holds */
@@ -1098,7 +1138,7 @@ export interface AccountOpenResult {
   credits_held: bigint
   /** number of entries in the account's history */
   entries: number
-  /** seq of the latest change to its state or overdraft */
+  /** seq of the latest change to its state, overdraft or tier */
   changed_seq: number
   /** seq of the latest change of its metadata */
   metadata_seq?: number
@@ -1131,6 +1171,8 @@ export interface PaymentCreateResult {
   force?: boolean
   /** true: a capture that leaves the rest held */
   keep?: boolean
+  /** true: a refund whose original is a hold */
+  all_captures?: boolean
   /** seq at which the payment became pending approval */
   pending_seq?: number
   /** per rule that required approval: rule, need, by */
@@ -1179,6 +1221,8 @@ export interface AccountUpdateResult {
   state: 'open' | 'frozen' | 'closed'
   /** overdraft limit */
   overdraft: bigint | 'unlimited'
+  /** selects the rules with this tier; omitted if it has none */
+  tier?: string
   /** balance on the normal side */
   posted: bigint
   /** outgoing holds */
@@ -1195,7 +1239,7 @@ export interface AccountUpdateResult {
   credits_held: bigint
   /** number of entries in the account's history */
   entries: number
-  /** seq of the latest change to its state or overdraft */
+  /** seq of the latest change to its state, overdraft or tier */
   changed_seq: number
   /** seq of the latest change of its metadata */
   metadata_seq?: number
@@ -1367,6 +1411,8 @@ export interface MandateCreateResult {
   max?: bigint
   /** the period that max applies to */
   per?: 'payment' | 'day' | 'month' | 'total'
+  /** true: what a hold releases returns to the period that counted it */
+  restores?: boolean
   /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
   /** when it expires; null: never */
@@ -1404,6 +1450,8 @@ export interface MandateEndResult {
   max?: bigint
   /** the period that max applies to */
   per?: 'payment' | 'day' | 'month' | 'total'
+  /** true: what a hold releases returns to the period that counted it */
+  restores?: boolean
   /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
   /** when it expires; null: never */
@@ -1445,6 +1493,16 @@ export interface RuleCreateResult {
   need?: number
   /** seconds allowed for approval */
   within_seconds?: number
+  /** true: what a hold releases returns to the period that counted it */
+  restores?: boolean
+  /** true: it neither counts nor refuses forced refunds */
+  exempt_forced?: boolean
+  /** it limits only accounts of this tier; empty: those without one */
+  tier?: string
+  /** rule.list with account: the remaining limit of that account */
+  available?: bigint
+  /** rule.list with account: when the limit resets; null: never */
+  resets_at?: string | null
   /** true: it is no longer active */
   ended: boolean
   /** seq of its creation */
@@ -1478,6 +1536,16 @@ export interface RuleEndResult {
   need?: number
   /** seconds allowed for approval */
   within_seconds?: number
+  /** true: what a hold releases returns to the period that counted it */
+  restores?: boolean
+  /** true: it neither counts nor refuses forced refunds */
+  exempt_forced?: boolean
+  /** it limits only accounts of this tier; empty: those without one */
+  tier?: string
+  /** rule.list with account: the remaining limit of that account */
+  available?: bigint
+  /** rule.list with account: when the limit resets; null: never */
+  resets_at?: string | null
   /** true: it is no longer active */
   ended: boolean
   /** seq of its creation */
@@ -1604,6 +1672,8 @@ export interface AccountGetResult {
   state?: 'open' | 'frozen' | 'closed'
   /** overdraft limit */
   overdraft?: bigint | 'unlimited'
+  /** selects the rules with this tier; omitted if it has none */
+  tier?: string
   /** balance on the normal side */
   posted: bigint
   /** outgoing holds; omitted with effective_before */
@@ -1620,7 +1690,7 @@ export interface AccountGetResult {
   credits_held?: bigint
   /** number of entries in the account's history; omitted with effective_before */
   entries: number
-  /** seq of the latest change to its state or overdraft */
+  /** seq of the latest change to its state, overdraft or tier */
   changed_seq?: number
   /** seq of the latest change of its metadata */
   metadata_seq?: number
@@ -1753,6 +1823,8 @@ export interface PaymentApproveResult {
   force?: boolean
   /** true: a capture that leaves the rest held */
   keep?: boolean
+  /** true: a refund whose original is a hold */
+  all_captures?: boolean
   /** seq at which the payment became pending approval */
   pending_seq?: number
   /** per rule that required approval: rule, need, by */
@@ -1803,6 +1875,8 @@ export interface PaymentGetResult {
   force?: boolean
   /** true: a capture that leaves the rest held */
   keep?: boolean
+  /** true: a refund whose original is a hold */
+  all_captures?: boolean
   /** seq at which the payment became pending approval */
   pending_seq?: number
   /** per rule that required approval: rule, need, by */
@@ -2040,6 +2114,8 @@ export interface AccountOpenParams {
   overdraft?: bigint | 'unlimited' | undefined
   /** any JSON object, stored as given */
   metadata?: Record<string, unknown> | undefined
+  /** selects the rules with this tier; default: none */
+  tier?: string | undefined
 }
 
 export interface PaymentCreateParams {
@@ -2085,6 +2161,8 @@ export interface PaymentCreateParams {
   keep?: boolean | undefined
   /** id of a hold: adds amounts to it, or extends it by hold_seconds */
   raise?: string | undefined
+  /** with refund: it names a hold, and refunds from all its captures */
+  all_captures?: boolean | undefined
 }
 
 export interface ClusterUpgradeParams {
@@ -2103,6 +2181,8 @@ export interface AccountUpdateParams {
   if_seq?: number | undefined
   /** replaces all of its metadata; {} removes it */
   metadata?: Record<string, unknown> | undefined
+  /** selects the rules with this tier; empty: none */
+  tier?: string | undefined
 }
 
 export interface UserCreateParams {
@@ -2175,6 +2255,8 @@ export interface MandateCreateParams {
   per?: 'payment' | 'day' | 'month' | 'total' | undefined
   /** when the mandate expires */
   until?: string | Date | undefined
+  /** what a hold releases returns to the period that counted it */
+  restores?: boolean | undefined
 }
 
 export interface MandateEndParams {
@@ -2201,6 +2283,12 @@ export interface RuleCreateParams {
   need?: number | undefined
   /** seconds allowed for approval; default 86400 */
   within_seconds?: number | undefined
+  /** what a hold releases returns to the period that counted it */
+  restores?: boolean | undefined
+  /** neither count nor refuse forced refunds */
+  exempt_forced?: boolean | undefined
+  /** limit only accounts of this tier; empty: those without one */
+  tier?: string | undefined
 }
 
 export interface RuleEndParams {
@@ -2268,6 +2356,8 @@ export interface RuleListParams {
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** list only the rules that limit this account, with available and resets_at */
+  account?: string | undefined
 }
 
 export interface PeriodGetParams {
@@ -2553,6 +2643,8 @@ export interface RefundParams {
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
+  /** with refund: it names a hold, and refunds from all its captures */
+  all_captures?: boolean | undefined
 }
 
 export interface HoldParams {

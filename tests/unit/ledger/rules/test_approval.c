@@ -12,7 +12,7 @@
 #include "tests/support/users_rig.h"
 
 #define SECOND_NS ((int64_t)1000000000)
-enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 9 };
+enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 12 };
 
 static struct office office;
 static struct outcome outcome;
@@ -22,15 +22,22 @@ static enum code do_it(struct command command)
     return driver_do(&driver, &command, &outcome);
 }
 
-static int set_up(void **state)
+static void office_open(uint32_t level)
 {
-    (void)state;
+    const struct command raise = {.kind = COMMAND_LEVEL_RAISE, .level_raise.to = level};
     office = (struct office){0};
     driver_open(&driver);
     driver_lead(&driver);
+    assert_int_equal(do_it(raise), CODE_OK);
     for (uint32_t i = 0; i < OFFICE_OPENING; i++) {
-        assert_int_equal(do_it(office_opening(i)), CODE_OK);
+        assert_int_equal(do_it(office_opening(i, level)), CODE_OK);
     }
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    office_open(1);
     return 0;
 }
 
@@ -156,6 +163,9 @@ static uint32_t cases_of(const struct office_payment *one)
                           approved && one->condition != FIELD_NONE,
                           approved && one->kind == KIND_REFUND && one->legs[1] > 0,
                           one->code == CODE_CONDITION_FAILED,
+                          approved && one->all_captures,
+                          approved && one->force,
+                          payment_turned_down(one->wait) && one->all_captures,
                           done && one->keep,
                           done && one->kind == KIND_RAISE,
                           one->code == CODE_APPROVAL_NEEDED && one->kind == KIND_RAISE};
@@ -173,9 +183,7 @@ static void the_office_agrees_with_its_model(void **state)
     uint32_t reached = 0;
     for (uint32_t run = 0; run < RUNS || reached != (1U << CASES) - 1; run++) {
         assert_true(run < 10 * RUNS);
-        (void)set_up(state);
-        const struct command raise = {.kind = COMMAND_LEVEL_RAISE, .level_raise.to = 2};
-        assert_int_equal(do_it(raise), CODE_OK);
+        office_open(3);
         for (uint32_t round = 0; round < ROUNDS; round++) {
             round_run(&random);
             if (test_random(&random) % 50 == 0) {
@@ -289,7 +297,7 @@ static void the_sender_needs_his_right_to_the_end(void **state)
     waits(large(1, OFFICE_FRIEND));
     waits(large(2, OFFICE_CLERK));
     waits(large(3, 0));
-    struct command anew = office_opening(OFFICE_OPENING - 2);
+    struct command anew = office_opening(OFFICE_OPENING - 2, 1);
     assert_int_equal(
         do_it((struct command){.kind = COMMAND_MANDATE_END, .rule_end = {anew.rule_create.id}}),
         CODE_OK);

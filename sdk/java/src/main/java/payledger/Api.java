@@ -311,7 +311,7 @@ public abstract class Api {
       return invokeAsync("account.sum", params, AccountSumResult.class, Mode.CONTINUED);
     }
 
-    /** Changes an account's state, overdraft or metadata; safe to retry. */
+    /** Changes an account's state, overdraft, metadata or tier; safe to retry. */
     public AccountUpdateResult update(AccountUpdateParams params) {
       return invoke("account.update", params, AccountUpdateResult.class, Mode.PLAIN);
     }
@@ -853,7 +853,7 @@ public abstract class Api {
       return invokeAsync("rule.end", params, RuleEndResult.class, Mode.PLAIN);
     }
 
-    /** Lists active rules. */
+    /** Lists active rules, or those of one account with their remaining limits. */
     public Listing<Rule, RuleListResult> list() {
       return listing("rule.list", null, RuleListResult.class, RuleListResult::rules);
     }
@@ -863,7 +863,7 @@ public abstract class Api {
       return invokeAsync("rule.list", null, RuleListResult.class, Mode.PLAIN);
     }
 
-    /** Lists active rules. */
+    /** Lists active rules, or those of one account with their remaining limits. */
     public Listing<Rule, RuleListResult> list(RuleListParams params) {
       return listing("rule.list", params, RuleListResult.class, RuleListResult::rules);
     }

@@ -15,6 +15,7 @@ public record Account(
     @JsonProperty("normal") String normal,
     @JsonProperty("state") String state,
     @JsonProperty("overdraft") Overdraft overdraft,
+    @JsonProperty("tier") String tier,
     @JsonProperty("posted") BigInteger posted,
     @JsonProperty("held") BigInteger held,
     @JsonProperty("available") BigInteger available,

@@ -61,4 +61,10 @@ public final class AccountOpenParams extends Params {
     set("metadata", value);
     return this;
   }
+
+  /** Selects the rules with this tier; default: none. */
+  public AccountOpenParams tier(String value) {
+    set("tier", value);
+    return this;
+  }
 }

@@ -61,4 +61,10 @@ public final class AccountUpdateParams extends Params {
     set("metadata", value);
     return this;
   }
+
+  /** Selects the rules with this tier; empty: none. */
+  public AccountUpdateParams tier(String value) {
+    set("tier", value);
+    return this;
+  }
 }

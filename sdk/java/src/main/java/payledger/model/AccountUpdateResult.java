@@ -16,6 +16,7 @@ public record AccountUpdateResult(
     @JsonProperty("normal") String normal,
     @JsonProperty("state") String state,
     @JsonProperty("overdraft") Overdraft overdraft,
+    @JsonProperty("tier") String tier,
     @JsonProperty("posted") BigInteger posted,
     @JsonProperty("held") BigInteger held,
     @JsonProperty("available") @JsonInclude BigInteger available,

@@ -15,6 +15,7 @@ public record AccountUpdatedEvent(
     @JsonProperty("overdraft") Overdraft overdraft,
     @JsonProperty("metadata") ObjectNode metadata,
     @JsonProperty("metadata_erased") boolean metadataErased,
+    @JsonProperty("tier") String tier,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,

@@ -80,4 +80,10 @@ public final class MandateCreateParams extends Params {
     set("until", value);
     return this;
   }
+
+  /** What a hold releases returns to the period that counted it. */
+  public MandateCreateParams restores(boolean value) {
+    set("restores", value);
+    return this;
+  }
 }

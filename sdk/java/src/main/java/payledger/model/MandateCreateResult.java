@@ -15,6 +15,7 @@ public record MandateCreateResult(
     @JsonProperty("currency") String currency,
     @JsonProperty("max") BigInteger max,
     @JsonProperty("per") String per,
+    @JsonProperty("restores") boolean restores,
     @JsonProperty("giver") String giver,
     @JsonProperty("until") @JsonInclude Instant until,
     @JsonProperty("available") @JsonInclude BigInteger available,

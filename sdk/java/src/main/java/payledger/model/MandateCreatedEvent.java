@@ -17,6 +17,7 @@ public record MandateCreatedEvent(
     @JsonProperty("max") BigInteger max,
     @JsonProperty("per") String per,
     @JsonProperty("until") Instant until,
+    @JsonProperty("restores") boolean restores,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,

@@ -15,6 +15,7 @@ public record Payment(
     @JsonProperty("original") UUID original,
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
+    @JsonProperty("all_captures") boolean allCaptures,
     @JsonProperty("pending_seq") Long pendingSeq,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,

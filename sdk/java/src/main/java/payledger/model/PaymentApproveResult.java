@@ -13,6 +13,7 @@ public record PaymentApproveResult(
     @JsonProperty("original") UUID original,
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
+    @JsonProperty("all_captures") boolean allCaptures,
     @JsonProperty("pending_seq") Long pendingSeq,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,

@@ -184,4 +184,10 @@ public final class PaymentCreateParams extends Params {
     set("raise", value);
     return this;
   }
+
+  /** With refund: it names a hold, and refunds from all its captures. */
+  public PaymentCreateParams allCaptures(boolean value) {
+    set("all_captures", value);
+    return this;
+  }
 }

@@ -17,6 +17,7 @@ public record PaymentEvent(
     @JsonProperty("original") UUID original,
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
+    @JsonProperty("all_captures") boolean allCaptures,
     @JsonProperty("pending_seq") Long pendingSeq,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,

@@ -94,4 +94,10 @@ public final class RefundParams extends Params {
     set("valid_until", value);
     return this;
   }
+
+  /** With refund: it names a hold, and refunds from all its captures. */
+  public RefundParams allCaptures(boolean value) {
+    set("all_captures", value);
+    return this;
+  }
 }

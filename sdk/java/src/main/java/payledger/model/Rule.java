@@ -3,6 +3,7 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.math.BigInteger;
+import java.time.Instant;
 import java.util.List;
 
 /** The protocol's Rule. An absent member is null, or false for a flag. */
@@ -16,5 +17,10 @@ public record Rule(
     @JsonProperty("approvers") List<String> approvers,
     @JsonProperty("need") Long need,
     @JsonProperty("within_seconds") Long withinSeconds,
+    @JsonProperty("restores") boolean restores,
+    @JsonProperty("exempt_forced") boolean exemptForced,
+    @JsonProperty("tier") String tier,
+    @JsonProperty("available") BigInteger available,
+    @JsonProperty("resets_at") Instant resetsAt,
     @JsonProperty("ended") boolean ended,
     @JsonProperty("created_seq") long createdSeq) {}

@@ -92,4 +92,22 @@ public final class RuleCreateParams extends Params {
     set("within_seconds", value);
     return this;
   }
+
+  /** What a hold releases returns to the period that counted it. */
+  public RuleCreateParams restores(boolean value) {
+    set("restores", value);
+    return this;
+  }
+
+  /** Neither count nor refuse forced refunds. */
+  public RuleCreateParams exemptForced(boolean value) {
+    set("exempt_forced", value);
+    return this;
+  }
+
+  /** Limit only accounts of this tier; empty: those without one. */
+  public RuleCreateParams tier(String value) {
+    set("tier", value);
+    return this;
+  }
 }

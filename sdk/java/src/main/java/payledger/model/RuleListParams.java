@@ -42,4 +42,10 @@ public final class RuleListParams extends Params {
     set("stale", value);
     return this;
   }
+
+  /** List only the rules that limit this account, with available and resets_at. */
+  public RuleListParams account(String value) {
+    set("account", value);
+    return this;
+  }
 }

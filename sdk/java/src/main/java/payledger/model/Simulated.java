@@ -14,6 +14,7 @@ public record Simulated(
     @JsonProperty("original") UUID original,
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
+    @JsonProperty("all_captures") boolean allCaptures,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,
     @JsonProperty("replayed") boolean replayed,

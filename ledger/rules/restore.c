@@ -1,0 +1,131 @@
+/* Finds what was counted in the records of a hold and its raises, so it needs no table. */
+#include "ledger/rules/restore.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "ledger/model/rule.h"
+#include "ledger/rules/limit.h"
+
+struct restoring {
+    struct view *view;
+    struct decision *decision; /* of the payment that ends the hold */
+    uint32_t legs_count;
+    uint32_t mandates_count; /* in decision->counted */
+};
+
+static bool is_nothing(const u128 amounts[LEGS_MAX], uint32_t count)
+{
+    u128 any = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        any |= amounts[i];
+    }
+    return any == 0;
+}
+
+/* Adds the legs to decision->counted. False: it has as many mandates as one payment may change. */
+static bool cover_add(struct restoring *restoring, const struct rule *rule, uint64_t legs)
+{
+    struct covers *counted = &restoring->decision->counted;
+    for (uint32_t i = 0; i < counted->count; i++) {
+        if (counted->list[i].seq == rule->seq) {
+            counted->list[i].legs |= legs;
+            return true;
+        }
+    }
+    if (counted->count == COVERS_MAX ||
+        (rule->holder != 0 && restoring->mandates_count == IN_FORCE_MAX)) {
+        return false;
+    }
+    restoring->mandates_count += rule->holder != 0 ? 1 : 0;
+    covers_add(counted, rule->seq, legs);
+    return true;
+}
+
+static void counters_lower(struct restoring *restoring, const struct rule *rule,
+                           const struct payment *freed, uint64_t legs)
+{
+    while (legs != 0) {
+        const struct share share = share_take(rule, freed, &legs);
+        uint8_t key[COUNTER_KEY_BYTES];
+        struct counter counter;
+        state_counter(restoring->view, rule->seq, share.account, &counter);
+        if (counter.used < share.amount || counter.resets_ns <= restoring->decision->time_ns) {
+            view_fail(restoring->view, STATUS_CORRUPT); /* the counter's row is outdated */
+            return;
+        }
+        counter.used -= share.amount;
+        counter.changed_seq = restoring->decision->seq;
+        view_put(restoring->view, TABLE_COUNTERS, counter_key(key, rule->seq, share.account),
+                 &counter);
+    }
+}
+
+/*
+ * Takes from `rest` what the hold or raise at seq has reserved, and restores that. Returns the seq
+ * of the hold's follower before this one, or 0.
+ */
+static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 rest[LEGS_MAX])
+{
+    const int64_t now_ns = restoring->decision->time_ns;
+    struct decision then;
+    struct command command;
+    struct payment *freed = &command.payment;
+    struct text form;
+    if (!state_record(restoring->view, seq, &then, &form)) {
+        return 0;
+    }
+    struct reader reader = reader_of(form.data, form.size);
+    if (command_read(&reader, &command, NULL) != STATUS_OK || command.kind != COMMAND_PAYMENT ||
+        freed->legs_count != restoring->legs_count) {
+        view_fail(restoring->view, STATUS_CORRUPT);
+        return 0;
+    }
+    for (uint32_t i = 0; i < freed->legs_count; i++) {
+        const u128 reserved = payment_reserves(freed) ? freed->legs[i].amount : 0;
+        freed->legs[i].amount = reserved < rest[i] ? reserved : rest[i];
+        rest[i] -= freed->legs[i].amount;
+    }
+    const int64_t counted_ns = MUTANT("restores-into-later-period") ? now_ns : then.time_ns;
+    for (uint32_t i = 0; i < then.counted.count; i++) {
+        const uint64_t legs = then.counted.list[i].legs & legs_moving(freed);
+        struct rule rule;
+        if (legs != 0 && state_rule(restoring->view, then.counted.list[i].seq, &rule) &&
+            (rule.restores || MUTANT("every-limit-restores")) && rule_is_live(&rule, now_ns) &&
+            now_ns < period_resets_ns(rule.per, counted_ns) && cover_add(restoring, &rule, legs)) {
+            counters_lower(restoring, &rule, freed, legs);
+        }
+    }
+    return then.follower_before;
+}
+
+void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
+                    struct decision *decision)
+{
+    struct restoring restoring = {
+        .view = view, .decision = decision, .legs_count = payment->legs_count};
+    uint64_t hold_seq = 0;
+    assert(payment_ends_hold(payment));
+    decision->counted.count = 0; /* a rebuild passes in what it will find here again */
+    if ((view->count[TABLE_RULES] | view->count[TABLE_MANDATES]) == 0 ||
+        !state_payment_seq(view, &payment->original, &hold_seq)) {
+        return;
+    }
+    struct followed followed;
+    u128 of_raises[LEGS_MAX] = {0};
+    u128 of_hold[LEGS_MAX] = {0};
+    state_followed(view, hold_seq, payment->legs_count, &followed);
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        const bool captures = payment->kind == KIND_CAPTURE && !MUTANT("captured-is-restored");
+        const u128 rest = held[i] - (captures ? payment->legs[i].amount : 0);
+        of_raises[i] = rest < followed.raised[i] ? rest : followed.raised[i];
+        of_hold[i] = rest - of_raises[i];
+    }
+    if (!is_nothing(of_hold, payment->legs_count)) {
+        (void)record_restore(&restoring, hold_seq, of_hold);
+    }
+    uint64_t seq = followed.raise_seq;
+    for (uint32_t i = 0;
+         i < RESTORE_RECORDS_MAX && seq != 0 && !is_nothing(of_raises, payment->legs_count); i++) {
+        seq = record_restore(&restoring, seq, of_raises);
+    }
+}

@@ -1,0 +1,21 @@
+/*
+ * Mandates and rules with `restores`: what a hold frees at its end returns to the period that
+ * counted it, if that period still runs.
+ *
+ * A hold and each of its raises can be counted in different periods, and by different mandates and
+ * rules. Captures use them up oldest first, so the rest that is freed belongs to the newest.
+ */
+#ifndef LEDGER_RESTORE_H
+#define LEDGER_RESTORE_H
+
+#include "ledger/model/state.h"
+
+/*
+ * Lowers the counters for a payment that ends a hold, and lists them in decision->counted for the
+ * scrub. held: what was left of each leg before the payment. It reads at most RESTORE_RECORDS_MAX
+ * records besides the hold's, and restores at most IN_FORCE_MAX mandates. The rest stays counted.
+ */
+void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
+                    struct decision *decision);
+
+#endif
