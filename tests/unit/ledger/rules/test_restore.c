@@ -146,6 +146,34 @@ static void the_end_of_a_hold_reads_a_bounded_number_of_raises(void **state)
     available_is(ALICE, MAX - 7);
 }
 
+static void a_pending_refund_counts_against_its_hold_until_it_is_rejected(void **state)
+{
+    (void)state;
+    struct command rule = make_rule("check", "shop", 50, PERIOD_PAYMENT);
+    rule.rule_create.approvers = (struct patterns){1, {TEXT("bob")}};
+    rule.rule_create.exempt_forced = true;
+    struct command capture = make_capture(HOLD + 1, HOLD, 80);
+    capture.payment.keep = true;
+    EXPECT(ADMIN, rule, OK);
+    EXPECT(ALICE, make_hold(HOLD, "alice", "shop", 100, 60), OK);
+    EXPECT(ADMIN, capture, OK);
+    for (int of_hold = 0; of_hold < 2; of_hold++) {
+        const struct command refund =
+            of_hold ? make_hold_refund(60) : make_refund(next_id++, HOLD + 1, 60);
+        const struct command reject = {.kind = COMMAND_PAYMENT,
+                                       .payment = {.id = refund.payment.id, .step = STEP_REJECT}};
+        EXPECT(ADMIN, refund, OK);
+        assert_int_equal(outcome.status, PAYMENT_PENDING);
+        EXPECT(ADMIN, make_hold_refund(21), EXCEEDS_ORIGINAL);
+        EXPECT(ADMIN, make_refund(next_id++, HOLD + 1, 21), EXCEEDS_ORIGINAL);
+        EXPECT(BOB, reject, NOT_APPROVED);
+    }
+    struct command forced = make_hold_refund(80);
+    forced.payment.force = true;
+    EXPECT(ADMIN, forced, OK);
+    assert_int_equal(outcome.status, PAYMENT_POSTED);
+}
+
 /* ---- the scrub ------------------------------------------------------------------------------ */
 
 static struct counter counter_then;
@@ -215,6 +243,7 @@ int main(void)
         TEST(each_tier_keeps_its_counter_and_gets_back_its_own_part),
         TEST(a_change_of_tier_cannot_make_a_freeze_fail),
         TEST(the_end_of_a_hold_reads_a_bounded_number_of_raises),
+        TEST(a_pending_refund_counts_against_its_hold_until_it_is_rejected),
         TEST(the_scrub_finds_a_counter_that_lacks_a_release),
         TEST(the_scrub_finds_a_hold_that_lacks_the_refund_of_a_capture),
     };
