@@ -167,6 +167,16 @@ function frozenNote(account, zone, signal) {
   return element
 }
 
+/** The rules that apply to the account. @param {Account} account @param {string} zone
+ * @param {AbortSignal} signal */
+const limitsOf = (account, zone, signal) => paged('rule.list', { account: account.id }, signal, {
+  heads: `Rule|Payments to|Above the limit|>Limit|=Remaining|>Resets (${zone})`,
+  empty: 'No rule limits this account.',
+  rows: ({ rules }) => rules.map((rule) => [rule.id, rule.credit === '*' ? 'anyone' : rule.credit,
+    rule.approvers ? 'needs approval' : 'refused',
+    `${money(rule.max, account)} ${rule.per === 'total' ? 'in total' : `per ${rule.per}`}`,
+    money(rule.available, account), rule.resets_at && moment(zoned(rule.resets_at, zone))]) })
+
 /** The last balance chart, which a change of tab does not have to read again. */
 let drawn = { of: '', chart: make('div', '') }
 
@@ -192,6 +202,7 @@ export async function accountView(route) {
     holds: async () => [holds(signal, id)],
     approvals: async () => [pending(signal, id)],
     refused: async () => [refusals(signal, { ...period(), id: undefined, accounts: [id] })],
+    limits: async () => [limitsOf(account, zone, signal)],
     details: async () => [facts('details', { 'Normal side': account.normal,
       'Overdraft limit': account.overdraft === 'unlimited' ? 'Unlimited'
         : money(account.overdraft, account), Entries: grouped(account.entries ?? 0),

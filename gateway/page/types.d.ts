@@ -3,13 +3,13 @@ import type * as t from '../../sdk/typescript/src/generated/types.js'
 
 type Wire<T> = T extends bigint ? string : T extends object ? { [K in keyof T]: Wire<T[K]> } : T
 
-export type Account = Wire<t.Account> & { tier?: string }
+export type Account = Wire<t.Account>
 export type AccountUpdate = Wire<t.AccountUpdatedEvent>
 export type Identity = { user?: string, role: string, may?: string[] }
 export type Payment = Wire<t.Payment>
 export type Status = t.ClusterStatusResult
 export type Results = Wire<{
-  'account.get': t.AccountGetResult & { tier?: string }
+  'account.get': t.AccountGetResult
   'account.list': t.AccountListResult
   'account.statement': t.AccountStatementResult
   'account.sum': t.AccountSumResult

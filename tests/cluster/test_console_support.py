@@ -160,6 +160,14 @@ async def an_account_is_frozen_and_says_by_whom(run):
         await act(show, "unfreeze", "carol is now open")
         assert await state() == "open"
 
+        await ann.call("account.update", {"id": "carol", "tier": "basic"})
+        await ann.call("rule.create", {"id": "cap", "debit": "carol", "currency": "EUR",
+                                       "max": "15000", "per": "total", "tier": "basic"})
+        await ann.call("payment.create", payment("carol", "shop", 234))
+        await ann.call("account.list")
+        await show.go("#account/carol?tab=limits", "tier basic", "150.00 EUR in total",
+                      "147.66 EUR")
+
 
 @contextlib.asynccontextmanager
 async def careless_proxy(port):

@@ -126,7 +126,7 @@ async def what_became_of_a_hold(client, show, book, shop):
                       {"id": capture, "capture": hold["id"], "amounts": ["4420", "0"]})
     await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": "1234"})
     await client.call("payment.list", {"original": capture})  # the file has it from now on
-    found = await show.go(f"#payment/{hold['id']}", "then captured", "12.34 ")
+    found = await show.go(f"#payment/{hold['id']}", "then captured", "12.34 ", "Net")
     assert found.count("44.20 ") == 3, found
     figures = "Held 90.05 Captured 44.20 Freed 45.85 Refunded 12.34 Net 31.86"
     for one in (hold["id"], capture):
@@ -148,6 +148,8 @@ async def a_hold_is_raised_and_captured_in_parts(client, show, book, shop):
         await client.call("payment.create",
                           {"id": capture, "capture": hold["id"], "amount": "2000", "keep": True})
         await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": refund})
+    await client.call("payment.create",
+                      {"id": new_id(), "refund": hold["id"], "all_captures": True, "amount": "500"})
     longer = new_id()
     await client.call("payment.create", {"id": longer, "raise": hold["id"], "hold_seconds": 900})
     await client.call("payment.list", {"original": hold["id"]})  # the file has it from now on
@@ -156,7 +158,7 @@ async def a_hold_is_raised_and_captured_in_parts(client, show, book, shop):
     await show.go(f"#payment/{longer}", "Extended the hold at")
     await show.go(f"#payment/{more}", "Original", "Raised the hold at", "<b>tip</b>")
     await show.go("#holds", "57.77 ")
-    found = await show.go(f"#payment/{hold['id']}", "Refunded\n3.33 ", "1.11 ", "2.22 ")
+    found = await show.go(f"#payment/{hold['id']}", "Refunded\n8.33 ", "1.11 ", "2.22 ", "5.00 ")
     assert f"57.77 {book.currency} is still held" in found, found
     assert len(re.findall(r"\b7\.77 ", found)) == 2, "the raise is listed, and beside its leg"
 
