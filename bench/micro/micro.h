@@ -110,7 +110,7 @@ struct stages {
 
 const char *stage_name(enum stage stage);
 void stages_run(struct world *world, struct stages *stages);
-/* CPU time of one account's balance by effective time, before the present slot. */
+/* CPU time of a warm read of one balance by effective time, before the present slot. */
 uint64_t stages_balance_ns(struct world *world);
 
 /* ---- growth.c ------------------------------------------------------------------------------ */

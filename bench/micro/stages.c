@@ -268,6 +268,8 @@ uint64_t stages_balance_ns(struct world *world)
     memcpy(query.account, names.debit, query.account_size);
     buffer_init(&answer, ANSWER_BYTES_MAX);
     node_commit(&world->follower);
+    /* The first read faults the pages into the map. */
+    must(ledger_scan(world->follower.ledger, &query, &answer), "ledger_scan");
     const struct spent since = spent_now();
     must(ledger_scan(world->follower.ledger, &query, &answer), "ledger_scan");
     spent_add(&spent, since);

@@ -80,7 +80,7 @@ enum client_exit period_run(struct console *console)
     const bool moves = closes || strcmp(action, "reopen") == 0;
     int64_t time_ns = 0;
     struct zone zone;
-    struct reply reply;
+    struct reply reply = {.result = NULL};
     enum client_exit end = point_zone(console, &zone);
     if (end == CLIENT_DONE && moves) {
         end = point_period(console, &zone, console->args.words[0], closes, &time_ns);

@@ -26,9 +26,10 @@ enum { DAMAGE_NONE, DAMAGE_BEING_WRITTEN, DAMAGE_TOLD };
  * the other tables the next key is somewhere else, and to try the cursor's old place costs time.
  */
 static const bool insert_tables[STORE_TABLE_COUNT] = {
-    [TABLE_PAYMENTS] = true, [TABLE_PAYMENT_IDS] = true,    [TABLE_REFERENCES] = true,
-    [TABLE_DIGESTS] = true,  [TABLE_FOLLOWED] = true,       [TABLE_DUE] = true,
-    [TABLE_OLD_IDS] = true,  [TABLE_OLD_REFERENCES] = true, [TABLE_ORDERED_IDS] = true,
+    [TABLE_PAYMENTS] = true,      [TABLE_PAYMENT_IDS] = true,    [TABLE_REFERENCES] = true,
+    [TABLE_DIGESTS] = true,       [TABLE_FOLLOWED] = true,       [TABLE_DUE] = true,
+    [TABLE_OLD_IDS] = true,       [TABLE_OLD_REFERENCES] = true, [TABLE_ORDERED_IDS] = true,
+    [TABLE_ACCOUNT_DATES] = true,
 };
 
 MDB_val store_number_key(const uint64_t *number)
