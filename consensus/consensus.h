@@ -256,6 +256,9 @@ void consensus_leader_gone(struct consensus *consensus, uint32_t peer);
 void consensus_snapshot_ready(struct consensus *consensus,
                               const struct consensus_manifest *manifest);
 
+/* Takes a snapshot as soon as an entry is applied that the last one does not cover. */
+void consensus_request_snapshot(struct consensus *consensus);
+
 /* While held, no new snapshot is begun (a peer is fetching a copy and needs the log after it). */
 void consensus_hold_snapshots(struct consensus *consensus, bool hold);
 /* Bytes of entries handed over since the last snapshot. */

@@ -292,6 +292,11 @@ void consensus_snapshot_ready(struct consensus *consensus,
     }
 }
 
+void consensus_request_snapshot(struct consensus *consensus)
+{
+    snapshots_require(&consensus->snapshots, consensus->snapshots.manifest.index + 1);
+}
+
 void consensus_hold_snapshots(struct consensus *consensus, bool hold)
 {
     assert(consensus->started);

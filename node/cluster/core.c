@@ -18,6 +18,7 @@
 
 #include "base/mutant.h"
 #include "base/system/log.h"
+#include "ledger/model/level.h"
 
 #include <stdlib.h>
 
@@ -30,6 +31,8 @@ struct core {
     struct list entries_held;     /* validated, and not proposed yet */
     uint64_t hold_until_ns;       /* 0: entries are proposed at once */
     uint64_t snapshot_index;      /* Raft waits until the ledger is durable there; 0: it does not */
+    uint64_t
+        snapshot_at_ns; /* when the last one was begun or requested; 0: before the first tick */
     bool had_leader;
 };
 
@@ -91,22 +94,29 @@ static bool leads_in_term(const struct node *node)
            consensus_term(node->consensus) == node->term;
 }
 
+/* Proposes an entry without commands, and sets *id to its id. */
+static enum status empty_entry_propose(struct node *node, struct uuid *id)
+{
+    struct buffer bytes;
+    buffer_init(&bytes, ENTRY_BYTES_MAX);
+    random_bytes(id->bytes, sizeof(id->bytes));
+    entry_write_barrier(&bytes, node->term, id);
+    if (bytes.failed) {
+        fail_stop(EXIT_DISK, PART, "out of memory");
+    }
+    const enum status status = consensus_propose(node->consensus, bytes.data, bytes.size);
+    buffer_deinit(&bytes);
+    metric_add(&node->metrics, METRIC_ENTRIES_PROPOSED, status == STATUS_OK ? 1 : 0);
+    return status;
+}
+
 static void barrier_propose(struct node *node)
 {
     assert(!node->epoch_runs && !node->core->barrier_waits);
     node->core->barrier_retry_at_ns = 0;
-    struct buffer bytes;
-    buffer_init(&bytes, ENTRY_BYTES_MAX);
-    random_bytes(node->core->barrier_id.bytes, sizeof(node->core->barrier_id.bytes));
-    entry_write_barrier(&bytes, node->term, &node->core->barrier_id);
-    if (bytes.failed) {
-        fail_stop(EXIT_DISK, PART, "out of memory");
-    }
-    enum status status = consensus_propose(node->consensus, bytes.data, bytes.size);
-    buffer_deinit(&bytes);
+    const enum status status = empty_entry_propose(node, &node->core->barrier_id);
     if (status == STATUS_OK) {
         node->core->barrier_waits = true;
-        metric_add(&node->metrics, METRIC_ENTRIES_PROPOSED, 1);
     } else {
         barrier_plan(node);
     }
@@ -273,6 +283,7 @@ void core_on_snapshot(void *data, uint64_t index)
     struct node *node = data;
     assert(node->core->snapshot_index == 0);
     node->core->snapshot_index = index;
+    node->core->snapshot_at_ns = now_of(node);
     ledger_thread_make_durable(node->ledger_thread, index, 0);
 }
 
@@ -371,6 +382,29 @@ static void apply_mark(struct node *node)
     }
 }
 
+/*
+ * Only snapshots remove erased metadata from the Raft log, and each needs a new entry. The interval
+ * counts from the last snapshot of any cause: one that came soon after another would keep too few
+ * entries for a follower that lags.
+ */
+static void snapshot_time(struct node *node, uint64_t now_ns)
+{
+    struct core *core = node->core;
+    const uint64_t interval_ns = node->config->snapshot_seconds * UINT64_C(1000000000);
+    core->snapshot_at_ns = core->snapshot_at_ns != 0 ? core->snapshot_at_ns : now_ns;
+    if (interval_ns == 0 || now_ns < core->snapshot_at_ns + interval_ns) {
+        return;
+    }
+    core->snapshot_at_ns = now_ns;
+    if (ledger_thread_position(node->ledger_thread).level < LEVEL_ERASURE) {
+        return;
+    }
+    consensus_request_snapshot(node->consensus);
+    if (node->epoch_runs && leads_in_term(node)) {
+        (void)empty_entry_propose(node, &(struct uuid){0}); /* else the next leader has a barrier */
+    }
+}
+
 void core_tick(struct node *node, uint64_t now_ns)
 {
     if (node->core->barrier_retry_at_ns != 0 && now_ns >= node->core->barrier_retry_at_ns) {
@@ -381,5 +415,6 @@ void core_tick(struct node *node, uint64_t now_ns)
     }
     epoch_jobs_deadlines(node, now_ns);
     apply_mark(node);
+    snapshot_time(node, now_ns);
     node_barrier_issue(node);
 }
