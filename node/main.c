@@ -44,7 +44,7 @@ static const char *const USAGE =
     "      create an empty data directory for a node that joins a running cluster\n"
     "  payledgerd test --config FILE --node N\n"
     "      validate the configuration, certificates and data directory\n"
-    "  payledgerd import --from FILE --to DIR [--expect FILE]\n"
+    "  payledgerd import --from FILE --to DIR [--expect FILE] [--salt FILE]\n"
     "      turn another ledger's history into a backup (see docs/guides/migrate.md)\n"
     "\n"
     "back up and verify:\n"
@@ -245,7 +245,7 @@ static enum exit_status import(struct invocation *invocation)
 {
     const struct args *args = &invocation->args;
     return import_run(args_last(args, "--from"), args_last(args, "--to"),
-                      args_last(args, "--expect"));
+                      args_last(args, "--expect"), args_last(args, "--salt"));
 }
 
 static enum exit_status missing(struct invocation *invocation)
@@ -304,7 +304,7 @@ static const struct verb {
      import,
      false,
      OPTIONS({"--from", "FILE", false, ""}, {"--to", "DIR", false, ""},
-             {"--expect", "FILE", false, ""}),
+             {"--expect", "FILE", false, ""}, {"--salt", "FILE", false, ""}),
      {"--from", "--to"}},
     {"missing",
      missing,

@@ -179,8 +179,7 @@ static void plan_begin(struct plan *plan)
 }
 
 /* Makes new metadata erasable. A speculative record is never stored, so its salt is zero. */
-static void salt_choose(const struct view *view, const struct command *command,
-                        struct decision *decision)
+static void salt_choose(struct view *view, const struct command *command, struct decision *decision)
 {
     const struct text *metadata = command_metadata(command);
     decision->metadata_form = METADATA_PLAIN;
@@ -190,6 +189,7 @@ static void salt_choose(const struct view *view, const struct command *command,
     uint8_t source[sizeof(view->entry_id) + sizeof(decision->seq)];
     memcpy(source, view->entry_id.bytes, sizeof(view->entry_id));
     put_u64(source + sizeof(view->entry_id), decision->seq);
+    view->has_salted = true;
     decision->metadata_form = METADATA_READABLE;
     decision->salt =
         uuid_valid(&view->entry_id) ? digest_of(source, sizeof(source)) : (struct digest){0};

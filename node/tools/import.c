@@ -23,6 +23,7 @@
 
 /* The map is address space, not disk: so many times the history's size, and a base for pipes. */
 enum { MAP_TIMES = 4, MAP_BASE_GIB = 64, REFUSAL_BYTES = 512, IMPORT_TERM = 1 };
+enum { SALT_FILE_BYTES_MIN = 16, SALT_FILE_BYTES_MAX = 4096 };
 
 struct import {
     struct input history;
@@ -34,6 +35,8 @@ struct import {
     int lock_fd;
     struct ledger *ledger;
     uint64_t epoch;
+    struct digest secret; /* of the file in --salt, or zeros */
+    bool has_salted;
     struct buffer form;
     int64_t expiry_ns;   /* of the next hold; INT64_MAX: there is none */
     int64_t warned_step; /* the latest ZONE_STEP_NS that a line was reported to move into */
@@ -52,6 +55,34 @@ static bool ledger_fine(struct import *import, enum status status)
 {
     return status == STATUS_OK || fail(import, EXIT_DISK, import->scratch,
                                        directory_failure_text(import->scratch, status));
+}
+
+static bool secret_read(struct import *import, const char *path)
+{
+    uint8_t bytes[SALT_FILE_BYTES_MAX + 1];
+    FILE *file = fopen(path, "rbe");
+    const size_t size = file != NULL ? fread(bytes, 1, sizeof(bytes), file) : 0;
+    const int error = file == NULL || ferror(file) ? errno : 0;
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    if (error != 0 || size < SALT_FILE_BYTES_MIN || size > SALT_FILE_BYTES_MAX) {
+        return fail(import, EXIT_USAGE, path,
+                    error != 0 ? strerror(error)
+                               : "the file in --salt must have 16 to 4096 bytes. Create one with "
+                                 "`head -c 32 /dev/urandom`");
+    }
+    import->secret = digest_of(bytes, size);
+    return true;
+}
+
+/* Salts derive from this id, so equal files give equal digests. It is never nil. */
+static void entry_id_derive(void *data, struct uuid *id)
+{
+    const struct import *import = data;
+    memcpy(id->bytes, import->secret.bytes, sizeof(id->bytes));
+    put_u64(id->bytes, get_u64(id->bytes) ^ import->executed.line);
+    id->bytes[sizeof(id->bytes) - 1] |= 1;
 }
 
 /* ---- executing ------------------------------------------------------------------------------ */
@@ -292,6 +323,7 @@ static bool history_import(struct import *import)
     if (ledger_open(&import->ledger, &options, error, sizeof(error)) != STATUS_OK) {
         return fail(import, EXIT_DISK, "", error);
     }
+    ledger_entry_ids_set(import->ledger, (struct entry_ids){entry_id_derive, import});
     if (!lines_import(import)) {
         return false;
     }
@@ -299,6 +331,7 @@ static bool history_import(struct import *import)
         return fail(import, EXIT_DATA, history->path, "the history is empty");
     }
     struct view *view = ledger_replay_view(import->ledger);
+    import->has_salted = view->has_salted;
     const bool fine =
         import->balances.input.path == NULL || expected_match(&import->balances, view);
     return ledger_fine(import, view->error) && fine &&
@@ -407,17 +440,21 @@ static bool work_publish(struct import *import, const struct position *end)
     return true;
 }
 
-enum exit_status import_run(const char *from, const char *to, const char *expect)
+enum exit_status import_run(const char *from, const char *to, const char *expect, const char *salt)
 {
     struct import import = {.lock_fd = -1, .expiry_ns = INT64_MAX};
     buffer_init(&import.form, REQUEST_BYTES_MAX);
-    bool fine = input_open(&import.history, from) &&
+    bool fine = input_open(&import.history, from) && (salt == NULL || secret_read(&import, salt)) &&
                 (expect == NULL || expected_open(&import.balances, expect)) &&
                 work_open(&import, to) && history_import(&import);
     const struct position end = fine ? ledger_written(import.ledger) : (struct position){0};
     fine = fine && backup_write(&import, &end);
     ledger_close(import.ledger);
     fine = fine && work_publish(&import, &end);
+    if (fine && import.has_salted && salt == NULL) {
+        (void)fprintf(stderr, "payledgerd: warning: without --salt FILE, whoever has a backup can "
+                              "confirm a guess at imported metadata after it is erased\n");
+    }
     if (import.lock_fd >= 0) {
         if (!fine) {
             work_remove(&import);

@@ -7,7 +7,7 @@
 
 #include "base/system/log.h"
 
-/* Takes the values of the options; `expect` may be NULL. Prints what it did, or why not. */
-enum exit_status import_run(const char *from, const char *to, const char *expect);
+/* Takes the values of the options; `expect` and `salt` may be NULL. Prints the result. */
+enum exit_status import_run(const char *from, const char *to, const char *expect, const char *salt);
 
 #endif

@@ -111,7 +111,7 @@ static void an_import_agrees_with_the_model(void **state)
     history_write(from);
     assert_true(world.ended > 0 && world.model.posted > DRAWS / 20);
 
-    assert_int_equal(import_run(from, to, NULL), EXIT_DONE);
+    assert_int_equal(import_run(from, to, NULL, NULL), EXIT_DONE);
     driver_open(&world.follower);
     backup_replay(to, world.follower.ledger);
     model_compare_accounts(&world, &world.follower);
