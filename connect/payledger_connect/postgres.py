@@ -51,6 +51,18 @@ CREATE TABLE {0}.accounts (id text PRIMARY KEY, currency text NOT NULL, scale sm
 CREATE TABLE {0}.progress (cursor text, seq bigint NOT NULL, time timestamptz);
 INSERT INTO {0}.progress VALUES (NULL, 0, NULL);
 """
+# The records that the erasures after a seq name, and that still have their metadata.
+UNERASED = """
+SELECT record.seq FROM {0}.events erasure
+JOIN {0}.events record ON record.seq = (erasure.body->>'record')::bigint
+WHERE erasure.type = 'metadata.erased' AND erasure.seq > %s AND record.body->'metadata' IS NOT NULL
+"""
+ERASE = """
+UPDATE {0}.events SET body = (
+    SELECT json_object_agg(CASE key WHEN 'metadata' THEN 'metadata_erased' ELSE key END,
+                           CASE key WHEN 'metadata' THEN 'true' ELSE value END)
+    FROM json_each(body))
+WHERE seq = ANY(%s::bigint[])"""
 COLUMNS = {"events": "seq, time, type, payment_id, reference, body",
            "entries": "seq, leg, side, account, currency, amount, balance_after",
            "accounts": "id, currency, scale, normal, state, posted"}
@@ -62,6 +74,7 @@ class Changes:
     def __init__(self, client: Client, events: Sequence[Event], after_seq: int) -> None:
         self.rows: dict[str, list[tuple[object, ...]]] = {table: [] for table in COLUMNS}
         self.updates: dict[str, dict[str, str]] = {"posted": {}, "state": {}}
+        self.has_erasures = any(event["type"] == "metadata.erased" for event in events)
         for seq, event in enumerate(events, after_seq + 1):
             if event["seq"] != seq:
                 raise Failure(f"expected the event with seq {seq}, but got {event['seq']}. The key "
@@ -92,6 +105,7 @@ class Changes:
 class Copy:
     def __init__(self, connection: psycopg.Connection[Any], schema: str) -> None:
         self.connection, self.advanced = connection, False
+        self.erased_to = 0  # the erasures up to this seq are known to be applied
         self.schema = Identifier(schema).as_string(connection)
         self.escaped = self.schema.replace("%", "%%")  # for statements with parameters
         if (encoding := connection.info.parameter_status("server_encoding")) != "UTF8":
@@ -142,6 +156,12 @@ class Copy:
                           "the ledger again", FAILED)
         return rows[0][0], rows[0][1]
 
+    def erase(self, after_seq: int) -> None:
+        """Applies the copied erasures after a seq. It needs the privilege UPDATE only for those."""
+        rows = self.connection.execute(UNERASED.format(self.escaped), [after_seq]).fetchall()
+        if rows:
+            self.connection.execute(ERASE.format(self.escaped), [[seq for seq, in rows]])
+
     def apply(self, changes: Changes, position: tuple[str | None, int]) -> bool:
         """Returns False, and changes nothing, if another process has moved the position."""
         with self.connection.transaction(), self.connection.cursor() as sql:
@@ -155,6 +175,8 @@ class Copy:
                             as copy:
                         for row in rows:
                             copy.write_row(row)
+            if changes.has_erasures:
+                self.erase(position[1])
             for column, type_ in (("posted", "numeric"), ("state", "text")):
                 if values := changes.updates[column]:
                     sql.execute(f"UPDATE {self.escaped}.accounts a SET {column} = v.value::{type_} "
@@ -166,7 +188,11 @@ class Copy:
 
     def follow(self, client: Client) -> None:
         """Returns when another process was faster."""
-        position = self.position()
+        with self.connection.transaction():  # an earlier release copies erasures, but applies none
+            self.connection.execute(BEGIN)
+            position = self.position()
+            self.erase(self.erased_to)
+        self.erased_to = position[1]
         for page in ledger.follow(client, position[0], {}):
             if not page["events"]:  # a quiet ledger, or a key that has lost its visibility
                 ledger.patiently(lambda: ledger.require_full_visibility(client))

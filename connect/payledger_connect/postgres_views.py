@@ -70,6 +70,7 @@ DERIVED = [
     ("INDEX", "events_by_original",
      "ON {0}.events ((body->>'original')) WHERE body->>'original' IS NOT NULL"),
     ("INDEX", "events_of_holds", "ON {0}.events (seq) WHERE type = 'payment.held'"),
+    ("INDEX", "events_of_erasures", "ON {0}.events (seq) WHERE type = 'metadata.erased'"),
     ("VIEW", "event_metadata", """AS
         SELECT seq, time, type, payment_id, reference,
             {0}.metadata_jsonb(body->'metadata') AS metadata

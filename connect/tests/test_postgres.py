@@ -194,6 +194,36 @@ class Full(Case):
                          [("shop:sub", {"n": 1})])
         old.stop()
 
+    def test_erasures_are_applied_also_if_release_0_2_0_copied_them(self):
+        def erase(event):
+            self.client.metadata.erase(record=event["seq"], record_time=event["time"])
+
+        def bodies():
+            self.catch_up()
+            return [json.loads(body, parse_float=Decimal) for body, in self.query(
+                "SELECT body::text FROM payledger.events WHERE seq > 4 ORDER BY seq LIMIT 4")]
+
+        self.new_ledger()
+        open_books(self.client)
+        records = [pay(self.client, reference=text, metadata=METADATA) for text in ODD_TEXTS[1:4]]
+        records.append(self.client.account.update(id="ann", metadata={"name": "Ann"}))
+        old = self.start("postgres", self.server.conninfo,
+                         program=unpack_release(self.folder, "75058d70"))
+        old.wait_log("copying")
+        expected = bodies()
+        erase(records[0])
+        self.assertEqual(bodies(), expected)
+        old.stop()
+        self.copier()
+        for record in records[2:]:
+            erase(record)
+        for body in expected[:1] + expected[2:]:
+            body["metadata_erased"] = bool(body.pop("metadata"))
+        self.assertEqual(bodies(), expected)
+        self.assertEqual(self.query("SELECT * FROM payledger.account_metadata"), [])
+        self.assertEqual(self.query("SELECT seq FROM payledger.event_metadata"),
+                         [(records[1]["seq"],)])
+
     def test_exactly_once_when_copiers_server_and_leader_are_killed(self):
         cluster = self.new_cluster()
         open_books(self.client)
