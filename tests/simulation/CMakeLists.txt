@@ -28,7 +28,7 @@ endforeach()
 set_target_properties(payledger-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 foreach(check seeds scenarios same-trace regressions corner old-disks joins mandates stale-rows
-        failovers)
+        failovers erasures)
     set(name simulation/${check})
     if(check STREQUAL "same-trace")
         set(name simulation/same-seed-same-trace)

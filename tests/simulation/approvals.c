@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "gateway/methods/params.h"
 #include "tests/simulation/door.h"
+#include "tests/simulation/erasures.h"
 #include "tests/support/model_office.h"
 
 #include <string.h>
@@ -32,7 +33,14 @@ void approvals_ask(struct process *process, struct dice *dice)
         opened < OFFICE_OPENING
             ? office_opening(opened, 3)
             : office_draw(&office, dice_below(dice, UINT64_MAX), clock_wall_ns(&process->clock));
+    struct metadata_erase erase;
+    if (opened == OFFICE_OPENING && erasures_draw(dice, &erase)) {
+        command = (struct command){.kind = COMMAND_METADATA_ERASE, .metadata_erase = erase};
+    }
     const bool pays = command.kind == COMMAND_PAYMENT;
+    if (pays && erasures_begun()) {
+        command_metadata_set(&command, &TEXT("{\"invoice\":1}"));
+    }
     char id[UUID_TEXT_BYTES] = "none"; /* of the request: that of its payment */
     struct buffer text;
     buffer_init(&text, REQUEST_BYTES_MAX);
@@ -83,6 +91,10 @@ enum code approvals_logged(const struct command *command, uint64_t seq, int64_t 
 {
     bool recorded = false;
     assert(seq < SEQS_MAX);
+    if (command->kind == COMMAND_METADATA_ERASE) {
+        memcpy(money[seq], money[seq - 1], sizeof(money[seq]));
+        return CODE_OK;
+    }
     if (opened < OFFICE_OPENING) {
         opened += command->kind == COMMAND_LEVEL_RAISE ? 0 : 1;
         return CODE_OK;

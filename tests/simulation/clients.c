@@ -4,6 +4,7 @@
 #include "tests/simulation/agents.h"
 #include "tests/simulation/answers.h"
 #include "tests/simulation/door.h"
+#include "tests/simulation/erasures.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/payments.h"
 #include "tests/simulation/periods.h"
@@ -108,7 +109,7 @@ static struct operation *make_update(void)
         write_format(&operation->request, ",\"overdraft\":\"%llu\"",
                      (unsigned long long)dice_below(&dice, 1000));
     }
-    if (next_number % 3 == 0) {
+    if (next_number % 3 == 0 || erasures_begun()) {
         write_format(&operation->request, ",\"metadata\":%s",
                      model_metadata(1 + (int)(next_number / 3 % MODEL_METADATA_LAST)));
     }
@@ -458,6 +459,13 @@ static void new_plan(void)
 
 static struct operation *make_any(void)
 {
+    struct metadata_erase erase;
+    if (erasures_draw(&dice, &erase)) {
+        struct operation *operation = operation_make(OPERATION_UPDATE);
+        operation->method = "metadata.erase";
+        erasures_params_write(&operation->request, &erase);
+        return operation;
+    }
     if (dice_chance(&dice, options.reads)) {
         return make_read();
     }
@@ -475,7 +483,7 @@ static struct operation *make_any(void)
         periods_change_write(&dice, &operation->request);
         return operation;
     }
-    if (dice_chance(&dice, 3)) {
+    if (dice_chance(&dice, erasures_begun() ? 20 : 3)) {
         return make_update();
     }
     return next_number > 1 && dice_chance(&dice, 4) ? make_mismatch() : make_payment();

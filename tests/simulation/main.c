@@ -111,6 +111,9 @@ static void print_command(const struct run_options *run)
     if (run->steps != 0) {
         (void)printf(" --steps %llu", (unsigned long long)run->steps);
     }
+    if (run->erasures) {
+        (void)printf(" --erasures");
+    }
     if (run->mandates) {
         (void)printf(" --mandates");
     }
@@ -210,6 +213,7 @@ static const char *const HELP =
     "                   deep-pipeline, dead-leader, false-alarms\n"
     "  --joins          disks are lost as well, and their nodes join anew\n"
     "  --mandates       an agent pays as well, while mandates and rules come and go\n"
+    "  --erasures       metadata is written and erased as well; not with --stale-rows\n"
     "  --stale-rows     one node at a time gets back an older version of a row\n"
     "  --trace          each event\n"
     "  --quiet          no line for seeds that hold\n"
@@ -239,21 +243,15 @@ static uint64_t number_of(const char *text)
 
 static void parse(int argc, char **argv, struct options *options)
 {
-    static const struct option known[] = {{"seed", required_argument, NULL, 's'},
-                                          {"seeds", required_argument, NULL, 'c'},
-                                          {"nodes", required_argument, NULL, 'n'},
-                                          {"steps", required_argument, NULL, 'x'},
-                                          {"trace", no_argument, NULL, 't'},
-                                          {"shrink", no_argument, NULL, 'k'},
-                                          {"joins", no_argument, NULL, 'j'},
-                                          {"mandates", no_argument, NULL, 'M'},
-                                          {"scenario", required_argument, NULL, 'o'},
-                                          {"without", required_argument, NULL, 'w'},
-                                          {"quiet", no_argument, NULL, 'q'},
-                                          {"stop", no_argument, NULL, 'f'},
-                                          {"stale-rows", no_argument, NULL, 'r'},
-                                          {"help", no_argument, NULL, 'h'},
-                                          {NULL, 0, NULL, 0}};
+    static const struct option known[] = {
+        {"seed", required_argument, NULL, 's'},    {"seeds", required_argument, NULL, 'c'},
+        {"nodes", required_argument, NULL, 'n'},   {"steps", required_argument, NULL, 'x'},
+        {"trace", no_argument, NULL, 't'},         {"shrink", no_argument, NULL, 'k'},
+        {"joins", no_argument, NULL, 'j'},         {"mandates", no_argument, NULL, 'M'},
+        {"erasures", no_argument, NULL, 'e'},      {"scenario", required_argument, NULL, 'o'},
+        {"without", required_argument, NULL, 'w'}, {"quiet", no_argument, NULL, 'q'},
+        {"stop", no_argument, NULL, 'f'},          {"stale-rows", no_argument, NULL, 'r'},
+        {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0}};
     for (int option; (option = getopt_long(argc, argv, "", known, NULL)) != -1;) {
         switch (option) {
         case 's':
@@ -267,6 +265,9 @@ static void parse(int argc, char **argv, struct options *options)
             break;
         case 'x':
             options->run.steps = number_of(optarg);
+            break;
+        case 'e':
+            options->run.erasures = true;
             break;
         case 'M':
             options->run.mandates = true;

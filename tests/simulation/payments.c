@@ -5,6 +5,7 @@
 #include "gateway/methods/method_table.h"
 #include "tests/simulation/agents.h"
 #include "tests/simulation/clients.h"
+#include "tests/simulation/erasures.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/periods.h"
 #include "tests/simulation/stale.h"
@@ -143,6 +144,9 @@ void payments_write(struct dice *dice, struct buffer *out, uint64_t number)
     if (stale_begun() && dice_chance(dice, 30)) { /* often one of the last few again */
         const uint64_t reference = (number / 8 + dice_below(dice, 4)) % MODEL_REFERENCES;
         write_format(out, ",\"reference\":\"%s\"", model_reference_name((int)reference));
+    }
+    if (erasures_begun() && dice_chance(dice, 50)) {
+        write_format(out, ",\"metadata\":{\"order\":%llu}", (unsigned long long)number);
     }
     if (dice_chance(dice, 10)) {
         char time[TIME_TEXT_BYTES];

@@ -5,6 +5,7 @@
 #include "ledger/storage/store_sizes.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/copies.h"
+#include "tests/simulation/erasures.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
@@ -158,6 +159,7 @@ void run_heal(struct dice *dice)
             periods_compare(&processes[i]);
         }
     }
+    erasures_end();
 }
 
 static void run_faults(const struct run_options *options, struct dice *dice)
@@ -217,6 +219,8 @@ void run_seed(const struct run_options *options, const char *root)
     }
     if (options->stale_rows) {
         stale_begin(root);
+    } else if (options->erasures) {
+        erasures_begin(root);
     }
     for (uint32_t i = 0; i < nodes; i++) {
         process_start_after(&processes[i], dice_below(&dice, 200) * MILLISECONDS);

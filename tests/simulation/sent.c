@@ -95,6 +95,7 @@ void sent_extras_take(const struct payment *from, struct model_payment *payment)
     payment->effective_at_ns = from->has_effective_at ? from->effective_at_ns : 0;
     payment->force = from->force;
     payment->all_captures = from->all_captures;
+    payment->metadata = from->has_metadata ? "{}" : NULL; /* no retry changes it */
     payment->extend_seconds = from->extends ? from->hold_seconds : 0;
     payment->total = from->has_total ? from->total : 0;
     payment->conditions_count = from->has_conditions ? from->conditions_count : 0;
