@@ -77,9 +77,10 @@ void account_print(struct console *console, const struct value *account)
     if (tier.size > 0) {
         (void)fprintf(console->out, "tier %.*s\n", (int)tier.size, tier.data);
     }
-    if (member(account, "metadata") != NULL) {
+    const bool erased = member_boolean(account, "metadata_erased");
+    if (erased || member(account, "metadata") != NULL) {
         table_init(&table, "metadata");
-        table_cell(&table, value_source(member(account, "metadata")));
+        table_cell(&table, erased ? TEXT("(erased)") : value_source(member(account, "metadata")));
         table_print(&table, console->out);
         table_deinit(&table);
     }

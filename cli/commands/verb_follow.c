@@ -59,7 +59,7 @@ static enum client_exit original_look(struct console *console, struct follow *fo
     char code[CURRENCY_CODE_BYTES_MAX + 1] = "";
     uint8_t scale = 0;
     struct reply reply;
-    const enum client_exit end = payment_look(console, &reply);
+    const enum client_exit end = payment_look(console, console->args.words[0], &reply);
     if (end != CLIENT_DONE) {
         return end;
     }

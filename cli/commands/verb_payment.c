@@ -35,13 +35,13 @@ static enum client_exit look(struct console *console, const char *field, struct 
     return read == CLIENT_DONE ? console_send(console, "payment.get", end, reply) : read;
 }
 
-enum client_exit payment_look(struct console *console, struct reply *reply)
+enum client_exit payment_look(struct console *console, const char *name, struct reply *reply)
 {
     char form[3 * NORMAL_FORM_BYTES_MAX];
     struct uuid id;
     enum call_end end = CALL_REFUSED;
     enum client_exit looked = CLIENT_DONE;
-    const struct text word = text_of(console->args.words[0]);
+    const struct text word = text_of(name);
     if (!json_utf8_valid(word)) {
         return console_usage(console, "PAYMENT: must be UTF-8");
     }
@@ -193,7 +193,7 @@ enum client_exit payment_get_run(struct console *console)
     struct uuid id;
     enum client_exit end = console_currencies(console);
     if (end == CLIENT_DONE) {
-        end = payment_look(console, &reply);
+        end = payment_look(console, console->args.words[0], &reply);
     }
     if (end != CLIENT_DONE || console_json(console, &reply)) {
         return end;

@@ -120,6 +120,16 @@ static const struct option events_options[] = {
      "maximum number of events (default: all, or the last 20 without a start point)"},
     OPTIONS_END};
 
+static const struct option erase_options[] = {
+    {"--account", "PATTERN", false, "erase every record that names this account or pattern"},
+    {"--payment", "PAYMENT", false, "erase this payment (id or reference) and its approvals"},
+    {"--seq", "SEQ", false, "erase the record of this event"},
+    {"--to", POINT_VALUE, false, "erase only up to this point; a date includes that day"},
+    ZONE_OPTION,
+    {"--dry-run", NULL, false, "list the records, and erase nothing"},
+    {"--yes", NULL, false, "do not ask for confirmation"},
+    OPTIONS_END};
+
 static const struct option totals_options[] = {
     {"--prefix", "TEXT", false, "add up the balances of accounts whose ids start with TEXT"},
     {"--at", POINT_VALUE, false, "add up the balances at that point; a date means its end"},
@@ -404,6 +414,11 @@ static const struct verb verbs[] = {
      "`cursor` of the last event together with your own results, and pass it next time:\n"
      "    payledger events --follow --from 0 --cursor \"$last\"\n",
      events_options, 0, 0, events_run},
+    {"erase", "--account PATTERN | --payment PAYMENT | --seq SEQ [--to DATE]",
+     "erase metadata permanently",
+     "Requires an administrator. --to alone selects all records up to that point. Exits with\n"
+     "status 1 if a record is not erasable. See docs/guides/personal-data.md.\n",
+     erase_options, 0, 0, erase_run},
     {"totals", "[--prefix TEXT] [--at DATE]", "show the sums of all accounts, by currency", "",
      totals_options, 0, 0, totals_run},
     {"period close", "PERIOD", "refuse payments dated up to the end of a period",

@@ -80,6 +80,7 @@ enum client_exit batch_run(struct console *console);
 enum client_exit history_run(struct console *console);
 enum client_exit statement_run(struct console *console);
 enum client_exit events_run(struct console *console);
+enum client_exit erase_run(struct console *console);
 enum client_exit totals_run(struct console *console);
 /* totals with --prefix or --at */
 enum client_exit sums_run(struct console *console);
@@ -127,8 +128,8 @@ enum client_exit account_find(struct console *console, const char *id, struct ac
 /* Patterns of accounts as people write them, "bank,customer:*", as a field. */
 void patterns_write(struct json_writer *writer, const char *name, const char *value);
 
-/* Asks for the payment that the first word names: by its id, or by its reference. */
-enum client_exit payment_look(struct console *console, struct reply *reply);
+/* Asks for a payment by its id or its reference. */
+enum client_exit payment_look(struct console *console, const char *name, struct reply *reply);
 /* Whether it is a hold of which something was captured. */
 bool payment_captured(const struct value *payment);
 

@@ -33,7 +33,7 @@ static const struct {
     {"limits and approvals", {"waiting", "approve", "reject", "mandate", "rule"}},
     {"users and API keys", {"whoami", "user", "key", "access"}},
     {"cluster and certificates", {"status", "cluster", "pki"}},
-    {"tools", {"call", "bench", "completion"}},
+    {"tools", {"erase", "call", "bench", "completion"}},
 };
 
 static bool verb_begins(const struct verb *verb, const char *words)

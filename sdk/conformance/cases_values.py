@@ -55,6 +55,17 @@ async def simulations_sums_and_account_metadata_have_their_types(t):
 
 
 @case()
+async def metadata_is_erased_by_the_seq_and_time_of_its_result(t):
+    client = await t.client()
+    paid = value(await client.one(t.pay(metadata={"name": "Ada"})))
+    erased = value(await client.one(
+        call("metadata.erase", {"record": paid["seq"], "record_time": paid["time"]})))
+    assert (erased["record"], erased["record_time"]) == (paid["seq"], paid["time"]), erased
+    shown = value(await client.one(call("payment.get", {"id": paid["id"]})))
+    assert shown["metadata_erased"] is True and "metadata" not in shown, shown
+
+
+@case()
 async def a_sum_follows_its_cursor(t):
     accounts = 4200  # one request reads at most 4,096
 

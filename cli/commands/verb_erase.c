@@ -1,0 +1,339 @@
+/*
+ * erase: finds records with event.list and erases their metadata. An approval that is logged during
+ * the search copies the text again, so the search goes on until a last page has nothing to erase.
+ */
+#include "base/system/clock.h"
+#include "cli/commands/verbs.h"
+#include "cli/console/point.h"
+
+#include <string.h>
+
+enum { CURSOR_BYTES_MAX = 64 };
+
+struct record_found {
+    int64_t seq;
+    char time[TIME_TEXT_BYTES];
+    char type[COMMAND_NAME_BYTES];
+};
+
+struct search {
+    char account[ACCOUNT_ID_BYTES_MAX + 1]; /* a pattern; "": any */
+    char payment[UUID_TEXT_BYTES];          /* "": any */
+    uint64_t after_seq, last_seq;
+    char cursor[CURSOR_BYTES_MAX];
+    bool end;
+    uint64_t matched; /* records, with metadata or without */
+    uint64_t found, erased, not_erasable;
+    uint32_t count; /* of the current page */
+    struct record_found page[LIST_ITEMS_MAX];
+};
+
+static void text_copy(char *to, size_t size, struct text text)
+{
+    (void)snprintf(to, size, "%.*s", (int)text.size, text.data);
+}
+
+/* ---- what to search for --------------------------------------------------------------------- */
+
+/* A payment that needed approval has several records, which all name its first account. */
+static enum client_exit payment_select(struct console *console, const char *name,
+                                       struct search *search)
+{
+    struct reply reply;
+    const enum client_exit end = payment_look(console, name, &reply);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    const uint64_t seq = (uint64_t)member_integer(reply.result, "seq");
+    const uint64_t first = (uint64_t)member_integer(reply.result, "pending_seq");
+    text_copy(search->payment, sizeof(search->payment), member_text(reply.result, "id"));
+    search->after_seq = (first != 0 ? first : seq) - 1;
+    search->last_seq = payment_pending(reply.result) ? SEQ_MAX : seq;
+    if (first != 0) {
+        text_copy(search->account, sizeof(search->account),
+                  member_text(value_first(member(reply.result, "legs")), "debit"));
+    }
+    return CLIENT_DONE;
+}
+
+static enum client_exit seq_select(struct console *console, struct search *search)
+{
+    char error[ARGS_ERROR_BYTES];
+    struct reply reply;
+    uint64_t *seq = &search->last_seq;
+    if (args_number(&console->args, "--seq", 0, 1, SEQ_MAX, seq, error) != STATUS_OK) {
+        return console_usage(console, "%s", error);
+    }
+    search->after_seq = *seq - 1;
+    /* event.list would wait for a seq that the ledger has not reached. */
+    const enum client_exit end = console_position(console, &reply);
+    if (end == CLIENT_DONE && (uint64_t)member_integer(reply.result, "seq") < *seq) {
+        search->after_seq = search->last_seq = 0;
+    }
+    return end;
+}
+
+static enum client_exit search_select(struct console *console, struct search *search)
+{
+    const struct args *args = &console->args;
+    const char *account = args_value(args, "--account", 0);
+    const char *payment = args_value(args, "--payment", 0);
+    const int given = (account != NULL) + (payment != NULL) + args_has(args, "--seq");
+    if (given > 1 || (given == 0 && !args_has(args, "--to"))) {
+        return console_usage(console, "give one of --account, --payment and --seq, or only --to");
+    }
+    if (account != NULL && (account[0] == '\0' || strlen(account) > ACCOUNT_ID_BYTES_MAX)) {
+        return console_usage(console, "--account %.80s: must be an account id or pattern", account);
+    }
+    search->last_seq = SEQ_MAX;
+    if (account != NULL) {
+        text_copy(search->account, sizeof(search->account), text_of(account));
+    }
+    return payment != NULL           ? payment_select(console, payment, search)
+           : args_has(args, "--seq") ? seq_select(console, search)
+                                     : CLIENT_DONE;
+}
+
+/* ---- searching ------------------------------------------------------------------------------ */
+
+static void event_take(struct search *search, const struct value *event)
+{
+    const int64_t seq = member_integer(event, "seq");
+    const struct text type = member_text(event, "type");
+    const bool is_payment = member(event, "legs") != NULL;
+    search->end = search->end || (uint64_t)seq >= search->last_seq;
+    if ((uint64_t)seq > search->last_seq ||
+        (search->payment[0] != '\0' &&
+         !(is_payment && text_equal(member_text(event, "id"), text_of(search->payment))))) {
+        return;
+    }
+    search->matched++;
+    if (member(event, "metadata") != NULL && search->count < LIST_ITEMS_MAX) {
+        struct record_found *record = &search->page[search->count++];
+        record->seq = seq;
+        text_copy(record->time, sizeof(record->time), member_text(event, "time"));
+        text_copy(record->type, sizeof(record->type), type);
+    }
+}
+
+/* Fills the page with the next records that have metadata. */
+static enum client_exit page_read(struct console *console, struct search *search)
+{
+    struct reply reply;
+    struct json_writer writer = console_params(console);
+    if (search->account[0] != '\0') {
+        patterns_write(&writer, "accounts", search->account);
+    }
+    if (search->cursor[0] != '\0') {
+        json_field_string(&writer, "cursor", search->cursor);
+    } else {
+        json_field_unsigned(&writer, "from", search->after_seq);
+    }
+    json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
+    enum client_exit end = point_option(console, &writer, "--to", "to");
+    json_object_close(&writer);
+    end = end == CLIENT_DONE ? console_call(console, "event.list", &reply) : end;
+    search->count = 0;
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    search->end = member_boolean(reply.result, "end");
+    for (const struct value *event = value_first(member(reply.result, "events")); event != NULL;
+         event = value_next(event)) {
+        event_take(search, event);
+    }
+    text_copy(search->cursor, sizeof(search->cursor), member_text(reply.result, "cursor"));
+    search->found += search->count;
+    return CLIENT_DONE;
+}
+
+/* It never prints the metadata, which would leave a copy in terminals and job logs. */
+static void record_print(struct console *console, const char *state,
+                         const struct record_found *record)
+{
+    (void)fprintf(console->out,
+                  console->json
+                      ? "{\"state\":\"%s\",\"seq\":%lld,\"time\":\"%s\",\"type\":\"%s\"}\n"
+                      : "%s: seq %lld  %s  %s\n",
+                  state, (long long)record->seq, record->time, record->type);
+}
+
+static enum client_exit records_list(struct console *console, struct search *search)
+{
+    enum client_exit end = CLIENT_DONE;
+    while (end == CLIENT_DONE && !search->end) {
+        end = page_read(console, search);
+        for (uint32_t i = 0; i < search->count; i++) {
+            record_print(console, "found", &search->page[i]);
+        }
+    }
+    return end;
+}
+
+static bool user_confirms(struct console *console, uint64_t count)
+{
+    char answer[8] = "";
+    (void)fflush(console->out);
+    (void)fprintf(console->errors, "Erase the metadata of %llu record%s permanently? [y/N] ",
+                  (unsigned long long)count, count == 1 ? "" : "s");
+    if (fgets(answer, sizeof(answer), stdin) == NULL) {
+        (void)fputc('\n', console->errors);
+    }
+    answer[strcspn(answer, "\r\n")] = '\0';
+    return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
+}
+
+/* ---- erasing -------------------------------------------------------------------------------- */
+
+enum result { RESULT_OPEN, RESULT_ERASED, RESULT_NOT_ERASABLE };
+
+static enum result result_of(const struct value *result, struct text code)
+{
+    return result != NULL                           ? RESULT_ERASED
+           : text_equal(code, TEXT("not_erasable")) ? RESULT_NOT_ERASABLE
+                                                    : RESULT_OPEN;
+}
+
+static void params_write(struct json_writer *writer, const struct record_found *record)
+{
+    json_field_signed(writer, "record", record->seq);
+    json_field_string(writer, "record_time", record->time);
+    json_object_close(writer);
+}
+
+/* Sends up to ENVELOPES_MAX erasures in one message. One that fails stays RESULT_OPEN. */
+static enum client_exit many_erase(struct console *console, const struct record_found *records,
+                                   uint32_t count, enum result results[ENVELOPES_MAX])
+{
+    struct reply reply;
+    buffer_clear(&console->params);
+    struct json_writer writer = json_writer_of(&console->params);
+    json_array_open(&writer);
+    for (uint32_t i = 0; i < count; i++) {
+        json_object_open(&writer);
+        json_field_string(&writer, "jsonrpc", "2.0");
+        json_field_unsigned(&writer, "id", i);
+        json_field_string(&writer, "method", "metadata.erase");
+        json_key(&writer, "params");
+        json_object_open(&writer);
+        params_write(&writer, &records[i]);
+        json_object_close(&writer);
+    }
+    json_array_close(&writer);
+    const enum call_end sent =
+        caller_call_many(console->caller, "metadata.erase", text_in(&console->params), &reply);
+    if (sent != CALL_DONE) {
+        return console_end(console, sent, &reply);
+    }
+    for (const struct value *one = value_first(reply.result); one != NULL; one = value_next(one)) {
+        struct reply answer;
+        uint64_t id = 0;
+        if (reply_read(one, &answer) && request_id_number(&answer.id, &id) && id < count) {
+            results[id] = result_of(answer.result, answer.code);
+        }
+    }
+    return CLIENT_DONE;
+}
+
+/* A single call has retries, and reports its error as every other command does. */
+static enum client_exit one_erase(struct console *console, const struct record_found *record,
+                                  enum result *result)
+{
+    struct reply reply = {.result = NULL};
+    enum call_end sent = CALL_DONE;
+    struct json_writer writer = console_params(console);
+    params_write(&writer, record);
+    const enum client_exit end = console_send(console, "metadata.erase", &sent, &reply);
+    *result = result_of(reply.result, reply.code);
+    return end == CLIENT_DONE && *result == RESULT_OPEN ? console_end(console, sent, &reply) : end;
+}
+
+static enum client_exit page_erase(struct console *console, struct search *search)
+{
+    enum client_exit end = CLIENT_DONE;
+    for (uint32_t at = 0; at < search->count && end == CLIENT_DONE; at += ENVELOPES_MAX) {
+        const struct record_found *records = &search->page[at];
+        const uint32_t left = search->count - at;
+        const uint32_t count = left < ENVELOPES_MAX ? left : ENVELOPES_MAX;
+        enum result results[ENVELOPES_MAX] = {RESULT_OPEN};
+        end = many_erase(console, records, count, results);
+        for (uint32_t i = 0; i < count; i++) {
+            if (results[i] == RESULT_OPEN && end == CLIENT_DONE) {
+                end = one_erase(console, &records[i], &results[i]);
+            }
+            if (results[i] == RESULT_NOT_ERASABLE) {
+                record_print(console, "not_erasable", &records[i]);
+                search->not_erasable++;
+            }
+            search->erased += results[i] == RESULT_ERASED;
+        }
+    }
+    return end;
+}
+
+static enum client_exit records_erase(struct console *console, struct search *search)
+{
+    enum client_exit end = CLIENT_DONE;
+    search->cursor[0] = '\0';
+    search->found = 0;
+    for (uint32_t rounds = 0; end == CLIENT_DONE; rounds += search->end) {
+        if (rounds == CLIENT_ERASE_ROUNDS_MAX) {
+            (void)console_fail(console, "new records with metadata keep arriving. Stop their "
+                                        "sender, or limit the search with --to");
+            return CLIENT_REFUSED;
+        }
+        end = page_read(console, search);
+        if (end != CLIENT_DONE || (search->end && search->count == 0)) {
+            break;
+        }
+        end = page_erase(console, search);
+    }
+    return end;
+}
+
+static void summary_print(struct console *console, const struct search *search)
+{
+    (void)fprintf(console->out,
+                  console->json ? "{\"found\":%llu,\"erased\":%llu,\"not_erasable\":%llu}\n"
+                                : "records with metadata: %llu found, %llu erased, %llu not "
+                                  "erasable\n",
+                  (unsigned long long)search->found, (unsigned long long)search->erased,
+                  (unsigned long long)search->not_erasable);
+    (void)fflush(console->out);
+    if (search->not_erasable > 0) {
+        (void)console_fail(console, "metadata written before feature level 3 cannot be erased");
+    }
+    if (search->erased > 0) {
+        (void)fprintf(console->errors, "note: ledger files and backups keep the old bytes until "
+                                       "you follow docs/guides/personal-data.md\n");
+    }
+}
+
+enum client_exit erase_run(struct console *console)
+{
+    struct search search = {.end = false};
+    const bool dry_run = args_has(&console->args, "--dry-run");
+    const bool asks = !dry_run && !args_has(&console->args, "--yes");
+    enum client_exit end = search_select(console, &search);
+    if (end == CLIENT_DONE && (dry_run || asks)) {
+        end = records_list(console, &search);
+    }
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    if (asks && search.found > 0 && !user_confirms(console, search.found)) {
+        (void)console_fail(console, "nothing was erased. Answer y, or pass --yes");
+        return CLIENT_REFUSED;
+    }
+    if (!dry_run && (!asks || search.found > 0)) {
+        end = records_erase(console, &search);
+    }
+    if (end == CLIENT_DONE && search.matched == 0 && !args_has(&console->args, "--to")) {
+        (void)console_fail(console, "no record matches. Check the account or seq");
+        return CLIENT_REFUSED;
+    }
+    if (end == CLIENT_DONE || search.erased > 0) {
+        summary_print(console, &search);
+    }
+    return end == CLIENT_DONE && search.not_erasable > 0 ? CLIENT_REFUSED : end;
+}
