@@ -1,20 +1,25 @@
 """Erasure of metadata: the command line, restores, imports, and the search for what is left."""
+import asyncio
 import contextlib
 import hashlib
 import json
 import pathlib
 import re
+import shutil
 import struct
+import subprocess
+import sys
 
 from backups import Backup, prepared, where
 from client import payment
+from cluster import wait_until
 from command_line import pay_tool
 from exit_statuses import REFUSED, USAGE
-from harness import case
+from harness import TREE, case
 from import_files import imported, line, pay, restored
 from missing_tool import missing, send
 from releases import release_build
-from restricted_users import key_of, uid, user_params
+from restricted_users import key_of, logged_in, pushed_until, uid, user_params
 from rollback import copied, put_all_back, rest
 
 ARCHIVE_HEAD_BYTES, ARCHIVE_TAIL_BYTES = 64, 64
@@ -240,3 +245,146 @@ async def a_salt_cannot_be_computed_from_the_term_and_a_counter(run):
     guesses = {hashlib.sha256(struct.pack("<3Q", paid["term"], count, paid["seq"])).digest()[:16]
                for count in range(10000)}
     assert salts(backup.dir)[paid["seq"]] not in guesses
+
+
+# ---- the search for markers --------------------------------------------------------------------
+
+async def mark_every_record(run, cluster, client):
+    """Gives ada one record of each kind, with a marker. Returns requests that can be retried."""
+    opening = {"id": "ada", "currency": "EUR", "metadata": secret("opened")}
+    posted = payment("bank", "ada", 1000, id=uid(1), metadata={**secret("long"), "x": "x" * 4000})
+    await client.call("account.open", opening)
+    await client.call("account.update", {"id": "ada", "metadata": secret("updated")})
+    for name, params in (
+            ("posted", payment("bank", "ada", 500, id=uid(2))),
+            ("refund", {"id": uid(3), "refund": uid(2), "amount": "1"}),
+            ("hold", payment("ada", "shop", 9, id=uid(4), hold_seconds=900)),
+            ("raise", {"id": uid(5), "raise": uid(4), "amount": "1"}),
+            ("capture", {"id": uid(6), "capture": uid(4), "amount": "2", "keep": True}),
+            ("release", {"id": uid(7), "release": uid(4)})):
+        await client.call("payment.create", {**params, "metadata": secret(name)})
+    await client.call("payment.create", posted)
+    await client.refused("payment.create", payment("ada", "shop", 9999, metadata=secret("refused")))
+    await client.refused("payment.create", payment("ada", "nobody", 1, metadata=secret("unknown")))
+    await client.call("payment.batch", {"mode": "atomic", "items": [
+        payment("ada", "shop", amount, metadata=secret("aborted")) for amount in (1, 9999)]})
+    for name in ("ben", "cleo"):
+        await client.call("user.create", user_params(name, role="read", accounts=["ada"]))
+    await client.call("rule.create", {"id": "ask", "debit": "ada", "currency": "EUR", "max": "50",
+                                      "approvers": ["ben", "cleo"], "need": 2})
+    ben, cleo = [await logged_in(run, cluster, name) for name in ("ben", "cleo")]
+    for number, steps in ((8, [(ben, "approve"), (cleo, "approve")]), (9, [(ben, "reject")]),
+                          (10, [(ben, "approve")])):
+        await client.call("payment.create",
+                          payment("ada", "shop", 60, id=uid(number), metadata=secret(number)))
+        for approver, step in steps:
+            await approver.call(f"payment.{step}", {"id": uid(number)})
+    return [("account.open", opening), ("payment.create", posted)]
+
+
+async def all_responses(run, cluster, last):
+    """What every read shows of ada, on every node."""
+    texts = []
+    for number in cluster.nodes:
+        client = await run.client(cluster, number)
+        shown = [await client.settled("account.get", {"id": "ada"})]
+        shown += [await client.call("payment.get", {"id": uid(n)}) for n in range(1, 11)]
+        assert all(one["metadata_erased"] and "metadata" not in one for one in shown), shown
+        await client.call("event.subscribe", {"from": 0})
+        shown += [await pushed_until(client, last), await events(client, order="newest"),
+                  await events(client, stale=True), await client.call("account.list", {}),
+                  await client.call("payment.list", {"account": "ada"}),
+                  await client.call("account.statement", {"id": "ada"}),
+                  await client.call("cluster.status", {}), cluster.http(number, "GET", "/metrics")]
+        texts.append(repr(shown))
+    return "".join(texts).encode()
+
+
+@contextlib.contextmanager
+def postgres_copy(cluster):
+    """Yields a PostgreSQL server that `payledger-connect postgres` writes to."""
+    sys.path.append(f"{TREE}/connect/tests")
+    from server import Postgres
+    nodes = ",".join(f"127.0.0.1:{node.client_port}" for node in cluster.nodes.values())
+    with contextlib.closing(Postgres()) as server, open(f"{cluster.dir}/copy.log", "w") as log:
+        copier = subprocess.Popen(
+            ["setpriv", "--pdeathsig", "KILL", f"{TREE}/connect/payledger-connect", "postgres",
+             server.conninfo], stderr=log, env={"PAYLEDGER_NODES": nodes, "PATH": "/usr/bin:/bin"})
+        try:
+            yield server
+        finally:
+            copier.kill()
+            copier.wait()
+
+
+async def copied_to(server, seq):
+    async def there():
+        return (server.query("SELECT to_regclass('payledger.progress')") != [(None,)]
+                and server.query("SELECT seq FROM payledger.progress")[0][0] >= seq)
+    await wait_until(f"seq {seq} in PostgreSQL", 30, there, 0.2)
+    return repr(server.query("SELECT body::text FROM payledger.events")).encode()
+
+
+async def follow_runbook(cluster, needles):
+    """Steps 1 to 4 of docs/guides/personal-data.md. Returns the new backup."""
+    async def logs_are_clean():
+        return not files_with(needles, *(f"{cluster.data_dir(n)}/raft" for n in cluster.nodes))
+    await wait_until("Raft logs without markers", 20, logs_are_clean, 0.5)
+    for number in cluster.nodes:
+        done = await asyncio.to_thread(cluster.daemon, "rebuild", "--fresh", "--config",
+                                       cluster.config, "--node", str(number), check=True)
+        await rest(cluster, number)
+        cluster.start(number)
+        await cluster.wait_leader()
+        for path in re.findall(r"may hold erased metadata.*: (.*)", done.stdout):
+            leftover = pathlib.Path(cluster.dir, path)
+            (shutil.rmtree if leftover.is_dir() else pathlib.Path.unlink)(leftover)
+    backup = Backup(cluster)
+    backup.dir += "-new"
+    assert backup.add(1) == where(backup.check().stdout) == await cluster.wait_equal()
+    return backup
+
+
+@case(180, slow=True)
+async def no_marker_or_salt_is_left_after_the_runbook(run):
+    cluster, client = await books(run, nodes=3, raft="snapshot_seconds = 1",
+                                  top='confirm_results = true\nlog = "debug"')
+    await cluster.lead(1)
+    client = await run.client(cluster, 2)
+    retries = await mark_every_record(run, cluster, client)
+    marked = await readable(client)
+    seq, _ = await cluster.wait_equal()
+    old = Backup(cluster)
+    await old.reach(1, seq)
+    known_salts = salts(old.dir)
+    assert sorted(known_salts) == marked and len(marked) == 20, marked
+    needles = [b"MARKER", *known_salts.values(), *(s.hex().encode() for s in known_salts.values())]
+
+    with postgres_copy(cluster) as server:
+        assert (await copied_to(server, seq)).count(b"MARKER") == len(marked)
+        await rest(cluster, 3)  # it keeps the text, and later needs a state transfer
+        assert "3 erased" in erase(cluster, "--payment", uid(8), "--yes", node=1).stdout
+        erase(cluster, "--account", "ada", "--yes", node=2)
+        for method, params in retries:
+            assert (await client.call(method, params))["replayed"]
+        await client.call("payment.simulate", {"mode": "independent", "items": [retries[1][1]]})
+        cleo = await logged_in(run, cluster, "cleo")
+        last = await cleo.call("payment.approve", {"id": uid(10)})
+        assert last["status"] == "posted"
+        assert "metadata.erased" not in [event["type"] for event in await events(cleo)]
+
+        async def leader_log_is_clean():
+            return not files_with(needles, f"{cluster.data_dir(1)}/raft")
+        await wait_until("a Raft log without markers", 20, leader_log_is_clean, 0.5)
+        cluster.start(3)
+        await cluster.wait_leader(60)
+        await cluster.wait_equal(60)
+        texts = await all_responses(run, cluster, last["seq"])
+        backup = await follow_runbook(cluster, needles)
+        texts += await all_responses(run, cluster, last["seq"])
+        texts += await copied_to(server, last["seq"])
+        server.query("VACUUM FULL payledger.events")
+        server.query("CHECKPOINT")
+        assert not any(needle in texts for needle in needles)
+        assert files_with(needles, *pathlib.Path(cluster.dir).glob("*.log"), f"{cluster.dir}/data",
+                          backup.dir, f"{server.folder}/data/base") == []
