@@ -46,9 +46,19 @@ static bool replaces_write(const struct node *node)
     return fd >= 0 && close(fd) == 0 && directory_sync(dir);
 }
 
+/* The download continues from the ledger's last commit, which a power loss may still undo. */
+static bool own_ledger_sync(const struct node *node)
+{
+    char path[JOURNAL_PATH_BYTES];
+    (void)snprintf(path, sizeof(path), "%s/data.mdb", datadir_ledger_path(node->dir));
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const bool synced = fd >= 0 && fdatasync(fd) == 0;
+    return fd >= 0 && close(fd) == 0 && synced;
+}
+
 bool journal_replay_begin(struct node *node, const struct position *target, bool is_new)
 {
-    const bool done = (!is_new || replaces_write(node)) &&
+    const bool done = (is_new ? replaces_write(node) : own_ledger_sync(node)) &&
                       replay_marker_write(datadir_fd(node->dir), target) == STATUS_OK;
     marker_check(node, done || errno == ENOSPC);
     return done;
