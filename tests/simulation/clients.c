@@ -9,6 +9,7 @@
 #include "tests/simulation/payments.h"
 #include "tests/simulation/periods.h"
 #include "tests/simulation/stale.h"
+#include "tests/simulation/updates.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,30 +95,11 @@ static struct operation *make_batch(void)
     return operation;
 }
 
-/* Mostly open, so that payments go on; whoever closes an account rarely finds it empty. */
 static struct operation *make_update(void)
 {
     struct operation *operation = operation_make(OPERATION_UPDATE);
-    const int account = (int)dice_between(&dice, 1, ORACLE_ACCOUNTS - 1);
-    const char *state = dice_chance(&dice, 70)   ? "open"
-                        : dice_chance(&dice, 70) ? "frozen"
-                                                 : "closed";
     operation->method = "account.update";
-    write_format(&operation->request, "{\"id\":\"%s\",\"state\":\"%s\"",
-                 model_account_name(account), state);
-    if (dice_chance(&dice, 30)) {
-        write_format(&operation->request, ",\"overdraft\":\"%llu\"",
-                     (unsigned long long)dice_below(&dice, 1000));
-    }
-    if (next_number % 3 == 0 || erasures_begun()) {
-        write_format(&operation->request, ",\"metadata\":%s",
-                     model_metadata(1 + (int)(next_number / 3 % MODEL_METADATA_LAST)));
-    }
-    if (dice_chance(&dice, 50)) {
-        write_format(&operation->request, ",\"if_seq\":%llu",
-                     (unsigned long long)answers_acknowledged());
-    }
-    write_format(&operation->request, "}");
+    updates_write(&dice, &operation->request, next_number);
     return operation;
 }
 
