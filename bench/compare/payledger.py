@@ -27,6 +27,10 @@ WORKERS_MIN = 2  # gateway threads; more than there are cores cost more than the
 VERIFIED_IDS = 2000  # asked for after each round; the totals are always compared
 
 
+def free_ports(count: int) -> list[int]:
+    return clusters.free_ports(count)
+
+
 class Configured(clusters.Cluster):
     """A cluster as scripts/cluster makes it, in the run's directory."""
 
@@ -69,7 +73,7 @@ class Payledger:
             nodes = self.cluster.nodes.values()
             taken = {port for node in nodes for port in (node.peer_port, node.client_port)}
             ports = []
-            for node, inner in zip(nodes, set(clusters.free_ports(3 * len(nodes))) - taken):
+            for node, inner in zip(nodes, set(free_ports(3 * len(nodes))) - taken):
                 self.cluster.node_lines[node.number] = f'peer_listen = "127.0.0.1:{inner}"'
                 ports += [str(node.peer_port), str(inner)]
             self.relay = self.space.spawn("relay", relay, str(int(round_trip_ms * 500)), *ports)

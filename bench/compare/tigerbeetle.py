@@ -32,7 +32,7 @@ class Tigerbeetle:
             raise workspace.Failed(f"--program {program}: no such program")
         self.space = space
         self.program = program
-        ports = payledger.clusters.free_ports(REPLICAS)
+        ports = payledger.free_ports(REPLICAS)
         self.addresses = "--addresses=" + ",".join(f"127.0.0.1:{port}" for port in ports)
         self.replicas: list[subprocess.Popen[bytes]] = []
         self.rates: dict[Workload, int] = {}

@@ -86,13 +86,13 @@ def memory_bytes(roots: list[int]) -> int:
     return total
 
 
-def pause(roots):
+def pause(roots: list[int]) -> None:
     for pid in tree(roots):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGSTOP)
 
 
-def resume(roots):
+def resume(roots: list[int]) -> None:
     for pid in reversed(tree(roots)):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGCONT)
@@ -124,14 +124,14 @@ class Workspace:
     def path(self, *names):
         return os.path.join(self.dir, *names)
 
-    def folder(self, name, user=None):
+    def folder(self, name: str, user=None) -> str:
         made = self.path(name)
         os.makedirs(made, mode=0o700, exist_ok=True)
         if user is not None:
             os.chown(made, user.pw_uid, user.pw_gid)
         return made
 
-    def spawn(self, name, *command, user=None, cwd=None, env=None):
+    def spawn(self, name: str, *command: str, user=None, cwd=None, env=None):
         """Starts a process that runs on; what it says goes to NAME.log."""
         with open(self.path(name + ".log"), "ab") as log:
             process = subprocess.Popen(
@@ -141,8 +141,8 @@ class Workspace:
         self.running.append(process)
         return process
 
-    def call(self, *command, user=None, timeout_s=600, env=None, stdin=None, check=True,
-             wrong=None):
+    def call(self, *command: str, user=None, timeout_s=600, env=None, stdin=None, check=True,
+             wrong=None) -> str:
         """Runs a program to its end; returns what it printed. wrong: the exit status by which it
         says that a book is not right."""
         process = subprocess.Popen([*_guarded(user), *command], stdin=subprocess.PIPE,
@@ -168,7 +168,7 @@ class Workspace:
                 return "".join(file.readlines()[-8:])
         return ""
 
-    def stop(self, process, which=signal.SIGTERM):
+    def stop(self, process, which=signal.SIGTERM) -> None:
         """Asks a process to end; kills it and its descendants when they do not."""
         table = processes()
         family = {pid: table[pid][3] for pid in tree([process.pid], table)}

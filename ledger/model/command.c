@@ -497,8 +497,9 @@ uint32_t command_level(const struct command *command)
     return level;
 }
 
-/* Walks through the commands of a request, up to damage. */
-static uint32_t request_walk(struct text request,
+/* Walks through the commands of a request, up to damage. With `counts_plain`, each plain payment
+ * at its beginning adds 1 and is not decoded. */
+static uint32_t request_walk(struct text request, bool counts_plain,
                              uint32_t (*add)(uint32_t so_far, const struct command *command))
 {
     struct reader reader = reader_of(request.data, request.size);
@@ -508,8 +509,15 @@ static uint32_t request_walk(struct text request,
         return 0;
     }
     uint32_t so_far = 0;
+    struct ref accounts[2];
+    for (struct reader ahead = reader;
+         counts_plain && so_far < count && payment_accounts_peek(&ahead, accounts) != NULL;
+         so_far++) {
+        reader = ahead;
+    }
     struct command command;
-    for (uint32_t i = 0; i < count && command_read(&reader, &command, NULL) == STATUS_OK; i++) {
+    for (uint32_t i = so_far; i < count && command_read(&reader, &command, NULL) == STATUS_OK;
+         i++) {
         so_far = add(so_far, &command);
     }
     return so_far;
@@ -528,10 +536,10 @@ static uint32_t level_add(uint32_t so_far, const struct command *command)
 
 uint32_t request_cost(struct text request)
 {
-    return request_walk(request, cost_add);
+    return request_walk(request, true, cost_add);
 }
 
 uint32_t request_level(struct text request)
 {
-    return request_walk(request, level_add);
+    return request_walk(request, false, level_add);
 }

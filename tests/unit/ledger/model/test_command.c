@@ -328,9 +328,28 @@ static void accounts_are_seen_ahead(void **state)
     buffer_deinit(&out);
 }
 
+static void a_request_costs_its_legs(void **state)
+{
+    (void)state;
+    const struct command plain = plain_payment();
+    struct command split = plain;
+    split.payment.short_form = false;
+    split.payment.legs_count = 2;
+    split.payment.legs[1] = split.payment.legs[0];
+    struct buffer out;
+    buffer_init(&out, 4096);
+    request_write_head(&out, REQUEST_INDEPENDENT, 4);
+    for (uint32_t i = 0; i < 5; i++) { /* the fifth is not part of the request */
+        command_write(&out, i == 2 ? &split : &plain);
+    }
+    assert_int_equal(request_cost(text_in(&out)), 5);
+    buffer_deinit(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_request_costs_its_legs),
         cmocka_unit_test(accounts_are_seen_ahead),
         cmocka_unit_test(a_command_says_who_sends_it),
         cmocka_unit_test(a_plain_payment_has_documented_bytes),
