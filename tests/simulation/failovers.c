@@ -77,6 +77,20 @@ static uint64_t timely_percent(struct process *process, uint64_t gap_us, uint64_
     return 100 * timely / PAYMENTS;
 }
 
+static void check_silent_follower(struct process *leader, struct process *follower)
+{
+    process_pause(follower, 200 * MILLISECONDS);
+    for (uint32_t i = 0; i < 10; i++) {
+        (void)clients_pay(leader);
+        pass(15 * MILLISECONDS);
+    }
+    const struct consensus *consensus = leader->consensus;
+    if (!flow_has_sent(&consensus->flow, follower->raft_id, consensus_term(consensus),
+                       consensus_last_index(consensus))) {
+        world_fail("scenario: node %u gets no entries after a short silence", follower->id);
+    }
+}
+
 void failovers_round_trips(struct dice *dice)
 {
     static const uint64_t gaps_us[] = {1000, 10000, 40000};
@@ -94,6 +108,7 @@ void failovers_round_trips(struct dice *dice)
                        (unsigned long long)trips);
         }
     }
+    check_silent_follower(leader, other_than(leader, dice));
 }
 
 static void fill_pipeline(struct process *leader, struct dice *dice)
