@@ -82,12 +82,18 @@ void model_check_followers(struct model_world *world)
     for (uint32_t i = 0; i < ORIGINALS; i++) {
         const uint64_t original = model_below(world, model->list_count);
         struct expected expected = {0};
-        if (model->list[original].expired_seq != 0) {
-            place_add(&expected, original);
-        }
+        uint64_t expired_seq = model->list[original].expired_seq;
         for (uint64_t place = model->list[original].newest; place != 0;
              place = model->list[place - 1].before) {
+            /* Only refunds follow the expiry of a hold. */
+            if (expired_seq > model->records[model->list[place - 1].id].outcome.seq) {
+                place_add(&expected, original);
+                expired_seq = 0;
+            }
             place_add(&expected, place - 1);
+        }
+        if (expired_seq != 0) {
+            place_add(&expected, original);
         }
         const struct query query = {.kind = QUERY_FOLLOWER_LIST,
                                     .id = uuid_of(model->list[original].id + 1)};
