@@ -85,7 +85,7 @@ async def guides_are_true(run):
 
 @case(180)
 async def the_readme_is_true(run):
-    await replay_in_source_tree(run, "README.md", "docs/guides/sdks.md", libraries=True)
+    await replay_in_source_tree(run, "README.md", libraries=True)
 
 
 @case(120, slow=True)

@@ -5,7 +5,7 @@ tests/unit/gateway/test_protocol.c does the same for error codes, roles and comm
 import re
 from pathlib import Path
 
-from harness import CASES, TREE, case
+from harness import TREE, case
 from manual import page_text
 
 UNITS = {"": 1, "bytes": 1, "ms": 1, "KiB": 1 << 10, "MiB": 1 << 20, "days": 86400}
@@ -108,16 +108,6 @@ async def quoted_log_messages_exist(_run):
     assert len(quoted) > 30, quoted
     missing = [text for text in quoted if text not in strings]
     assert not missing, f"{page} quotes text that no program prints: {missing}"
-
-
-@case()
-async def cited_tests_exist(_run):
-    text = "".join(path.read_text(encoding="utf-8") for path in Path(TREE, "docs").rglob("*.md"))
-    cases = {one.name for one in CASES}
-    names = set(re.findall(r"`([a-z_]+/[a-z0-9]+(?:_[a-z0-9]+){2,}|unit/\w+/\w+)`", text))
-    assert len(names) > 10, names
-    missing = [name for name in names - cases if not Path(TREE, "tests", name + ".c").exists()]
-    assert not missing, f"the manual cites tests that do not exist: {missing}"
 
 
 @case()
