@@ -11,8 +11,9 @@
 #ifdef __x86_64__
 #include <nmmintrin.h>
 #endif
-#ifdef __ARM_FEATURE_CRC32
+#ifdef __aarch64__
 #include <arm_acle.h>
+#include <sys/auxv.h>
 #endif
 
 /* The CRC of one byte: entry n is n, shifted out bit by bit. */
@@ -68,11 +69,11 @@ uint32_t crc32c_by_table(uint32_t crc, const void *data, size_t size)
 #define CRC32C_4      _mm_crc32_u32
 #define CRC32C_1      _mm_crc32_u8
 #endif
-#ifdef __ARM_FEATURE_CRC32
-#define CRC32C_TARGET
-#define CRC32C_8 __crc32cd
-#define CRC32C_4 __crc32cw
-#define CRC32C_1 __crc32cb
+#if defined(__aarch64__) && (defined(__ARM_FEATURE_CRC32) || !defined(__clang__))
+#define CRC32C_TARGET __attribute__((target("+crc")))
+#define CRC32C_8      __crc32cd
+#define CRC32C_4      __crc32cw
+#define CRC32C_1      __crc32cb
 #endif
 
 #ifdef CRC32C_TARGET
@@ -107,8 +108,10 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t size)
     if (__builtin_cpu_supports("sse4.2")) {
         return crc32c_by_instruction(crc, data, size);
     }
-#elif defined(__ARM_FEATURE_CRC32)
-    return crc32c_by_instruction(crc, data, size);
+#elif defined(CRC32C_TARGET)
+    if ((getauxval(AT_HWCAP) & HWCAP_CRC32) != 0) {
+        return crc32c_by_instruction(crc, data, size);
+    }
 #endif
     return crc32c_by_table(crc, data, size);
 }

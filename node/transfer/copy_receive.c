@@ -88,7 +88,9 @@ static bool fetch_gather(struct fetch *fetch, struct reader *from, size_t wanted
     const size_t missing = wanted - fetch->head_size;
     const size_t left = reader_left(from);
     const size_t size = left < missing ? left : missing;
-    memcpy(fetch->head + fetch->head_size, read_bytes(from, size), size);
+    const void *bytes = read_bytes(from, size);
+    assert(bytes != NULL);
+    memcpy(fetch->head + fetch->head_size, bytes, size);
     fetch->head_size += size;
     if (fetch->head_size < wanted) {
         return false;

@@ -21,7 +21,6 @@
 #endif
 
 enum {
-    PAGE_BYTES = 4096,
     LINKS_MAX = 40,      /* as in the kernel */
     SEGMENTS_MAX = 32,   /* the loader has about 10 */
     ADDED_WORDS_MAX = 8, /* arguments and variables that the launcher adds */
@@ -35,8 +34,50 @@ struct path {
 
 struct loader {
     long base;
+    long page_bytes; /* arm64 kernels have pages of 4, 16 or 64 KiB */
     Elf64_Ehdr header;
 };
+
+_Static_assert(ADDED_WORDS_MAX * sizeof(long) == 64, "the room that _start leaves");
+
+#if defined(__aarch64__)
+#define MACHINE EM_AARCH64
+#define LOADER  "ld-linux-aarch64.so.1"
+
+/* The loader's entry is a landing pad for a jump through x16. */
+__asm__(".text\n"
+        ".globl _start\n"
+        "_start: mov x0, sp\n"
+        "        sub sp, sp, #64\n"
+        "        bl launch\n"
+        "        mov x16, x0\n"
+        "        br x16\n");
+
+static long call(long number, long a, long b, long c, long d, long e, long f)
+{
+    register long x8 __asm__("x8") = number;
+    register long x0 __asm__("x0") = a;
+    register long x1 __asm__("x1") = b;
+    register long x2 __asm__("x2") = c;
+    register long x3 __asm__("x3") = d;
+    register long x4 __asm__("x4") = e;
+    register long x5 __asm__("x5") = f;
+    __asm__ volatile("svc 0"
+                     : "+r"(x0)
+                     : "r"(x8), "r"(x1), "r"(x2), "r"(x3), "r"(x4), "r"(x5)
+                     : "memory");
+    return x0;
+}
+#else
+#define MACHINE EM_X86_64
+#define LOADER  "ld-linux-x86-64.so.2"
+
+__asm__(".text\n"
+        ".globl _start\n"
+        "_start: mov %rsp, %rdi\n"
+        "        sub $64, %rsp\n"
+        "        call launch\n"
+        "        jmp *%rax\n");
 
 static long call(long number, long a, long b, long c, long d, long e, long f)
 {
@@ -49,6 +90,7 @@ static long call(long number, long a, long b, long c, long d, long e, long f)
                      : "rcx", "r11", "memory");
     return number;
 }
+#endif
 
 static void say(const char *text)
 {
@@ -98,7 +140,8 @@ static void path_of_launcher(const char *executed, struct path *path)
     }
     path_follow(path, executed);
     for (int i = 0; i < LINKS_MAX; i++) {
-        const long size = call(SYS_readlink, (long)path->text, (long)target, PATH_MAX - 1, 0, 0, 0);
+        const long size =
+            call(SYS_readlinkat, AT_FDCWD, (long)path->text, (long)target, PATH_MAX - 1, 0, 0);
         if (size <= 0) {
             return;
         }
@@ -115,12 +158,13 @@ static long path_beside(const struct path *launcher, const char *relative, struc
 }
 
 /* The zero-filled rest of a segment is anonymous memory, except in the last page of its file. */
-static void segment_map(const Elf64_Phdr *segment, long base, long fd, const struct path *path)
+static void segment_map(const Elf64_Phdr *segment, const struct loader *loader, long fd,
+                        const struct path *path)
 {
     const long access = (segment->p_flags & PF_W ? PROT_WRITE : 0) |
                         (segment->p_flags & PF_X ? PROT_EXEC : 0) | PROT_READ;
-    const long skew = (long)segment->p_vaddr % PAGE_BYTES;
-    const long begin = base + (long)segment->p_vaddr - skew;
+    const long skew = (long)segment->p_vaddr % loader->page_bytes;
+    const long begin = loader->base + (long)segment->p_vaddr - skew;
     const long stored = skew + (long)segment->p_filesz;
     const long size = skew + (long)segment->p_memsz;
     /* The systemd unit's MemoryDenyWriteExecute allows PROT_EXEC in mmap, but not in mprotect. */
@@ -128,7 +172,7 @@ static void segment_map(const Elf64_Phdr *segment, long base, long fd, const str
     require(call(SYS_mmap, begin, stored, access, MAP_PRIVATE | MAP_FIXED, fd,
                  (long)segment->p_offset - skew) == begin,
             path);
-    for (long at = stored; size > stored && at % PAGE_BYTES != 0; at++) {
+    for (long at = stored; size > stored && at % loader->page_bytes != 0; at++) {
         ((char *)begin)[at] = 0;
     }
 }
@@ -137,10 +181,10 @@ static void loader_map(const struct path *path, struct loader *loader)
 {
     static Elf64_Phdr segments[SEGMENTS_MAX];
     const Elf64_Ehdr *header = &loader->header;
-    const long fd = call(SYS_open, (long)path->text, O_RDONLY, 0, 0, 0, 0);
+    const long fd = call(SYS_openat, AT_FDCWD, (long)path->text, O_RDONLY, 0, 0, 0);
     require(call(SYS_pread64, fd, (long)header, sizeof(*header), 0, 0, 0) == sizeof(*header), path);
     const long bytes = header->e_phnum * (long)sizeof(segments[0]);
-    require(header->e_machine == EM_X86_64 && header->e_phnum <= SEGMENTS_MAX, path);
+    require(header->e_machine == MACHINE && header->e_phnum <= SEGMENTS_MAX, path);
     require(call(SYS_pread64, fd, (long)segments, bytes, (long)header->e_phoff, 0, 0) == bytes,
             path);
     long span = 0;
@@ -153,7 +197,7 @@ static void loader_map(const struct path *path, struct loader *loader)
     require(loader->base > 0, path);
     for (int i = 0; i < header->e_phnum; i++) {
         if (segments[i].p_type == PT_LOAD) {
-            segment_map(&segments[i], loader->base, fd, path);
+            segment_map(&segments[i], loader, fd, path);
         }
     }
     (void)call(SYS_close, fd, 0, 0, 0, 0, 0);
@@ -182,7 +226,8 @@ long launch(long *old)
     }
     long *vector = environment_end + 1;
     path_of_launcher((const char *)*auxiliary_value(vector, AT_EXECFN), &launcher);
-    const long name = path_beside(&launcher, "../lib/ld-linux-x86-64.so.2", &loader_path);
+    const long name = path_beside(&launcher, "../lib/" LOADER, &loader_path);
+    loader.page_bytes = *auxiliary_value(vector, AT_PAGESZ);
     loader_map(&loader_path, &loader);
     *auxiliary_value(vector, AT_ENTRY) = loader.base + (long)loader.header.e_entry;
     *auxiliary_value(vector, AT_PHDR) = loader.base + (long)loader.header.e_phoff;
@@ -201,7 +246,7 @@ long launch(long *old)
         *to++ = *from++;
     }
     /* The system's time zones are more recent, and a TZDIR of the user comes first. */
-    if (call(SYS_access, (long)"/usr/share/zoneinfo/UTC", R_OK, 0, 0, 0, 0) != 0) {
+    if (call(SYS_faccessat, AT_FDCWD, (long)"/usr/share/zoneinfo/UTC", R_OK, 0, 0, 0) != 0) {
         path_add(&zones, "TZDIR=");
         *to++ = path_beside(&launcher, "../share/zoneinfo", &zones);
     }
@@ -210,11 +255,3 @@ long launch(long *old)
     }
     return loader.base + (long)loader.header.e_entry;
 }
-
-_Static_assert(ADDED_WORDS_MAX * sizeof(long) == 64, "the room that _start leaves");
-__asm__(".text\n"
-        ".globl _start\n"
-        "_start: mov %rsp, %rdi\n"
-        "        sub $64, %rsp\n"
-        "        call launch\n"
-        "        jmp *%rax\n");
