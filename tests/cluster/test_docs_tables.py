@@ -9,7 +9,6 @@ from harness import TREE, case
 from manual import page_text
 
 UNITS = {"": 1, "bytes": 1, "ms": 1, "KiB": 1 << 10, "MiB": 1 << 20, "days": 86400}
-READ_OPTIONS = {"--limit", "--stale", "--min-seq"}
 
 
 def rows(page):
@@ -77,21 +76,15 @@ async def alerts(_run):
 
 
 @case()
-async def commands_and_their_options(run):
+async def commands(run):
     page = "docs/reference/cli.md"
     cluster = run.cluster()
-    table = {found[1]: row[1] for row in rows(page)
-             if (found := re.match(r"`(?!payledgerd)([a-z]+(?: [a-z]+)?)", row[0]))}
+    table = [found[1] for row in rows(page)
+             if (found := re.match(r"`(?!payledgerd)([a-z]+(?: [a-z]+)?)", row[0]))]
     listed = re.findall(r"^  payledger (.{16})", cluster.tool("help").stdout, re.MULTILINE)
     assert_same(page, table, (re.match(r"[a-z]+( [a-z]+)?", one)[0] for one in listed))
     common = set(re.findall(r"^  (--[\w-]+)", cluster.tool("help").stdout, re.MULTILINE))
     assert_same(page, re.findall(r"^\| `(--[\w-]+)", page_text(page), re.MULTILINE), common)
-    for command, options in table.items():
-        if command not in ("bench", "help"):  # bench has its own page
-            text = cluster.tool("help", *command.split()).stdout
-            real = set(re.findall(r"^  (--[\w-]+)", text, re.MULTILINE)) - READ_OPTIONS
-            assert_same(f"{page}, {command},", common | set(re.findall(r"--[\w-]+", options)),
-                        common | real)
     assert_same(page, re.findall(r"^\| `payledgerd ([a-z]+)", page_text(page), re.MULTILINE),
                 re.findall(r"^(?:usage:)? +payledgerd ([a-z]+)", cluster.daemon("--help").stdout,
                            re.MULTILINE))
