@@ -58,8 +58,6 @@
            "State transfers received from a peer")                                                 \
     METRIC(COPIES_SERVED, "payledger_copies_served_total", COUNTER,                                \
            "State transfers sent to a peer")                                                       \
-    METRIC(TRANSFER_RECORDS, "payledger_transfer_records_total", COUNTER,                          \
-           "Journal records replayed by state transfers")                                          \
     METRIC(FLUSHES, "payledger_flushes_total", COUNTER, "LMDB commits")                            \
     METRIC(LOG_APPENDS, "payledger_log_appends_total", COUNTER,                                    \
            "Appends to the Raft log; several may share one flush")                                 \
@@ -131,7 +129,9 @@
     METRIC(LEDGER_GROWTH, "payledger_ledger_growth_bytes", GAUGE,                                  \
            "Estimated growth of the ledger file in the last 7 days")                               \
     METRIC(SCRUB_AGE, "payledger_scrub_age_seconds", GAUGE,                                        \
-           "Time since the last complete scrub pass ended, or since the first one began")
+           "Time since the last complete scrub pass ended, or since the first one began")          \
+    METRIC(TRANSFER_RECORDS, "payledger_transfer_records_total", COUNTER,                          \
+           "Journal records replayed by state transfers")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

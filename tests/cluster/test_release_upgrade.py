@@ -184,3 +184,23 @@ async def the_first_release_is_taken_over_after_kill_9_under_load(run):
     await check_stream(cluster, client, stream)
     await check_answers(client, answers)
     run.note(f"{len(stream.done)} payments; {said[0].splitlines()[-1][:40]}")
+
+
+@case(60)
+async def nodes_of_all_releases_agree_on_the_order_of_metrics(run):
+    """Nodes send their metrics without names, so a new metric must follow all released ones."""
+    cluster = run.cluster(nodes=3)
+    cluster.build = release_build(SECOND)
+    cluster.format()
+    for number, build in enumerate((cluster.build, release_build(THIRD), run.build), 1):
+        cluster.start(number, build=build)
+    cluster.build = run.build
+    await cluster.wait_leader()
+    *earlier, newest = [list(await cluster.metrics(number)) for number in cluster.nodes]
+    for names in earlier:
+        sent = names[:names.index("process_cpu_seconds_total")]  # the rest is not in the table
+        assert sent == newest[:len(sent)], next(a for a, b in zip(sent, newest) if a != b)
+
+    async def green():
+        return [(await cluster.status(number))["spare"] for number in cluster.nodes] == [1, 1, 1]
+    await wait_until("every node to report that one node may fail", 20, green)
