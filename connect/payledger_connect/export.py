@@ -5,14 +5,15 @@ import re
 import sqlite3
 import sys
 from argparse import Namespace
+from datetime import date
 from typing import Iterator
 
 from payledger import Client, format_amount
 from payledger.types import PaymentEvent
 
 from . import ledger
-from .text import Failure, masked, text_cell, write_row
-from .zones import UTC, local
+from .text import Failure, log, masked, quoted, text_cell, write_row
+from .zones import UTC, local, midnight
 
 # In a description, `;` would start a comment and `|` would end the payee.
 DESCRIPTION = str.maketrans(";|", ",/")
@@ -30,18 +31,47 @@ def posted(client: Client, start: int, end: int, options: Namespace) -> Iterator
         yield event
 
 
-def write_csv(client: Client, start: int, end: int, options: Namespace) -> None:
+def effective_day(text: str, option: str) -> date:
+    try:
+        if re.fullmatch(r"\d{4}-\d\d-\d\d", text):
+            return date.fromisoformat(text)
+    except ValueError:
+        pass
+    raise Failure(f"{option} {quoted(text)}: with --effective, give a date like 2026-12-31")
+
+
+def effective_days(client: Client, options: Namespace) -> tuple[date, date]:
+    """The first and last day of an export by effective time. Warns unless they are closed."""
+    first = date.min if options.start == "0" else effective_day(options.start, "--from")
+    last = date.max if options.end is None else effective_day(options.end, "--to")
+    if first > last:
+        raise Failure("--from is after --to")
+    closed_before = client.period.get()["closed_before"] or ""
+    if closed_before[:19] < midnight(last, options.tz or UTC, 1)[:19]:
+        log("warning: the period is still open, so the result can still change")
+    return first, last
+
+
+def write_csv(client: Client, start: int, end: int, options: Namespace,
+              days: tuple[date, date] | None = None) -> None:
+    """With `days`, writes only the payments that are effective from the first to the last."""
     fields = ["reference", "original_reference"] if options.original_reference else ["reference"]
-    print("seq,time,payment,kind,original,debit,credit,amount,currency", *fields, sep=",")
+    print("seq,time,payment,kind,original,debit,credit,amount,currency", *fields,
+          *(["effective_at"] if days else []), sep=",")
     for payment in posted(client, start, end, options):
-        references = [text_cell(str(payment.get(field, ""))) for field in fields]
+        cells = [text_cell(str(payment.get(field, ""))) for field in fields]
+        if days:
+            effective = local(payment.get("effective_at", payment["time"]), options.tz or UTC)
+            if not days[0] <= date.fromisoformat(effective[:10]) <= days[1]:
+                continue
+            cells.append(effective)
         moment = local(payment["time"], options.tz or UTC)
         for leg in payment["legs"]:
             write_row((payment["seq"], moment, payment["id"], payment.get("kind", ""),
                        payment.get("original", ""), text_cell(leg["debit"]),
                        text_cell(leg["credit"]),
                        format_amount(leg["amount"], client.scale(leg["currency"])),
-                       leg["currency"], *references))
+                       leg["currency"], *cells))
 
 
 def write_hledger(client: Client, start: int, end: int, options: Namespace) -> None:
@@ -86,10 +116,17 @@ def write_hledger(client: Client, start: int, end: int, options: Namespace) -> N
 
 
 def run(client: Client, options: Namespace) -> int:
+    if options.format == "csv" and options.effective:
+        days = effective_days(client, options)  # first, so that a closed period is complete
+        write_csv(client, 0, ledger.now(client)[0], options, days)
+        return 0
     start = ledger.seq_at(client, options.start, "--from", options.tz)
     end = ledger.now(client)[0] if options.end is None else \
         ledger.seq_at(client, options.end, "--to", options.tz)
     if start > end:
         raise Failure("--from is after --to")
-    (write_csv if options.format == "csv" else write_hledger)(client, start, end, options)
+    if options.format == "csv":
+        write_csv(client, start, end, options)
+    else:
+        write_hledger(client, start, end, options)
     return 0

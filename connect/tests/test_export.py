@@ -26,6 +26,34 @@ class ExportCase(Case):
         cls.restricted = add_history(cls.client, cls.nodes)
 
 
+class EffectiveCsv(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.share_ledger()
+        open_books(cls.client)
+
+    def test_csv_selects_by_effective_time(self):
+        def export(*more):
+            done = self.connect("export", "csv", "--effective", *more)
+            return [(row["reference"], row["effective_at"][:19]) for row in done.rows()], done.err
+
+        pay(self.client, reference="early", effective_at="2020-11-30T23:00:00Z")
+        pay(self.client, reference="late", effective_at="2020-12-31T23:00:00Z")
+        today = pay(self.client, reference="today")["time"][:19]
+        december = ("--from", "2020-12-01", "--to", "2020-12-31")
+        rows, warning = export(*december)
+        self.assertEqual(rows, [("late", "2020-12-31T23:00:00")])
+        self.assertIn("still open", warning)
+        self.client.period.set(closed_before="2020-12-31T23:00:00Z")
+        self.assertIn("still open", export(*december)[1])
+        self.assertEqual(export(*december, "--tz", "+01:00"),
+                         ([("early", "2020-12-01T00:00:00")], ""))
+        self.assertEqual(export("--from", "2021-01-01")[0], [("today", today)])
+        for wrong in (("--to", "5"), ("--from", "2021-02-30"),
+                      (*december[:2], "--to", "2020-11-30")):
+            self.assertEqual(self.connect("export", "csv", "--effective", *wrong, status=2).out, "")
+
+
 class Quick(ExportCase):
     def test_csv_adds_up_to_every_balance(self):
         sums, rows = Counter(), self.connect("export", "csv").rows()
