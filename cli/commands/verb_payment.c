@@ -204,6 +204,11 @@ enum client_exit payment_get_run(struct console *console)
     const bool captured = payment_captured(reply.result);
     payment_print(&shown, reply.result);
     legs_print(&shown, reply.result);
+    const struct text effective = member_time(reply.result, "effective_at");
+    if (effective.size > 0) {
+        (void)fprintf(console->out, "effective at: %.*s UTC\n", (int)effective.size,
+                      effective.data);
+    }
     const struct text by = member_text(reply.result, "by");
     if (by.size > 0) {
         (void)fprintf(console->out, "sent by: %.*s\n", (int)by.size, by.data);
