@@ -81,3 +81,33 @@ enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id, uin
     *changed = shown.payment.has_end;
     return store_referred(status);
 }
+
+enum status ledger_recall_emptied(struct ledger *ledger, const struct payment *refund,
+                                  bool *emptied)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(ledger->store, &txn);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    uint64_t seq = 0;
+    uint64_t original_seq = 0;
+    struct record record;
+    struct command original;
+    struct followed followed;
+    status = store_payment_seq(txn, &refund->id, &seq);
+    status =
+        status == STATUS_OK ? store_payment_seq(txn, &refund->original, &original_seq) : status;
+    status = status == STATUS_OK ? store_command(txn, original_seq, &record, &original) : status;
+    status = status == STATUS_OK ? store_followed(txn, original_seq, &followed) : status;
+    if (status == STATUS_OK && payment_waited(followed.status)) {
+        /* The refunds of an approved payment follow its last approval. */
+        status = store_followed(txn, followed.newest_seq, &followed);
+    }
+    *emptied = status == STATUS_OK && followed.newest_seq == seq;
+    for (uint32_t i = 0; *emptied && i < followed.legs_count; i++) {
+        *emptied = followed.taken[i] == original.payment.legs[i].amount;
+    }
+    store_read_end(txn);
+    return store_referred(status);
+}

@@ -29,4 +29,9 @@ enum status MUST_CHECK ledger_recall_later(struct ledger *ledger, uint64_t seq, 
 enum status MUST_CHECK ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
                                           uint64_t *seq, enum payment_status *now, bool *changed);
 
+/* Whether a posted refund is the last of its original, and has left nothing of it. Any thread.
+ * STATUS_CORRUPT, STATUS_IO. */
+enum status MUST_CHECK ledger_recall_emptied(struct ledger *ledger, const struct payment *refund,
+                                             bool *emptied);
+
 #endif

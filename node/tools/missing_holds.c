@@ -145,8 +145,8 @@ static bool is_detached(const struct buffer *detached, const struct uuid *hold)
     return found;
 }
 
-bool missing_capture_detach(struct missing *missing, struct buffer *detached, uint64_t seq,
-                            struct payment *payment)
+bool missing_capture_detach(struct missing *missing, struct buffer *detached,
+                            struct buffer *dropped, uint64_t seq, struct payment *payment)
 {
     const char *kind = payment_kinds[payment->kind].name;
     bool expired = payment->all_captures && is_detached(detached, &payment->original);
@@ -156,16 +156,22 @@ bool missing_capture_detach(struct missing *missing, struct buffer *detached, ui
     if (!expired) {
         return true;
     }
-    write_bytes(detached, &payment->original, sizeof(payment->original));
-    if (detached->failed) {
-        (void)fprintf(stderr, "payledgerd: not enough memory to track the expired holds\n");
-        return false;
-    }
+    struct dropped_legs own = {.payment = payment->id};
     uint32_t count = 0;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         if (payment->legs[i].amount > 0) {
             payment->legs[count++] = payment->legs[i];
+        } else {
+            own.legs |= leg_bit(i);
         }
+    }
+    if (own.legs != 0) {
+        write_bytes(dropped, &own, sizeof(own));
+    }
+    write_bytes(detached, &payment->original, sizeof(payment->original));
+    if (detached->failed || dropped->failed) {
+        (void)fprintf(stderr, "payledgerd: not enough memory to track the expired holds\n");
+        return false;
     }
     payment->kind = KIND_PLAIN;
     payment->extras = 0;

@@ -158,6 +158,22 @@ static bool had_less_left(const struct requests *requests, const struct payment 
     return found;
 }
 
+/* Could a refund of "all that is left" take more now than it did? The cluster may have captured
+ * more of a hold since, and a refund with all_captures may have limited that of a capture. */
+static bool could_grow(struct requests *requests, const struct payment *refund)
+{
+    bool emptied = false;
+    if (refund->all_captures || had_less_left(requests, refund)) {
+        return true;
+    }
+    const enum status status = ledger_recall_emptied(requests->missing->ledger, refund, &emptied);
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s: %s\n", requests->missing->from, status_text(status));
+        requests->failed = true;
+    }
+    return !emptied;
+}
+
 static void together_add(struct requests *requests, uint64_t seq, const struct command *command)
 {
     const bool approved = command->payment.step == STEP_APPROVE;
@@ -181,9 +197,7 @@ static void together_add(struct requests *requests, uint64_t seq, const struct c
     }
     struct json_writer writer = json_writer_of(&requests->together);
     if (again.payment.kind == KIND_REFUND && !again.payment.has_amounts) {
-        /* With all_captures, more may be left now: the cluster may have captured more since. */
-        again.payment.has_amounts =
-            again.payment.all_captures || had_less_left(requests, &again.payment);
+        again.payment.has_amounts = could_grow(requests, &again.payment);
     }
     command_params_write(&writer, &again);
     requests->together_count++;
@@ -251,8 +265,8 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
     if (way == BACK_LASTING) {
         missing_hold_lengthen(&again.payment);
     }
-    if (way == BACK_AS_ASKED &&
-        !missing_capture_detach(requests->missing, &requests->detached, seq, &again.payment)) {
+    if (way == BACK_AS_ASKED && !missing_capture_detach(requests->missing, &requests->detached,
+                                                        &requests->dropped, seq, &again.payment)) {
         requests->failed = true;
         return;
     }

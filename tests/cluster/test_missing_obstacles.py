@@ -171,20 +171,43 @@ async def what_was_decided_since_stays(run):
 async def a_capture_outlives_its_hold(run):
     loss = await Loss.make(run)
     account = await loss.book.customer(loss.client, 100)
-    hold = payment(account, loss.shop, 50, hold_seconds=int(slow(3)))
+    await loss.pay(account, 7)  # so that the shop could pay a refund that is too large
+    loss.paid.clear()
+    hold = legs_payment(leg(account, loss.book.bank, 5), leg(account, loss.shop, 50),
+                        hold_seconds=int(slow(3)))
     loss.seq = (await loss.client.call("payment.create", hold))["seq"]
-    await loss.send({"id": new_id(), "capture": hold["id"], "amount": "40"})
+    await loss.send({"id": new_id(), "capture": hold["id"], "amounts": ["0", "40"]})
     await loss.send({"id": new_id(), "refund": loss.paid[0]["id"], "amount": "15"})
     await loss.send({"id": new_id(), "refund": hold["id"], "all_captures": True, "amount": "5"})
+    await loss.send({"id": new_id(), "refund": loss.paid[0]["id"]})
     new, _ = await loss.restored()
 
     async def expired():
         return (await loss.client.call("payment.get", {"id": hold["id"]}))["status"] == "expired"
     await wait_until("the hold to expire", 10, expired)
     for _ in range(2):
-        assert send(new, loss.requests(new).stdout) == (3, 0)
+        assert send(new, loss.requests(new).stdout) == (4, 0)
         await loss.check_posted()
-        assert await posted(loss.client, loss.shop) == 20
+        assert await posted(loss.client, loss.shop) == 7
+
+
+@case(60)
+async def a_refund_that_its_hold_limited_does_not_grow(run):
+    loss = await Loss.make(run)
+    account = await loss.book.customer(loss.client, 1000)
+    hold, whole = payment(account, loss.shop, 200, hold_seconds=600), payment(account, loss.shop, 9)
+    capture = {"id": new_id(), "capture": hold["id"], "amount": "70", "keep": True}
+    for one in (hold, whole, capture,
+                {"id": new_id(), "refund": hold["id"], "all_captures": True, "amount": "20"}):
+        await loss.send(one)
+    await loss.mark()
+    for one in (capture, whole):
+        await loss.send({"id": new_id(), "refund": one["id"]})
+    new, _ = await loss.restored()
+    await loss.client.call("payment.create", {**capture, "id": new_id(), "amount": "30"})
+    assert send(new, loss.requests(new).stdout) == (2, 0)
+    assert await posted(loss.client, loss.shop) == 30, "the capture is refunded by 50, not 70"
+    assert (await loss.client.call("payment.create", loss.paid[-1]))["replayed"]
 
 
 @case(60)
