@@ -246,7 +246,9 @@ void fields_time(struct fields *fields, uint32_t index, int64_t *time_ns)
 {
     const struct value *value = value_at(fields, index);
     if (value != NULL && !time_parse(value_text(value), time_ns)) {
-        fields_fail(fields, index, CODE_TIMESTAMP_INVALID, NULL);
+        fields_fail(fields, index, CODE_TIMESTAMP_INVALID,
+                    "a time must be RFC 3339, ending in Z or an offset such as +01:00, and in the "
+                    "years 1970 to 2261");
     }
 }
 

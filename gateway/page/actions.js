@@ -2,7 +2,7 @@
 // confirmation by the person at the browser. No address triggers one, and a frame offers none.
 import { codeOf, read, session, write } from './api.js'
 import { byId, facts, failure, make, table, update } from './dom.js'
-import { money, reason, total } from './format.js'
+import { moment, money, reason, total } from './format.js'
 /** @import { Account, Child, Payment } from './types.js' */
 
 /** A double click, also one that began in another site's window, must not confirm. */
@@ -60,10 +60,10 @@ const actionButtons = (signal, ...actions) => !FRAMED && make('span', 'buttons',
     onclick: () => askToConfirm(action, signal) }, action.verb)))
 
 /** @param {Payment} payment */
-const paymentSummary = ({ id, legs, reference, by, force }) => [
+const paymentSummary = ({ id, legs, reference, by, force, effective_at: effective }) => [
   table('From|To|=Amount', legs.map((leg) => [leg.debit, leg.credit, money(leg.amount, leg)])),
   facts('details', { Reference: reference && make('bdi', '', reference), 'Sent by': by,
-    Forced: force && 'Yes', Id: make('code', '', id) })]
+    'Effective (UTC)': moment(effective), Forced: force && 'Yes', Id: make('code', '', id) })]
 
 /** @param {Payment} payment @returns {Action} */
 const approval = (payment) => ({ verb: 'Approve', title: `Approve ${total(payment.legs)}?`,

@@ -78,7 +78,8 @@ async def approvers_approve_and_reject_after_a_confirmation(run):
                                    "approvers": ["bob", "eve", "carol"], "need": 2})
     for number in (2, 3, 4):
         await carol.call("payment.create", payment("carol", "shop", number, id=uid(number),
-                                                   reference=f"<i>bill {number}"))
+                                                   reference=f"<i>bill {number}",
+                                                   effective_at="2024-12-31T12:00:00Z"))
     await ann.call("account.list")
 
     async def approvers(number):
@@ -92,6 +93,7 @@ async def approvers_approve_and_reject_after_a_confirmation(run):
         assert await show("document.querySelector('[name=approve]').click();"
                           "document.getElementById('confirm').disabled"), "against a double click"
         await dialog_shows(show, "<i>bill 2")
+        await dialog_shows(show, "2024-12-31 12:00:00")
         await show.until("!document.getElementById('confirm').disabled")
         assert await show("document.getElementById('confirm').click();"
                           "!document.getElementById('confirm').disabled"), "a script confirmed"

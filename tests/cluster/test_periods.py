@@ -89,6 +89,10 @@ async def an_imported_year_end_is_reported_and_stays_closed(run):
     shown = cluster.tool("account", "get", "late", "--at", "2024-12-02", "--effective", "--json",
                          *zone)
     assert json.loads(shown.stdout)["posted"] == "5", shown
+    shown = cluster.tool("payment", "get", page["lines"][0]["payment"], *node)
+    assert "effective at: 2024-12-05T" in shown.stdout, shown
+    error = await client.refused("period.set", {"closed_before": "1969-12-31T00:00:00Z"})
+    assert "1970 to 2261" in error.text, error
 
 
 @case(90)
