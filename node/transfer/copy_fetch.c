@@ -193,6 +193,7 @@ static void fetch_on_close(struct stream *stream, void *data, enum status status
                  "copy next",
                  fetch->peer);
         transfer_peer(fetch->node, fetch->peer)->is_earlier = true;
+        fetch->met_earlier = true;
         fetch->tries--; /* this does not count as asking a follower */
         fetch_give_up(fetch, 0);
     } else if (fetch->state != FETCH_IDLE) {
@@ -204,7 +205,8 @@ static void fetch_on_close(struct stream *stream, void *data, enum status status
 static size_t request_make(struct fetch *fetch, uint8_t ask[COPY_JOURNAL_BYTES])
 {
     const bool wants_follower = fetch->tries < fetch->options->peers_count;
-    const struct journal_request request = download_request(&fetch->download, wants_follower);
+    const struct journal_request request =
+        download_request(&fetch->download, wants_follower && !fetch->met_earlier);
     struct transfer_peer *peer = transfer_peer(fetch->node, fetch->peer);
     fetch->wants_copy = peer->is_earlier;
     peer->is_earlier = false; /* it may be upgraded at any time */

@@ -42,6 +42,22 @@ async def with_the_third_release(run):
 
 
 @case(150, slow=True)
+async def the_journal_of_the_leader_is_preferred_to_a_whole_copy(run):
+    old = release_build(THIRD)
+    scene = await leave_behind(run, await plain(run, old))
+    cluster = scene.cluster
+    cluster.start(PEER)  # the victim asks this one first
+    cluster.build = run.build
+    cluster.start(DOWN)
+    await cluster.wait_leader(40)
+    cluster.tool("--node", f"127.0.0.1:{cluster.nodes[DOWN].client_port}", "cluster", "lead",
+                 str(DOWN))
+    await check_transferred(run, scene)
+    log = cluster.log_text(VICTIM)
+    assert f"from node {DOWN}: the journal after" in log, log
+
+
+@case(150, slow=True)
 async def a_transfer_keeps_the_level_and_crosses_an_upgrade(run):
     scene = await plain(run, release_build(THIRD))
     cluster = scene.cluster
