@@ -8,8 +8,11 @@
 
 static const char *const PART = "fetch";
 
+enum { SPACE_RETRY_MS = 60000 };
+
 /* The ledger grows by about as much as the files take, and a step deletes its files only at its
- * end. The estimate is for the operator: any noticeable gain of free space is worth a new try. */
+ * end. The estimate is for the operator: any noticeable gain of free space is worth a new try. So
+ * is a long wait, because the space may have returned before it was measured here. */
 static void space_await(const struct journal_replay *replay)
 {
     struct node *node = replay->node;
@@ -19,7 +22,9 @@ static void space_await(const struct journal_replay *replay)
         needed += TRANSFER_FILE_BYTES;
     }
     fetch_space_log(node, needed);
-    while (node->stop == STOP_NO && fetch_free_bytes(node) < before + FETCH_SLACK_BYTES) {
+    const uint64_t until_ms = clock_monotonic_ms(node->clock) + SPACE_RETRY_MS;
+    while (node->stop == STOP_NO && fetch_free_bytes(node) < before + FETCH_SLACK_BYTES &&
+           clock_monotonic_ms(node->clock) < until_ms) {
         fetch_space_show(node, needed);
         copy_question_pause(node, COPY_RETRY_MS);
     }
