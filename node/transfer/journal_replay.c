@@ -137,17 +137,26 @@ static enum status own_mark(const struct journal_replay *replay)
     return status == STATUS_OK ? datadir_copy_index_write(dir, target->index) : status;
 }
 
+/* An earlier release, or a copy of the directory over an older one, can leave `replay` behind. */
+static bool is_stale(const struct journal_replay *replay)
+{
+    return !replay->is_new && ledger_written(replay->ledger).index > replay->target.index;
+}
+
 static enum status target_open(struct journal_replay *replay, char why[REASON_BYTES])
 {
     struct node *node = replay->node;
     const struct ledger_options options = {
         .path = replay->path, .map_bytes = node->config->map_bytes, .metrics = &node->metrics};
-    enum status status = replay->is_new ? STATUS_OK : own_mark(replay);
-    if (status == STATUS_OK && !replay->is_new) { /* another version may have begun the replay */
-        status = convert_ledger(replay->path, options.map_bytes, why, REASON_BYTES);
-    }
+    /* Another version may have begun the replay. */
+    enum status status = replay->is_new
+                             ? STATUS_OK
+                             : convert_ledger(replay->path, options.map_bytes, why, REASON_BYTES);
     if (status == STATUS_OK) {
         status = ledger_open(&replay->ledger, &options, why, REASON_BYTES);
+    }
+    if (status == STATUS_OK && !replay->is_new && !is_stale(replay)) {
+        status = own_mark(replay);
     }
     if (status == STATUS_OK) {
         ledger_replay_detach(replay->ledger);
@@ -237,6 +246,12 @@ enum replay_result journal_replay_step(struct journal_replay *replay)
     const bool opens = replay->ledger == NULL;
     const enum status status = opens ? target_open(replay, why) : files_replay(replay, why);
     fault_suspect(false);
+    if (opens && status == STATUS_OK && is_stale(replay)) {
+        log_warn(PART, "removing the stale marker file `replay`: the ledger is already further");
+        journal_replay_close(replay);
+        replay_end(replay->node);
+        return REPLAY_FAILED;
+    }
     if (status == STATUS_OK && (opens || replay->seq < replay->target.seq)) {
         return REPLAY_MORE;
     }

@@ -24,7 +24,7 @@ enum replay_result {
     REPLAY_MORE,
     REPLAY_DONE,  /* the ledger is closed: call journal_replay_install */
     REPLAY_FULL,  /* the disk is full: step again when it has more free space */
-    REPLAY_FAILED /* the new ledger was discarded. The log says why. The old one is unchanged. */
+    REPLAY_FAILED /* the transfer was discarded. The log says why. The ledger is unchanged. */
 };
 
 /* Writes the marker file, which commits the node to the download. False: the disk is full. */

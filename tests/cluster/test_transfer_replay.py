@@ -7,7 +7,7 @@ import subprocess
 from cluster import wait_until
 from harness import Skip, case
 from journal_transfer import check_transferred, leftovers, victim_logs
-from kill_procedures import folder, lagging
+from kill_procedures import episode, folder, lagging
 from kill_sweep import AGAIN_STATUS, DOWN, PEER, VICTIM
 from preload import preloaded
 
@@ -54,6 +54,19 @@ async def a_corrupt_file_makes_the_ledger_count_as_corrupt(run):
     await check_transferred(run, scene)
     log = scene.cluster.log_text(VICTIM)
     assert "is missing or corrupt" in log and "the journal after seq 0" in log, log
+
+
+@case(90, slow=True)
+async def a_stale_marker_file_does_not_make_the_ledger_count_as_corrupt(run):
+    scene = await killed_in_replay(run)
+    cluster, marker = scene.cluster, folder(scene.cluster) / "replay"
+    stale = marker.read_bytes()
+    await episode(run, scene)
+    marker.write_bytes(stale)
+    begin = len(cluster.log_text(VICTIM))
+    await check_transferred(run, scene)
+    log = cluster.log_text(VICTIM)[begin:]
+    assert "needs a state transfer" not in log and "stale marker file" in log, log
 
 
 @case(90, slow=True)
