@@ -426,16 +426,12 @@ class Cluster:
         return await wait_until("a leader that all nodes know", seconds, settled)
 
     async def lead(self, number):
-        """Makes a node lead without restarting it: the others are restarted instead."""
-        for _ in range(20):
-            leader = await self.wait_leader()
-            if leader == number:
-                return
-            # Killed, not stopped: then chance decides who follows, and it is the node in the end.
-            self.kill(leader)
-            await self.wait_leader()
-            self.start(leader)
-        raise AssertionError(f"node {number} never leads")
+        """Transfers leadership to a node. After a kill, the lowest node number would win."""
+        async def leads():
+            await asyncio.to_thread(self.post, number, "cluster.lead", {"node": number})
+            return await self.wait_leader() == number
+        await self.wait_leader()
+        await wait_until(f"node {number} to lead", 30, leads, 0.2)
 
     async def wait_equal(self, seconds=20):
         """Waits until all running nodes have applied the same; returns (seq, digest)."""
