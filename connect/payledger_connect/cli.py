@@ -80,9 +80,9 @@ def parser() -> Parser:
         add("--to", dest="end", metavar="POINT", help="a seq, date or time (default: now)")
         add("--tz", **zone)
         add("--original-reference", **original)
-        if name == "csv":
-            add("--effective", action="store_true",
-                help="select days by effective time, and add the column effective_at")
+        add("--effective", action="store_true",
+            help="select days by effective time, and add the column effective_at" if name == "csv"
+            else "write the effective time as the secondary date, for hledger --date2")
     add = command(formats, "camt053", "camt_export", "write a monthly ISO 20022 statement")
     add("account", metavar="ACCOUNT")
     add("--month", required=True, metavar="YYYY-MM", help="the month")

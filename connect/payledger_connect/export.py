@@ -107,7 +107,10 @@ def write_hledger(client: Client, start: int, end: int, options: Namespace) -> N
     for payment in posted(client, start, end, options):
         reference = payment.get("reference", payment.get("original_reference", ""))
         description = masked(reference).translate(DESCRIPTION)
-        print(f"\n{local(payment['time'], zone)[:10]} ({payment['id']}) {description}".rstrip())
+        day = local(payment["time"], zone)[:10]
+        if options.effective and "effective_at" in payment:
+            day += "=" + local(payment["effective_at"], zone)[:10]
+        print(f"\n{day} ({payment['id']}) {description}".rstrip())
         for leg in payment["legs"]:
             for side, name, amount, balance in ledger.entries(leg):
                 write_posting(name, leg["currency"], amount if side == "debit" else -amount,
@@ -120,6 +123,8 @@ def run(client: Client, options: Namespace) -> int:
         days = effective_days(client, options)  # first, so that a closed period is complete
         write_csv(client, 0, ledger.now(client)[0], options, days)
         return 0
+    if options.effective and options.start != "0":
+        raise Failure("--effective excludes --from, because opening balances count by ledger time")
     start = ledger.seq_at(client, options.start, "--from", options.tz)
     end = ledger.now(client)[0] if options.end is None else \
         ledger.seq_at(client, options.end, "--to", options.tz)

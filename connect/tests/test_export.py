@@ -235,6 +235,20 @@ class Full(ExportCase):
             self.assertEqual(self.hledger(journal.replace("  60.00", "  60.01"), "check")
                              .returncode, 1)
 
+    def test_hledger_reports_by_effective_time(self):
+        self.new_ledger()
+        open_books(self.client)
+        pay(self.client, "bank", "shop", 50)
+        pay(self.client, "bank", "shop", 700, effective_at="2020-12-31T23:00:00Z")
+        for zone, expected in (("UTC", ['7.00 EUR']), ("+01:00", [])):
+            journal = self.connect("export", "hledger", "--effective", "--tz", zone).out
+            self.assertEqual(self.hledger(journal, "check").stderr, "")
+            report = self.hledger(journal, "balance", "bank", "--date2", "-e2021", "-N", "-Ocsv")
+            self.assertEqual([row["balance"] for row in csv.DictReader(io.StringIO(report.stdout))],
+                             expected)
+        self.assertNotIn("=2020", self.connect("export", "hledger").out)
+        self.connect("export", "hledger", "--effective", "--from", "2", status=2)
+
     def test_hledger_reports_have_the_accounts_by_type(self):
         self.new_ledger()
         open_books(self.client)
