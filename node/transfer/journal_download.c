@@ -142,8 +142,10 @@ static enum download_result mismatch(struct download *download, uint32_t peer)
         start_over(download, (struct position){0});
         return DOWNLOAD_AGAIN;
     }
-    log_warn(PART, "the journal of node %u does not continue the local ledger at seq %llu", peer,
-             (unsigned long long)download->base.seq);
+    log_warn(PART,
+             "the journal of node %u does not continue the local ledger at seq %llu: trying the "
+             "other peers",
+             peer, (unsigned long long)download->base.seq);
     download->differing |= bit;
     start_over(download, download->base);
     return DOWNLOAD_AGAIN;
