@@ -53,7 +53,7 @@ static void test_every_command_has_help(void **state)
 static void test_help_knows_groups_and_refuses_the_rest(void **state)
 {
     (void)state;
-    char text[8192] = "";
+    char text[32768] = "";
     FILE *out = fmemopen(text, sizeof(text), "w");
     assert_non_null(out);
     assert_true(verb_help(out, "account"));
@@ -97,9 +97,10 @@ static void test_pay_knows_all_fields_of_a_payment(void **state)
 {
     (void)state;
     /* What follows another payment has a verb of its own. Conditions are --if-*. */
-    static const char *const words[] = {"debit",  "credit",  "amount",       "currency",  "legs",
-                                        "refund", "amounts", "hold_seconds", "capture",   "release",
-                                        "force",  "keep",    "raise",        "conditions"};
+    static const char *const words[] = {"debit",   "credit",     "amount",      "currency",
+                                        "legs",    "refund",     "amounts",     "hold_seconds",
+                                        "capture", "release",    "force",       "keep",
+                                        "raise",   "conditions", "all_captures"};
     const struct command_row *row = command_row(COMMAND_PAYMENT);
     struct command_verb made;
     int used = 0;

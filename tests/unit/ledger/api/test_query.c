@@ -55,7 +55,7 @@ static void a_damaged_head_is_refused(void **state)
     static const struct {
         size_t at;
         uint8_t value;
-    } damages[] = {{0, 59}, {1, 3}, {2, 1}, {3, 1}, {15, 1}};
+    } damages[] = {{0, 59}, {1, UNREACHED_CLOSE + 1}, {2, 1}, {3, 1}, {15, 1}};
     for (size_t i = 0; i < sizeof(damages) / sizeof(damages[0]); i++) {
         uint8_t bytes[ANSWER_HEAD_BYTES];
         answer_head_put(bytes, &full_head);

@@ -68,6 +68,7 @@ static void each_role_may_call_its_commands(void **state)
         {make_rule_end("paul:r"), {false, false, false, true}},
         {{.kind = COMMAND_LEVEL_RAISE, .level_raise.to = 3}, {false, false, true, true}},
         {{.kind = COMMAND_METADATA_ERASE}, {false, false, false, true}},
+        {{.kind = COMMAND_PERIOD_SET}, {false, false, false, true}},
     };
     bool seen[COMMAND_KINDS] = {false};
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
