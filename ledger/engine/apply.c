@@ -53,6 +53,10 @@ void records_begin(struct ledger *ledger)
 {
     hasher_begin(ledger->hasher);
     hasher_add(ledger->hasher, ledger->position.digest.bytes, DIGEST_BYTES);
+    /* The file has lost its newest accounts, whose numbers would be given out again. */
+    if (state_accounts(&ledger->store_view.view) < ledger->position.accounts_count) {
+        view_fail(&ledger->store_view.view, STATUS_CORRUPT);
+    }
 }
 
 /* A payment counts where its id is burnt: so payment_ids has as many rows. */
