@@ -222,7 +222,7 @@ async def the_page_says_that_it_waits(run):
     await office.admin.call("account.list")  # commits the ledger file, which the console reads
     async with page(office.cluster, address="#payment/" + one["id"]) as show:
         await show.sees("Not paid yet", f"{office.rule}: 0 of 2")
-        await show.go("#approvals", "Deadline", one["id"][-12:], f"{office.rule}: 0 of 2")
+        await show.go("#approvals", "Decision", one["id"][-12:], f"{office.rule}: 0 of 2")
 
 
 @case(120)
