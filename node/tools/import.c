@@ -76,13 +76,12 @@ static bool secret_read(struct import *import, const char *path)
     return true;
 }
 
-/* Salts derive from this id, so equal files give equal digests. It is never nil. */
+/* Salts derive from this id and the seq, so equal histories give equal digests. */
 static void entry_id_derive(void *data, struct uuid *id)
 {
     const struct import *import = data;
     memcpy(id->bytes, import->secret.bytes, sizeof(id->bytes));
-    put_u64(id->bytes, get_u64(id->bytes) ^ import->executed.line);
-    id->bytes[sizeof(id->bytes) - 1] |= 1;
+    id->bytes[sizeof(id->bytes) - 1] |= 1; /* never nil */
 }
 
 /* ---- executing ------------------------------------------------------------------------------ */
