@@ -21,8 +21,11 @@ void *node_state_new(struct node *node, size_t size)
 
 void node_states_free(struct node *node)
 {
-    for (struct list *item = list_pop(&node->states); item != NULL;
-         item = list_pop(&node->states)) {
+    struct list *item = node->states.next;
+    while (item != &node->states) {
+        struct list *next = item->next;
         free(CONTAINER_OF(item, struct module_state, link));
+        item = next;
     }
+    list_init(&node->states);
 }
