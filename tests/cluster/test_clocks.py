@@ -31,11 +31,7 @@ async def a_wrong_clock_does_not_matter_where_it_leads(run):
     shift(wrong, 300 * DAY_S)
     for number in cluster.nodes:
         cluster.start(number, env=environment(number))
-    while await cluster.wait_leader() != wrong:
-        leader = await cluster.leader()
-        cluster.kill(leader)
-        await cluster.wait_leader()
-        cluster.start(leader, env=environment(leader))
+    await cluster.lead(wrong)
     client = await run.client(cluster, wrong)
     book = await Book.make(client)
     account = await book.customer(client)

@@ -35,7 +35,8 @@ BALANCES = "id,posted\nbank,10000\nann,7501\nshop,2499\n"
 async def a_history_keeps_its_dates_ids_and_holds(run):
     cluster = prepared(run, nodes=1)
     done = imported(cluster, HISTORY, BALANCES, check=True)
-    assert done.stderr == "" and "3 accounts and 4 payments" in done.stdout, done
+    assert done.stderr.count("\n") == 1 and "without --salt" in done.stderr, done
+    assert "3 accounts and 4 payments" in done.stdout, done
     windows = b"\xef\xbb\xbf" + "\r\n\r\n".join(HISTORY).encode() + b"\r\n"
     spreadsheet = ('\ufeffsep=;\r\nTrial balance\r\n\r\nName;Posted;ID\r\n"a;b";100,0;bank\r\n'
                    ';;\r\n;"75.01"; ann\r\n;2499;shop')
@@ -157,9 +158,10 @@ async def a_line_never_moves_into_another_day_unnoticed(run):
         assert done.returncode == DATA_STATUS and "line 1006: time: " in done.stderr, done
         assert "next day" in done.stderr and not os.path.exists(f"{cluster.dir}/late"), done
     done = many("2024-03-31T23:59:59.999999Z", 1000, "fits")
-    assert done.stderr == "" and "time 2024-03-31T23:59:59.999999999Z" in done.stdout, done
+    assert done.stderr.count("warning") == done.stderr.count("--salt"), done
+    assert "time 2024-03-31T23:59:59.999999999Z" in done.stdout, done
     done = many("2024-03-31T21:59:59.999999Z", 1500, "berlin")
-    assert done.returncode == 0 and done.stderr.count("warning") == 1, done
+    assert done.returncode == 0 and done.stderr.count("warning") == 2, done  # one about --salt
     assert "line 1006 moves to 2024-03-31T22:00:00" in done.stderr, done
 
 
@@ -214,8 +216,10 @@ async def long_commands_show_progress_on_a_terminal(run):
     cluster = prepared(run, nodes=1)
     node = ("--config", cluster.config, "--node", "1")
     pathlib.Path(cluster.dir, "history.jsonl").write_text("\n".join(HISTORY))
+    pathlib.Path(cluster.dir, "salt").write_text("0123456789abcdef" * 4)
     for arguments, labels in (
-            (("import", "--from", "history.jsonl", "--to", "b"), ("importing: ", "writing the")),
+            (("import", "--from", "history.jsonl", "--to", "b", "--salt", "salt"),
+             ("importing: ", "writing the")),
             (("check", "--from", "b"), ("checking the backup: ",)),
             (("restore", *node, "--from", "b"), ("rebuilding the ledger: ",)),
             (("check", *node, "--full"), ("checking the ledger: ", "rebuilding the ledger: ")),

@@ -21,6 +21,8 @@ def reads(book, account):
              ("event.list", {}))
     return [("account.get", {"id": account}, "at"), ("account.list", {}, "at"),
             ("account.sum", {"currency": book.currency}, "at"), ("event.subscribe", {}, "from"),
+            ("ledger.digest", {}, "at"),
+            ("account.statement", {"id": account, "effective_before": FUTURE}, "at"),
             *((*span, name) for span in spans for name in ("from", "to"))]
 
 
