@@ -33,12 +33,16 @@ for module in /modules/*; do /busybox insmod $module; done
 exec /busybox switch_root /disk /usr/bin/busybox sh -c '
     export PATH=/usr/local/bin:/usr/bin:/usr/sbin:/busybox HOME=/root
     busybox mkdir -p /busybox /proc /sys /run /dev/shm /dev/pts /root
-    busybox --install -s /busybox
-    mount -t proc proc /proc; mount -t sysfs sys /sys; mount -t tmpfs run /run
+    busybox mount -t proc proc /proc
+    /usr/bin/busybox --install -s /busybox
+    mount -t sysfs sys /sys; mount -t tmpfs run /run
     mount -t cgroup2 cgroup /sys/fs/cgroup; mount -t devpts pts /dev/pts
     ip link set lo up; ip link set eth0 up; ip address add {GUEST}/24 dev eth0
     stty -echo; echo "@@ 0"
-    while read -r line; do eval "$line" </dev/null; echo "@@ $?"; done'
+    while read -r line; do
+        eval "$line" </dev/null >/run/output 2>&1; status=$?
+        cat /run/output; rm /run/output; echo "@@ $status"
+    done'
 """
 
 
