@@ -102,8 +102,7 @@ static enum exit_status source_open(struct live_ledger *source, bool fresh)
 {
     const bool is_running = backup_ledger_in_use(source->path);
     const enum exit_status status = live_ledger_open(source);
-    if (status != EXIT_DONE || !fresh || !is_running ||
-        source->position.level < LEVEL_ERASURE) {
+    if (status != EXIT_DONE || !fresh || !is_running || source->position.level < LEVEL_ERASURE) {
         return status;
     }
     const enum exit_status completed = live_ledger_open_complete(source);
