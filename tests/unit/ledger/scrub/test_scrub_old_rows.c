@@ -181,6 +181,17 @@ static void fill(void)
         command = model_account_command(&world, i);
         run(&command);
     }
+    for (int i = 0; i < 3; i++) { /* random rules alone may never count a payment */
+        command = (struct model_command){.kind = COMMAND_RULE_CREATE,
+                                         .grant = {.id = i,
+                                                   .holder = MODEL_NONE,
+                                                   .debit = MODEL_NONE,
+                                                   .credit = MODEL_NONE,
+                                                   .currency = i,
+                                                   .max = 1000000,
+                                                   .per = PERIOD_DAY}};
+        run(&command);
+    }
     for (uint32_t i = 0; i < COMMANDS_MIN || (i < COMMANDS_MAX && !(all_done() && all_have_rows()));
          i++) {
         command = model_random_command(&world);
