@@ -8,6 +8,7 @@
 #include "ledger/engine/internal.h"
 #include "ledger/model/commands.h"
 #include "ledger/storage/store_internal.h"
+#include "ledger/storage/store_parties.h"
 #include "tests/support/check.h"
 #include "tests/support/model_world.h"
 
@@ -239,7 +240,11 @@ static void old_rows_are_found(const struct rows *list)
     uint32_t tries[TABLE_COUNT][COMMAND_KINDS][2] = {{{0}}};
     for (uint32_t i = list->count; i > 0; i--) {
         const struct old_row *row = &list->rows[i - 1];
-        if (is_guarded(row->table) &&
+        /* Only `check --full` finds a lost row of the index by user: docs/internals/corruption.md.
+         */
+        const bool of_user =
+            row->table == TABLE_ACCOUNT_EVENTS && account_event_is_of_user(row->key);
+        if (is_guarded(row->table) && !of_user &&
             tries[row->table][row->kind][row->before.size > 0]++ < TRIES) {
             check_found(row, row->before,
                         row->now.size == 0      ? "it had deleted"
