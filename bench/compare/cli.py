@@ -10,7 +10,7 @@ import shlex
 import sys
 
 from . import keeper, loads, pairs, payledger, plan, postgres, publish, rounds, scale
-from . import machine, scenarios, single, tigerbeetle, workspace
+from . import machine, scenarios, single, tigerbeetle, upgrade, workspace
 from .context import Context
 
 STORE = os.path.join(payledger.ROOT, "bench", "store")
@@ -22,12 +22,14 @@ SINGLE_PAYMENTS = 100_000_000
 def parser():
     made = argparse.ArgumentParser(
         prog="bench/run", description="Measures the figures of docs/performance.md.")
-    made.add_argument("what", choices=(*loads.KINDS, "scale", "operations", "report", "publish"),
+    made.add_argument("what",
+                      choices=(*loads.KINDS, "scale", "upgrade", "operations", "report", "publish"),
                       help="loads [NAME ...]: named loads, in pairs with --against; postgres "
                       "[NAME ...]: loads in pairs with PostgreSQL; tigerbeetle [NAME ...]: in "
                       "pairs with the TigerBeetle of --program; network [NAME ...]: delayed links, "
                       "slow flushes, light load and leader deaths; scale: a ledger of --payments "
-                      "orders; operations [NAME ...]: backups, recovery, overload and the like; "
+                      "orders; upgrade: the same ledger from the release of --against to this "
+                      "build; operations [NAME ...]: backups, overload and the like; "
                       "report: print the stored results; publish: write all but those of "
                       "operations into docs/performance.md")
     made.add_argument("names", nargs="*", help="of loads or operations; all of them without a name")
@@ -37,7 +39,8 @@ def parser():
     made.add_argument("--single", action="store_true",
                       help="scale: one node, and 100,000,000 plain payments with random ids")
     made.add_argument("--build", default=os.path.join(payledger.ROOT, "build", "release"))
-    made.add_argument("--against", type=os.path.abspath, help="another build, for loads or network")
+    made.add_argument("--against", type=os.path.abspath,
+                      help="another build, for loads, network or upgrade")
     made.add_argument("--program", type=os.path.abspath, help="TigerBeetle's, for tigerbeetle")
     made.add_argument("--confirm", action="store_true",
                       help="set confirm_results for --build, but not for --against")
@@ -109,8 +112,7 @@ def paired(options, command):
         done = rounds.new_report(options.what, space, options.build, command)
         done.update(seconds=options.seconds or PAIR_SECONDS, pairs=options.rounds or PAIRS)
         if options.what == "tigerbeetle":
-            done["machine"]["versions"]["tigerbeetle"] = machine.version(
-                [options.program, "version"])
+            done["rival"] = machine.version([options.program, "version"])
         pairs.run(space, makers, wanted, done, lambda content: save(options, content))
     print(publish.KINDS[options.what](done))
     if options.what not in pairs.RIVALS:
@@ -140,6 +142,19 @@ def scaled_single(options, command):
     return 0
 
 
+def upgraded(options, command):
+    if not options.against:
+        raise workspace.Failed("upgrade needs --against, the build of an earlier release")
+    with contextlib.closing(workspace.Workspace(options.dir)) as space, contextlib.closing(
+            payledger.Payledger(space, options.against, client=options.build)) as system:
+        done = rounds.new_report("upgrade", space, options.build, command)
+        done["rival"] = machine.version([os.path.join(options.against, "payledgerd"), "--version"])
+        done.update(upgrade.run(system, options.build, options.payments or SCALE_ORDERS))
+    save(options, done)
+    print(upgrade.text(done))
+    return 0
+
+
 def run(options, command):
     try:
         if options.what == "operations":
@@ -148,6 +163,8 @@ def run(options, command):
             return paired(options, command)
         if options.what == "scale":
             return (scaled_single if options.single else scaled)(options, command)
+        if options.what == "upgrade":
+            return upgraded(options, command)
         found = {kind: load(options, kind) for kind in KINDS}
         if not any(found.values()):
             raise workspace.Failed(f"nothing is stored in {options.store} yet")

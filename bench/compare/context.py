@@ -1,9 +1,7 @@
 """What the scenarios share: systems that are started once, and rounds that alternate."""
 
-import time
-
 from . import figures, payledger, plan, rounds
-from .workload import ID_KINDS, Workload
+from .workload import Workload
 
 SINGLE = Workload(clients=64, in_flight=16)
 # Room for what comes while an answer takes long: the open loop must not become a closed one.
@@ -25,7 +23,6 @@ class Context:
         self.seconds = settings.seconds
         self.warmup = settings.warmup
         self.systems = {}
-        self.big = None  # a cluster that holds settings.payments
         self.flushes = []
         self.busy = []
 
@@ -46,26 +43,9 @@ class Context:
         """A cluster for one scenario only; the caller closes it."""
         return payledger.Payledger(self.space, self.build, label="payledger-own", **options)
 
-    def filled(self):
-        """The cluster that holds many payments over many accounts: filled once, paused unless it is
-        its turn."""
-        if self.big is None:
-            self.big = payledger.Payledger(self.space, self.build, label="payledger-big")
-            self.big.start()
-            self.big.open(self.settings.many_accounts)
-            begin = time.monotonic()
-            stored = self.big.fill(self.settings.payments, self.settings.many_accounts,
-                                   self.settings.fill_s, ID_KINDS)
-            rounds.say(f"    {stored:,} payments stored ({time.monotonic() - begin:.0f} s)")
-            self.big.pause()
-        return self.big
-
     def close(self):
         while self.systems:
             self.systems.popitem()[1].close()
-        if self.big is not None:
-            self.big.close()
-            self.big = None
 
     def turn(self, name):
         """Only this one of the shared systems runs inside."""

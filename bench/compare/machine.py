@@ -81,7 +81,7 @@ def _system():
 
 
 def _file_system(folder):
-    done = subprocess.run(["df", "--output=fstype,source,avail", "-BG", folder],
+    done = subprocess.run(["df", "--output=fstype", folder],
                           capture_output=True, text=True, check=False)
     return " ".join(done.stdout.splitlines()[-1].split()) if done.returncode == 0 else "unknown"
 

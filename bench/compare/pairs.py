@@ -88,36 +88,35 @@ def _measured(content: Result) -> list[Load]:
     return [load for load in loads.KINDS[content["kind"]] if side(content, load, OURS, "rate")]
 
 
-def _page(content: Result, head: list[str], rows: list[list[str]]) -> str:
-    return f"{report.machine_text(content)}\n\n{report.table(head, rows)}\n"
-
-
 def current_text(content: Result) -> str:
     """The figures of this build alone."""
-    return _page(content, ["load", "what", "per second", "spread", "p50 ms", "p99 ms", "CPU us",
-                           "kB written"],
-                 [[f"`{load.name}`", load.what, *_cells(content, load, OURS, ("rate",)),
-                   figures.percent_text(figures.spread(side(content, load, OURS, "rate"))),
-                   *_cells(content, load, OURS, ("p50", "p99", "cpu", "written"))]
-                  for load in _measured(content)])
+    return report.page(
+        content, ["load", "what", "per second", "spread", "p50 ms", "p99 ms", "CPU us",
+                  "kB written"],
+        [[f"`{load.name}`", load.what, *_cells(content, load, OURS, ("rate",)),
+          figures.percent_text(figures.spread(side(content, load, OURS, "rate"))),
+          *_cells(content, load, OURS, ("p50", "p99", "cpu", "written"))]
+         for load in _measured(content)])
 
 
 def network_text(content: Result) -> str:
-    return _page(content, ["load", "what", "per second", "p50 ms", "p99 ms", "max ms"],
-                 [[f"`{load.name}`", load.what,
-                   *_cells(content, load, OURS, ("rate", "p50", "p99", "max"))]
-                  for load in _measured(content)])
+    return report.page(
+        content, ["load", "what", "per second", "p50 ms", "p99 ms", "max ms"],
+        [[f"`{load.name}`", load.what,
+          *_cells(content, load, OURS, ("rate", "p50", "p99", "max"))]
+         for load in _measured(content)])
 
 
 def rival_text(content: Result) -> str:
     rival = RIVALS[content["kind"]]
-    return _page(content, ["load", "payledger/s", f"{rival}/s", "ratio", "payledger p99 ms",
-                           f"{rival} p99 ms"],
-                 [[load.what, *_cells(content, load, OURS, ("rate",)),
-                   *_cells(content, load, OTHER, ("rate",)),
-                   figures.ratio_text(figures.median(ratios(content, load, "rate"))),
-                   *_cells(content, load, OURS, ("p99",)), *_cells(content, load, OTHER, ("p99",))]
-                  for load in _measured(content)])
+    return report.page(
+        content, ["load", "payledger/s", f"{rival}/s", "ratio", "payledger p99 ms",
+                  f"{rival} p99 ms"],
+        [[load.what, *_cells(content, load, OURS, ("rate",)),
+          *_cells(content, load, OTHER, ("rate",)),
+          figures.ratio_text(figures.median(ratios(content, load, "rate"))),
+          *_cells(content, load, OURS, ("p99",)), *_cells(content, load, OTHER, ("p99",))]
+         for load in _measured(content)])
 
 
 def ratios_text(content: Result) -> str:

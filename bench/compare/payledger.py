@@ -3,7 +3,6 @@
 
 import asyncio
 import contextlib
-import itertools
 import json
 import os
 import signal
@@ -29,6 +28,11 @@ VERIFIED_IDS = 2000  # asked for after each round; the totals are always compare
 
 def free_ports(count: int) -> list[int]:
     return clusters.free_ports(count)
+
+
+def wait_until(what: str, seconds: float, condition: object) -> None:
+    """Polls an asynchronous condition."""
+    asyncio.run(clusters.wait_until(what, seconds, condition))
 
 
 class Configured(clusters.Cluster):
@@ -166,19 +170,18 @@ class Payledger:
                                        warmup=0))
             self.opened = accounts
 
-    def fill(self, payments, accounts, seconds_max=FILL_S_MAX, kinds=("v7",)):
-        """Pays by the thousand, with these kinds of ids in turn, until so many payments are stored
-        or the time is over; returns how many are."""
+    def fill(self, payments, accounts, seconds_max=FILL_S_MAX):
+        """Pays in batches until so many payments are stored or the time is over. Returns how
+        many are stored."""
         self.open(accounts)
         end = time.monotonic() + seconds_max
         stored = self.stored()
-        rate, turn = 50_000, itertools.cycle(kinds)
+        rate = 50_000
         while stored < payments and time.monotonic() < end:
             seconds = min(FILL_STEP_S, (payments - stored) / rate, end - time.monotonic())
             seconds = max(1, int(seconds))
             done = self.run(workload.Workload(clients=4, in_flight=4, payments=1000,
-                                              accounts=accounts, seconds=seconds, warmup=0,
-                                              ids=next(turn)))
+                                              accounts=accounts, seconds=seconds, warmup=0))
             rate = max(1000, done["payments_per_s"])
             stored = self.stored()
         return stored

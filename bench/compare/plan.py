@@ -9,8 +9,7 @@ class Settings:
     rounds: int
     seconds: int
     warmup: int
-    payments: int  # stored for recovery, missed, replace, backup and restore
-    many_accounts: int  # of recovery
+    payments: int  # stored for backup and restore
     fill_s: int  # storing ends there, however much is stored
     idle: int  # connections that do nothing
     trace_s: int  # of half_rate
@@ -18,12 +17,12 @@ class Settings:
 
 
 FULL = Settings(size="full", rounds=3, seconds=10, warmup=2, payments=10_000_000,
-                many_accounts=1_000_000, fill_s=1800, idle=10_000, trace_s=300, holds=1_000_000)
+                fill_s=1800, idle=10_000, trace_s=300, holds=1_000_000)
 SIZES = {
     "full": FULL,
     "medium": dataclasses.replace(FULL, size="medium", seconds=5, warmup=1, fill_s=480),
     "quick": Settings(size="quick", rounds=1, seconds=3, warmup=1, payments=200_000,
-                      many_accounts=100_000, fill_s=120, idle=1_000, trace_s=10, holds=100_000),
+                      fill_s=120, idle=1_000, trace_s=10, holds=100_000),
 }
 
 

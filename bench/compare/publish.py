@@ -2,12 +2,12 @@
 
 import os
 
-from . import pairs, payledger, scale, single, workspace
+from . import pairs, payledger, report, scale, single, upgrade, workspace
 
 PAGE = os.path.join(payledger.ROOT, "docs", "performance.md")
 KINDS = {"loads": pairs.current_text, "network": pairs.network_text,
          "postgres": pairs.rival_text, "tigerbeetle": pairs.rival_text, "scale": scale.text,
-         "single": single.text}
+         "single": single.text, "upgrade": upgrade.text}
 
 
 def mark(name, place):
@@ -37,8 +37,11 @@ def publish(found):
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()
     made = texts(found)
+    # The machine is described once. A part repeats it only if its run differed.
+    common = next((report.machine_text(found[kind]) for kind in made), "")
+    page = replace(page, "machine", common)
     for kind in KINDS:  # a part without a stored result is emptied, not left stale
-        page = replace(page, kind, made.get(kind, ""))
+        page = replace(page, kind, made.get(kind, "").removeprefix(common))
     with open(PAGE, "w", encoding="utf-8") as file:
         file.write(page)
     print("wrote docs/performance.md")

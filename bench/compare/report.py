@@ -22,27 +22,35 @@ def plain_table(head, rows):
     return "\n".join("| " + " | ".join(map(str, line)) + " |" for line in lines)
 
 
-def machine_text(report: dict, commands: str | None = None) -> str:
-    """What the figures were measured on; they stand nowhere without it."""
+def machine_text(report: dict) -> str:
+    """The machine and the versions of a run."""
     about = report["machine"]
-    flushes = [row["flush_us"]["p50"] for row in report["rounds"] if "flush_us" in row]
-    busy = [row["busy_share"] for row in report["rounds"] if "busy_share" in row]
     versions = dict(about["versions"])
     if about.get("commit") and versions.get("payledger"):
         versions["payledger"] += f" ({about['commit']})"
     versions = [*versions.values(), *(f"{name} {version}" for name, version
                                       in about.get("packages", {}).items() if version)]
-    versions = ", ".join(filter(None, versions))
-    text = (f"{about['cpu']}, {about['cores']} cores, {about['memory_mib']} MiB, "
-            f"{about['system']}, Linux {about['kernel']}, {about['disk']}; {versions}. "
-            f"{commands or '`' + report['command'] + '`, ' + report['started']}.")
+    return (f"{about['cpu']}, {about['cores']} cores, {about['memory_mib']} MiB, "
+            f"{about['system']}, Linux {about['kernel']}, {about['disk']}; "
+            f"{', '.join(filter(None, versions))}.")
+
+
+def run_text(report: dict, commands: str | None = None) -> str:
+    """The command of a run, and what the disk and other programs did meanwhile."""
+    flushes = [row["flush_us"]["p50"] for row in report["rounds"] if "flush_us" in row]
+    busy = [row["busy_share"] for row in report["rounds"] if "busy_share" in row]
+    text = f"{commands or '`' + report['command'] + '`'}, {report['started'][:10]}."
+    if report.get("rival"):
+        text += f" The other side is {report['rival']}."
     if flushes:
-        text += (f" Flush of 4 KiB before each round: p50 {figures.ms_text(min(flushes))} to "
-                 f"{figures.ms_text(max(flushes))} ms, median "
-                 f"{figures.ms_text(figures.median(flushes))} ms.")
-    worst = figures.median(busy) if busy else about["busy_share"]
+        text += f" A flush of 4 KiB took {figures.ms_text(figures.median(flushes))} ms."
+    worst = figures.median(busy) if busy else report["machine"]["busy_share"]
     if worst > machine.BUSY_SHARE_MAX:
         text += (f" **The machine was under other load**: {figures.percent_text(worst)} of its "
                  "cores were busy with it before a round; ratios are indications, absolute figures "
                  "are too low.")
     return text
+
+
+def page(report: dict, head: list[str], rows: list) -> str:
+    return f"{machine_text(report)}\n\n{run_text(report)}\n\n{table(head, rows)}\n"

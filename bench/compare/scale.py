@@ -4,7 +4,7 @@ import asyncio
 import dataclasses
 import time
 
-from . import figures, report, rounds, state, workspace
+from . import catch_up, figures, report, rounds, state, workspace
 from .drivers import Result, call, payment
 from .loads import ORDERS
 from .payledger import Payledger
@@ -45,19 +45,18 @@ def _read_ms(system: Payledger, node: int, name: str) -> float:
     return (time.monotonic() - begin) * 1000
 
 
-def _rate(system: Payledger, seconds: int, warmup: int) -> float:
-    done = system.run(dataclasses.replace(ORDERS, seconds=seconds, warmup=warmup))
+def _rate(system: Payledger, seconds: int) -> float:
+    done = system.run(dataclasses.replace(ORDERS, seconds=seconds, warmup=1))
     rounds.say(f"{system.stored():,} stored, {done['payments_per_s']:,.0f}/s")
     return float(done["payments_per_s"])
 
 
-def _fill(system: Payledger, orders: int, seconds: int) -> Result:
+def _fill(system: Payledger, orders: int) -> Result:
     """Starts the cluster, stores orders and holds, measures all but its rate, and pauses it."""
     system.start()
     system.open(ORDERS.accounts)
     _open_quiet(system)
-    while system.stored() < orders:
-        _rate(system, seconds, 0)
+    catch_up.store_orders(system, orders)
     for _ in range(0, orders // ORDERS_PER_HOLD, HOLDS_PER_BATCH):
         _batch(system, [{**payment("bench-0000003", "bench-0000004"), "hold_seconds": HOLD_S}
                         for _ in range(HOLDS_PER_BATCH)])
@@ -72,22 +71,28 @@ def _fill(system: Payledger, orders: int, seconds: int) -> Result:
     return stage
 
 
+def _restart_s(system: Payledger) -> float:
+    follower = asyncio.run(system.cluster.follower())
+    system.cluster.kill(follower)
+    return state.time_to_ready(system, follower)
+
+
 def run(small: Payledger, large: Payledger, orders: int, seconds: int, count: int) -> Result:
     """The rates are measured in `count` alternating pairs, since the machine's speed may drift."""
     systems = (small, large)
-    stages = [_fill(small, orders // 10, seconds), _fill(large, orders, seconds)]
+    stages = [_fill(small, orders // 10), _fill(large, orders)]
     rates: tuple[list[float], list[float]] = ([], [])
     for number in range(count):
         for side in (number % 2, 1 - number % 2):
             systems[side].resume()
-            rates[side].append(_rate(systems[side], seconds, 1))
+            rates[side].append(_rate(systems[side], seconds))
             systems[side].pause()
-    for stage, each in zip(stages, rates, strict=True):
-        stage["rate"] = figures.median(each)
-    large.resume()
-    follower = asyncio.run(large.cluster.follower())
-    large.cluster.kill(follower)
-    return {"stages": stages, "ready_s": state.time_to_ready(large, follower),
+    for system, stage, each in zip(systems, stages, rates, strict=True):
+        with rounds.turn(system):
+            stage.update(rate=figures.median(each), ready_s=_restart_s(system))
+            stage.update(catch_up.replace(system))
+            stage.update(catch_up.missed(system))
+    return {"stages": stages,
             "rate_kept": figures.median([late / early for early, late in zip(*rates, strict=True)])}
 
 
@@ -103,7 +108,12 @@ def text(content: Result) -> str:
         row("a node's memory without mapped files, MiB", "memory"),
         row("a node's ledger file, MB", "disk"),
         *(row(f"a quiet account's {name}, ms", name) for name in READS),
-        ["ready after `kill -9`, s", "", figures.ratio_text(content["ready_s"])],
+        row("ready after `kill -9` under full load, s", "ready_s"),
+        row(f"ready after missing {catch_up.MISSED:,} orders and a snapshot, s", "missed_s"),
+        row("received for that, MB", "missed_mb"),
+        row("p99 of payments meanwhile, factor", "missed_p99"),
+        row("replacing a node, from `join` until it votes, s", "replace_s"),
+        row("p99 of payments meanwhile, factor", "replace_p99"),
     ]
     head = ["", f"{small['stored']:,} stored", f"{large['stored']:,} stored"]
-    return f"{report.machine_text(content)}\n\n{report.table(head, rows)}\n"
+    return report.page(content, head, rows)

@@ -3,7 +3,7 @@
 import dataclasses
 import time
 
-from . import costs, figures, holds, machine, missed, report, rounds, speed, state, upkeep
+from . import costs, figures, holds, machine, report, rounds, speed, state, upkeep
 from .context import Skipped
 from .workspace import Failed, Unsupported, Wrong
 
@@ -37,16 +37,8 @@ ALL = (
              costs.key),
     Scenario("holds", "1,000,000 open holds, of which 100,000 end in one second",
              "p99 of payments meanwhile at most 3 x", holds.holds),
-    Scenario("recovery", "restart of a node", "ready within 3 s", state.recovery),
-    Scenario("missed", "a follower missed 100,000 orders and a snapshot",
-             "votes within 10 s and 1.5 x the time on a tenth of the ledger; at most 50 MB; p99 of "
-             "payments meanwhile at most 2.5 x", missed.missed),
-    Scenario("replace", "a node on an empty disk, until it votes", "within 2 minutes",
-             upkeep.replace),
     Scenario("backup", "the whole ledger is backed up beside the leader",
              "p99 of payments meanwhile at most 1.5 x", upkeep.backup),
-    Scenario("rebuild", "a follower of 75058d70 is rebuilt, and restarted with this build",
-             "p99 of payments meanwhile at most 2.5 x; ready within 10 s", upkeep.rebuild),
     Scenario("restore", "a node is made from a backup", "at least 100,000 payments a second",
              upkeep.restore),
 )
@@ -121,10 +113,8 @@ def text(content):
         measured.append(found)
         rows.append([scenario.name, scenario.what, scenario.target, found["text"],
                      verdict(found)])
-    begun = {}
-    for found in measured:
-        begun[found["command"]] = min(found["started"], begun.get(found["command"], "9"))
-    commands = "; ".join(f"`{command}`, {when}" for command, when in begun.items())
-    head = report.machine_text({**content, "rounds": measured}, commands)
+    commands = "; ".join(dict.fromkeys(f"`{found['command']}`" for found in measured))
+    head = (f"{report.machine_text(content)}\n\n"
+            f"{report.run_text({**content, 'rounds': measured}, commands)}")
     made = report.plain_table(["name", "what", "target", "measured", "reached"], rows)
     return head + "\n\n" + made + "\n"

@@ -91,4 +91,4 @@ def text(content: Result) -> str:
            for stage in stages)],
     ]
     head = ["", *(f"{stage['stored']:,} stored" for stage in stages)]
-    return f"{report.machine_text(content)}\n\n{report.table(head, rows)}\n"
+    return report.page(content, head, rows)

@@ -24,8 +24,6 @@ SLOW_LINK_BYTES_PER_S = 1_000_000
 SLOW_DISK_MS = 200
 SLOW_ROUNDS_MAX = 2  # each has four loads, for each of three faults
 READY_POLL_S = 0.02
-COPY_WAIT_S = 600
-COPY_RATE = 1000  # payments/s meanwhile
 SETTLE_S = 5
 
 
@@ -243,22 +241,6 @@ def middle_of(results):
 
 
 # ---- recovery --------------------------------------------------------------------------------
-
-def recovery(context):
-    system = context.filled()
-    system.resume()
-    settle(system)
-    stored = system.stored()
-    follower = asyncio.run(system.cluster.follower())
-    system.cluster.kill(follower)
-    try:
-        ready_s = time_to_ready(system, follower)
-    finally:
-        system.pause()
-    return Outcome(f"{stored:,} payments: ready {ready_s:.1f} s after a restart",
-                   ready_s <= 3 and stored >= context.settings.payments,
-                   {"ready_s": ready_s, "stored": stored})
-
 
 def time_to_ready(system, number: int) -> float:
     begin = time.monotonic()

@@ -102,8 +102,8 @@ class Reports(unittest.TestCase):
         self.assertFalse(machine.same(about, {**about, "commit": 2}))
 
     def test_other_load_is_said(self):
-        self.assertNotIn("under other load", report.machine_text(a_report([{"busy_share": 0.0}])))
-        self.assertIn("under other load", report.machine_text(a_report([{"busy_share": 0.5}])))
+        self.assertNotIn("under other load", report.run_text(a_report([{"busy_share": 0.0}])))
+        self.assertIn("under other load", report.run_text(a_report([{"busy_share": 0.5}])))
 
     def test_only_what_is_between_the_marks_is_replaced(self):
         begin, end = publish.mark("x", "begins"), publish.mark("x", "ends")
