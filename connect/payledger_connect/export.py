@@ -125,6 +125,9 @@ def run(client: Client, options: Namespace) -> int:
         return 0
     if options.effective and options.start != "0":
         raise Failure("--effective excludes --from, because opening balances count by ledger time")
+    if options.effective and options.end is not None and not options.end.isdigit():
+        raise Failure("with --effective, --to must be a seq, because a date would omit late "
+                      "entries. Select the dates with hledger --date2")
     start = ledger.seq_at(client, options.start, "--from", options.tz)
     end = ledger.now(client)[0] if options.end is None else \
         ledger.seq_at(client, options.end, "--to", options.tz)

@@ -248,6 +248,8 @@ class Full(ExportCase):
                              expected)
         self.assertNotIn("=2020", self.connect("export", "hledger").out)
         self.connect("export", "hledger", "--effective", "--from", "2", status=2)
+        self.rejected("late entries", "export", "hledger", "--effective", "--to", "2020-12-31",
+                      status=2)
 
     def test_hledger_reports_have_the_accounts_by_type(self):
         self.new_ledger()
