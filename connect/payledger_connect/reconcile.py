@@ -7,7 +7,7 @@ from collections import Counter
 from datetime import date, timedelta
 from typing import Iterable
 
-from payledger import Client, format_amount
+from payledger import Client, LedgerError, format_amount
 
 from .bank_values import read_amount, read_date
 from .matching import Matcher
@@ -17,6 +17,7 @@ from .zones import UTC, local, midnight, parse_month
 
 DAYS_MAX = 366
 ITEMS_SHOWN_MAX = 20
+LOOKUPS_MAX = 1000
 VERDICTS = ("matched", "amount_differs", "possible", "bank_only", "ledger_only")
 REPORT = """
 SELECT coalesce(verdict, 'bank_only'), a.source, a.day, a.amount, a.reference,
@@ -28,6 +29,11 @@ ORDER BY a.n
 SELECT 'ledger_only', NULL, NULL, NULL, NULL, source, day, amount, reference, NULL
 FROM open_book
 WHERE day BETWEEN :first AND :last OR day BETWEEN :excused AND min(:first, :recent) - 1 ORDER BY n
+"""
+UNMATCHED_REFERENCES = """
+SELECT DISTINCT reference FROM bank
+WHERE day BETWEEN :first AND :last AND reference != '' AND n NOT IN (SELECT bank FROM pairs)
+    AND reference NOT IN (SELECT reference FROM book)
 """
 # Payments that the bank booked after the period, or can still book after its last statement.
 NOT_YET_AT_BANK = """
@@ -180,6 +186,24 @@ class Reconciliation:
             allowed = 0
         return sum(counts.values()) == counts["matched"] + allowed
 
+    def note_misdated(self, client: Client) -> None:
+        """Names payments outside the searched days that have the reference of an unmatched line."""
+        for reference, in self.matcher.sql.execute(UNMATCHED_REFERENCES, self.bounds).fetchmany(
+                LOOKUPS_MAX):
+            try:
+                payment = client.payment.get(reference=reference)
+            except LedgerError as error:
+                if error.code not in ("not_found", "invalid_params"):
+                    raise
+                continue
+            if payment["status"] == "posted" and any(
+                    self.options.account in (leg["debit"], leg["credit"])
+                    for leg in payment["legs"]):
+                time = payment.get("effective_at") if self.options.effective else None
+                log(f"do not book a bank_only line twice: the ledger has the reference "
+                    f"{quoted(reference)}: payment {payment['id']}, dated "
+                    f"{local(time or payment['time'], self.options.tz or UTC)[:10]}")
+
     def in_transit(self, query: str, what: str) -> int:
         """Lists the first items of one kind, and returns the sum of all."""
         count = sum_ = 0
@@ -235,4 +259,5 @@ def run(client: Client, options: Namespace) -> int:
     reconciliation.matcher.pair(options.days)
     reconciliation.matcher.find_rivals(reconciliation.first)
     clean = reconciliation.write_rows() & reconciliation.compare_balances()
+    reconciliation.note_misdated(client)
     return 0 if clean and reconciliation.complete else FAILED

@@ -78,6 +78,10 @@ class Quick(BankCase):
                                    reference="late", effective_at="2100-01-20T10:00:00Z")
         content = HEAD + "2100-01-20,7.00,EUR,late\n"
         self.assertEqual(self.verdicts(content), [("bank_only", "7.00", "")])
+        self.assertRegex(self.err, "reference .late.: payment .*, dated 2100-02-10")
+        self.assertEqual(self.verdicts(content.replace("-20", "-05"), "--effective"),
+                         [("bank_only", "7.00", "")])
+        self.assertRegex(self.err, "reference .late.: payment .*, dated 2100-01-20")
         self.assertEqual(self.verdicts(content, "--effective", status=0),
                          [("matched", "7.00", "late")])
 
