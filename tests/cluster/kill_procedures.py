@@ -49,15 +49,29 @@ async def episode(run: Run, scene: Scene, *numbers: int) -> None:
     await stop(scene.cluster)
 
 
-async def take_snapshot(run: Run, scene: Scene, *numbers: int) -> None:
-    cluster = scene.cluster
-    cluster.start(*numbers)
-    await pay(run, scene, SNAPSHOT_PAYMENTS, metadata=PAD)
+def log_end(cluster: Cluster, *numbers: int) -> int:
+    """The last Raft index of these nodes, which were stopped cleanly."""
+    return max(int(path.name.split("-")[1])
+               for one in numbers for path in folder(cluster, one).glob("raft/0*"))
 
+
+async def stop_after_snapshots(cluster: Cluster, index: int) -> None:
+    """Waits until each running node has a snapshot beyond the index. A node cuts its log only after
+    that file appears, and the stop waits for the cut."""
     async def taken() -> bool:
-        return all(list(folder(cluster, one).glob("raft/snapshot-*[0-9]")) for one in numbers)
-    await wait_until("snapshots", 20, taken)
+        return all(any(int(path.name.split("-")[2]) > index
+                       for path in folder(cluster, one).glob("raft/snapshot-*[0-9]"))
+                   for one in cluster.running())
+    await wait_until(f"snapshots beyond index {index}", 20, taken)
     await stop(cluster)
+
+
+async def take_snapshot(run: Run, scene: Scene, *numbers: int) -> None:
+    """Afterwards, the logs of these stopped nodes no longer have any of their present entries."""
+    end = log_end(scene.cluster, *numbers)
+    scene.cluster.start(*numbers)
+    await pay(run, scene, SNAPSHOT_PAYMENTS, metadata=PAD)
+    await stop_after_snapshots(scene.cluster, end)
 
 
 async def plain(run: Run, build: str | None = None) -> Scene:
@@ -145,7 +159,10 @@ async def lagging_with_long_log(run: Run) -> Scene:
 
 
 async def marked_corrupt(run: Run) -> Scene:
+    """The peers are ahead. After a common stop, the victim alone might have the last entry, and
+    would then wait for a peer to reach it."""
     scene = await plain(run)
+    await episode(run, scene, PEER, DOWN)
     (folder(scene.cluster) / "damaged").touch()
     return scene
 

@@ -247,7 +247,10 @@ def on_terminal(cluster, *words):
          "1"], cwd=cluster.dir, stdout=subprocess.PIPE, stderr=theirs, text=True, timeout=slow(30),
         check=True)
     os.close(theirs)
-    drawn = os.read(ours, 4096)
+    drawn = b""
+    with contextlib.suppress(OSError):  # a terminal delivers its text in pieces, and ends with EIO
+        while piece := os.read(ours, 4096):
+            drawn += piece
     os.close(ours)
     return done.stdout, drawn
 

@@ -10,8 +10,8 @@ from cluster import wait_until
 from harness import case
 from journal_transfer import (check_transferred, leftovers, mock_sender, other_journal, sealed,
                               victim_logs)
-from kill_procedures import (PAD, SNAPSHOT_PAYMENTS, episode, folder, marked_corrupt, pay, plain,
-                             stop)
+from kill_procedures import (PAD, SNAPSHOT_PAYMENTS, episode, folder, log_end, marked_corrupt, pay,
+                             plain, stop, stop_after_snapshots)
 from kill_sweep import DOWN, PEER, RAFT, SMALL_LOG, VICTIM
 from node_logs import logged
 from state_transfer import Weight, caught_up, slow_links, with_proxies
@@ -42,10 +42,7 @@ async def missing_a_snapshot(run, payments):
     await stop(cluster)
     reconfigure(cluster, SMALL_LOG)
     cluster.start(PEER, DOWN)
-
-    async def taken():
-        return all(list(folder(cluster, one).glob("raft/snapshot-*[0-9]")) for one in (PEER, DOWN))
-    await wait_until("snapshots", 20, taken)
+    await stop_after_snapshots(cluster, log_end(cluster, VICTIM))
     return scene
 
 
@@ -89,7 +86,8 @@ async def a_ledger_that_no_peer_continues_is_replaced_and_preserved(run):
     await episode(run, scene, PEER, DOWN)
     shutil.copy(other.ledger / "data.mdb", own / "ledger/data.mdb")
     cluster.start(PEER, DOWN)
-    index = int((await cluster.metrics(await cluster.wait_leader()))["payledger_raft_index"])
+    await cluster.wait_leader()
+    index = int(min([(await cluster.metrics(one))["payledger_raft_index"] for one in (PEER, DOWN)]))
     # As if its Raft snapshot were ahead of the ledger, which is no reason to distrust the ledger.
     (own / "needs-state").write_bytes(sealed(struct.pack("<8sIIQQQ32x", b"paylNEED", 1, 56,
                                                          index, 0, 1)))
@@ -156,8 +154,9 @@ async def a_corrupt_or_foreign_journal_changes_nothing(run):
 async def an_invented_journal_is_never_replayed(run):
     other, scene = await other_journal(run), await marked_corrupt(run)
     cluster = scene.cluster
+    begin = len(cluster.log_text(DOWN))
     cluster.start(DOWN)
-    await wait_until("the honest peer", 20, lambda: cluster.metrics(DOWN))
+    await logged(cluster, DOWN, "serves clients at", begin)  # /metrics responds earlier
     async with mock_sender(cluster, PEER, other.response(other.as_from(cluster))):
         cluster.start(VICTIM)
         await victim_logs(cluster, "replaying the transferred journal")

@@ -50,8 +50,7 @@ async def the_journal_of_the_leader_is_preferred_to_a_whole_copy(run):
     cluster.build = run.build
     cluster.start(DOWN)
     await cluster.wait_leader(40)
-    cluster.tool("--node", f"127.0.0.1:{cluster.nodes[DOWN].client_port}", "cluster", "lead",
-                 str(DOWN))
+    await cluster.lead(DOWN)
     await check_transferred(run, scene)
     log = cluster.log_text(VICTIM)
     assert f"from node {DOWN}: the journal after" in log, log
