@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "ledger/engine/internal.h"
+#include "ledger/storage/store_parties.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -62,8 +63,8 @@ static enum status counts_check(struct scrub *scrub)
     if (scrub->rows[TABLE_DIGESTS] > DIGESTS_KEPT) {
         return whole_table(scrub, TABLE_DIGESTS, "there are too many rows");
     }
-    /* A store without a position is a new one; the access and period settings are optional. */
-    if ((meta < 2 || meta > 4) && (meta != 1 || scrub->rows_all > meta || scrub->begin.index > 0)) {
+    /* A store without a position is a new one; three other rows are optional. */
+    if ((meta < 2 || meta > 5) && (meta != 1 || scrub->rows_all > meta || scrub->begin.index > 0)) {
         return whole_table(scrub, TABLE_META, "rows are missing");
     }
     return STATUS_OK;
@@ -115,8 +116,10 @@ static enum status pass_begin(struct scrub *scrub)
         scrub->now.currencies_count < CURRENCIES_MAX ? scrub->now.currencies_count : CURRENCIES_MAX;
     memset(scrub->sums, 0, (currencies + 1) * sizeof(*scrub->sums));
     enum status status = scrub_passed(scrub, counts_check(scrub));
+    scrub->unmatched = (struct scrub_unmatched){0};
     if (status == STATUS_OK) {
         entries_begin(scrub);
+        status = user_events_count(scrub->txn, &scrub->unmatched.user_events);
     }
     return status == STATUS_OK ? scrub_passed(scrub, newest_digest_check(scrub)) : status;
 }
@@ -200,7 +203,15 @@ static enum status owned_check(struct scrub *scrub)
             return whole_table(scrub, table, "it has other rows than the records make");
         }
     }
-    return STATUS_OK;
+    if (scrub->unmatched.user_events != 0) {
+        return whole_table(scrub, TABLE_ACCOUNT_EVENTS, "it has other rows by user than were made");
+    }
+    if (scrub->unmatched.entries != 0) {
+        return whole_table(scrub, TABLE_ACCOUNTS, "an account's history lacks a recorded entry");
+    }
+    return scrub->unmatched.followers != 0
+               ? whole_table(scrub, TABLE_FOLLOWED, "a payment lacks a recorded refund or capture")
+               : STATUS_OK;
 }
 
 /* The tables in the order of the walk: small ones first, since a start has little time. */

@@ -41,6 +41,9 @@ enum status scrub_follower(struct scrub *scrub, const struct store_row *row)
     if (decision->follower_before == 0) {
         scrub_owns(scrub, TABLE_FOLLOWED, decision->seq);
     }
+    if (decision->seq <= scrub->begin.seq) {
+        scrub->unmatched.followers -= decision->seq - decision->follower_before;
+    }
     return status;
 }
 
@@ -96,6 +99,18 @@ static enum status posted_at(struct scrub *scrub, const struct store_row *row, u
                : status;
 }
 
+/* Goes back from the follower in `record` to the newest one at the beginning of the pass. */
+static enum status followers_count(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && seq > scrub->begin.seq) {
+        seq = scrub->record.decision.follower_before;
+        status = seq > scrub->begin.seq ? posted_at(scrub, row, seq) : STATUS_OK;
+    }
+    scrub->unmatched.followers += seq;
+    return status;
+}
+
 enum status scrub_followed(struct scrub *scrub, const struct store_row *row, const void *value)
 {
     (void)value;
@@ -126,7 +141,7 @@ enum status scrub_followed(struct scrub *scrub, const struct store_row *row, con
         (!payment_follows(payment) || !uuid_equal(&payment->original, &id))) {
         return scrub_wrong(scrub, row, "the newest that followed it names another payment");
     }
-    return status;
+    return status == STATUS_OK ? followers_count(scrub, row, followed.newest_seq) : status;
 }
 
 /* What followed the hold or wait in scrub->record, and when it is due now; 0: it is neither. */

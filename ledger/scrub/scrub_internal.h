@@ -14,6 +14,17 @@ struct scrub_sum {
     uint64_t accounts;
 };
 
+/*
+ * What the rows say minus what the records say, both as of the beginning of the pass. Each is 0 at
+ * its end. The last two find a stale row even after a later payment has updated it, because that
+ * payment then links to an older record than it should.
+ */
+struct scrub_unmatched {
+    uint64_t user_events; /* rows of the index by user */
+    uint64_t entries;     /* of accounts */
+    uint64_t followers;   /* the distances in seqs along each chain of linked payments, added up */
+};
+
 struct scrub {
     struct store *store;
     enum scrub_mode mode;
@@ -24,6 +35,7 @@ struct scrub {
     struct position now;         /* as of this transaction */
     uint64_t rows[TABLE_COUNT];  /* at the beginning of the pass */
     uint64_t owned[TABLE_COUNT]; /* that records say must be there (scrub_owns) */
+    struct scrub_unmatched unmatched;
     uint64_t rows_all;
     uint64_t rows_checked;
     uint64_t table_rows;    /* of the table that is walked */

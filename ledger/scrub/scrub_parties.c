@@ -14,7 +14,7 @@ static enum status row_owned(struct scrub *scrub, const struct store_row *row, e
                           missing);
 }
 
-/* A user's accounts of that time decided whether there is a row, so a missing one proves nothing.
+/* A user's accounts of that time decided whether there is a row, so only the total can be checked.
  */
 static enum status user_row_count(struct scrub *scrub, struct party party, uint64_t seq)
 {
@@ -25,6 +25,7 @@ static enum status user_row_count(struct scrub *scrub, struct party party, uint6
         store_row_at(scrub->txn, TABLE_ACCOUNT_EVENTS, row_key_text(&key), &found);
     if (status == STATUS_OK) {
         scrub_owns(scrub, TABLE_ACCOUNT_EVENTS, seq);
+        scrub->unmatched.user_events -= seq <= scrub->begin.seq ? 1 : 0;
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

@@ -16,10 +16,10 @@ struct anchor {
     }
 static const struct {
     size_t offset, size;
-} carried[] = {CARRIED(stage),        CARRIED(walk),       CARRIED(begin),
-               CARRIED(rows),         CARRIED(owned),      CARRIED(rows_all),
-               CARRIED(rows_checked), CARRIED(table_rows), CARRIED(last_number),
-               CARRIED(ids_counted),  CARRIED(passed_over)};
+} carried[] = {CARRIED(stage),        CARRIED(walk),        CARRIED(begin),
+               CARRIED(rows),         CARRIED(owned),       CARRIED(rows_all),
+               CARRIED(rows_checked), CARRIED(table_rows),  CARRIED(last_number),
+               CARRIED(ids_counted),  CARRIED(passed_over), CARRIED(unmatched)};
 
 static bool anchor_read(struct store *store, uint64_t seq, struct anchor *anchor)
 {

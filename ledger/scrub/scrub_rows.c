@@ -8,6 +8,8 @@
 #include "ledger/model/reference.h"
 #include "ledger/model/row.h"
 #include "ledger/model/user_row.h"
+#include "ledger/read/past.h"
+#include "ledger/storage/store_parties.h"
 
 #include <string.h>
 
@@ -79,6 +81,18 @@ static enum status newest_entry(struct scrub *scrub, const struct store_row *row
     return scrub_wrong(scrub, row, "its newest entry is in no payment");
 }
 
+static enum status entries_count(struct scrub *scrub, const struct account *account)
+{
+    struct visit visit = {.last = account->entries_count};
+    uint32_t looked = 0;
+    const enum status status =
+        account->history_seq[0] > scrub->begin.seq
+            ? past_at_seq(scrub->txn, account, scrub->begin.seq, &visit, &looked)
+            : STATUS_OK;
+    scrub->unmatched.entries += visit.last;
+    return status;
+}
+
 enum status scrub_account(struct scrub *scrub, const struct store_row *row, const void *value)
 {
     const struct account *account = value;
@@ -96,6 +110,9 @@ enum status scrub_account(struct scrub *scrub, const struct store_row *row, cons
     }
     if (status == STATUS_OK) {
         status = newest_entry(scrub, row, account);
+    }
+    if (status == STATUS_OK) {
+        status = entries_count(scrub, account);
     }
     if (scrub->entries != NULL && number <= scrub->begin.accounts_count) {
         scrub->entries[number] = account->entries_count;
@@ -164,7 +181,9 @@ enum status scrub_meta(struct scrub *scrub, const struct store_row *row, const v
     (void)value;
     /* They are read by those who know them: the version at the opening, the others each time. */
     return text_equal(row->key, TEXT("format")) || text_equal(row->key, TEXT("position")) ||
-                   text_equal(row->key, TEXT(ACCESS_KEY)) || text_equal(row->key, TEXT(PERIOD_KEY))
+                   text_equal(row->key, TEXT(ACCESS_KEY)) ||
+                   text_equal(row->key, TEXT(PERIOD_KEY)) ||
+                   text_equal(row->key, TEXT(USER_EVENTS_KEY))
                ? STATUS_OK
                : scrub_wrong(scrub, row, "there is no such row");
 }
@@ -356,6 +375,7 @@ enum status scrub_payment(struct scrub *scrub, const struct store_row *row, cons
     if (record_read_full(row->value, seq, &scrub->record, &scrub->command) != STATUS_OK) {
         return scrub_wrong(scrub, row, "the record makes no sense");
     }
+    scrub->unmatched.entries -= seq <= scrub->begin.seq ? scrub->record.decision.sides_count : 0;
     const enum status status = scrub_events_indexed(scrub, row, seq);
     return status == STATUS_OK ? command_row(scrub->record.decision.kind)->scrub(scrub, row, seq)
                                : status;

@@ -79,6 +79,28 @@ void account_events_put(struct view *view, const struct command *command,
     }
 }
 
+enum status user_events_count(struct store_txn *txn, uint64_t *count)
+{
+    const struct text key = TEXT(USER_EVENTS_KEY);
+    struct text row = {0};
+    const enum status status = store_value(txn, TABLE_META, key, &row);
+    if (status == STATUS_OK && row.size != sizeof(*count)) {
+        return store_found_damage(txn, TABLE_META, key, "the row makes no sense");
+    }
+    *count = status == STATUS_OK ? get_u64((const uint8_t *)row.data) : 0;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status user_events_count_one(struct store_txn *txn)
+{
+    uint64_t count = 0;
+    const enum status status = user_events_count(txn, &count);
+    count++;
+    return status == STATUS_OK ? store_put(txn, TABLE_META, store_text_value(TEXT(USER_EVENTS_KEY)),
+                                           key_of_number(&count), 0)
+                               : status;
+}
+
 /* ---- holds and pending payments ------------------------------------------------------------ */
 
 void account_due_key(struct row_key *key, bool pending, uint64_t account, struct text due)
@@ -142,6 +164,8 @@ enum status parties_row_put(struct store_txn *txn, enum table table, struct text
     } else if (table == TABLE_PAYMENTS && unindexed->size > 0) {
         status = due_index(txn, row_key_text(unindexed), true);
         unindexed->size = 0;
+    } else if (table == TABLE_ACCOUNT_EVENTS && account_event_is_of_user(key)) {
+        status = user_events_count_one(txn);
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

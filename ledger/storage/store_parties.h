@@ -44,6 +44,10 @@ static inline bool account_event_is_of_user(struct text key)
     return key.size > 1 && key.data[0] == 0 && (uint8_t)key.data[1] >> 6 != 0;
 }
 
+/* The store counts these rows in table `meta`, because the journal does not tell their number. */
+#define USER_EVENTS_KEY "user_events"
+enum status MUST_CHECK user_events_count(struct store_txn *txn, uint64_t *count);
+
 void account_event_put(struct view *view, const struct party *party, uint64_t seq);
 
 /* `due` is a key of table `due`, or empty for the prefix alone. */

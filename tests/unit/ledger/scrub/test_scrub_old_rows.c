@@ -20,7 +20,7 @@ enum {
     COMMANDS_MAX = 4000,
     KIND_MIN = 3,
     ROWS_MAX = 4 * COMMANDS_MAX,
-    TRIES = 2 /* for each table, kind of command, and whether there was a row before */
+    TRIES = 2 /* for each table, kind of command, and new row, changed row or kind of user row */
 };
 
 struct old_row {
@@ -237,15 +237,13 @@ static void check_found(const struct old_row *row, struct text value, const char
 
 static void old_rows_are_found(const struct rows *list)
 {
-    uint32_t tries[TABLE_COUNT][COMMAND_KINDS][2] = {{{0}}};
+    uint32_t tries[TABLE_COUNT][COMMAND_KINDS][2 + USER_EVENTS_NARROWED] = {{{0}}};
     for (uint32_t i = list->count; i > 0; i--) {
         const struct old_row *row = &list->rows[i - 1];
-        /* Only `check --full` finds a lost row of the index by user: docs/internals/corruption.md.
-         */
         const bool of_user =
             row->table == TABLE_ACCOUNT_EVENTS && account_event_is_of_user(row->key);
-        if (is_guarded(row->table) && !of_user &&
-            tries[row->table][row->kind][row->before.size > 0]++ < TRIES) {
+        const int sort = of_user ? 1 + ((uint8_t)row->key.data[1] >> 6) : row->before.size > 0;
+        if (is_guarded(row->table) && tries[row->table][row->kind][sort]++ < TRIES) {
             check_found(row, row->before,
                         row->now.size == 0      ? "it had deleted"
                         : row->before.size == 0 ? "it made, and that is gone"
