@@ -44,7 +44,10 @@ static bool writing_fill(struct stream *stream)
     }
     enum status status = tls_drain(stream->tls, &stream->writing);
     if (status != STATUS_OK) {
-        stream_fail(stream, status, "cannot grow the write queue");
+        stream_fail(stream, status,
+                    status == STATUS_FULL
+                        ? "cannot send: the encrypted data exceeds the send buffer"
+                        : "cannot send: out of memory for the encrypted data");
         return false;
     }
     return stream->writing.size > 0;

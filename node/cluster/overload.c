@@ -51,7 +51,7 @@ void overload_look(struct node *node, uint64_t now_ns)
     }
     char reason[128];
     reason_write(node, reason, sizeof(reason));
-    log_warn(PART, "requests rejected as overloaded: %llu: %s",
+    log_warn(PART, "requests rejected as overloaded (%llu since the last report), because %s",
              (unsigned long long)(count - node->overload->count), reason);
     node->overload->count = count;
     node->overload->logged_ns = now_ns;

@@ -241,7 +241,9 @@ static void refusals_are_in_the_log_with_their_reason(void **state)
     struct node_rig *rig = *state;
     static char output[65536];
     assert_int_equal(child_run(refuse_some, rig, output, sizeof(output)), CHILD_RETURNED);
-    const char *line = strstr(output, "requests rejected as overloaded: 1: the leader, node 2");
+    const char *line = strstr(
+        output,
+        "requests rejected as overloaded (1 since the last report), because the leader, node 2");
     assert_non_null(line);
     assert_null(strstr(line + 20, "rejected as")); /* the next one in 10 s */
 }
