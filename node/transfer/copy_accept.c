@@ -67,6 +67,8 @@ void copy_left_remove(struct node *node)
 {
     char dir[FILE_BYTES_MAX];
     journal_files_remove(node);
+    (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR, datadir_path(node->dir));
+    directory_remove(dir);
     (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR ".remade", datadir_path(node->dir));
     directory_remove_ledger(dir);
     (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR ".next", datadir_path(node->dir));

@@ -48,7 +48,7 @@ enum download_result {
     DOWNLOAD_FULL      /* the disk is full. The complete files are kept. */
 };
 
-/* Resumes the download in ledger.new/ if it fits the ledger, and removes anything else there. */
+/* Resumes the download in ledger.download/ if it fits the ledger, and removes anything else. */
 void download_open(struct download *download, struct node *node,
                    const struct download_options *options);
 /* The files stay. */

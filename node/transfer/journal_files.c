@@ -4,7 +4,6 @@
 #include "base/system/log.h"
 #include "node/datadir/directory.h"
 #include "node/transfer/copy_file.h"
-#include "node/transfer/transfer.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +14,7 @@
 
 static const char *const PART = "fetch";
 
+#define DIRECTORY  "ledger.download"
 #define SUFFIX     ".journal"
 #define UNFINISHED "journal.tmp"
 
@@ -22,7 +22,7 @@ enum { READ_BYTES = 256 * 1024 };
 
 void journal_path(const struct node *node, const char *name, char path[JOURNAL_PATH_BYTES])
 {
-    (void)snprintf(path, JOURNAL_PATH_BYTES, "%s/" COPY_DIR "%s%s", datadir_path(node->dir),
+    (void)snprintf(path, JOURNAL_PATH_BYTES, "%s/" DIRECTORY "%s%s", datadir_path(node->dir),
                    name[0] != '\0' ? "/" : "", name);
 }
 

@@ -1,7 +1,8 @@
 /*
- * The downloaded journal records in ledger.new/: backup files named 1.journal, 2.journal and so on.
- * Each continues the one before it, and is complete or absent. Files without a 1.journal are not a
- * download: they belong to a replay, or are left over from a removal.
+ * The downloaded journal records in ledger.download/: backup files named 1.journal, 2.journal and
+ * so on. Each continues the one before it, and is complete or absent. Files without a 1.journal are
+ * not a download: they belong to a replay, or are left over from a removal. Earlier releases ignore
+ * this directory, whereas they exit if COPY_DIR has a file that they do not know.
  *
  * A disk error other than a full disk stops the node.
  */
@@ -13,7 +14,7 @@
 
 enum { JOURNAL_PATH_BYTES = PATH_BYTES_MAX + 64 };
 
-/* The path of `name` in ledger.new/. An empty name gives the directory. */
+/* The path of `name` in ledger.download/. An empty name gives the directory. */
 void journal_path(const struct node *node, const char *name, char path[JOURNAL_PATH_BYTES]);
 
 /* The lowest file number, or 0 without files. */
@@ -34,7 +35,7 @@ void journal_file_remove(const struct node *node, uint64_t number);
 /* Removes the files, and leaves a new ledger in the directory alone. */
 void journal_files_clear(const struct node *node);
 
-/* Removes ledger.new/ with all that is in it. */
+/* Removes ledger.download/ with all that is in it. */
 void journal_files_remove(const struct node *node);
 
 #endif

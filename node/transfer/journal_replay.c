@@ -1,6 +1,6 @@
 /*
- * The file ledger.new/replaces says that the replay builds a new ledger. The exchange of the
- * directories moves that file away, so after a crash the replay continues in ledger/, where it
+ * The file ledger.download/replaces says that the replay builds a new ledger. The exchange of
+ * the directories moves that file away, so after a crash the replay continues in ledger/, where it
  * finds nothing left to do.
  */
 #include "node/transfer/journal_replay.h"
@@ -137,10 +137,23 @@ static enum status own_mark(const struct journal_replay *replay)
     return status == STATUS_OK ? datadir_copy_index_write(dir, target->index) : status;
 }
 
-/* An earlier release, or a copy of the directory over an older one, can leave `replay` behind. */
+/*
+ * An earlier release, or a copy of the directory over an older one, can leave `replay` behind. The
+ * node is then beyond the target, or needs a later state. A ledger that was given up says nothing.
+ */
 static bool is_stale(const struct journal_replay *replay)
 {
-    return !replay->is_new && ledger_written(replay->ledger).index > replay->target.index;
+    struct node *node = replay->node;
+    struct consensus_manifest needed;
+    struct position own;
+    if (!replay->is_new) {
+        return ledger_written(replay->ledger).index > replay->target.index;
+    }
+    if (datadir_needs_state_read(node->dir, &needed) == STATUS_OK) {
+        return needed.index > replay->target.index;
+    }
+    return copy_position(node, datadir_ledger_path(node->dir), &own) &&
+           own.index > replay->target.index;
 }
 
 static enum status target_open(struct journal_replay *replay, char why[REASON_BYTES])
@@ -245,8 +258,9 @@ enum replay_result journal_replay_step(struct journal_replay *replay)
     fault_suspect(true);
     const bool opens = replay->ledger == NULL;
     const enum status status = opens ? target_open(replay, why) : files_replay(replay, why);
+    const bool stale = opens && status == STATUS_OK && is_stale(replay);
     fault_suspect(false);
-    if (opens && status == STATUS_OK && is_stale(replay)) {
+    if (stale) {
         log_warn(PART, "removing the stale marker file `replay`: the ledger is already further");
         journal_replay_close(replay);
         replay_end(replay->node);

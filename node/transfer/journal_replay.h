@@ -12,7 +12,7 @@ struct journal_replay {
     struct node *node;
     uint64_t step_records; /* TRANSFER_STEP_RECORDS, except in tests */
     struct position target;
-    bool is_new;           /* it builds a new ledger in ledger.new/ */
+    bool is_new;           /* it builds a new ledger in ledger.download/ */
     struct ledger *ledger; /* NULL before the first step, and after REPLAY_FULL */
     uint64_t next_file;
     uint64_t seq; /* the records are durable up to here; 0 before the ledger is open */

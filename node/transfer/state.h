@@ -21,7 +21,7 @@ struct transfer_state {
     /* The receiver. */
     uint64_t offered_at_ms;                /* since when a snapshot is offered; 0: none is */
     uint64_t offered_position;             /* the ledger's Raft index then */
-    bool keeps_download;                   /* ledger.new/ has an interrupted download */
+    bool keeps_download;                   /* an interrupted download is on the disk */
     struct transfer_peer peers[NODES_MAX]; /* in the order of node->peers */
 };
 

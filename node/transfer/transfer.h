@@ -25,7 +25,7 @@ void copy_close(struct node *node);
 void copy_end(struct node *node);
 
 /* ---- copy_accept.c */
-/* Where a copy grows, in the data directory. */
+/* Where a copy of LMDB grows, in the data directory. */
 #define COPY_DIR "ledger.new"
 /* Removes what a transfer has left: a download, a copy, its conversion, or the ledger that it
  * replaced. */

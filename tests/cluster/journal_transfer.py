@@ -5,6 +5,7 @@ import dataclasses
 import hashlib
 import os
 import pathlib
+import signal
 import ssl
 import struct
 from collections.abc import AsyncIterator
@@ -14,11 +15,12 @@ from client import payment
 from cluster import Cluster, wait_until
 from harness import Run
 from kill_procedures import folder
-from kill_sweep import VICTIM, Scene
+from kill_sweep import DOWN, PEER, VICTIM, Scene
 from peer_port import COPY, hello
+from preload import preloaded
 
 REQUEST_BYTES = 77
-LEFTOVERS = ("replay", "needs-state", "ledger.new", "damaged")
+LEFTOVERS = ("replay", "needs-state", "ledger.new", "ledger.download", "damaged")
 
 
 def sealed(data: bytes) -> bytes:
@@ -83,6 +85,19 @@ async def mock_sender(cluster: Cluster, number: int, response: bytes) -> AsyncIt
         yield requests
     finally:
         server.close()
+
+
+async def kill_in_transfer(run: Run, cluster: Cluster, operation: str) -> None:
+    """Starts all nodes, and kills the victim after this file operation."""
+    trace = pathlib.Path(cluster.dir, "trace")
+    trace.unlink(missing_ok=True)  # operations are counted in it
+    cluster.start(PEER, DOWN)
+    cluster.start(VICTIM, env={
+        "LD_PRELOAD": preloaded(run, cluster, "tests/cluster/kill_after.c"),
+        "PAYLEDGER_TEST_TRACE": str(trace),
+        "PAYLEDGER_TEST_UNDER": os.path.realpath(folder(cluster)),
+        "PAYLEDGER_TEST_KILL_AFTER": operation, "PAYLEDGER_TEST_KILL_COUNT": "1"})
+    assert await cluster.wait_exit(VICTIM, 40) == -signal.SIGKILL
 
 
 async def victim_logs(cluster: Cluster, text: str, after: int = 0) -> None:

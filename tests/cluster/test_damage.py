@@ -45,7 +45,7 @@ async def a_damaged_row_is_fetched_anew(run):
     await check_cluster(cluster)
     await answers(run, cluster, victim, account, PAYMENTS)
     left = set(os.listdir(cluster.data_dir(victim)))
-    assert not left & {"needs-state", "ledger.new", "damaged"}, left
+    assert not left & {"needs-state", "ledger.download", "damaged"}, left
     # It is a node like the others again: with it alone and another there is a majority.
     other = next(number for number in cluster.nodes if number != victim)
     cluster.kill(other)
@@ -137,7 +137,7 @@ async def nodes_that_all_wait_for_a_state_help_themselves(run):
     await client.call("payment.create", payment(book.bank, account, 1))
     await check_cluster(cluster)
     left = [set(os.listdir(cluster.data_dir(number))) for number in cluster.nodes]
-    assert not any(one & {"needs-state", "ledger.new", "damaged"} for one in left), left
+    assert not any(one & {"needs-state", "ledger.download", "damaged"} for one in left), left
 
 
 @case(60)

@@ -101,7 +101,7 @@ async def a_ledger_that_no_peer_continues_is_replaced_and_preserved(run):
 @case(90)
 async def a_download_that_does_not_continue_is_deleted(run):
     other, scene = await other_journal(run), await marked_corrupt(run)
-    download = folder(scene.cluster) / "ledger.new"
+    download = folder(scene.cluster) / "ledger.download"
     download.mkdir()
     (download / "1.journal").write_bytes(other.as_from(scene.cluster))
     await check_transferred(run, scene)
@@ -113,12 +113,12 @@ async def a_download_that_does_not_continue_is_deleted(run):
 async def an_offer_that_no_peer_serves_is_dropped_with_its_download(run):
     other, scene = await other_journal(run), await plain(run)
     cluster, own = scene.cluster, folder(scene.cluster)
-    (own / "ledger.new").mkdir()
-    (own / "ledger.new/1.journal").write_bytes(other.as_from(cluster))
+    (own / "ledger.download").mkdir()
+    (own / "ledger.download/1.journal").write_bytes(other.as_from(cluster))
     (own / "offered").write_bytes(sealed(struct.pack("<8sIIQQ", b"paylOFFR", 1, 16, 1, 10**6)))
     cluster.start(VICTIM)
     await victim_logs(cluster, "continuing with the local ledger")
-    assert leftovers(cluster) == ["ledger.new"], "the leader may repeat its offer"
+    assert leftovers(cluster) == ["ledger.download"], "the leader may repeat its offer"
     cluster.start()
     await pay(run, scene, 1)
 

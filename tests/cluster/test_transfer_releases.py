@@ -1,7 +1,7 @@
 """State transfers to and from the programs of earlier releases, and across `cluster upgrade`."""
 from harness import case
-from journal_transfer import check_transferred, leftovers
-from kill_procedures import folder, leave_behind, plain, stop, take_snapshot
+from journal_transfer import check_transferred, kill_in_transfer, leftovers
+from kill_procedures import episode, folder, leave_behind, pay, plain, stop, take_snapshot
 from kill_sweep import DOWN, PEER, VICTIM
 from releases import SECOND, THIRD, release_build
 
@@ -75,3 +75,28 @@ async def a_transfer_keeps_the_level_and_crosses_an_upgrade(run):
     await check_transferred(run, scene)
     assert "into the local ledger" in cluster.log_text(VICTIM)[begin:]
     assert (await cluster.status(VICTIM))["level"] == level > 2
+
+
+@case(200, slow=True)
+async def a_rollback_and_a_later_upgrade_ignore_an_unfinished_transfer(run):
+    old = release_build(THIRD)
+    scene = await plain(run, old)
+    cluster = scene.cluster
+    for is_corrupt in (False, True):  # the replay extends the ledger, or builds a new one
+        cluster.build = run.build
+        if is_corrupt:
+            await episode(run, scene, PEER, DOWN)
+            (folder(cluster) / "damaged").touch()
+        else:
+            await leave_behind(run, scene)
+        await kill_in_transfer(run, cluster, "rename replay")
+        cluster.start(VICTIM, build=old)
+        await cluster.wait_leader(40)
+        await pay(run, scene, 5)
+        await stop(cluster)
+        begin = len(cluster.log_text(VICTIM))
+        await check_transferred(run, scene)
+        log = cluster.log_text(VICTIM)[begin:]
+        assert "stale marker file" in log and "needs a state transfer" not in log, log
+        assert [path.name for path in folder(cluster).glob("ledger*")] == ["ledger"]
+        await stop(cluster)

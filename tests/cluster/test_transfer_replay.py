@@ -1,15 +1,13 @@
 """The replay of a confirmed journal: a crash, a corrupt file and a full disk."""
 import os
 import shutil
-import signal
 import subprocess
 
 from cluster import wait_until
 from harness import Skip, case
-from journal_transfer import check_transferred, leftovers, victim_logs
+from journal_transfer import check_transferred, kill_in_transfer, leftovers, victim_logs
 from kill_procedures import episode, folder, lagging
 from kill_sweep import AGAIN_STATUS, DOWN, PEER, VICTIM
-from preload import preloaded
 
 REPLAYED = "the transferred ledger is intact"
 
@@ -17,15 +15,8 @@ REPLAYED = "the transferred ledger is intact"
 async def killed_in_replay(run):
     """All nodes are down. The victim has written the marker file, and has replayed nothing."""
     scene = await lagging(run)
-    cluster = scene.cluster
-    cluster.start(PEER, DOWN)
-    cluster.start(VICTIM, env={
-        "LD_PRELOAD": preloaded(run, cluster, "tests/cluster/kill_after.c"),
-        "PAYLEDGER_TEST_TRACE": os.path.join(cluster.dir, "trace"),
-        "PAYLEDGER_TEST_UNDER": os.path.realpath(folder(cluster)),
-        "PAYLEDGER_TEST_KILL_AFTER": "rename replay", "PAYLEDGER_TEST_KILL_COUNT": "1"})
-    assert await cluster.wait_exit(VICTIM, 40) == -signal.SIGKILL
-    cluster.kill(PEER, DOWN)
+    await kill_in_transfer(run, scene.cluster, "rename replay")
+    scene.cluster.kill(PEER, DOWN)
     return scene
 
 
@@ -49,7 +40,7 @@ async def the_next_start_finishes_it_without_a_peer(run):
 @case(90, slow=True)
 async def a_corrupt_file_makes_the_ledger_count_as_corrupt(run):
     scene = await killed_in_replay(run)
-    file = folder(scene.cluster) / "ledger.new/1.journal"
+    file = folder(scene.cluster) / "ledger.download/1.journal"
     file.write_bytes(file.read_bytes().replace(b"xxxx", b"xxxy", 1))
     await check_transferred(run, scene)
     log = scene.cluster.log_text(VICTIM)
@@ -86,7 +77,7 @@ async def it_waits_for_disk_space_and_keeps_its_files(run):
         return b"waiting for disk space" in cluster.http(VICTIM, "GET", "/readyz")[2]
     await wait_until("/readyz to name the cause", 30, waits)
     seen = f"/proc/{cluster.nodes[VICTIM].process.pid}/root{own}"
-    assert os.path.exists(f"{seen}/ledger.new/1.journal")
+    assert os.path.exists(f"{seen}/ledger.download/1.journal")
     os.unlink(f"{seen}/balloon")
     await victim_logs(cluster, REPLAYED)
     assert "corrupt" not in cluster.log_text(VICTIM)

@@ -336,8 +336,8 @@ static void copy_take(struct attempt *attempt)
     struct node *node = process->node;
     char dir[JOURNAL_PATH_BYTES];
     char path[JOURNAL_PATH_BYTES];
-    journal_path(node, "", dir);
-    journal_path(node, "data.mdb", path);
+    (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR, datadir_path(node->dir));
+    (void)snprintf(path, sizeof(path), "%s/" COPY_DIR "/data.mdb", datadir_path(node->dir));
     download_discard(&process->fetching->download);
     process->fetching->is_steady = true;
     (void)mkdir(dir, 0700);
