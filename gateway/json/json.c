@@ -416,7 +416,7 @@ static enum code token_scan(struct json_scan *scan, enum want *want)
     return key_scan(scan);
 }
 
-enum code json_check(struct json_scan *scan, struct text text)
+enum code json_check_first(struct json_scan *scan, struct text text, struct text *value)
 {
     assert(scan->bytes_max > 0 && scan->depth_max <= ANSWER_DEPTH_MAX);
     buffer_clear(&scan->spans_memory);
@@ -449,6 +449,17 @@ enum code json_check(struct json_scan *scan, struct text text)
         if (scan->depth == 0) {
             want = WANT_NOTHING;
         }
+    }
+    *value = (struct text){text.data, (size_t)(scan->at - text.data)};
+    return CODE_OK;
+}
+
+enum code json_check(struct json_scan *scan, struct text text)
+{
+    struct text value;
+    const enum code code = json_check_first(scan, text, &value);
+    if (code != CODE_OK) {
+        return code;
     }
     space_skip(scan);
     if (scan->at != scan->end) {

@@ -60,6 +60,8 @@ void json_scan_deinit(struct json_scan *scan);
  * and scan->error_text may say more.
  */
 enum code MUST_CHECK json_check(struct json_scan *scan, struct text text);
+/* Checks only the first value of the text, and returns the text up to its end. Sets no spans. */
+enum code MUST_CHECK json_check_first(struct json_scan *scan, struct text text, struct text *value);
 
 /* ---- writer --------------------------------------------------------------------------------- */
 

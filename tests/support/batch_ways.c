@@ -29,6 +29,7 @@ static void compare(const struct call *a, const struct call *b)
     assert(a->rpc.items_count == b->rpc.items_count);
     assert(a->rpc.refused_count == 0 && b->rpc.refused_count == 0);
     assert(a->rpc.brief == b->rpc.brief);
+    assert(a->rpc.odd_reference == b->rpc.odd_reference);
     assert(a->kind == b->kind && a->read_mode == b->read_mode);
     assert(a->min_seq == b->min_seq);
     assert(!a->request.failed && a->request.size == b->request.size);
