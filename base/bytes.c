@@ -66,14 +66,17 @@ uint32_t read_u32(struct reader *reader)
 u128 reader_varint_long(struct reader *reader, unsigned bits)
 {
     assert(bits == 64 || bits == 128);
-    /* Nine bytes have 63 bits, which always fit. All that is longer or wrong goes the long way. */
-    const size_t short_size = reader_left(reader) < 9 ? reader_left(reader) : 9;
-    uint64_t low = 0;
-    for (size_t i = 0; i < short_size && reader->at[i] != 0 && !reader->failed; i++) {
-        low |= (uint64_t)(reader->at[i] & 0x7f) << (7 * i);
-        if (reader->at[i] < 0x80) {
-            reader->at += i + 1;
-            return low;
+    /* Up to eight bytes are read at once: the length of a loop would be mispredicted. */
+    if (reader_left(reader) >= sizeof(uint64_t) && !reader->failed) {
+        uint64_t word = get_u64(reader->at);
+        const uint64_t ends = ~word & 0x8080808080808080;
+        const unsigned last = (unsigned)__builtin_ctzll(ends | UINT64_C(1) << 63) / 8;
+        if (ends != 0 && reader->at[last] != 0) {
+            reader->at += last + 1;
+            word &= ends ^ (ends - 1);
+            word = (word & 0x007f007f007f007f) | (word & 0x7f007f007f007f00) >> 1;
+            word = (word & 0x00003fff00003fff) | (word & 0x3fff00003fff0000) >> 2;
+            return (word & 0x000000000fffffff) | (word & 0x0fffffff00000000) >> 4;
         }
     }
     const u128 value_max = ~(u128)0 >> (128 - bits);

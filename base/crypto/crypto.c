@@ -1,59 +1,41 @@
 /*
- * Digests by OpenSSL's EVP interface, random bytes by the kernel. A digest that can not be computed
- * is a broken installation, not an operating error: the process stops.
+ * Digests by OpenSSL, random bytes by the kernel. A digest that can not be computed is a broken
+ * installation, not an operating error: the process stops.
+ *
+ * SHA-256 uses the deprecated direct interface. EVP allocates a context for every digest, which
+ * costs more than hashing a payment's metadata.
  */
+#define OPENSSL_SUPPRESS_DEPRECATED
+
 #include "base/crypto/crypto.h"
 
 #include "base/check.h"
 
 #include <errno.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
+#include <openssl/sha.h>
 
 enum { HASHER_STAGED_BYTES = 2048 };
 
+static_assert(DIGEST_BYTES == SHA256_DIGEST_LENGTH, "a digest is a SHA-256");
+
 struct hasher {
-    EVP_MD_CTX *context;
+    SHA256_CTX context;
     /* Short pieces are joined here: OpenSSL is much faster on whole blocks. */
     size_t staged_size;
     uint8_t staged[HASHER_STAGED_BYTES];
 };
 
-/* Fetched once: a look-up in OpenSSL's providers costs more than hashing a small entry. */
-static EVP_MD *sha256;
-static pthread_once_t sha256_once = PTHREAD_ONCE_INIT;
-
-static void sha256_fetch(void)
-{
-    sha256 = EVP_MD_fetch(NULL, "SHA256", NULL);
-}
-
-/* NULL where OpenSSL has no SHA-256. */
-static const EVP_MD *sha256_get(void)
-{
-    int result = pthread_once(&sha256_once, sha256_fetch);
-    assert(result == 0);
-    return sha256;
-}
-
 enum status hasher_open(struct hasher **hasher)
 {
     assert(hasher != NULL);
-    if (sha256_get() == NULL) {
-        return STATUS_TLS;
-    }
     struct hasher *made = malloc(sizeof *made);
     if (made == NULL) {
-        return STATUS_NO_MEMORY;
-    }
-    made->context = EVP_MD_CTX_new();
-    if (made->context == NULL) {
-        free(made);
         return STATUS_NO_MEMORY;
     }
     *hasher = made;
@@ -62,24 +44,20 @@ enum status hasher_open(struct hasher **hasher)
 
 void hasher_close(struct hasher *hasher)
 {
-    if (hasher == NULL) {
-        return;
-    }
-    EVP_MD_CTX_free(hasher->context);
     free(hasher);
 }
 
 void hasher_begin(struct hasher *hasher)
 {
     assert(hasher != NULL);
-    int result = EVP_DigestInit_ex(hasher->context, sha256_get(), NULL);
+    int result = SHA256_Init(&hasher->context);
     assert(result == 1);
     hasher->staged_size = 0;
 }
 
 static void hasher_update(struct hasher *hasher, const void *data, size_t size)
 {
-    int result = EVP_DigestUpdate(hasher->context, data, size);
+    int result = SHA256_Update(&hasher->context, data, size);
     assert(result == 1);
 }
 
@@ -103,11 +81,9 @@ struct digest hasher_end(struct hasher *hasher)
 {
     assert(hasher != NULL);
     struct digest digest;
-    unsigned size = 0;
     hasher_update(hasher, hasher->staged, hasher->staged_size);
-    int result = EVP_DigestFinal_ex(hasher->context, digest.bytes, &size);
+    int result = SHA256_Final(digest.bytes, &hasher->context);
     assert(result == 1);
-    assert(size == DIGEST_BYTES);
     return digest;
 }
 
@@ -115,10 +91,10 @@ struct digest digest_of(const void *data, size_t size)
 {
     assert(data != NULL || size == 0);
     struct digest digest;
-    unsigned size_out = 0;
-    int result = EVP_Digest(data, size, digest.bytes, &size_out, sha256_get(), NULL);
-    assert(result == 1);
-    assert(size_out == DIGEST_BYTES);
+    SHA256_CTX context;
+    const bool done = SHA256_Init(&context) == 1 && SHA256_Update(&context, data, size) == 1 &&
+                      SHA256_Final(digest.bytes, &context) == 1;
+    assert(done);
     return digest;
 }
 

@@ -50,13 +50,12 @@ static bool separates(uint32_t character)
 
 static bool is_trimmed_ascii(struct text text)
 {
-    for (size_t i = 0; i < text.size; i++) {
-        const unsigned char byte = (unsigned char)text.data[i];
-        if (byte < ' ' || byte > '~') {
-            return false;
-        }
+    uint8_t others = 0;
+    for (size_t i = 0; i < text.size; i++) { /* no early exit, so that it is vectorized */
+        others |= (uint8_t)(text.data[i] - ' ') > '~' - ' ';
     }
-    return text.size == 0 || (text.data[0] != ' ' && text.data[text.size - 1] != ' ');
+    return others == 0 &&
+           (text.size == 0 || (text.data[0] != ' ' && text.data[text.size - 1] != ' '));
 }
 
 struct text plain_form(struct text text, char room[PLAIN_FORM_ROOM])

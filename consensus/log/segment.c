@@ -30,6 +30,7 @@ enum {
     HEAD_TYPE_AT = 8,
     HEAD_SIZE_AT = 12,
     HEAD_BYTES = 16,
+    SUM_STEP_BYTES = 8,
     SUM_POLYNOMIAL = 0x04c11db7,
 };
 
@@ -40,7 +41,8 @@ struct scan {
     size_t size;
     size_t at;  /* where the next batch begins */
     size_t end; /* of the batch that was judged last; 0 unless its header is whole */
-    uint32_t sums[UINT8_MAX + 1];
+    /* [n][byte] is the checksum of that byte followed by n zero bytes. */
+    uint32_t sums[SUM_STEP_BYTES][UINT8_MAX + 1];
 };
 
 static void sums_init(struct scan *scan)
@@ -50,7 +52,13 @@ static void sums_init(struct scan *scan)
         for (int bit = 0; bit < 8; bit++) {
             sum = (sum << 1) ^ (sum >> 31 != 0 ? SUM_POLYNOMIAL : 0U);
         }
-        scan->sums[i] = sum;
+        scan->sums[0][i] = sum;
+    }
+    for (size_t zeros = 1; zeros < SUM_STEP_BYTES; zeros++) {
+        for (uint32_t i = 0; i <= UINT8_MAX; i++) {
+            const uint32_t sum = scan->sums[zeros - 1][i];
+            scan->sums[zeros][i] = (sum << 8) ^ scan->sums[0][sum >> 24];
+        }
     }
 }
 
@@ -58,8 +66,15 @@ static uint32_t sum_of(const struct scan *scan, size_t from, size_t to)
 {
     assert(from <= to && to <= scan->size);
     uint32_t sum = 0;
+    for (; to - from >= SUM_STEP_BYTES; from += SUM_STEP_BYTES) {
+        const uint64_t word = get_u64(scan->bytes + from) ^ __builtin_bswap32(sum);
+        sum = 0;
+        for (size_t i = 0; i < SUM_STEP_BYTES; i++) {
+            sum ^= scan->sums[SUM_STEP_BYTES - 1 - i][(uint8_t)(word >> 8 * i)];
+        }
+    }
     for (size_t i = from; i < to; i++) {
-        sum = (sum << 8) ^ scan->sums[(sum >> 24) ^ scan->bytes[i]];
+        sum = (sum << 8) ^ scan->sums[0][(sum >> 24) ^ scan->bytes[i]];
     }
     return sum;
 }

@@ -46,7 +46,8 @@ static bool upcoming_add(struct store_txn *txn, struct upcoming *upcoming, struc
     return true;
 }
 
-static void warm_by_name(struct ledger *ledger, const struct upcoming *upcoming)
+static __attribute__((flatten)) void warm_by_name(struct ledger *ledger,
+                                                  const struct upcoming *upcoming)
 {
     struct map *overlay = &ledger->overlay.maps[TABLE_ACCOUNTS];
     uint64_t numbers[WARM_ACCOUNTS];
@@ -103,13 +104,15 @@ uint32_t warm_items(const struct ledger *ledger, struct reader ahead)
     upcoming.count = 0;
     upcoming.ids = NULL;
     uint32_t commands = 0;
+    uint32_t warmed = 0;
     struct entry_item item;
     while (upcoming.count < WARM_ACCOUNTS && entry_item_read(&ahead, &item) == STATUS_OK &&
            item.kind == ENTRY_ITEM_COMMAND && upcoming_add(ledger->txn, &upcoming, &ahead)) {
         commands++;
-    }
-    for (uint32_t i = 0; i < upcoming.count; i++) {
-        store_warm_account(ledger->txn, upcoming.accounts[i].number);
+        /* Between the commands, because a processor may drop prefetches that come in a burst. */
+        for (; warmed < upcoming.count; warmed++) {
+            store_warm_account(ledger->txn, upcoming.accounts[warmed].number);
+        }
     }
     return commands > 0 ? commands : WARM_ACCOUNTS;
 }

@@ -1,7 +1,7 @@
 /*
  * The form of commands (docs/internals/formats.md). Decoding checks everything that needs no ledger
  * state, so that damaged or forged bytes stop here; the gateway has checked the same before, with
- * better messages.
+ * better messages. The functions that every payment passes several times are flattened.
  */
 #include "ledger/model/command.h"
 
@@ -226,7 +226,7 @@ static void payment_base_write(struct buffer *out, const struct payment *payment
     }
 }
 
-void payment_write(struct buffer *out, const struct payment *payment)
+__attribute__((flatten)) void payment_write(struct buffer *out, const struct payment *payment)
 {
     payment_base_write(out, payment);
     if (payment_has_extras(payment)) {
@@ -367,7 +367,7 @@ static enum status payment_base_read(struct reader *reader, struct payment *paym
     return STATUS_OK;
 }
 
-enum status payment_read(struct reader *reader, struct payment *payment)
+__attribute__((flatten)) enum status payment_read(struct reader *reader, struct payment *payment)
 {
     uint8_t options = 0;
     const enum status status = payment_base_read(reader, payment, &options);
@@ -380,7 +380,8 @@ enum status payment_read(struct reader *reader, struct payment *payment)
     return payment->kind == KIND_RAISE ? STATUS_INVALID : STATUS_OK;
 }
 
-const uint8_t *payment_accounts_peek(struct reader *reader, struct ref accounts[2])
+__attribute__((flatten)) const uint8_t *payment_accounts_peek(struct reader *reader,
+                                                              struct ref accounts[2])
 {
     enum { HEAD_BYTES = sizeof(struct uuid) + 2, FLAGS_AT = sizeof(struct uuid) };
     const uint8_t first = read_u8(reader);
@@ -477,6 +478,24 @@ enum status command_read(struct reader *reader, struct command *command, struct 
         *form = (struct text){.data = (const char *)begin, .size = (size_t)(reader->at - begin)};
     }
     return STATUS_OK;
+}
+
+struct text command_metadata_peek(struct text form)
+{
+    struct reader reader = reader_of(form.data, form.size);
+    struct command command;
+    const uint8_t first = read_u8(&reader);
+    enum status status = STATUS_INVALID;
+    if (command_kind_of(first) != COMMAND_PAYMENT) {
+        reader = reader_of(form.data, form.size);
+        status = command_read(&reader, &command, NULL);
+    } else if (sender_read(&reader, first, &command.sender)) {
+        uint8_t options = 0;
+        command.kind = COMMAND_PAYMENT;
+        status = payment_head_read(&reader, &command.payment, &options);
+    }
+    const struct text *metadata = status == STATUS_OK ? command_metadata(&command) : NULL;
+    return metadata != NULL ? *metadata : TEXT("");
 }
 
 bool command_has_odd_reference(const struct command *command)

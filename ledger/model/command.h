@@ -543,6 +543,8 @@ enum status MUST_CHECK payment_read(struct reader *reader, struct payment *payme
  * then stands behind it. Returns the bytes of its id, or NULL if it is not a payment in short form.
  */
 const uint8_t *payment_accounts_peek(struct reader *reader, struct ref accounts[2]);
+/* The metadata in a command's form, or an empty text. A payment's legs are not read or checked. */
+struct text command_metadata_peek(struct text form);
 
 /* The side and the overdraft of an account, for its view. */
 void terms_write(struct buffer *out, bool debit_normal, enum overdraft_kind kind, u128 limit);

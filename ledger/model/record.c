@@ -159,7 +159,8 @@ static void side_write(struct buffer *out, uint64_t seq, const struct entry_side
     out->size = (size_t)(at - out->data);
 }
 
-void record_write(struct buffer *out, struct text form, const struct decision *decision)
+__attribute__((flatten)) void record_write(struct buffer *out, struct text form,
+                                           const struct decision *decision)
 {
     assert(out != NULL && decision != NULL);
     assert(form.size > 0 && form.size <= FORM_BYTES_MAX);
@@ -465,19 +466,15 @@ struct text record_erased(struct text record, char room[RECORD_BYTES_MAX])
     enum { GROWTH = DIGEST_BYTES - SALT_BYTES, REST_AT = SALT_AT + SALT_BYTES };
     struct reader reader = reader_of(record.data, record.size);
     struct decision decision;
-    struct command command;
     struct text form;
     if (!record_is_readable(record) || record.size > RECORD_BYTES_MAX - GROWTH ||
         !record_head_read(&reader, SEQ_MAX, &decision, &form)) {
         return record;
     }
-    reader = reader_of(form.data, form.size);
-    const struct text *text =
-        command_read(&reader, &command, NULL) == STATUS_OK ? command_metadata(&command) : NULL;
-    if (text == NULL || metadata_is_erased(*text)) {
+    const struct text metadata = command_metadata_peek(form);
+    if (metadata.size == 0) {
         return record;
     }
-    const struct text metadata = *text;
     const struct digest hash = metadata_hash(decision.salt.bytes, metadata);
     memcpy(room, record.data, SALT_AT);
     room[MORE_AT] ^= METADATA_FORMS;

@@ -36,8 +36,9 @@ bool record_metadata_take(const struct decision *decision, struct command *comma
 bool record_is_readable(struct text record);
 
 /*
- * The erased form of a readable record, written to `room`. Any other record, also a corrupt one, is
- * returned unchanged. Two copies of a record are the same if their erased forms are.
+ * The erased form of a readable record, written to `room`. Any other record, also one that is
+ * corrupt before its legs, is returned unchanged. Two copies of a record are the same if their
+ * erased forms are.
  */
 struct text record_erased(struct text record, char room[RECORD_BYTES_MAX]);
 

@@ -218,7 +218,8 @@ static uint64_t number_get(const uint8_t **at, unsigned flags)
     return (flags & ROW_WIDE_NUMBERS) != 0 ? get_u64(from) : get_u32(from);
 }
 
-size_t account_row_write(uint8_t row[ACCOUNT_ROW_BYTES_MAX], const struct account *account)
+__attribute__((flatten)) size_t account_row_write(uint8_t row[ACCOUNT_ROW_BYTES_MAX],
+                                                  const struct account *account)
 {
     assert(account->id_size >= 1 && account->id_size <= ACCOUNT_ID_BYTES_MAX);
     assert(account->currency >= 1 && account->currency <= CURRENCIES_MAX);
@@ -271,7 +272,8 @@ static void amounts_decode(const uint8_t *at, unsigned flags, struct account *ac
     account->overdraft_limit = (flags & ROW_LIMIT) != 0 ? get_u128(at) : 0;
 }
 
-void account_row_decode(struct text row, uint64_t number, struct account *account)
+__attribute__((flatten)) void account_row_decode(struct text row, uint64_t number,
+                                                 struct account *account)
 {
     const uint8_t *begin = (const uint8_t *)row.data;
     const unsigned flags = row_flags(row);

@@ -16,7 +16,6 @@ static struct text key_of_uuid(const struct uuid *id)
 
 bool state_account_number(struct view *view, struct text id, uint64_t *number)
 {
-    assert(account_id_valid(id));
     return view_get(view, TABLE_ACCOUNT_IDS, id, number);
 }
 

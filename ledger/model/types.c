@@ -34,20 +34,19 @@ static bool uuid_read(struct text text, struct uuid *uuid)
     }
     struct uuid parsed;
     const char *at = text.data;
+    int all = 0; /* negative after any invalid character */
+#pragma GCC unroll 16
     for (size_t i = 0; i < sizeof(parsed.bytes); i++) {
-        if (uuid_dash_before(i)) {
-            if (*at != '-') {
-                return false;
-            }
-            at++;
-        }
-        const int high = hex_value(at[0]);
-        const int low = hex_value(at[1]);
-        if (high < 0 || low < 0) {
+        if (uuid_dash_before(i) && *at++ != '-') {
             return false;
         }
-        parsed.bytes[i] = (uint8_t)(high * 16 + low);
+        const int byte = hex_value(at[0]) * 16 | hex_value(at[1]);
+        all |= byte;
+        parsed.bytes[i] = (uint8_t)byte;
         at += 2;
+    }
+    if (all < 0) {
+        return false;
     }
     assert(at == text.data + text.size);
     *uuid = parsed;
@@ -80,13 +79,9 @@ bool uuid_span(struct text prefix, struct uuid *first, struct uuid *last)
 bool uuid_valid(const struct uuid *uuid)
 {
     assert(uuid != NULL);
-    uint8_t all_or = 0;
-    uint8_t all_and = 0xff;
-    for (size_t i = 0; i < sizeof(uuid->bytes); i++) {
-        all_or |= uuid->bytes[i];
-        all_and &= uuid->bytes[i];
-    }
-    return all_or != 0 && all_and != 0xff;
+    const uint64_t first = get_u64(uuid->bytes);
+    const uint64_t second = get_u64(uuid->bytes + sizeof(first));
+    return (first | second) != 0 && (first & second) != UINT64_MAX;
 }
 
 void uuid_format(const struct uuid *uuid, char text[UUID_TEXT_BYTES])
@@ -94,6 +89,7 @@ void uuid_format(const struct uuid *uuid, char text[UUID_TEXT_BYTES])
     assert(uuid != NULL && text != NULL);
     static const char digits[] = "0123456789abcdef";
     char *at = text;
+#pragma GCC unroll 16
     for (size_t i = 0; i < sizeof(uuid->bytes); i++) {
         if (uuid_dash_before(i)) {
             *at++ = '-';
@@ -134,8 +130,14 @@ bool account_id_valid(struct text id)
         return false;
     }
     uint8_t all = 1;
-    for (size_t i = 0; i < id.size; i++) {
-        all &= account_id_bytes[(uint8_t)id.data[i]];
+    const uint8_t *at = (const uint8_t *)id.data;
+    size_t left = id.size;
+    for (; left >= 4; left -= 4, at += 4) {
+        all &= account_id_bytes[at[0]] & account_id_bytes[at[1]] & account_id_bytes[at[2]] &
+               account_id_bytes[at[3]];
+    }
+    for (; left > 0; left--, at++) {
+        all &= account_id_bytes[*at];
     }
     return all != 0;
 }

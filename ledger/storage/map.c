@@ -110,14 +110,16 @@ static uint32_t slot_find(const struct map *map, uint32_t hash, const void *key,
             continue;
         }
         const struct map_node *node = node_at(map, map->slots[at].node);
-        if (node->key_size == key_size && memcmp(node->key, key, key_size) == 0) {
+        if (node->key_size == key_size &&
+            (key_size == sizeof(uint64_t) ? get_u64(node->key) == get_u64(key)
+                                          : memcmp(node->key, key, key_size) == 0)) {
             break;
         }
     }
     return at;
 }
 
-void *map_find(const struct map *map, const void *key, size_t key_size)
+__attribute__((flatten)) void *map_find(const struct map *map, const void *key, size_t key_size)
 {
     if (map->count == 0 || key_size > map->key_bytes_max) {
         return NULL;

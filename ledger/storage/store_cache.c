@@ -283,7 +283,7 @@ enum status store_account_currency(struct store_txn *txn, uint64_t number, uint3
 
 enum status store_account_number(struct store_txn *txn, struct text id, uint64_t *number)
 {
-    assert(account_id_valid(id) && number != NULL);
+    assert(number != NULL);
     const bool is_write = txn == &txn->store->write;
     struct cache *cache = &txn->store->accounts;
     if (is_write) {
@@ -294,6 +294,7 @@ enum status store_account_number(struct store_txn *txn, struct text id, uint64_t
             return STATUS_OK;
         }
     }
+    assert(account_id_valid(id)); /* an id that the cache knows is valid */
     const enum status status =
         store_get_number(txn, TABLE_ACCOUNT_IDS, store_text_value(id), number);
     if (status == STATUS_OK && is_write) {

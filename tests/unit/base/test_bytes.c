@@ -102,6 +102,23 @@ static void test_varints_have_one_form(void **state)
     expect_varint(max128, sizeof max128, false, 0, true);
 }
 
+static void test_varints_before_other_bytes(void **state)
+{
+    (void)state;
+    for (unsigned bits = 1; bits <= 64; bits++) {
+        const uint64_t value = UINT64_C(0xd5a3c96e1b7f482d) >> (64 - bits);
+        uint8_t bytes[32];
+        uint8_t *end = put_varint(bytes, value);
+        memset(end, bits % 2 == 0 ? 0xff : 0x01, (size_t)(bytes + sizeof bytes - end));
+        struct reader reader = reader_of(bytes, sizeof bytes);
+        assert_true(read_varint(&reader) == value && reader.at == end && !reader.failed);
+        end[-1] |= 0x80; /* a longer form of the same value */
+        end[0] = 0;
+        reader = reader_of(bytes, sizeof bytes);
+        assert_true(read_varint(&reader) == 0 && reader.failed);
+    }
+}
+
 static void test_varints_come_back_at_random(void **state)
 {
     (void)state;
@@ -263,6 +280,7 @@ int main(void)
         cmocka_unit_test(test_a_failed_reader_stays_failed_and_ends),
         cmocka_unit_test(test_an_empty_reader_reads_nothing),
         cmocka_unit_test(test_varints_have_one_form),
+        cmocka_unit_test(test_varints_before_other_bytes),
         cmocka_unit_test(test_varints_come_back_at_random),
         cmocka_unit_test(test_texts_are_bounded),
         cmocka_unit_test(test_texts_compare_by_bytes),
