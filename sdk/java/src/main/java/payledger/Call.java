@@ -6,7 +6,6 @@ import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import payledger.model.ErrorCode;
 import payledger.model.ErrorData;
 import payledger.model.RpcError;
@@ -25,15 +24,16 @@ final class Call {
   final boolean warns; // a provisional result gets a warning
   final long started = System.nanoTime();
   final long timeoutMs;
-  /** It completes under the lock, so the application's code never depends on it directly. */
   final CompletableFuture<JsonNode> done = new CompletableFuture<>();
+  /** Callers wait for this. A flight completes it without the lock, which they need next. */
+  final CompletableFuture<Void> released = new CompletableFuture<>();
   boolean follows; // it belongs to a follow loop, so close() ends it
   boolean blocks; // a thread waits for it, and calls Engine.resume afterwards
   boolean woken; // that thread counts in Lane.waking
   boolean once; // it fails after the first attempt
   boolean doubt; // an attempt may have been executed; this is never reset
   RpcError last; // the retryable error of the latest attempt
-  Runnable onEnd = () -> {}; // not a dependent of done, which a waiter may run without the lock
+  Runnable onEnd = () -> {};
   Flight flight; // null while the call is queued
 
   Call(String method, ObjectNode fields, Duration timeout) {
@@ -53,7 +53,8 @@ final class Call {
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException("id must be a UUID: create one with Ids.newId()", e);
     }
-    legs = Stream.of("refund", "capture", "release", "raise").anyMatch(fields::hasNonNull)
+    legs = fields.hasNonNull("refund") || fields.hasNonNull("capture")
+        || fields.hasNonNull("release") || fields.hasNonNull("raise")
         ? FOLLOW_UP_LEGS : Math.max(1, fields.path("legs").size());
     write = !Api.READS.contains(method);
     poll = method.equals("event.list") && fields.path("wait").asBoolean();
@@ -67,6 +68,11 @@ final class Call {
   void end(JsonNode result, LedgerException error) {
     if (error == null ? done.complete(result) : done.completeExceptionally(error)) {
       onEnd.run();
+      if (flight != null && flight.thread == Thread.currentThread()) {
+        flight.settled.add(this);
+      } else {
+        released.complete(null);
+      }
     }
   }
 

@@ -195,7 +195,9 @@ public final class Client extends Api implements AutoCloseable {
         throw new InterruptedException();
       }
       call.blocks = true;
-      engine.start(call).done.get();
+      engine.start(call).released.get();
+      call.done.get();
+      return outcome(call, type, mode); // before resume(), so that a next payment is in time
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       engine.abort(call, "aborted", "the thread was interrupted");
@@ -209,7 +211,7 @@ public final class Client extends Api implements AutoCloseable {
 
   private <T> CompletableFuture<T> later(
       Call call, Class<T> type, Mode mode, CompletableFuture<T> future, ObjectNode fields) {
-    engine.start(call).done.whenCompleteAsync((json, error) -> {
+    engine.start(call).released.thenRunAsync(() -> {
       try {
         T result = outcome(call, type, mode);
         if (mode == Mode.CONTINUED && advance(call, fields)) {

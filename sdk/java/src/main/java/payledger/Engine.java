@@ -75,17 +75,18 @@ final class Engine {
       lane.queue.remove(call);
       running.remove(call);
       call.woken = call.blocks && lane == payments && lane != plain;
-      lane.waking += call.woken ? 1 : 0;
+      lane.waking.addAndGet(call.woken ? 1 : 0);
     };
     lane.queue.add(call);
     lane.dispatch();
     return call;
   }
 
-  synchronized void resume(Call call) {
-    if (call.woken) {
-      payments.waking--;
-      payments.dispatch();
+  void resume(Call call) {
+    if (call.woken && payments.waking.decrementAndGet() == 0) {
+      synchronized (this) {
+        payments.dispatch();
+      }
     }
   }
 

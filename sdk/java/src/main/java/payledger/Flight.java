@@ -27,10 +27,11 @@ final class Flight {
   private static final long BACKOFF_MS = 50;
   private static final long BACKOFF_MS_MAX = 1_000;
 
+  final Thread thread = Thread.currentThread();
+  final List<Call> settled = new ArrayList<>(); // ended by this thread, and not yet released
   private final Engine engine;
   private final Lane lane;
   private final List<Call> calls;
-  private final Thread thread = Thread.currentThread();
   private final Set<URI> hopeless = new HashSet<>();
   private Attempt attempt; // the request in flight, if any
   private long attemptMs = ATTEMPT_MS;
@@ -68,6 +69,7 @@ final class Flight {
   void run() {
     try {
       for (Client.Retry retry; (retry = exchange()) != null; ) {
+        release();
         if (retry.reason().contains("is a Unix time")) { // follow would wait for this seq in vain
           engine.warn(retry.method() + ": " + retry.reason());
         }
@@ -80,7 +82,14 @@ final class Flight {
       }
     } catch (InterruptedException e) {
       // Every caller has left.
+    } finally {
+      release();
     }
+  }
+
+  private void release() {
+    settled.forEach(call -> call.released.complete(null));
+    settled.clear();
   }
 
   /** Makes one attempt. Returns null if no further one is needed. */
@@ -96,6 +105,7 @@ final class Flight {
       current.body = body(current.id);
       limitMs = Math.max(attemptMs, calls.get(0).poll ? POLL_MS : 0);
     }
+    release(); // the calls that prune() has expired
     var timer = Engine.TIMER.schedule(() -> interrupt(current), limitMs, TimeUnit.MILLISECONDS);
     Failure failure;
     try {

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** Queues calls, limits the requests in flight, and coalesces payments. Engine guards it. */
 final class Lane {
@@ -20,7 +21,7 @@ final class Lane {
   final Deque<List<Call>> halves = new ArrayDeque<>();
   Set<Call> queue = new LinkedHashSet<>();
   /** Threads that have their answer but have not run yet. Their next payments share a batch. */
-  int waking;
+  final AtomicInteger waking = new AtomicInteger();
   private final Engine engine;
   private final int itemsMax;
   private int itemLimit;
@@ -36,7 +37,7 @@ final class Lane {
 
   /** Starts a flight if calls wait and a slot is free. */
   void dispatch() {
-    if (!starting && free > 0 && waking == 0 && !(queue.isEmpty() && halves.isEmpty())) {
+    if (!starting && free > 0 && waking.get() == 0 && !(queue.isEmpty() && halves.isEmpty())) {
       THREADS.execute(this::fly);
       starting = true;
     }
