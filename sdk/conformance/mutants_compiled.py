@@ -8,6 +8,9 @@ MUTANTS = {
          "java-http | Amounts.java | new BigDecimal(text) | "
          "new BigDecimal(text).stripTrailingZeros()")],
     "amounts_are_exact": [
+        ("amounts are sent exactly",
+         "go-http | amount.go | a.units.String() | big.NewInt(a.units.Int64()).String()",
+         'java-http | Params.java | name).toString() | name).longValue() + ""'),
         ("metadata is read exactly", "go-http | json.go | decoder.UseNumber() | ",
          "java-http | Json.java | isExpectedNumberIntToken() | true")],
     "wrappers_return_only_what_is_posted": [
@@ -29,6 +32,12 @@ MUTANTS = {
          "go-http | config.go | MinVersion: | InsecureSkipVerify: true, MinVersion:"),
         ("a bad certificate fails at once", 'go-http | transport.go | name", true | name", false',
          'java-http | Transport.java | name", true | name", false')],
+    "a_lost_answer_is_replayed": [
+        ("a retry has the same bytes",
+         "go-http | flight.go | f.blame(a, failed) | f.blame(a, failed); "
+         'f.calls[0].params = bytes.Replace(f.calls[0].params, []byte(":7}"), []byte(":8}"), 1)',
+         "java-http | Flight.java | writeBytes(call.params) | writeBytes(new String(call.params, "
+         'UTF_8).replace(":7}", call.doubt ? ":8}" : ":7}").getBytes(UTF_8))')],
     "doubt_outlasts_a_revoked_key": [
         ("a later refusal does not settle doubt",
          "go-http | call.go | e.Data.isRecorded(true) | true",
@@ -41,7 +50,10 @@ MUTANTS = {
          "java-http | Call.java | data.recorded() == null | false"),
         ("doubt is sticky",
          "go-http | call.go | c.last = e | c.last, c.doubt = e, e.Data.Recorded == nil",
-         "java-http | Call.java | last = error; | last = error; doubt = data.recorded() == null;")],
+         "java-http | Call.java | last = error; | last = error; doubt = data.recorded() == null;"),
+        ("an unknown method may write",
+         'go-http | call.go | !reads[method] | !reads[method] && method != "payment.newer"',
+         'java-http | Call.java | write = ! | write = !method.equals("payment.newer") && !')],
     "a_recorded_answer_settles_doubt": [
         ("a mismatch settles doubt", 'go-http | call.go | CodeIdempotencyMismatch | ""',
          'java-http | Call.java | ErrorCode.IDEMPOTENCY_MISMATCH | ""')],
@@ -59,7 +71,9 @@ MUTANTS = {
          "java-http | Flight.java | 2_000 | 2_000_000")],
     "retry_after_is_honoured": [
         ("retry_after_ms is waited for", "go-http | flight.go | one.last.retryAfter() | 0",
-         "java-http | Flight.java | Call.retryAfterMs(call.last) | 0")],
+         "java-http | Flight.java | Call.retryAfterMs(call.last) | 0"),
+        ("waits grow", "go-http | flight.go | backoff *= 2 | backoff *= 1",
+         "java-http | Flight.java | 2 * backoffMs | backoffMs")],
     "failover_moves_once_and_not_for_overload": [
         ("overload does not move the client", 'go-http | flight.go | CodeOverloaded | ""',
          'java-http | Flight.java | equals(ErrorCode.OVERLOADED) | equals("")'),
@@ -76,7 +90,12 @@ MUTANTS = {
          "java-http | Client.java | if (!call.ended()) | if (false)"),
         ("an aborted write is unknown", "go-http | client.go | one.leave(false) | "),
         ("four payment requests at most", "go-http | lane.go | RequestsMax = 4 | RequestsMax = 9",
-         "java-http | Engine.java | REQUESTS_MAX = 4 | REQUESTS_MAX = 9")],
+         "java-http | Engine.java | REQUESTS_MAX = 4 | REQUESTS_MAX = 9"),
+        ("a shared request is not cancelled",  # in Java, this mutant only adds a retry
+         "go-http | flight.go | if !shared { | if true {")],
+    "a_caller_that_leaves_a_shared_request_is_in_doubt": [
+        ("a shared request may still be sent", "go-http | flight.go | shared || a.seal() | !shared",
+         "java-http | Flight.java | (shared || attempt.seal()) | !shared")],
     "close_waits_for_calls_and_ends_follow": [
         ("close waits for calls", "go-http | client.go | c.running.Wait() | ",
          "java-http | Engine.java | CompletableFuture::join | CompletableFuture::isDone")],
@@ -84,6 +103,9 @@ MUTANTS = {
         ("64 requests at most", "go-http | lane.go | = 64 | = 65",
          "java-http | Engine.java | = 64 | = 65")],
     "a_rejecting_proxy_fails_at_once": [
+        ("redirects are not followed",
+         "java-http | Transport.java | .executor( | "
+         ".followRedirects(HttpClient.Redirect.ALWAYS).executor("),
         ("errors do not show the key", 'go-http | transport.go | page, "[key]" | page, "$0"',
          'java-http | Transport.java | "[key]" | "$0"')],
     "an_error_page_proves_nothing": [
@@ -108,6 +130,9 @@ MUTANTS = {
     "a_rate_limit_shrinks_the_batches": [
         ("a rate limit shrinks batches", 'go-http | lane.go | == "items" | == "none"',
          'java-http | Flight.java | "items".equals | "none".equals')],
+    "queued_calls_get_the_code_that_holds_them_up": [
+        ("a queued call gets the cause", "go-http | flight.go | ok && | ok && false &&",
+         "java-http | Engine.java | call.last == null && | false &&")],
     "only_unsettled_items_are_resent": [
         ("results must match the items",
          "go-http | lane.go | matches := len(items) == len(f.calls) | "
