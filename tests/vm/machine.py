@@ -18,6 +18,7 @@ from pathlib import Path
 
 HOST, GUEST = "10.9.0.1", "10.9.0.2"
 CLONE_NEWNET = 0x40000000
+SLOW = float(os.environ.get("PAYLEDGER_TEST_SLOW", "1"))  # multiplies the time limits
 # The arm64 kernel has the 16 KiB pages of Apple's processors.
 KERNELS = {"amd64": "linux-image-cloud-amd64", "arm64": "linux-image-arm64-16k"}
 EMULATORS = {"amd64": ["qemu-system-x86_64", "-cpu", "Nehalem"],
@@ -59,9 +60,9 @@ def step(text):
 
 
 def until(what, condition, seconds=300):
-    deadline = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds * SLOW
     while not condition():
-        assert time.monotonic() < deadline, f"not within {seconds} s: {what}"
+        assert time.monotonic() < deadline, f"not within {seconds * SLOW:g} s: {what}"
         time.sleep(1)
 
 
@@ -149,7 +150,7 @@ class Machine(contextlib.ExitStack):
         return process
 
     def reply(self, seconds):
-        deadline, output = time.monotonic() + seconds, b""
+        deadline, output = time.monotonic() + seconds * SLOW, b""
         while b"@@ " not in output or not output.endswith(b"\n"):
             left = max(0, deadline - time.monotonic())
             ready = select.select([self.process.stdout], [], [], left)[0]
