@@ -1,28 +1,30 @@
 import com.sun.management.OperatingSystemMXBean;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import payledger.Client;
 import payledger.Ids;
 import payledger.model.PayParams;
 
-/** One run of bench/clients in Java, with a thread a caller. Prints CPU microseconds per payment. */
+/** The runs of bench/clients in Java, with a thread for each caller. */
 final class Clients {
-  private static final int WARM_UP_RUNS_MAX = 30;
-  private static final int WARM_UP_PAYMENTS = 100_000;
   private static final double COMPILING_SHARE_MAX = 0.1;
 
   private Clients() {}
 
   public static void main(String[] arguments) throws Exception {
-    Client client = Client.builder().nodes(arguments[0]).key("").coalesce(arguments[1].equals("1"))
-        .timeout(Duration.ofMinutes(2)).build();
-    long nanos = (long) (Double.parseDouble(arguments[2]) * 1e9);
-    int callers = Integer.parseInt(arguments[3]);
+    List<Client> clients = Stream.of(false, true).map(coalesce -> Client.builder()
+        .nodes(arguments[0]).key("").coalesce(coalesce).timeout(Duration.ofMinutes(2)).build())
+        .toList();
+    int callers = Integer.parseInt(arguments[1]);
     var system = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
     var compiler = ManagementFactory.getCompilationMXBean();
     ExecutorService threads = Executors.newFixedThreadPool(callers, task -> {
@@ -30,29 +32,29 @@ final class Clients {
       thread.setDaemon(true); // so that a failure ends the program
       return thread;
     });
-    double micros = 0;
-    long total = 0;
-    // The warm-up lasts until the JIT compiler has nearly finished. Its CPU time is included.
-    for (int run = 0, quiet = 0; run <= WARM_UP_RUNS_MAX && quiet < 2; run++) {
-      long compiling = compiler.getTotalCompilationTime();
-      long begin = system.getProcessCpuTime();
+    BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
+    for (String line; (line = input.readLine()) != null; ) {
+      Client client = clients.get(Integer.parseInt(line.split(" ")[0]));
+      long nanos = (long) (Double.parseDouble(line.split(" ")[1]) * 1e9);
+      long compiledMs = compiler.getTotalCompilationTime();
+      long begin = system.getProcessCpuTime(); // it includes the compiler and the collector
       long end = System.nanoTime() + nanos;
       Callable<Long> caller = () -> {
         long paid = 0;
-        for (; System.nanoTime() - end < 0; paid++) {
+        do {
           client.pay(new PayParams().id(Ids.newId()).debit("bank").credit("shop").amount(1));
-        }
+          paid++;
+        } while (System.nanoTime() - end < 0);
         return paid;
       };
       long count = 0;
       for (Future<Long> paid : threads.invokeAll(Collections.nCopies(callers, caller))) {
         count += paid.get();
       }
-      micros = (system.getProcessCpuTime() - begin) / 1e3 / count;
-      compiling = compiler.getTotalCompilationTime() - compiling;
-      total += count;
-      quiet = total >= WARM_UP_PAYMENTS && compiling * 1e6 < COMPILING_SHARE_MAX * nanos ? quiet + 1 : 0;
+      double micros = (system.getProcessCpuTime() - begin) / 1e3 / count;
+      boolean compiling =
+          (compiler.getTotalCompilationTime() - compiledMs) * 1e6 > COMPILING_SHARE_MAX * nanos;
+      System.out.println(micros + (compiling ? " compiling" : ""));
     }
-    System.out.println(micros);
   }
 }

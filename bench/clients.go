@@ -1,4 +1,4 @@
-// One run of bench/clients in Go. Prints the CPU microseconds per payment.
+// The runs of bench/clients in Go.
 package main
 
 import (
@@ -46,11 +46,20 @@ func load(client *payledger.Client, callers int, end time.Time) int64 {
 }
 
 func main() {
-	client := must(payledger.New(payledger.Config{Nodes: os.Args[1:2], Anonymous: true,
-		DisableCoalescing: os.Args[2] == "0"}))
-	length, callers := must(time.ParseDuration(os.Args[3]+"s")), must(strconv.Atoi(os.Args[4]))
-	load(client, callers, time.Now().Add(length)) // warm-up
-	begin := cpuMicroseconds()
-	count := load(client, callers, time.Now().Add(length))
-	fmt.Println((cpuMicroseconds() - begin) / float64(count))
+	var clients [2]*payledger.Client
+	for coalesce := range clients {
+		clients[coalesce] = must(payledger.New(payledger.Config{Nodes: os.Args[1:2], Anonymous: true,
+			DisableCoalescing: coalesce == 0}))
+	}
+	callers := must(strconv.Atoi(os.Args[2]))
+	for {
+		var coalesce int
+		var seconds float64
+		if _, err := fmt.Scanln(&coalesce, &seconds); err != nil {
+			return
+		}
+		begin := cpuMicroseconds()
+		count := load(clients[coalesce], callers, time.Now().Add(time.Duration(seconds*1e9)))
+		fmt.Println((cpuMicroseconds() - begin) / float64(count))
+	}
 }

@@ -1,12 +1,12 @@
-// One run of bench/clients on Node.js. Prints the CPU microseconds per payment.
+// The runs of bench/clients on Node.js.
 import process from 'node:process'
+import { createInterface } from 'node:readline'
 import { Client, newId } from '../sdk/typescript/dist/node.mjs'
 
-const [url, coalesce, seconds, callers] = process.argv.slice(2)
-const client = new Client({ nodes: url, key: '', coalesce: coalesce === '1' })
+const [url, callers] = process.argv.slice(2)
+const clients = [false, true].map((coalesce) => new Client({ nodes: url, key: '', coalesce }))
 
-async function load() {
-  const end = Date.now() + Number(seconds) * 1000
+async function load(client, end) {
   let count = 0
   await Promise.all(Array.from({ length: Number(callers) }, async () => {
     while (Date.now() < end) {
@@ -17,9 +17,10 @@ async function load() {
   return count
 }
 
-await load() // warm-up
-const begin = process.cpuUsage()
-const count = await load()
-const { user, system } = process.cpuUsage(begin)
-process.stdout.write(`${(user + system) / count}\n`)
-await client.close()
+for await (const line of createInterface({ input: process.stdin })) {
+  const [coalesce, seconds] = line.split(' ').map(Number)
+  const begin = process.cpuUsage()
+  const count = await load(clients[coalesce], Date.now() + seconds * 1000)
+  const { user, system } = process.cpuUsage(begin)
+  process.stdout.write(`${(user + system) / count}\n`)
+}
