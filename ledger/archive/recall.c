@@ -13,6 +13,13 @@ static void erased_drop(struct command *command)
     }
 }
 
+void recall_if_seq_drop(struct command *command, uint64_t seq)
+{
+    if (command->kind == COMMAND_PERIOD_SET && command->period_set.if_seq > seq) {
+        command->period_set.has_if_seq = false;
+    }
+}
+
 enum status ledger_recall(struct ledger *ledger, uint64_t seq, recall_use use, void *data)
 {
     struct store_txn *txn = NULL;
@@ -56,6 +63,7 @@ enum status ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text
                  ? store_value(txn, TABLE_GIVEN_IDS, command.rule_end.id, &made)
                  : command_named(txn, &command);
     if (status == STATUS_OK) {
+        recall_if_seq_drop(&command, ledger->written.seq);
         erased_drop(&command);
         use(data, &record.decision, &command);
     }

@@ -23,6 +23,10 @@ enum status MUST_CHECK ledger_recall(struct ledger *ledger, uint64_t seq, recall
 enum status MUST_CHECK ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text record,
                                            recall_use use, void *data);
 
+/* Removes an `if_seq` of period.set that names a record after `seq`, which another history lacks.
+ */
+void recall_if_seq_drop(struct command *command, uint64_t seq);
+
 /* The seq of a hold that was made, and whether it is held, captured, released or expired at the end
  * of this ledger. *changed: it was raised or captured with `keep`. Any thread. STATUS_CORRUPT,
  * STATUS_IO. */

@@ -77,6 +77,29 @@ bool missing_payment(struct missing *missing, const struct uuid *id, const struc
     return answer != NULL;
 }
 
+bool missing_has_record(struct missing *missing, uint64_t seq, int64_t time_ns, bool *has)
+{
+    char time[TIME_TEXT_BYTES];
+    time_format(time_ns, time);
+    /* The cluster would wait for a seq that it has not reached, so its last seq comes first. */
+    struct json_writer writer = missing_question(missing, "event.list");
+    json_field_string(&writer, "order", "newest");
+    json_field_unsigned(&writer, "limit", 1);
+    const struct value *page = value_member(missing_answer(missing, &writer), "result");
+    int64_t last = 0;
+    *has = false;
+    if (page == NULL || !value_integer(value_member(page, "seq"), &last) || (uint64_t)last < seq) {
+        return page != NULL;
+    }
+    writer = missing_question(missing, "event.list");
+    json_field_unsigned(&writer, "from", seq - 1);
+    json_field_unsigned(&writer, "limit", 1);
+    page = value_member(missing_answer(missing, &writer), "result");
+    *has =
+        text_equal(missing_text(value_first(value_member(page, "events")), "time"), text_of(time));
+    return page != NULL;
+}
+
 /* Asks for the page at the cursor, and moves the cursor on. NULL: an error was told. */
 static const struct value *page_next(struct missing *missing, struct json_writer *question,
                                      char cursor[CURSOR_BYTES])

@@ -135,27 +135,17 @@ static bool has_expired(struct missing *missing, const struct payment *capture, 
     return answer != NULL;
 }
 
-static bool is_detached(const struct buffer *detached, const struct uuid *hold)
-{
-    const struct uuid *list = (const void *)detached->data;
-    bool found = false;
-    for (size_t i = 0; i < detached->size / sizeof(*list) && !found; i++) {
-        found = uuid_equal(&list[i], hold);
-    }
-    return found;
-}
-
-bool missing_capture_detach(struct missing *missing, struct buffer *detached,
+bool missing_capture_detach(struct missing *missing, struct detached *detached,
                             struct buffer *dropped, uint64_t seq, struct payment *payment)
 {
-    const char *kind = payment_kinds[payment->kind].name;
-    bool expired = payment->all_captures && is_detached(detached, &payment->original);
+    bool expired = false;
     if (payment->kind == KIND_CAPTURE && !has_expired(missing, payment, &expired)) {
         return false;
     }
     if (!expired) {
         return true;
     }
+    const bool added = detached_add(detached, payment);
     struct dropped_legs own = {.payment = payment->id};
     uint32_t count = 0;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
@@ -168,8 +158,7 @@ bool missing_capture_detach(struct missing *missing, struct buffer *detached,
     if (own.legs != 0) {
         write_bytes(dropped, &own, sizeof(own));
     }
-    write_bytes(detached, &payment->original, sizeof(payment->original));
-    if (detached->failed || dropped->failed) {
+    if (!added || dropped->failed) {
         (void)fprintf(stderr, "payledgerd: not enough memory to track the expired holds\n");
         return false;
     }
@@ -178,12 +167,11 @@ bool missing_capture_detach(struct missing *missing, struct buffer *detached,
     payment->legs_count = count;
     payment->short_form = count == 1;
     payment->has_amounts = false;
-    payment->force = false;
     char id[UUID_TEXT_BYTES];
     uuid_format(&payment->id, id);
     (void)fprintf(stderr,
-                  "payledgerd: seq %llu: the hold of %s %s has expired in the cluster: the "
-                  "%s comes back as a plain payment with the same id\n",
-                  (unsigned long long)seq, kind, id, kind);
+                  "payledgerd: seq %llu: the hold of capture %s has expired in the cluster: the "
+                  "capture comes back as a plain payment with the same id\n",
+                  (unsigned long long)seq, id);
     return true;
 }

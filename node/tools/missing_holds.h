@@ -4,7 +4,7 @@
 
 #include "ledger/ledger.h"
 #include "ledger/model/command.h"
-#include "node/tools/missing_internal.h"
+#include "node/tools/missing_refunds.h"
 
 enum comes_back {
     BACK_AS_ASKED,
@@ -24,11 +24,11 @@ enum status MUST_CHECK missing_hold(struct ledger *ledger, uint64_t common,
 
 /*
  * Turns the capture of a hold that has expired in the cluster into a plain payment with the same id
- * and the captured amounts. `detached` remembers these holds between calls, and a later refund with
- * all_captures of one becomes a plain payment too. Legs of 0 are removed, and noted in `dropped`
- * for missing_amounts_fix. Leaves any other payment as it is. False: an error was printed.
+ * and the captured amounts, and adds it to `detached`. Legs of 0 are removed, and noted in
+ * `dropped` for missing_amounts_fix. Leaves any other payment as it is. False: an error was
+ * printed.
  */
-bool missing_capture_detach(struct missing *missing, struct buffer *detached,
+bool missing_capture_detach(struct missing *missing, struct detached *detached,
                             struct buffer *dropped, uint64_t seq, struct payment *payment);
 
 /* Lengthens a hold that comes back as BACK_LASTING, if it is short. */

@@ -37,6 +37,9 @@ struct text missing_text(const struct value *object, const char *name);
  * False: an error was printed. */
 bool missing_payment(struct missing *missing, const struct uuid *id, const struct value **payment);
 
+/* *has: whether the cluster has a record with this seq and time. False: an error was printed. */
+bool missing_has_record(struct missing *missing, uint64_t seq, int64_t time_ns, bool *has);
+
 /* Passes each event of the cluster after seq `from` to `take`, which must send no request. `types`
  * ends with NULL. False: an error was printed. */
 bool missing_events(struct missing *missing, uint64_t from, const char *const *types,

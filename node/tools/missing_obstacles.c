@@ -48,7 +48,7 @@ struct live_rule {
     struct own_name id, debit, credit, currency;
     u128 max;
     uint64_t seq;
-    bool has_period, has_approvers, has_tier, exempt_forced;
+    bool has_period, has_approvers, has_tier, exempt_forced, restores;
     struct own_name tier;
     bool was_ended; /* in the old ledger */
     bool is_lifted;
@@ -191,6 +191,7 @@ static void rule_take(struct live_rule *rule, const struct value *row)
     rule->has_period = !text_equal(missing_text(row, "per"), text_of(period_names[PERIOD_PAYMENT]));
     rule->has_approvers = value_member(row, "approvers") != NULL;
     rule->exempt_forced = value_member(row, "exempt_forced") != NULL;
+    rule->restores = value_member(row, "restores") != NULL;
     rule->has_tier = value_member(row, "tier") != NULL;
     name_take(&rule->tier, row, "tier");
     for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
@@ -458,7 +459,7 @@ static const struct terms *terms_of_tier(struct obstacles *obstacles, const stru
  * new payments have taken that room, or the account had another tier.
  */
 static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
-                            const struct payment *payment)
+                            const struct payment *payment, bool was_held)
 {
     const struct live_rule *rule = &obstacles->rules[index];
     bool rejects = false;
@@ -483,7 +484,7 @@ static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
         if (usage != NULL) {
             usage->sum += leg->amount;
             sum = usage->sum;
-            rejects = rejects ||
+            rejects = rejects || (was_held && !rule->restores) ||
                       (rule->seq <= obstacles->common && (rule->was_ended || usage->has_new ||
                                                           (terms != NULL && terms->is_retiered)));
         }
@@ -492,7 +493,7 @@ static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
     return rejects;
 }
 
-bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, bool approved)
+bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, bool was_held)
 {
     struct passage passage = {.obstacles = obstacles, .payment = payment};
     if (payment_releases(payment) || since_is_back(obstacles->since, &payment->id)) {
@@ -514,8 +515,8 @@ bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, 
     }
     for (uint32_t i = 0; i < obstacles->rules_count && payment->kind != KIND_CAPTURE; i++) {
         struct live_rule *rule = &obstacles->rules[i];
-        if (!rule->is_lifted && rule_may_reject(obstacles, i, payment) &&
-            !(approved && rule->has_approvers) && is_due(&passage)) {
+        if (!rule->is_lifted && rule_may_reject(obstacles, i, payment, was_held) &&
+            !(payment->step == STEP_APPROVE && rule->has_approvers) && is_due(&passage)) {
             rule->is_lifted = true;
             (void)printf("{\"method\":\"rule.end\",\"params\":{\"id\":\"%.*s\"}}\n", rule->id.size,
                          rule->id.bytes);

@@ -18,8 +18,9 @@ void obstacles_close(struct obstacles *obstacles);
 /* Takes note of a lost command that is not a payment. Commands come in the order of their seqs. */
 bool obstacles_note(struct obstacles *obstacles, const struct command *command);
 
-/* Writes the requests that must precede this payment. An approved payment may wait again. */
-bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, bool approved);
+/* Writes the requests that must precede this payment. An approved payment may wait again.
+ * `was_held`: it replaces the capture of a hold, which the cluster's rules have counted already. */
+bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, bool was_held);
 
 /* Writes the requests that put everything back. Returns how many requests this module wrote. */
 uint64_t obstacles_restore(struct obstacles *obstacles);

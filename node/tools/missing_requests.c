@@ -37,9 +37,9 @@ struct requests {
     uint64_t written, left_out, alike;
     struct since since;
     struct obstacles *obstacles;
-    struct buffer waited;   /* struct waited_refund */
-    struct buffer dropped;  /* for missing_amounts_fix */
-    struct buffer detached; /* for missing_capture_detach */
+    struct buffer waited;  /* struct waited_refund */
+    struct buffer dropped; /* for missing_amounts_fix */
+    struct detached detached;
 };
 
 struct waited_refund {
@@ -115,7 +115,9 @@ static void change_tell(struct requests *requests, uint64_t seq, const struct co
 {
     buffer_clear(&requests->request);
     struct json_writer writer = json_writer_of(&requests->request);
-    command_request_write(&writer, command);
+    struct command again = *command;
+    recall_if_seq_drop(&again, requests->common);
+    command_request_write(&writer, &again);
     (void)fprintf(stderr,
                   "payledgerd: seq %llu: an update of an existing object is left out. If it still "
                   "applies, send it after the payments: %.*s\n",
@@ -174,10 +176,11 @@ static bool could_grow(struct requests *requests, const struct payment *refund)
     return !emptied;
 }
 
-static void together_add(struct requests *requests, uint64_t seq, const struct command *command)
+static void together_add(void *data, uint64_t seq, const struct command *command)
 {
-    const bool approved = command->payment.step == STEP_APPROVE;
-    if (!obstacles_lift(requests->obstacles, &command->payment, approved)) {
+    struct requests *requests = data;
+    const bool was_held = detached_is_newest(&requests->detached, &command->payment.id);
+    if (!obstacles_lift(requests->obstacles, &command->payment, was_held)) {
         requests->failed = true;
     }
     struct command again = in_time(command);
@@ -271,7 +274,10 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
         return;
     }
     since_tell(requests, seq, &command->payment);
-    together_add(requests, seq, &again);
+    if (!detached_charge(&requests->detached, requests->missing, seq, &again, together_add,
+                         requests)) {
+        requests->failed = true;
+    }
 }
 
 /*
@@ -386,6 +392,45 @@ static void expiry_use(struct requests *requests, const struct command *command)
     }
 }
 
+/* The payment's own client may have sent it again since, with the text that was erased. */
+static void erased_use(void *data, const struct decision *decision, const struct command *command)
+{
+    struct requests *requests = data;
+    struct command erasure = {.kind = COMMAND_METADATA_ERASE};
+    const struct value *there = NULL;
+    int64_t seq = 0;
+    if (command->kind != COMMAND_PAYMENT || !code_recorded(decision->code)) {
+        return;
+    }
+    if (!missing_payment(requests->missing, &command->payment.id, &there)) {
+        requests->failed = true;
+    } else if (there != NULL && value_member(there, "metadata") != NULL &&
+               value_integer(value_member(there, "seq"), &seq) &&
+               time_parse(missing_text(there, "time"), &erasure.metadata_erase.record_ns)) {
+        erasure.metadata_erase.record = (uint64_t)seq;
+        command_print(requests, &erasure);
+    }
+}
+
+/*
+ * The cluster can have records after `common`, which is found by payments and openings alone. A
+ * lost record comes back without its erased metadata, and under another seq.
+ */
+static void erasure_use(struct requests *requests, const struct command *command)
+{
+    const struct metadata_erase *erase = &command->metadata_erase;
+    bool has = erase->record <= requests->common;
+    if (!has && !missing_has_record(requests->missing, erase->record, erase->record_ns, &has)) {
+        requests->failed = true;
+    } else if (has) {
+        command_print(requests, command);
+    } else {
+        requests->failed =
+            !missing_recall(requests->missing, erase->record, erased_use, requests) ||
+            requests->failed;
+    }
+}
+
 static void write_use(void *data, const struct decision *decision, const struct command *command)
 {
     struct requests *requests = data;
@@ -412,10 +457,7 @@ static void write_use(void *data, const struct decision *decision, const struct 
     } else if (command->kind == COMMAND_PAYMENT) {
         posted_use(requests, decision->seq, command);
     } else if (command->kind == COMMAND_METADATA_ERASE) {
-        /* A lost record comes back without its erased metadata, and under another seq. */
-        if (command->metadata_erase.record <= requests->common) {
-            command_print(requests, command);
-        }
+        erasure_use(requests, command);
     } else if (is_decided_anew(command->kind)) {
         change_tell(requests, decision->seq, command);
     } else {
@@ -430,7 +472,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     buffer_init(&requests.request, MESSAGE_BYTES_MAX);
     buffer_init(&requests.waited, MESSAGE_BYTES_MAX);
     buffer_init(&requests.dropped, MESSAGE_BYTES_MAX);
-    buffer_init(&requests.detached, MESSAGE_BYTES_MAX);
+    detached_init(&requests.detached);
     /* Less than a message, for what is around it. */
     buffer_init(&requests.together, MESSAGE_BYTES_MAX - AROUND_BYTES);
     enum exit_status status = since_read(&requests.since, missing, common, last);
@@ -456,7 +498,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     buffer_deinit(&requests.request);
     buffer_deinit(&requests.waited);
     buffer_deinit(&requests.dropped);
-    buffer_deinit(&requests.detached);
+    detached_deinit(&requests.detached);
     buffer_deinit(&requests.together);
     *written = requests.written;
     return status != EXIT_DONE                        ? status

@@ -191,6 +191,37 @@ async def a_capture_outlives_its_hold(run):
         assert await posted(loss.client, loss.shop) == 7
 
 
+@case(90, slow=True)
+async def refunds_of_an_expired_hold_cannot_be_made_again(run):
+    loss = await Loss.make(run)
+    account = await loss.book.customer(loss.client, 1000)
+    await loss.client.call("payment.create", payment(loss.book.bank, loss.shop, 500))
+    await loss.rule("total", account, 100, "total")  # it has counted the hold already
+    hold = payment(account, loss.shop, 100, hold_seconds=int(slow(3)))
+    await loss.client.call("payment.create", hold)
+    captures = [{"id": new_id(), "capture": hold["id"], "amount": amount, "keep": True}
+                for amount in ("50", "20", "30")]
+    await loss.send(captures[0])
+    await loss.mark()
+    whole = {"refund": hold["id"], "all_captures": True}
+    for one in (*captures[1:], {"id": new_id(), **whole, "amount": "15"},
+                {"id": new_id(), "refund": captures[1]["id"], "amount": "10"},
+                {"id": new_id(), **whole, "amount": "65", "reference": "back", "force": True}):
+        await loss.send(one)
+    new, _ = await loss.restored()
+
+    async def expired():
+        return (await loss.client.call("account.get", {"id": account}))["held"] == "0"
+    await wait_until("the hold to expire", 10, expired)
+    for _ in range(2):
+        assert send(new, loss.requests(new).stdout)[1] == 0
+        await loss.check_posted()
+        assert await posted(loss.client, loss.shop) == 510
+    await loss.client.call("payment.batch", {"mode": "independent", "items": [
+        {"id": new_id(), "refund": one["id"]} for one in captures]})
+    assert await posted(loss.client, loss.shop) == 500, "only 10 were left to refund"
+
+
 @case(60)
 async def a_refund_that_its_hold_limited_does_not_grow(run):
     loss = await Loss.make(run)
@@ -270,7 +301,8 @@ async def a_closed_period_is_reopened_for_its_lost_payments(run):
     await loss.mark()
     for amount, day in ((1, "2024-12-31"), (2, "2024-11-01")):
         await loss.send(payment(payer, loss.shop, amount, effective_at=day + "T12:00:00Z"))
-    await loss.client.call("period.set", {"closed_before": "2025-01-01T00:00:00Z"})
+    await loss.client.call("period.set", {"closed_before": "2025-01-01T00:00:00Z",
+                                          "if_seq": loss.seq + 2})  # the restored ledger lacks it
     new, changes = await loss.restored()
     assert "period.set" in changes and send(new, changes)[1] == 0
     found = loss.requests(new)
