@@ -3,6 +3,7 @@
  * the search copies the text again, so the search goes on until a last page has nothing to erase.
  */
 #include "base/system/clock.h"
+#include "cli/commands/erase_legless.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/point.h"
 
@@ -26,6 +27,7 @@ struct search {
     uint64_t found, erased, not_erasable;
     uint32_t count; /* of the current page */
     struct record_found page[LIST_ITEMS_MAX];
+    struct legless legless; /* empty without --account */
 };
 
 static void text_copy(char *to, size_t size, struct text text)
@@ -86,8 +88,9 @@ static enum client_exit search_select(struct console *console, struct search *se
         return console_usage(console, "--account %.80s: must be an account id or pattern", account);
     }
     search->last_seq = SEQ_MAX;
-    if (account != NULL) {
+    if (account != NULL && strcmp(account, "*") != 0) {
         text_copy(search->account, sizeof(search->account), text_of(account));
+        return legless_read(console, &search->legless);
     }
     return payment != NULL           ? payment_select(console, payment, search)
            : args_has(args, "--seq") ? seq_select(console, search)
@@ -108,6 +111,9 @@ static void event_take(struct search *search, const struct value *event)
         return;
     }
     search->matched++;
+    if (is_payment) {
+        legless_match(&search->legless, member_text(event, "id"));
+    }
     if (member(event, "metadata") != NULL && search->count < LIST_ITEMS_MAX) {
         struct record_found *record = &search->page[search->count++];
         record->seq = seq;
@@ -147,6 +153,21 @@ static enum client_exit page_read(struct console *console, struct search *search
     return CLIENT_DONE;
 }
 
+/* Fills the page with the next refusals without legs that belong to the account. */
+static bool legless_page(struct search *search, size_t *at)
+{
+    const struct legless_refusal *refusal = NULL;
+    search->count = 0;
+    while (search->count < LIST_ITEMS_MAX &&
+           (refusal = legless_next(&search->legless, at)) != NULL) {
+        struct record_found *record = &search->page[search->count++];
+        *record = (struct record_found){.seq = refusal->seq, .type = "payment.refused"};
+        time_format(refusal->time_ns, record->time);
+    }
+    search->found += search->count;
+    return search->count > 0;
+}
+
 /* It never prints the metadata, which would leave a copy in terminals and job logs. */
 static void record_print(struct console *console, const char *state,
                          const struct record_found *record)
@@ -158,14 +179,22 @@ static void record_print(struct console *console, const char *state,
                   state, (long long)record->seq, record->time, record->type);
 }
 
+static void page_print(struct console *console, const struct search *search)
+{
+    for (uint32_t i = 0; i < search->count; i++) {
+        record_print(console, "found", &search->page[i]);
+    }
+}
+
 static enum client_exit records_list(struct console *console, struct search *search)
 {
     enum client_exit end = CLIENT_DONE;
     while (end == CLIENT_DONE && !search->end) {
         end = page_read(console, search);
-        for (uint32_t i = 0; i < search->count; i++) {
-            record_print(console, "found", &search->page[i]);
-        }
+        page_print(console, search);
+    }
+    for (size_t at = 0; end == CLIENT_DONE && legless_page(search, &at);) {
+        page_print(console, search);
     }
     return end;
 }
@@ -288,6 +317,9 @@ static enum client_exit records_erase(struct console *console, struct search *se
         }
         end = page_erase(console, search);
     }
+    for (size_t at = 0; end == CLIENT_DONE && legless_page(search, &at);) {
+        end = page_erase(console, search);
+    }
     return end;
 }
 
@@ -309,31 +341,39 @@ static void summary_print(struct console *console, const struct search *search)
     }
 }
 
-enum client_exit erase_run(struct console *console)
+static enum client_exit search_run(struct console *console, struct search *search)
 {
-    struct search search = {.end = false};
     const bool dry_run = args_has(&console->args, "--dry-run");
     const bool asks = !dry_run && !args_has(&console->args, "--yes");
-    enum client_exit end = search_select(console, &search);
+    enum client_exit end = search_select(console, search);
     if (end == CLIENT_DONE && (dry_run || asks)) {
-        end = records_list(console, &search);
+        end = records_list(console, search);
     }
     if (end != CLIENT_DONE) {
         return end;
     }
-    if (asks && search.found > 0 && !user_confirms(console, search.found)) {
+    if (asks && search->found > 0 && !user_confirms(console, search->found)) {
         (void)console_fail(console, "nothing was erased. Answer y, or pass --yes");
         return CLIENT_REFUSED;
     }
-    if (!dry_run && (!asks || search.found > 0)) {
-        end = records_erase(console, &search);
+    if (!dry_run && (!asks || search->found > 0)) {
+        end = records_erase(console, search);
     }
-    if (end == CLIENT_DONE && search.matched == 0 && !args_has(&console->args, "--to")) {
+    if (end == CLIENT_DONE && search->matched == 0 && !args_has(&console->args, "--to")) {
         (void)console_fail(console, "no record matches. Check the account or seq");
         return CLIENT_REFUSED;
     }
-    if (end == CLIENT_DONE || search.erased > 0) {
-        summary_print(console, &search);
+    if (end == CLIENT_DONE || search->erased > 0) {
+        summary_print(console, search);
     }
-    return end == CLIENT_DONE && search.not_erasable > 0 ? CLIENT_REFUSED : end;
+    return end == CLIENT_DONE && search->not_erasable > 0 ? CLIENT_REFUSED : end;
+}
+
+enum client_exit erase_run(struct console *console)
+{
+    struct search search = {.end = false};
+    legless_init(&search.legless);
+    const enum client_exit end = search_run(console, &search);
+    legless_deinit(&search.legless);
+    return end;
 }

@@ -24,6 +24,31 @@ static enum exit_status failed(enum status status, const char *path, const char 
     return exit_of(status);
 }
 
+void check_uncovered_warn(const char *path, const struct uncovered *uncovered)
+{
+    const struct uncovered_found found = uncovered_find(uncovered);
+    if (found.count > 0) {
+        (void)fprintf(
+            stderr,
+            "payledgerd: warning: %s has erased records that no erasure covers: %llu, the "
+            "first at seq %llu. Unless their erasure is newer than this data, or was "
+            "dropped by a restore, their metadata was lost. Look for it on the other "
+            "nodes and in older backups\n",
+            path, (unsigned long long)found.count, (unsigned long long)found.first);
+    }
+}
+
+static enum status erasures_check(const char *path, struct ledger *ledger)
+{
+    struct uncovered uncovered = {0};
+    const enum status status = uncovered_add_ledger(&uncovered, ledger);
+    if (status == STATUS_OK) {
+        check_uncovered_warn(path, &uncovered);
+    }
+    uncovered_close(&uncovered);
+    return status;
+}
+
 static void rebuilt_show(void *progress, uint64_t seq)
 {
     progress_show(progress, seq);
@@ -146,6 +171,7 @@ static enum exit_status ledger_check(const struct config *config, const struct d
         *position = ledger_written(ledger);
     }
     status = ledger != NULL ? rows_check(ledger) : STATUS_OK;
+    status = ledger != NULL && status == STATUS_OK ? erasures_check(path, ledger) : status;
     if (status == STATUS_CORRUPT) {
         result = failed(status, path, ledger_damage(ledger), error, error_size);
     } else if (status != STATUS_OK) {

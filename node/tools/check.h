@@ -5,6 +5,7 @@
 #ifndef NODE_CHECK_H
 #define NODE_CHECK_H
 
+#include "ledger/archive/uncovered.h"
 #include "ledger/storage/store.h"
 #include "node/datadir/datadir.h"
 
@@ -25,5 +26,8 @@ static inline enum exit_status exit_of(enum status status)
            : status == STATUS_NEWER                             ? EXIT_NEWER
                                                                 : EXIT_DISK;
 }
+
+/* Prints a warning if the ledger or backup at `path` has such records. */
+void check_uncovered_warn(const char *path, const struct uncovered *uncovered);
 
 #endif

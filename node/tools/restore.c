@@ -11,6 +11,7 @@
 #include "node/datadir/directory.h"
 #include "node/tools/backup.h"
 #include "node/tools/backup_files.h"
+#include "node/tools/check.h"
 #include "node/tools/survivor.h"
 
 #include <errno.h>
@@ -35,6 +36,7 @@ struct restore {
     bool stopped; /* before the backup's own end */
     bool is_full; /* the map had no room for the ledger */
     struct progress progress;
+    struct uncovered uncovered;
     enum exit_status status;
 };
 
@@ -106,6 +108,7 @@ static enum exit_status piece_take(struct restore *restore, uint32_t index,
     const bool overlaps = piece->first <= restore->begin.seq;
     archive_skip(piece, restore->begin.seq);
     archive_skip(piece, backup_files_before(&restore->files, index));
+    uncovered_add_piece(&restore->uncovered, piece);
     const uint64_t last = wanted_last(restore, *piece);
     *stopped = last < piece->last;
     struct ledger *ledger = restore->ledger;
@@ -137,6 +140,7 @@ static enum exit_status pieces_take(struct restore *restore)
     struct digest before = restore->begin.digest;
     enum exit_status status = EXIT_DONE;
     bool stopped = false;
+    uncovered_close(&restore->uncovered);
     const enum status begun =
         restore->ledger != NULL ? ledger_replay_begin(restore->ledger) : STATUS_OK;
     if (begun != STATUS_OK) {
@@ -204,6 +208,7 @@ static enum exit_status later_file_print(struct restore *restore, uint32_t index
     }
     archive_skip(&piece, restore->end.seq);
     archive_skip(&piece, backup_files_before(&restore->files, index));
+    uncovered_add_piece(&restore->uncovered, &piece);
     struct reader records = reader_of(piece.records.data, piece.records.size);
     for (uint64_t seq = piece.first; seq <= piece.last; seq++) {
         const struct text record = read_text(&records, RECORD_BYTES_MAX);
@@ -355,7 +360,11 @@ static enum exit_status restore_end(struct restore *restore, const char *error)
 {
     if (restore->status != EXIT_DONE) {
         (void)fprintf(stderr, "payledgerd: %s\n", error);
+    } else {
+        uncovered_trim(&restore->uncovered, restore->end.seq);
+        check_uncovered_warn(restore->files.path, &restore->uncovered);
     }
+    uncovered_close(&restore->uncovered);
     backup_files_close(&restore->files);
     return restore->status;
 }

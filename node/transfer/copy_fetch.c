@@ -151,6 +151,9 @@ static void journal_receive(struct fetch *fetch, struct reader *from)
         fetch_no_room(fetch, fetch->download.needed_bytes);
         return;
     case DOWNLOAD_AGAIN:
+        if (fetch->download.awaits_erasures) {
+            fetch->next_peer = (uint32_t)(node_peer(fetch->node, fetch->peer) - fetch->node->peers);
+        }
         fetch->given_at_ms = clock_monotonic_ms(fetch->node->clock);
         break;
     case DOWNLOAD_NEWER:

@@ -30,6 +30,8 @@ static void start_over(struct download *download, struct position base)
     download->base = base;
     download->end = base;
     download->files = 0;
+    download->awaits_erasures = false;
+    uncovered_close(&download->uncovered);
 }
 
 void download_discard(struct download *download)
@@ -46,10 +48,11 @@ static void files_trim(struct download *download, uint64_t seq)
         struct archive_piece piece;
         if (stored_read(download, download->files, &piece) && piece.last <= seq) {
             download->end = (struct position){.seq = piece.last, .digest = piece.digest};
-            return;
+            break;
         }
         journal_file_remove(download->node, download->files);
     }
+    uncovered_trim(&download->uncovered, download->end.seq);
 }
 
 void download_open(struct download *download, struct node *node,
@@ -75,6 +78,11 @@ void download_open(struct download *download, struct node *node,
         download->files++;
     }
     files_trim(download, SEQ_MAX);
+    struct archive_piece piece;
+    for (uint64_t number = 1; number <= download->files && stored_read(download, number, &piece);
+         number++) {
+        uncovered_add_piece(&download->uncovered, &piece);
+    }
     log_info(PART, "resuming the state transfer after seq %llu",
              (unsigned long long)download->end.seq);
 }
@@ -82,6 +90,7 @@ void download_open(struct download *download, struct node *node,
 void download_close(struct download *download)
 {
     buffer_deinit(&download->bytes);
+    uncovered_close(&download->uncovered);
 }
 
 static enum download_result expect(struct download *download, enum download_part part, size_t size)
@@ -105,7 +114,7 @@ struct journal_request download_request(struct download *download, bool wants_fo
         .long_seq =
             options->previous_records == 0 ? UINT64_MAX : base_seq + options->previous_records,
         /* Every peer, the leader included, is heard before the ledger counts as diverged. */
-        .wants_follower = wants_follower && download->differing == 0};
+        .wants_follower = wants_follower && download->differing == 0 && download->suspected == 0};
     download->target = (struct position){0};
     (void)expect(download, DOWNLOAD_TARGET, REPLAY_TARGET_BYTES);
     return download->request;
@@ -151,13 +160,42 @@ static enum download_result mismatch(struct download *download, uint32_t peer)
     return DOWNLOAD_AGAIN;
 }
 
+/*
+ * The digest does not show whether the sender has dropped metadata that nobody erased. The sender
+ * is first asked for its newer records, because it may have applied erasures while it was sending.
+ * Any remaining records are fetched again from another peer. They are accepted if that peer has no
+ * more of them, or if no peer does better: a restore to an earlier point leaves them on all nodes.
+ */
+static enum download_result erasures_check(struct download *download, uint32_t peer)
+{
+    const struct uncovered_found found = uncovered_find(&download->uncovered);
+    const uint32_t bit = 1U << (node_peer(download->node, peer) - download->node->peers);
+    download->awaits_erasures = found.count > 0 && !download->awaits_erasures;
+    if (found.count == 0 || download->awaits_erasures) {
+        return found.count == 0 ? DOWNLOAD_COMPLETE : DOWNLOAD_AGAIN;
+    }
+    const bool accepts =
+        (download->suspected & bit) != 0 || found.count <= download->suspected_count;
+    log_warn(PART,
+             "node %u sent erased records that no erasure covers: count=%llu first_seq=%llu. %s",
+             peer, (unsigned long long)found.count, (unsigned long long)found.first,
+             accepts ? "No peer has sent fewer: accepting them" : "Trying the other peers");
+    if (accepts) {
+        return DOWNLOAD_COMPLETE;
+    }
+    download->suspected |= bit;
+    download->suspected_count = found.count;
+    files_trim(download, found.first - 1);
+    return DOWNLOAD_AGAIN;
+}
+
 static enum download_result next_file(struct download *download, uint32_t peer)
 {
     if (download->end.seq < download->target.seq) {
         return expect(download, DOWNLOAD_SIZE, 4);
     }
     return is_at(&download->end, download->target.seq, &download->target.digest)
-               ? DOWNLOAD_COMPLETE
+               ? erasures_check(download, peer)
                : mismatch(download, peer);
 }
 
@@ -200,6 +238,7 @@ static enum download_result file_take(struct download *download, uint32_t peer)
         download->needed_bytes = needed < INT64_MAX ? (uint64_t)needed : INT64_MAX;
         return DOWNLOAD_FULL;
     }
+    uncovered_add_piece(&download->uncovered, &piece);
     download->files++;
     download->end = (struct position){.seq = piece.last, .digest = piece.digest};
     return next_file(download, peer);

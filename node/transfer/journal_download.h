@@ -6,6 +6,7 @@
 #ifndef NODE_JOURNAL_DOWNLOAD_H
 #define NODE_JOURNAL_DOWNLOAD_H
 
+#include "ledger/archive/uncovered.h"
 #include "node/state/internal.h"
 #include "node/transfer/journal_send.h"
 
@@ -29,6 +30,12 @@ struct download {
     struct position end;  /* the seq and digest after them */
     bool was_restarted;   /* a resumed download did not continue, and was deleted */
     uint32_t differing;   /* a bit for each of node->peers whose records do not continue `base` */
+
+    /* Erased records in the files that no erasure covers. */
+    struct uncovered uncovered;
+    bool awaits_erasures;     /* the next request should go to the same peer again */
+    uint32_t suspected;       /* a bit for each of node->peers that has sent such records */
+    uint64_t suspected_count; /* how many the last of these peers has sent */
 
     /* The current response. */
     struct journal_request request;

@@ -21,9 +21,11 @@ from missing_tool import missing, send
 from releases import release_build
 from restricted_users import key_of, logged_in, pushed_until, uid, user_params
 from rollback import copied, put_all_back, rest
+from state_transfer import caught_up
 
 ARCHIVE_HEAD_BYTES, ARCHIVE_TAIL_BYTES = 64, 64
 HAS_FURTHER_FLAGS, READABLE = 128, 4
+UNCOVERED = "erased records that no erasure covers"
 
 
 def secret(name):
@@ -112,13 +114,18 @@ async def the_command_selects_asks_and_reports(run):
     for arguments in (("--account", "nobody"), ("--seq", 999), ("--payment", "order 9")):
         erase(cluster, "--yes", *arguments, status=REFUSED)
     await client.call("user.create", user_params("otto", role="operate"))
-    assert "not_allowed" in erase(cluster, "--account", "ada", "--yes", status=REFUSED,
-                                  env={"PAYLEDGER_KEY": key_of("otto")}).stderr
+    for arguments in (("erase", "--account", "ada", "--yes"), ("period", "close", "2024-01"),
+                      ("call", "currency.create", '{"code":"USD","scale":2}')):
+        done = pay_tool(cluster, *arguments, status=REFUSED, env={"PAYLEDGER_KEY": key_of("otto")})
+        assert re.search("requires the role admin.*not_allowed", done.stdout + done.stderr), done
     assert await readable(client) == before
 
     erase(cluster, "--account", "ada", "--to", seqs[0], stdin="y\n")
     assert await readable(client) == seqs[1:]
     assert "(erased)" in pay_tool(cluster, "account", "get", "ada").stdout
+    for number, text in ((0, "(erased)"), (1, '{"name":"MARKER-1"}')):
+        shown = pay_tool(cluster, "payment", "get", f"order {number}").stdout
+        assert shown.splitlines()[-1].replace('": "', '":"') == f"metadata: {text}", shown
     erase(cluster, "--payment", "order 2", "--yes")
     erase(cluster, "--seq", seqs[3], "--yes")
     assert await readable(client) == [seqs[1], seqs[4]]
@@ -136,6 +143,33 @@ async def the_command_selects_asks_and_reports(run):
     await client.refused("account.update", {**late, "if_seq": 1}, "changed_meanwhile")
     again = await client.call("account.update", late)
     assert again["metadata"] == secret("open") and "metadata_erased" not in again, again
+
+
+@case(60)
+async def refusals_without_legs_belong_to_the_accounts_of_their_original(run):
+    cluster, client = await books(run, nodes=1)
+    await client.call("account.open", {"id": "ada", "currency": "EUR"})
+
+    async def refused(number, **params):
+        await client.refused("payment.create",
+                             {"id": uid(number), "metadata": secret(number), **params})
+    await refused(10, capture=uid(1))  # before its hold
+    for number, credit in ((1, "ada"), (2, "shop")):
+        await client.call("payment.create",
+                          payment("bank", credit, 9, id=uid(number), hold_seconds=900))
+    await client.call("payment.batch", {"mode": "atomic", "items": [
+        payment("bank", "ada", 1, id=uid(3)), payment("shop", "bank", 1)]})
+    await refused(11, refund=uid(1))
+    await refused(12, capture=uid(1), amounts=["1", "2"])
+    await refused(13, refund=uid(11))
+    await refused(14, release=uid(3))
+    before = await readable(client)
+    await refused(15, refund=uid(2))
+    await refused(16, refund=uid(99))
+    assert "5 found" in erase(cluster, "--account", "ada", "--dry-run").stdout
+    assert "5 erased" in erase(cluster, "--account", "ada", stdin="y\n").stdout
+    assert await readable(client) == [before[-1] + 1, before[-1] + 2]
+    assert "2 erased" in erase(cluster, "--account", "*", "--yes").stdout
 
 
 @case(90, slow=True)
@@ -185,11 +219,49 @@ async def backups_from_before_and_after_restore_alike(run):
                            "--until-seq", str(first["seq"]), check=True)
         later = [json.loads(one) for one in done.stdout.splitlines() if one.startswith("{")]
         assert later == [{"method": "metadata.erase", "params": erasure(first)}], done
-        assert where(done.stdout) == early
+        assert where(done.stdout) == early and UNCOVERED not in done.stderr, done
         for copy, seqs in ((whole, []), (part, expected)):
-            copy.daemon("check", "--config", copy.config, "--node", "1", "--full", check=True)
+            done = copy.daemon("check", "--config", copy.config, "--node", "1", "--full",
+                               check=True)
+            assert (UNCOVERED in done.stderr) == (copy is part and backup is after), done
             copy.start()
             assert await readable(await run.client(copy, await copy.wait_leader())) == seqs
+
+
+async def joined_beside(run, sound):
+    """Node 3 joins a follower that has an erased record without an erasure, and a leader that has
+    the record readable if it is `sound`. Returns the record's seq and the cluster."""
+    old, client = await books(run, nodes=1)
+    paid = await client.call("payment.create", payment("bank", "shop", 1, metadata=secret(1)))
+    before, after = Backup(old), Backup(old)
+    after.dir += "-after"
+    await before.reach(1, paid["seq"])
+    await after.reach(1, (await client.call("metadata.erase", erasure(paid)))["seq"])
+    new = prepared(run, nodes=3)
+    for number, backup in ((1, after), (2, before if sound else after)):
+        backup.restore(new, "--until-seq", str(paid["seq"]), numbers=[number])
+        new.start(number)
+    await new.wait_leader()
+    await new.lead(2)
+    new.daemon("join", "--config", new.config, "--node", "3", check=True)
+    new.start(3)
+    await caught_up(new, 3, 60)
+    return paid["seq"], new
+
+
+@case(120, slow=True)
+async def a_state_transfer_prefers_the_peer_that_has_the_metadata(run):
+    seq, cluster = await joined_beside(run, sound=True)
+    assert await readable(await run.client(cluster, 3)) == [seq]
+    backup = Backup(cluster)
+    backup.add(1)
+    assert f"{UNCOVERED}: 1, the first at seq {seq}." in backup.check().stderr
+
+
+@case(120, slow=True)
+async def a_state_transfer_accepts_what_a_restore_left_on_all_nodes(run):
+    _, cluster = await joined_beside(run, sound=False)
+    assert await readable(await run.client(cluster, 3)) == []
 
 
 @case(90)
@@ -210,6 +282,22 @@ async def missing_repeats_erasures_and_leaves_erased_metadata_out(run):
     assert send(cluster, done.stdout, check=False) == (3, 1)
     assert await readable(client) == []
     assert (await client.call("payment.get", {"id": uid(1)}))["status"] == "posted"
+
+
+@case(90)
+async def missing_erases_the_last_common_record_and_a_payment_that_was_sent_again(run):
+    cluster, client = await books(run, nodes=1)
+    await client.call("account.update", {"id": "shop", "metadata": secret(1)})
+    client, then = await copied(run, cluster)
+    lost = payment("bank", "shop", 7, metadata=secret(2))
+    await client.settled("payment.create", lost)
+    erase(cluster, "--account", "shop", "--yes")
+    folder = await put_all_back(cluster, then)
+    client = await run.client(cluster)
+    await client.settled("payment.create", lost)
+    assert len(await readable(client)) == 2
+    send(cluster, missing(cluster, folder, 1, check=True).stdout, check=False)
+    assert await readable(client) == []
 
 
 @case(60)
