@@ -9,7 +9,7 @@ import tempfile
 from argparse import Namespace
 from datetime import datetime, timedelta
 from html import escape
-from typing import Iterator
+from typing import IO
 
 from payledger import Client, format_amount
 
@@ -46,7 +46,8 @@ def identification(account: str, iban: str | None) -> str:
     return f"<IBAN>{iban}</IBAN>"
 
 
-def document(client: Client, options: Namespace) -> Iterator[str]:
+def document(client: Client, options: Namespace, body: IO[str]) -> str:
+    """Writes the entries to `body`, and returns the text that precedes them."""
     def amount(credit: int, what: str) -> str:
         if abs(credit) >= 10 ** DIGITS_MAX:
             raise Failure(f"camt.053 cannot hold {what}: it has more than {DIGITS_MAX} digits",
@@ -75,37 +76,42 @@ def document(client: Client, options: Namespace) -> Iterator[str]:
     read = client.account.statement
     statement = (read(id=name, effective_from=start, effective_before=next_month)
                  if options.effective else read(id=name, from_=start, to=end))
+    # The same statement keeps its id, so that an importer can detect a repeat.
+    identity, balances, closed = hashlib.sha256(), "", False
+    holder = identification(name, options.iban)
     for number, page in enumerate(statement.pages()):
         if number == 0:
-            # The same statement keeps its id, so that an importer can detect a repeat.
             version = f"effective {start} {page['seq']}" if options.effective else page["seq"]
-            if options.effective and page.get("provisional"):
+            closed = options.effective and not page.get("provisional")
+            if closed:  # its payments identify it, because it may have been reopened in between
+                version = f"closed {start} {page['opening']}"
+            elif options.effective:
                 log(f"warning: {first:%Y-%m} is still open, so the statement can change")
-            elif options.effective:  # a closed month has the same lines at every later seq
-                version = f"closed {start} {page['opening']} {page['closing']}"
-            id_ = hashlib.sha256(f"{name} {first} {version}".encode()).hexdigest()[:32]
-            yield HEAD.format(id=id_, now=now, start=local(start, zone), until=until,
-                              currency=currency, account=identification(name, options.iban))
-            yield BALANCE.format("OPBD", amount(sign * page["opening"], "the opening balance"),
-                                 first)
-            yield BALANCE.format("CLBD", amount(sign * page["closing"], "the closing balance"),
-                                 until[:10])
+            identity.update(f"{name} {first} {version}".encode())
+            balances = (
+                BALANCE.format("OPBD", amount(sign * page["opening"], "the opening balance"), first)
+                + BALANCE.format("CLBD", amount(sign * page["closing"], "the closing balance"),
+                                 until[:10]))
         for line in page["lines"]:
+            if closed:
+                identity.update(f" {line['payment']} {line['time']}".encode())
             fallback = line.get("original_reference", "") if options.original_reference else ""
             reference = escape(masked(line.get("reference", fallback)), quote=False)
-            yield ENTRY.format(
+            body.write(ENTRY.format(
                 amount=amount(line["credits"] - line["debits"], f"payment {line['payment']}"),
                 day=local(line["time"], zone)[:10], id=line["payment"].replace("-", ""),
                 value_day=local(line.get("effective_at", line["time"]), zone)[:10],
                 kind=line.get("kind", "payment"),
-                details=DETAILS.format(reference) if reference else "")
-    yield "</Stmt>\n</BkToCstmrStmt>\n</Document>\n"
+                details=DETAILS.format(reference) if reference else ""))
+    body.write("</Stmt>\n</BkToCstmrStmt>\n</Document>\n")
+    return HEAD.format(id=identity.hexdigest()[:32], now=now, start=local(start, zone), until=until,
+                       currency=currency, account=holder) + balances
 
 
 def run(client: Client, options: Namespace) -> int:
     # Any line can be one that the format cannot hold, and then nothing must be written.
     with tempfile.TemporaryFile("w+", encoding="utf-8") as spill:
-        spill.writelines(document(client, options))
+        sys.stdout.write(document(client, options, spill))
         spill.seek(0)
         shutil.copyfileobj(spill, sys.stdout)
     return 0

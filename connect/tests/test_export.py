@@ -186,6 +186,13 @@ class Quick(ExportCase):
         pay(self.client, "late", "bank", 7)
         self.assertEqual((done.err, export("--effective")[1].findtext(".//{*}MsgId")),
                          ("", root.findtext(".//{*}MsgId")))
+        self.client.period.set(closed_before="2099-06-01T00:00:00Z",
+                               if_seq=self.client.period.get()["changed_seq"])
+        for debit, credit in (("bank", "late"), ("late", "bank")):
+            pay(self.client, debit, credit, 3, effective_at="2099-06-15T00:00:00Z")
+        self.client.period.set(closed_before="2099-07-01T00:00:00Z")
+        self.assertNotEqual(export("--effective")[1].findtext(".//{*}MsgId"),
+                            root.findtext(".//{*}MsgId"))
 
     def test_camt053_is_valid_by_the_iso_schema(self):
         if not SCHEMA.exists():
