@@ -89,10 +89,10 @@ struct invocation {
     struct config config;      /* loaded for the commands that take --config */
 };
 
-/* payledgerd help, or --help anywhere. */
+/* payledgerd help [COMMAND], or --help anywhere. */
 static bool asks_for_help(int argc, char **argv)
 {
-    bool asks = argc == 2 && strcmp(argv[1], "help") == 0;
+    bool asks = strcmp(argv[1], "help") == 0;
     for (int i = 1; i < argc; i++) {
         asks = asks || strcmp(argv[i], "--help") == 0;
     }

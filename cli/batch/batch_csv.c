@@ -159,6 +159,11 @@ static enum status cell_amount(struct batch_parser *parser, struct text amount,
     return status;
 }
 
+static bool effective_read(const struct batch_parser *parser, struct text text, int64_t *time_ns)
+{
+    return zone_time_read(&parser->options->zone, parser->options->zoned, text, time_ns);
+}
+
 static enum status values_check(struct batch_parser *parser, const struct text values[COLUMN_COUNT])
 {
     for (int column = COLUMN_DEBIT; column <= COLUMN_CREDIT; column++) {
@@ -167,12 +172,17 @@ static enum status values_check(struct batch_parser *parser, const struct text v
                               batch_shown(values[column]), values[column].data);
         }
     }
-    for (int column = COLUMN_VALID_UNTIL; column <= COLUMN_EFFECTIVE_AT; column++) {
-        int64_t ignored_ns = 0;
-        if (values[column].size > 0 && !time_read(values[column], &ignored_ns)) {
-            return batch_fail(parser, "%s '%.*s': must be " TIME_FORMS, batch_column_names[column],
-                              batch_shown(values[column]), values[column].data);
-        }
+    const struct text until = values[COLUMN_VALID_UNTIL];
+    const struct text effective = values[COLUMN_EFFECTIVE_AT];
+    int64_t ignored_ns = 0;
+    if (until.size > 0 && !time_read(until, &ignored_ns)) {
+        return batch_fail(parser, "valid_until '%.*s': must be " TIME_FORMS, batch_shown(until),
+                          until.data);
+    }
+    if (effective.size > 0 && !effective_read(parser, effective, &ignored_ns)) {
+        return batch_fail(
+            parser, "effective_at '%.*s': must be a date like 2026-12-31, or a time " TIME_FORMS,
+            batch_shown(effective), effective.data);
     }
     const struct text currency = values[COLUMN_CURRENCY];
     if (!currency_code_valid(currency)) {
@@ -324,7 +334,7 @@ enum status batch_csv_line(struct batch_parser *parser)
     if (time_read(values[COLUMN_VALID_UNTIL], &until_ns)) {
         json_field_time(&writer, "valid_until", until_ns);
     }
-    if (time_read(values[COLUMN_EFFECTIVE_AT], &item.effective_at_ns)) {
+    if (effective_read(parser, values[COLUMN_EFFECTIVE_AT], &item.effective_at_ns)) {
         json_field_time(&writer, "effective_at", item.effective_at_ns);
     }
     json_object_close(&writer);

@@ -16,6 +16,7 @@
 
 #include "base/crypto/crypto.h"
 #include "base/text/amount.h"
+#include "cli/console/zone.h"
 #include "ledger/model/types.h"
 
 struct batch_item {
@@ -82,6 +83,8 @@ struct batch_layout {
 
 struct batch_options {
     struct batch_layout layout;
+    struct zone zone; /* of dates in the column effective_at */
+    bool zoned;       /* the user has named it */
     const char *name; /* for derived ids: no payment has its own; NULL: every payment has */
     /* The scale of a currency; false after a message. */
     bool (*scale)(void *data, struct text currency, uint8_t *scale);

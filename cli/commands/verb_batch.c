@@ -9,6 +9,7 @@
 #include "cli/commands/dry_run.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/escape.h"
+#include "cli/console/point.h"
 #include "cli/console/table.h"
 #include "gateway/json/plain_text.h"
 
@@ -178,7 +179,9 @@ static enum client_exit batch_parse(struct asker *asker, struct batch_file *file
                                     .is_old = name[0] != '\0' ? old_ask : NULL,
                                     .is_prefix = prefix_ask,
                                     .data = asker};
-    if (layout_read(console, &options.layout) != CLIENT_DONE) {
+    options.zoned = args_has(&console->args, "--tz");
+    if (layout_read(console, &options.layout) != CLIENT_DONE ||
+        point_zone(console, &options.zone) != CLIENT_DONE) {
         return CLIENT_USAGE;
     }
     asker->accounts = calloc(ACCOUNTS_KNOWN_MAX, sizeof(*asker->accounts));

@@ -1,6 +1,7 @@
 /* payment get, payment list, holds, waiting: payments, what became of them, and what is held. */
 #include "base/text/amount.h"
 #include "cli/commands/verbs.h"
+#include "cli/console/escape.h"
 #include "cli/console/list.h"
 #include "cli/console/table.h"
 #include "ledger/model/reference.h"
@@ -186,6 +187,18 @@ static enum client_exit followers_print(struct shown *shown, const struct uuid *
     return end;
 }
 
+/* Copies the payment's metadata, with spaces for the line breaks and tabs between its tokens. */
+static void metadata_line(const struct value *payment, struct buffer *out)
+{
+    const struct value *metadata = member(payment, "metadata");
+    const struct text text = metadata != NULL                             ? value_source(metadata)
+                             : member_boolean(payment, "metadata_erased") ? TEXT("(erased)")
+                                                                          : TEXT("");
+    for (size_t i = 0; i < text.size; i++) {
+        write_u8(out, (uint8_t)text.data[i] < ' ' ? ' ' : (uint8_t)text.data[i]);
+    }
+}
+
 enum client_exit payment_get_run(struct console *console)
 {
     struct shown shown = {.console = console};
@@ -223,7 +236,18 @@ enum client_exit payment_get_run(struct console *console)
         char approvals[APPROVALS_TEXT_BYTES];
         (void)fprintf(console->out, "approvals: %s\n", approvals_text(reply.result, approvals));
     }
-    return followers_print(&shown, &id, captured);
+    /* It comes last, so that the lines which scripts read keep their places. */
+    struct buffer metadata;
+    buffer_init(&metadata, METADATA_BYTES_MAX);
+    metadata_line(reply.result, &metadata);
+    end = followers_print(&shown, &id, captured);
+    if (end == CLIENT_DONE && metadata.size > 0) {
+        (void)fputs("metadata: ", console->out);
+        escape_json(console->out, text_in(&metadata));
+        (void)fputc('\n', console->out);
+    }
+    buffer_deinit(&metadata);
+    return end;
 }
 
 /* ---- payment list -------------------------------------------------------------------------- */

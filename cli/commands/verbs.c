@@ -213,6 +213,7 @@ static const struct option batch_options[] = {
     {"--ignore", "NAME", true, "CSV: skip the column with this name"},
     {"--major-units", NULL, false, "CSV: read 2300 as 2300.00, as spreadsheets write it"},
     {"--decimal-mark", ".|,", false, "CSV: the decimal mark; the other one separates thousands"},
+    ZONE_OPTION,
     {"--chunk", "N", false, "payments per request (default 1000)"},
     OPTIONS_END};
 

@@ -114,7 +114,8 @@ void console_refusal(const struct console *console, struct text message, const s
     const struct text account = member_text(data, "account");
     const struct text currency = member_text(data, "currency");
     uint8_t scale = 0;
-    const bool exceeds = text_equal(member_text(data, "code"), TEXT("exceeds_original"));
+    const bool exceeds = text_equal(member_text(data, "code"), TEXT("exceeds_original")) &&
+                         !text_equal(member_text(data, "param"), TEXT("all_captures"));
     const bool funds = text_equal(member_text(data, "code"), TEXT("insufficient_funds"));
     const bool amounts = (exceeds || funds) && scale_known(console, currency, &scale) &&
                          member_amount(data, "available", scale, available)[0] != '\0' &&

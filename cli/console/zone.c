@@ -89,6 +89,22 @@ bool zone_to_utc(const struct zone *zone, int64_t local_ns, int64_t *time_ns)
     return before == after || before_fits != after_fits;
 }
 
+bool zone_time_read(const struct zone *zone, bool zoned, struct text text, int64_t *time_ns)
+{
+    char full[2 * TYPED_BYTES];
+    const bool is_date = text.size == DATE_BYTES;
+    if (time_read(text, time_ns)) {
+        return true;
+    }
+    if (text.size < DATE_BYTES || text.size >= TYPED_BYTES || (!is_date && !zoned) ||
+        memchr(text.data, '\0', text.size) != NULL) {
+        return false;
+    }
+    (void)snprintf(full, sizeof(full), "%.*s%sZ", (int)text.size, text.data,
+                   is_date ? "T00:00:00" : "");
+    return time_read(text_of(full), time_ns) && (zone_to_utc(zone, *time_ns, time_ns) || is_date);
+}
+
 void zone_format(const struct zone *zone, int64_t time_ns, char text[ZONE_TIME_BYTES])
 {
     const int64_t offset_s = offset_at(zone, time_ns / SECOND_NS);

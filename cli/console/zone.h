@@ -32,6 +32,12 @@ bool zone_open(struct zone *zone, const char *name);
  */
 bool zone_to_utc(const struct zone *zone, int64_t local_ns, int64_t *time_ns);
 
+/*
+ * Reads what time_read does, a date as the start of its day, and with `zoned` also a time without
+ * an offset, unless the zone's clocks skip or repeat it.
+ */
+bool zone_time_read(const struct zone *zone, bool zoned, struct text text, int64_t *time_ns);
+
 enum { ZONE_TIME_BYTES = TIME_TEXT_BYTES + 8 };
 
 /* "2026-11-23T11:15:30.201000001+01:00" */

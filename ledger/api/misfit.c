@@ -7,6 +7,9 @@
 #include "ledger/model/codec.h"
 #include "ledger/model/commands.h"
 
+const char MISFIT_NOT_CAPTURED[] = "the hold has not been captured, so there is nothing to refund: "
+                                   "release it if it is still open";
+
 void misfit_write(struct buffer *out, const struct misfit *misfit)
 {
     write_u8(out, misfit->status);
@@ -71,7 +74,7 @@ void misfit_message(const struct outcome *outcome, struct buffer *out)
     } else if (outcome->field != FIELD_REFUND) {
         write_format(out, "it is a %s: only a hold can be captured or released", kind);
     } else if (misfit->kind == KIND_HOLD) {
-        write_format(out, "it is a hold, which posts nothing: release it, or refund its capture");
+        write_format(out, "%s", MISFIT_NOT_CAPTURED);
     } else if (misfit->kind == KIND_PLAIN) {
         write_format(out, "that payment has not been approved: it moved no money");
     } else {

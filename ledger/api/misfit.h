@@ -19,6 +19,9 @@ enum misfit_status { MISFIT_UNKNOWN, MISFIT_TAKEN, MISFIT_REFUSED };
 
 struct outcome;
 
+/* The message for a refund of such a hold. */
+extern const char MISFIT_NOT_CAPTURED[];
+
 static inline bool code_has_misfit(enum code code)
 {
     return code == CODE_ORIGINAL_DIFFERS || code == CODE_HOLD_ENDED;

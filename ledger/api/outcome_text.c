@@ -98,6 +98,12 @@ static const char *const allowed_texts[COMMAND_KINDS] = {
                             "changes require an administrator",
     [COMMAND_KEY_CREATE] = "only an administrator or the user's parent user can create an API key",
     [COMMAND_KEY_END] = "only an administrator or the user's parent user can revoke an API key",
+    [COMMAND_CURRENCY_CREATE] = "creating a currency requires the role admin",
+    [COMMAND_LEVEL_RAISE] = "raising the feature level requires the role operate or admin",
+    [COMMAND_RULE_CREATE] = "creating a rule requires the role admin",
+    [COMMAND_RULE_END] = "ending a rule requires the role admin",
+    [COMMAND_METADATA_ERASE] = "erasing metadata requires the role admin",
+    [COMMAND_PERIOD_SET] = "changing the period settings requires the role admin",
     [COMMAND_ACCESS_SET] = "only an administrator who is authenticated with an API key may do this",
 };
 
@@ -160,6 +166,10 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
     }
     if (code_has_misfit(outcome->code)) {
         misfit_message(outcome, out);
+        return;
+    }
+    if (outcome->code == CODE_EXCEEDS_ORIGINAL && outcome->field == FIELD_ALL_CAPTURES) {
+        write_format(out, "%s", MISFIT_NOT_CAPTURED);
         return;
     }
     if (outcome->code == CODE_EXCEEDS_ORIGINAL && outcome->needed == 0) {

@@ -326,10 +326,14 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
         return false;
     }
     held_fill(payment, &original, held);
-    if (payment->divided) {
-        return total_is_left(view, payment, &original, decision);
+    const bool fits = payment->divided
+                          ? total_is_left(view, payment, &original, decision)
+                          : payment->kind == KIND_RAISE || has_left(payment, &original, decision);
+    if (!fits && decision->code == CODE_EXCEEDS_ORIGINAL && payment->all_captures &&
+        original.followed.status != PAYMENT_CAPTURED && original.followed.capture_seq == 0) {
+        decision->field = FIELD_ALL_CAPTURES;
     }
-    return payment->kind == KIND_RAISE || has_left(payment, &original, decision);
+    return fits;
 }
 
 void original_recall(struct view *view, const struct payment *payment, u128 held[LEGS_MAX])

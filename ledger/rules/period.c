@@ -67,7 +67,9 @@ enum code period_set_decide(struct view *view, const struct command *command,
     const bool reopens = set->has_closed_before &&
                          set->closed_before_ns < settings->closed_before_ns &&
                          !MUTANT("reopened-without-if-seq");
-    if (set->has_if_seq ? settings->changed_seq > set->if_seq : reopens) {
+    /* With a seq that the ledger has not reached, a delayed retry could undo a later change. */
+    if (set->has_if_seq ? settings->changed_seq > set->if_seq || set->if_seq >= decision->seq
+                        : reopens) {
         decision->field = FIELD_IF_SEQ;
         return CODE_CHANGED_MEANWHILE;
     }

@@ -147,3 +147,24 @@ async def all_pages_show_one_state_and_bad_requests_are_named(run):
     far = payment(shop, book.bank, 1, effective_at="2025-06-01T00:00:00Z")
     await user.refused("payment.create", far, "not_allowed", param="effective_at", recorded=False)
     await check_cluster(cluster)
+
+
+@case(60)
+async def a_batch_file_takes_dates_in_a_time_zone(run):
+    cluster = await run.started(nodes=1)
+    client = await run.client(cluster, 1)
+    book = await Book.make(client)
+    shop = await book.customer(client)
+
+    def batch(*times, options=("--tz", "Europe/Berlin")):
+        rows = [f"{book.bank},{shop},1.00,{book.currency},{time},{time}\n" for time in times]
+        return cluster.tool("batch", "-", "--name", "n", *options, "--node", cluster.url(1),
+                            stdin="debit,credit,amount,currency,reference,effective_at\n"
+                            + "".join(rows), check=False)
+    for done in (batch("2024-02-30"), batch("2024-03-31 02:30"), batch("31.12.2024"),
+                 batch("2024-07-01 12:00", options=())):
+        assert "line 2: effective_at" in done.stderr and "must be a date" in done.stderr, done
+    assert batch("2024-12-31", "2024-07-01 12:00", "2024-07-01T12:00:00Z").returncode == 0
+    events = (await client.call("event.list", {"types": ["payment.posted"]}))["events"]
+    assert [one["effective_at"][:16] for one in events] == \
+        ["2024-12-30T23:00", "2024-07-01T10:00", "2024-07-01T12:00"]

@@ -57,6 +57,7 @@ async def help_and_version_are_0(run):
         check_status(done, 0)
         assert name in done.stdout, done.stdout
         check_status(cluster.program(name, "--version"), 0)
+    assert "payledgerd dev [" in cluster.program("payledgerd", "help", "dev").stdout
 
 
 @case()

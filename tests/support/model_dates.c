@@ -17,7 +17,8 @@ void model_run_period(struct model *model, const struct model_command *command, 
     const int64_t before_ns =
         set->has_closed_before ? set->closed_before_ns : now->closed_before_ns;
     const uint64_t window = set->has_window_seconds ? set->window_seconds : now->window_seconds;
-    const bool is_late = set->has_if_seq && set->if_seq < now->changed_seq;
+    const bool is_late =
+        set->has_if_seq && (set->if_seq < now->changed_seq || set->if_seq > model->seq);
     if (before_ns == now->closed_before_ns && window == now->window_seconds) {
         outcome->replayed = true;
     } else if (is_late || (before_ns < now->closed_before_ns && !set->has_if_seq)) {

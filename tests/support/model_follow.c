@@ -217,6 +217,13 @@ static bool check_held(const struct model *model, const struct model_payment *pa
     return model_refuse(outcome, CODE_HOLD_ENDED, payment->follows, 0);
 }
 
+static enum field excess_field(const struct model *model, const struct model_payment *payment,
+                               const struct model_posted *original, enum field field)
+{
+    return payment->all_captures && newest_capture(model, original) == 0 ? FIELD_ALL_CAPTURES
+                                                                         : field;
+}
+
 /* Gives a payment with one total the amounts of its legs. */
 static bool divide(const struct model *model, const struct model_posted *original,
                    struct model_payment *payment, struct model_outcome *outcome)
@@ -231,7 +238,8 @@ static bool divide(const struct model *model, const struct model_posted *origina
         outcome->available = (i128)sum;
         outcome->needed = total;
         outcome->owner = payment->original;
-        return model_refuse(outcome, CODE_EXCEEDS_ORIGINAL, FIELD_AMOUNTS, 0);
+        return model_refuse(outcome, CODE_EXCEEDS_ORIGINAL,
+                            excess_field(model, payment, original, FIELD_AMOUNTS), 0);
     }
     model_divide(total, payment->legs, original->legs_count);
     return true;
@@ -272,13 +280,15 @@ static bool check_left(const struct model *model, const struct model_payment *pa
             outcome->available = (i128)left;
             outcome->needed = amount;
             outcome->owner = payment->original;
-            return model_refuse(outcome, CODE_EXCEEDS_ORIGINAL, FIELD_AMOUNTS, i);
+            return model_refuse(outcome, CODE_EXCEEDS_ORIGINAL,
+                                excess_field(model, payment, original, FIELD_AMOUNTS), i);
         }
     }
     if (sum == 0) {
         outcome->needed = original->legs[0].amount;
         outcome->owner = payment->original;
-        return model_refuse(outcome, CODE_EXCEEDS_ORIGINAL, payment->follows, 0);
+        return model_refuse(outcome, CODE_EXCEEDS_ORIGINAL,
+                            excess_field(model, payment, original, payment->follows), 0);
     }
     return true;
 }

@@ -36,8 +36,8 @@ static void it_says_what_the_original_is(void **state)
     assert_int_equal(ask(make_refund(13, 10, 1)), CODE_OK);
     expect(make_capture(20, 10, 1), "it is a payment: only a hold can be captured or released");
     expect(make_refund(21, 11, 1), "that payment was refused: it moved no money");
-    expect(make_refund(22, 12, 1),
-           "it is a hold, which posts nothing: release it, or refund its capture");
+    expect(make_refund(22, 12, 1), "the hold has not been captured, so there is nothing to refund: "
+                                   "release it if it is still open");
     expect(make_refund(23, 13, 1), "it is a refund: only a payment or a capture can be refunded");
     struct command two = make_refund(24, 10, 1);
     two.payment.short_form = false;

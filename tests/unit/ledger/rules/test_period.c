@@ -93,6 +93,7 @@ static void a_retry_keeps_its_outcome_through_close_and_reopening(void **state)
     EXPECT(ADMIN, close_before(JANUARY), CHANGED_MEANWHILE);
     assert_int_equal(outcome.original.seq, closed_seq);
     EXPECT(ADMIN, reopen(JANUARY, closed_seq - 1), CHANGED_MEANWHILE);
+    EXPECT(ADMIN, reopen(JANUARY, closed_seq + 3), CHANGED_MEANWHILE); /* the next seq */
     EXPECT(ADMIN, reopen(JANUARY, closed_seq), OK);
     EXPECT(ADMIN, late, PERIOD_CLOSED);
     EXPECT(ADMIN, close_before(FEBRUARY), OK);
