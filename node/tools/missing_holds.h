@@ -4,7 +4,7 @@
 
 #include "ledger/ledger.h"
 #include "ledger/model/command.h"
-#include "node/tools/missing_refunds.h"
+#include "node/tools/missing_internal.h"
 
 enum comes_back {
     BACK_AS_ASKED,
@@ -21,6 +21,30 @@ enum comes_back {
 enum status MUST_CHECK missing_hold(struct ledger *ledger, uint64_t common,
                                     const struct payment *payment, enum comes_back *way,
                                     uint64_t *hold_seq);
+
+/*
+ * The captures that come back as plain payments, and what is not refunded of each. Their hold no
+ * longer bounds them together, so each refund is charged to captures that have enough left. The
+ * ledger then refuses to refund the same money again.
+ */
+struct detached {
+    struct buffer captures;
+};
+
+void detached_init(struct detached *detached);
+void detached_deinit(struct detached *detached);
+
+bool detached_is_newest(const struct detached *detached, const struct uuid *id);
+
+typedef void (*detached_use)(void *data, uint64_t seq, const struct command *command);
+
+/*
+ * Passes a lost payment to `use`. A refund that draws on detached captures is passed as one refund
+ * for each of them, and one of the hold for any rest. The first keeps the id and the reference, and
+ * all belong in one atomic batch. False: an error was printed.
+ */
+bool detached_charge(struct detached *detached, struct missing *missing, uint64_t seq,
+                     const struct command *command, detached_use use, void *data);
 
 /*
  * Turns the capture of a hold that has expired in the cluster into a plain payment with the same id

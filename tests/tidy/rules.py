@@ -144,7 +144,6 @@ WITHOUT_TEST = {
     "node/tools/missing_cluster.c": "tests/cluster/test_missing.py",
     "node/tools/missing_requests.c": "tests/cluster/test_missing.py",
     "node/tools/missing_since.c": "tests/cluster/test_missing.py",
-    "node/tools/missing_refunds.c": "tests/cluster/test_missing_obstacles.py",
     "ledger/archive/uncovered.c": "tests/cluster/test_erasure.py",
     "cli/commands/erase_legless.c": "tests/cluster/test_erasure.py",
     "node/tools/missing_holds.c": "tests/cluster/test_missing.py",
