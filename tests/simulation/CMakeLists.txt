@@ -4,18 +4,10 @@ file(GLOB simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 find_library(RAFT_STATIC NAMES libraft.a REQUIRED)
 find_library(LMDB_STATIC NAMES liblmdb.a REQUIRED)
 
-add_executable(payledger-sim ${simulation_sources} ${CMAKE_SOURCE_DIR}/tests/support/model.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_batch.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_dates.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_erasure.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_extras.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_office.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_operator.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_follow.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_rules.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_same.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_sight.c
-               ${CMAKE_SOURCE_DIR}/tests/support/model_users.c)
+set(model_sources model model_approval model_batch model_dates model_erasure model_extras
+    model_follow model_operator model_real model_rules model_same model_sight model_users office)
+list(TRANSFORM model_sources REPLACE ".+" "${CMAKE_SOURCE_DIR}/tests/support/\\0.c")
+add_executable(payledger-sim ${simulation_sources} ${model_sources})
 target_compile_options(payledger-sim PRIVATE ${PAYLEDGER_TEST_WARNINGS})
 # Whole: the linker comes here before the first call of LMDB, and would take the shared one instead.
 target_link_libraries(payledger-sim PRIVATE

@@ -4,7 +4,7 @@
 #include "gateway/methods/params.h"
 #include "tests/simulation/door.h"
 #include "tests/simulation/erasures.h"
-#include "tests/support/model_office.h"
+#include "tests/support/office.h"
 
 #include <string.h>
 
@@ -20,6 +20,7 @@ static struct {
 void approvals_begin(void)
 {
     begun = true;
+    office_init(&office, 3);
 }
 
 bool approvals_begun(void)
@@ -31,7 +32,7 @@ void approvals_ask(struct process *process, struct dice *dice)
 {
     struct command command =
         opened < OFFICE_OPENING
-            ? office_opening(opened, 3)
+            ? office_opening(&office, opened)
             : office_draw(&office, dice_below(dice, UINT64_MAX), clock_wall_ns(&process->clock));
     struct metadata_erase erase;
     if (opened == OFFICE_OPENING && erasures_draw(dice, &erase)) {
@@ -78,11 +79,13 @@ void approvals_receive(const char *text)
     if (!uuid_parse((struct text){at, strcspn(at, "\"")}, &id)) {
         return;
     }
-    const struct office_payment *one = office_payment(&office, &id);
-    const bool posted = one->known && one->code == CODE_OK && one->wait != PAYMENT_PENDING;
+    const struct model_record *kept = &office.model.records[office_id(&office, &id)];
+    const enum payment_status wait = kept->outcome.wait.status;
+    const bool refused = kept->payment != NULL && kept->outcome.code != CODE_OK;
+    const bool posted = kept->payment != NULL && !refused && wait != PAYMENT_PENDING;
     if ((strstr(text, "\"status\":\"posted\"") != NULL && !posted) ||
-        (strstr(text, "\"status\":\"pending\"") != NULL && one->wait == PAYMENT_PLAIN) ||
-        (strstr(text, "\"recorded\":true") != NULL && (!one->known || one->code == CODE_OK))) {
+        (strstr(text, "\"status\":\"pending\"") != NULL && wait == PAYMENT_PLAIN) ||
+        (strstr(text, "\"recorded\":true") != NULL && !refused)) {
         world_fail("the log says something else than %s", text);
     }
 }
@@ -105,8 +108,8 @@ enum code approvals_logged(const struct command *command, uint64_t seq, int64_t 
                    (int)code);
     }
     for (uint32_t account = OFFICE_SELLER; account <= OFFICE_SHOP; account++) {
-        money[seq][account].posted = office_posted(&office, account);
-        money[seq][account].held = office_held(&office, account);
+        money[seq][account].posted = (int64_t)model_posted(&office.model.books.accounts[account]);
+        money[seq][account].held = (int64_t)model_held(&office.model.books.accounts[account]);
     }
     return code;
 }

@@ -1,5 +1,5 @@
 /*
- * The clients and the judge of scenario "approvals": the office of tests/support/model_office.h in
+ * The clients and the judge of scenario "approvals": the office of tests/support/office.h in
  * the place of the usual ones. Nobody waits for answers there; the office asks again by itself.
  */
 #ifndef TESTS_SIMULATION_APPROVALS_H

@@ -78,7 +78,15 @@ void driver_change(struct driver *driver,
 struct applied driver_apply_entry(struct driver *driver, const struct ledger_entry *entry);
 
 /* Commands with texts that the caller keeps. */
-struct uuid uuid_of(uint64_t number);
+static inline struct uuid uuid_of(uint64_t number)
+{
+    struct uuid id = {.bytes = {0x01, 0x98, 0xd2, 0xc4, 0xa0, 0xf0, 0x7c, 0x3e}};
+    for (uint32_t i = 0; i < sizeof(number); i++) {
+        id.bytes[15 - i] = (uint8_t)(number >> (8 * i));
+    }
+    return id;
+}
+
 struct command make_currency(const char *code, uint8_t scale);
 /* overdraft: -1 for unlimited. */
 struct command make_account(const char *id, const char *currency, bool debit_normal,

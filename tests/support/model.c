@@ -3,34 +3,10 @@
 
 #include "tests/support/check.h"
 
-#include <stdio.h>
 #include <string.h>
-
-enum { NAME_BYTES = 16 };
 
 /* No balance, whatever its sign, has so many minor units. */
 static const i128 balance_end = (i128)1 << 126;
-
-const char *model_account_name(int account)
-{
-    static char names[MODEL_ACCOUNTS][NAME_BYTES];
-    assert_in_range(account, 0, MODEL_ACCOUNTS - 1);
-    (void)snprintf(names[account], NAME_BYTES, "acct:%02d", account % 100);
-    return names[account];
-}
-
-const char *model_currency_name(int currency)
-{
-    static const char *const names[MODEL_CURRENCIES] = {"EUR", "USD", "BIG", "LATE", "NEVER"};
-    return names[currency];
-}
-
-const char *model_reference_name(int reference)
-{
-    static char names[MODEL_REFERENCES][NAME_BYTES];
-    (void)snprintf(names[reference], NAME_BYTES, "ref-%05d", reference % 100000);
-    return names[reference];
-}
 
 void model_init(struct model *model, uint64_t ids_max)
 {
@@ -293,9 +269,10 @@ static void add_row(const struct model_books *books, int account, struct model_o
 static void post(struct model_books *books, const struct model_payment *payment,
                  struct model_outcome *outcome)
 {
+    const bool holds = payment->hold_seconds != 0 || outcome->wait.status == PAYMENT_PENDING;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const struct model_leg *leg = &payment->legs[i];
-        const bool moves = payment->hold_seconds == 0 && payment->follows != FIELD_RELEASE;
+        const bool moves = !holds && payment->follows != FIELD_RELEASE;
         const u128 amount = moves ? leg->amount : 0;
         struct model_currency *currency = &books->currencies[books->accounts[leg->debit].currency];
         books->accounts[leg->debit].debits += amount;
@@ -305,7 +282,7 @@ static void post(struct model_books *books, const struct model_payment *payment,
         currency->debits += amount;
         currency->credits += amount;
     }
-    if (payment->hold_seconds != 0) {
+    if (holds) {
         model_hold(books, payment->legs, payment->legs_count, false);
     }
     if (payment->reference != MODEL_NONE) {
@@ -316,6 +293,14 @@ static void post(struct model_books *books, const struct model_payment *payment,
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         add_row(books, payment->legs[i].debit, outcome);
         add_row(books, payment->legs[i].credit, outcome);
+    }
+}
+
+void model_post_approved(struct model_books *books, const struct model_payment *payment,
+                         struct model_outcome *outcome)
+{
+    if (check_names(books, payment, outcome) && check_frozen(books, payment, outcome)) {
+        post(books, payment, outcome);
     }
 }
 
@@ -359,7 +344,7 @@ static void judge_whole(struct model *model, struct model_books *books, int send
                  (payment->follows == FIELD_CAPTURE || check_limits(books, payment, outcome)) &&
                  model_conditions_met(books, payment, outcome) &&
                  model_rules_allow(model, sender, payment, outcome))) {
-        model_rules_note(model, sender, payment, outcome->time_ns);
+        model_rules_note(model, sender, payment, outcome);
         post(books, payment, outcome);
     }
     if (outcome->code == CODE_INSUFFICIENT_FUNDS || outcome->code == CODE_OVERFLOW) {
@@ -470,6 +455,10 @@ void model_run_payment(struct model *model, const struct model_command *command,
 {
     const struct model_payment *payment = command->payment;
     const struct model_record *kept = &model->records[payment->id];
+    if (command->step != STEP_NONE) {
+        model_run_step(model, command, term, time_ns, outcome);
+        return;
+    }
     if (kept->payment != NULL) {
         outcome->code = model_may(model, command, time_ns);
         if (outcome->code != CODE_OK) {

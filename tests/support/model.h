@@ -68,6 +68,7 @@ struct model_command {
     int metadata; /* 0: not given; else as in model_metadata */
     int tier;     /* 0: not given; else as in model_tier */
     struct metadata_erase erase;
+    enum payment_step step;        /* an approval decision about `payment` */
     struct model_payment *payment; /* kept by the caller for as long as the model lives */
 };
 
@@ -78,6 +79,15 @@ struct model_row {
     i128 available;
     bool has_rest;
     bool unlimited;
+};
+
+/* The approval of a payment. In a set of users, each has the bit 1 + its index. */
+struct model_wait {
+    enum payment_status status; /* PAYMENT_PLAIN: it was never pending */
+    int64_t ends_ns;
+    uint32_t barred, approved;
+    uint32_t rules_count;
+    int rules[MODEL_WAIT_RULES]; /* ids of the rules that it exceeds */
 };
 
 struct model_outcome {
@@ -110,6 +120,7 @@ struct model_outcome {
     int rule;               /* id of the mandate or rule that a refusal names */
     bool rule_live;         /* of the one that the answer shows */
     u128 rule_left;
+    struct model_wait wait;
     struct period_settings period;
 };
 
@@ -153,7 +164,7 @@ struct model_books {
     uint64_t references[MODEL_REFERENCES]; /* 1 + id of the payment that has it; 0: free */
 };
 
-/* A payment that was posted, as the list of all of them has it. */
+/* A payment that was posted or became pending, as the list of all of them has it. */
 struct model_posted {
     uint64_t id;
     enum field follows;
@@ -175,6 +186,7 @@ struct model_record {
     struct model_outcome outcome;
     /* Who sees it; also of items of a batch that is being tried (model_sight.c). */
     int sender;
+    uint32_t sender_key;
     uint64_t accounts;   /* the set of those that it names */
     uint32_t legs_count; /* 0: not all of its accounts were there */
     bool is_hold, is_refundable, has_one_payer;

@@ -298,7 +298,8 @@ bool model_follow_whole(const struct model *model, const struct model_payment *p
 {
     const struct model_record *kept = &model->records[payment->original - 1];
     const struct model_posted *original = model_posted_payment(model, payment->original - 1);
-    if (original == NULL) {
+    const enum payment_status wait = kept->outcome.wait.status;
+    if (original == NULL || wait == PAYMENT_PENDING || payment_turned_down(wait)) {
         return model_refuse(outcome,
                             kept->payment == NULL ? CODE_PAYMENT_NOT_FOUND : CODE_ORIGINAL_DIFFERS,
                             payment->follows, 0);

@@ -56,13 +56,26 @@ enum field model_leg_lack(const struct model *model, int sender, const struct mo
 /* May a user take less of this leg than was held? */
 bool model_takes_less(const struct model *model, int sender, const struct model_leg *leg,
                       int64_t time_ns);
-/* Does it fit into all limits? */
+/* Does it fit into all limits, or can it wait for approval? Then outcome->wait says so. */
 bool model_rules_allow(const struct model *model, int sender, const struct model_payment *payment,
                        struct model_outcome *outcome);
 /* Of the payment that the list gets next; and forgets those behind its first `count`. */
 void model_rules_note(struct model *model, int sender, const struct model_payment *payment,
-                      int64_t time_ns);
+                      const struct model_outcome *outcome);
 void model_rules_cut(struct model *model, uint64_t count);
+
+/* ---- model_approval.c ----------------------------------------------------------------------- */
+
+/* The payment exceeds this rule, and waits for the rule's approvers. */
+void model_wait_add(const struct model_rule *rule, const struct model_payment *payment,
+                    struct model_outcome *outcome);
+/* Excludes a sender or grantor from approving, with every user of the same parent. */
+void model_wait_bar(const struct model *model, int sender, struct model_wait *wait);
+void model_run_step(struct model *model, const struct model_command *command, uint64_t term,
+                    int64_t time_ns, struct model_outcome *outcome);
+/* In model.c: posts a payment whose funds were held, unless an account's state forbids it. */
+void model_post_approved(struct model_books *books, const struct model_payment *payment,
+                         struct model_outcome *outcome);
 
 /* ---- model.c, for batches ------------------------------------------------------------------- */
 

@@ -3,6 +3,31 @@
 
 #include "tests/support/check.h"
 
+#include <stdio.h>
+
+enum { NAME_BYTES = 16 };
+
+const char *model_account_name(int account)
+{
+    static char names[MODEL_ACCOUNTS][NAME_BYTES];
+    assert_in_range(account, 0, MODEL_ACCOUNTS - 1);
+    (void)snprintf(names[account], NAME_BYTES, "acct:%02d", account % 100);
+    return names[account];
+}
+
+const char *model_currency_name(int currency)
+{
+    static const char *const names[MODEL_CURRENCIES] = {"EUR", "USD", "BIG", "LATE", "NEVER"};
+    return names[currency];
+}
+
+const char *model_reference_name(int reference)
+{
+    static char names[MODEL_REFERENCES][NAME_BYTES];
+    (void)snprintf(names[reference], NAME_BYTES, "ref-%05d", reference % 100000);
+    return names[reference];
+}
+
 void model_run_currency(struct model *model, const struct model_command *command, uint64_t term,
                         int64_t time_ns, struct model_outcome *outcome)
 {

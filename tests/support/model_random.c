@@ -2,9 +2,36 @@
 #include "tests/support/model_world.h"
 
 #include "base/check.h"
+#include "ledger/dates/dates.h"
 #include "tests/support/check.h"
 
+#include <string.h>
+
 enum { OPERATIONS_AT_LEVEL_1 = 1000, OPERATIONS_BELOW_LEVEL_3 = 2000 };
+
+void model_world_open(struct model_world *world, uint64_t ids_max)
+{
+    date_group_slots = 2 + (uint32_t)(test_seed() % 3); /* so that all tiers are used */
+    memset(world, 0, sizeof(*world));
+    world->random = test_seed();
+    world->ids_max = ids_max;
+    world->payments = (struct model_payment **)calloc(ids_max, sizeof(struct model_payment *));
+    assert_non_null((void *)world->payments);
+    model_init(&world->model, ids_max);
+    driver_open(&world->leader);
+    driver_lead(&world->leader);
+}
+
+void model_world_close(struct model_world *world)
+{
+    driver_close(&world->leader);
+    model_deinit(&world->model);
+    for (uint64_t i = 0; i < world->made_count; i++) {
+        free(world->made[i]);
+    }
+    free((void *)world->made);
+    free((void *)world->payments);
+}
 
 uint64_t model_below(struct model_world *world, uint64_t bound)
 {

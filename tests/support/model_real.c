@@ -1,39 +1,19 @@
-/* A world with its ledger, and the model's commands as clients of the ledger write them. */
+/* The model's commands as clients of the ledger write them. */
 #include "tests/support/model_world.h"
 
-#include "ledger/dates/dates.h"
 #include "tests/support/check.h"
 
 #include <string.h>
 
-void model_world_open(struct model_world *world, uint64_t ids_max)
-{
-    date_group_slots = 2 + (uint32_t)(test_seed() % 3); /* so that all tiers are used */
-    memset(world, 0, sizeof(*world));
-    world->random = test_seed();
-    world->ids_max = ids_max;
-    world->payments = (struct model_payment **)calloc(ids_max, sizeof(struct model_payment *));
-    assert_non_null((void *)world->payments);
-    model_init(&world->model, ids_max);
-    driver_open(&world->leader);
-    driver_lead(&world->leader);
-}
-
-void model_world_close(struct model_world *world)
-{
-    driver_close(&world->leader);
-    model_deinit(&world->model);
-    for (uint64_t i = 0; i < world->made_count; i++) {
-        free(world->made[i]);
-    }
-    free((void *)world->made);
-    free((void *)world->payments);
-}
-
-static void real_payment(const struct model_payment *payment, struct command *command)
+static void real_payment(const struct model_payment *payment, enum payment_step step,
+                         struct command *command)
 {
     struct payment *real = &command->payment;
     real->id = uuid_of(payment->id + 1);
+    real->step = (uint8_t)step;
+    if (step != STEP_NONE) {
+        return;
+    }
     real->short_form = payment->short_form;
     real->has_valid_until = payment->valid_until_ns != 0;
     real->valid_until_ns = payment->valid_until_ns;
@@ -153,6 +133,12 @@ static void real_change(const struct model_change *change, struct command *real)
 static struct rule_create real_grant(const struct model_grant *grant)
 {
     const bool has_max = grant->currency != MODEL_NONE;
+    struct patterns approvers = {.count = 0};
+    for (int i = 0; i < MODEL_USERS; i++) {
+        if ((grant->approvers >> (i + 1) & 1) != 0) {
+            approvers.list[approvers.count++] = text_of(model_user_name(i));
+        }
+    }
     return (struct rule_create){
         .id = text_of(model_rule_name(grant->id)),
         .holder.text = text_of(grant->holder == MODEL_NONE ? "" : model_user_name(grant->holder)),
@@ -166,6 +152,11 @@ static struct rule_create real_grant(const struct model_grant *grant)
         .exempt_forced = grant->exempt_forced,
         .has_tier = grant->tier != 0,
         .tier = text_of(model_tier(grant->tier)),
+        .approvers = approvers,
+        .has_need = grant->need != 0,
+        .need = grant->need,
+        .has_within_seconds = grant->within_seconds != 0,
+        .within_seconds = grant->within_seconds,
         .has_until = grant->until_ns != 0,
         .until_ns = grant->until_ns};
 }
@@ -218,7 +209,7 @@ void model_real_command(const struct model *model, const struct model_command *c
         real->metadata_erase = command->erase;
         break;
     case COMMAND_PAYMENT:
-        real_payment(command->payment, real);
+        real_payment(command->payment, command->step, real);
         break;
     case COMMAND_USER_CREATE:
     case COMMAND_USER_UPDATE:

@@ -215,25 +215,66 @@ static bool fits(const struct model *model, const struct model_rule *rule, int s
     return true;
 }
 
+/* Neither the sender nor the grantors of the mandates that it uses may approve a payment. */
+static void approvers_bar(const struct model *model, int sender,
+                          const struct model_payment *payment, struct model_outcome *outcome)
+{
+    model_wait_bar(model, sender, &outcome->wait);
+    for (int i = 0; i < model->rules.standing_count; i++) {
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        for (uint32_t k = 0; k < payment->legs_count && rule->grant.holder == sender - 1; k++) {
+            const struct model_leg *leg = &payment->legs[k];
+            if (is_live(rule, outcome->time_ns) && own_lack(model, sender, leg) != FIELD_NONE &&
+                rule_lack(model, rule, leg) == FIELD_NONE) {
+                model_wait_bar(model, rule->lender, &outcome->wait);
+            }
+        }
+    }
+}
+
+static bool is_exceeded(const struct model *model, const struct model_rule *rule, int sender,
+                        const struct model_payment *payment, int64_t time_ns)
+{
+    struct model_outcome ignored = {.time_ns = time_ns};
+    return !fits(model, rule, sender, payment, &ignored);
+}
+
 bool model_rules_allow(const struct model *model, int sender, const struct model_payment *payment,
                        struct model_outcome *outcome)
 {
     const int count = model->rules.standing_count;
     for (int i = 0; i < 2 * count; i++) { /* mandates first */
         const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i % count]];
-        if ((rule->grant.holder != MODEL_NONE) == (i < count) &&
+        if ((rule->grant.holder != MODEL_NONE) == (i < count) && rule->grant.approvers == 0 &&
             !fits(model, rule, sender, payment, outcome)) {
             return false;
         }
+    }
+    for (int i = 0; i < count; i++) {
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        if (rule->grant.approvers != 0 &&
+            is_exceeded(model, rule, sender, payment, outcome->time_ns)) {
+            if (payment->hold_seconds != 0) {
+                return model_refuse(outcome, CODE_APPROVAL_NEEDED, FIELD_AMOUNT, 0);
+            }
+            model_wait_add(rule, payment, outcome);
+        }
+    }
+    if (outcome->wait.status == PAYMENT_PENDING) {
+        approvers_bar(model, sender, payment, outcome);
     }
     return true;
 }
 
 void model_rules_note(struct model *model, int sender, const struct model_payment *payment,
-                      int64_t time_ns)
+                      const struct model_outcome *outcome)
 {
+    const int64_t time_ns = outcome->time_ns;
     for (int i = 0; i < model->rules.standing_count; i++) {
         struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        if (rule->grant.approvers != 0 && is_exceeded(model, rule, sender, payment, time_ns)) {
+            continue; /* a rule does not count what its approvers decide */
+        }
         for (uint32_t k = 0; k < payment->legs_count && rule->grant.per != PERIOD_PAYMENT; k++) {
             if (!counts(model, rule, sender, payment, k, time_ns)) {
                 continue;

@@ -7,7 +7,7 @@
 
 #include "ledger/model/rule.h"
 
-enum { MODEL_RULES = 4000 };
+enum { MODEL_RULES = 4000, MODEL_WAIT_RULES = 2 };
 
 /* As it is asked for; an end has only the id. */
 struct model_grant {
@@ -19,7 +19,9 @@ struct model_grant {
     enum period per;
     int64_t until_ns; /* 0: not given */
     bool restores, exempt_forced;
-    int tier; /* 0: not given; else as in model_tier */
+    int tier;           /* 0: not given; else as in model_tier */
+    uint32_t approvers; /* a set of users as in model_wait; 0: the limit refuses */
+    uint32_t need, within_seconds;
 };
 
 struct model_spent {

@@ -50,6 +50,7 @@ void model_sight_note(struct model *model, const struct model_command *command)
     const struct model_payment *payment = command->payment;
     struct model_record *kept = &model->records[payment->id];
     kept->sender = command->sender;
+    kept->sender_key = command->sender_key;
     kept->is_hold = payment->hold_seconds != 0;
     kept->is_refundable =
         !kept->is_hold && (payment->follows == FIELD_NONE || payment->follows == FIELD_CAPTURE);

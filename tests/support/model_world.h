@@ -66,14 +66,14 @@ struct model_world {
 
 /* ---- model_real.c -------------------------------------------------------------------------- */
 
-/* The leader leads; the rest of the world is empty. */
-void model_world_open(struct model_world *world, uint64_t ids_max);
-void model_world_close(struct model_world *world);
 void model_real_command(const struct model *model, const struct model_command *command,
                         struct command *real);
 
 /* ---- model_random.c ------------------------------------------------------------------------ */
 
+/* The leader leads; the rest of the world is empty. */
+void model_world_open(struct model_world *world, uint64_t ids_max);
+void model_world_close(struct model_world *world);
 uint64_t model_below(struct model_world *world, uint64_t bound);
 bool model_one_in(struct model_world *world, uint64_t bound);
 int model_random_account(struct model_world *world);

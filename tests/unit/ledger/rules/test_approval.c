@@ -1,6 +1,6 @@
 /*
- * Payments that wait for approval: at random against the office's model, whose clerk, friend and
- * bot approve for each other; then what that office does not have.
+ * Payments that wait for approval: the office's random requests against the reference model,
+ * then the cases that the office does not have.
  */
 #include "base/check.h"
 #include "ledger/engine/internal.h"
@@ -8,10 +8,12 @@
 #include "ledger/scrub/scrub.h"
 #include "tests/support/driver_fixture.h"
 #include "tests/support/follow_rig.h"
-#include "tests/support/model_office.h"
+#include "tests/support/office.h"
 #include "tests/support/users_rig.h"
 
 #define SECOND_NS ((int64_t)1000000000)
+#define SELLER    model_account_name(OFFICE_SELLER)
+#define SHOP      model_account_name(OFFICE_SHOP)
 enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 12 };
 
 static struct office office;
@@ -25,12 +27,12 @@ static enum code do_it(struct command command)
 static void office_open(uint32_t level)
 {
     const struct command raise = {.kind = COMMAND_LEVEL_RAISE, .level_raise.to = level};
-    office = (struct office){0};
+    office_init(&office, level);
     driver_open(&driver);
     driver_lead(&driver);
     assert_int_equal(do_it(raise), CODE_OK);
     for (uint32_t i = 0; i < OFFICE_OPENING; i++) {
-        assert_int_equal(do_it(office_opening(i, level)), CODE_OK);
+        assert_int_equal(do_it(office_opening(&office, i)), CODE_OK);
     }
 }
 
@@ -39,6 +41,12 @@ static int set_up(void **state)
     (void)state;
     office_open(1);
     return 0;
+}
+
+static int office_close(void **state)
+{
+    office_deinit(&office);
+    return tear_down(state);
 }
 
 /* With a scrub, and the ledger made anew from its records. */
@@ -53,15 +61,20 @@ static void money_is(uint32_t number, int64_t posted, int64_t held)
 
 /* ---- at random ------------------------------------------------------------------------------ */
 
+static enum payment_status wait_of(uint32_t id)
+{
+    return office.model.records[id].outcome.wait.status;
+}
+
 /* Gives how many seqs they take. */
 static uint64_t deadlines_run(int64_t time_ns)
 {
     uint64_t seqs = 0;
     for (uint32_t i = 1; i <= office.count; i++) {
         bool recorded = false;
-        if (office.payments[i].wait == PAYMENT_PENDING) {
+        if (wait_of(i) == PAYMENT_PENDING) {
             const struct command end = {.kind = COMMAND_PAYMENT,
-                                        .payment = {.id = office_id(i), .step = STEP_DEADLINE}};
+                                        .payment = {.id = uuid_of(i + 1), .step = STEP_DEADLINE}};
             (void)office_run(&office, &end, time_ns, &recorded);
         }
         seqs += recorded ? 1 : 0;
@@ -70,16 +83,17 @@ static uint64_t deadlines_run(int64_t time_ns)
 }
 
 /* What the ledger made of a payment's amounts. */
-static void legs_are(const struct call *call, const struct office_payment *one)
+static void legs_are(const struct call *call, uint32_t id)
 {
     static struct payment shown;
     struct reader reader = reader_of(call->request.outcomes.data, call->request.outcomes.size);
     check_ok(outcome_read(&reader, &outcome));
     if (outcome.code == CODE_OK && outcome.status != PAYMENT_PLAIN) {
+        const struct model_posted *one = model_posted_payment(&office.model, id);
         check_ok(payment_read(&reader, &shown));
         assert_int_equal(shown.legs_count, one->legs_count);
         for (uint32_t i = 0; i < one->legs_count; i++) {
-            assert_int_equal((int64_t)shown.legs[i].amount, one->legs[i]);
+            assert_true(shown.legs[i].amount == one->legs[i].amount);
         }
     }
 }
@@ -100,7 +114,7 @@ static void simulation_is_real(const struct call *simulation, const struct call 
                     would.rows[i].held == outcome.rows[i].held);
     }
     if (outcome.code == CODE_OK) {
-        legs_are(simulation, office_payment(&office, &outcome.id));
+        legs_are(simulation, office_id(&office, &outcome.id));
     }
 }
 
@@ -134,10 +148,10 @@ static void round_run(uint64_t *random)
         assert_int_equal(outcome.code, office_run(&office, &commands[i], time_ns, &recorded));
         if (commands[i].kind == COMMAND_PAYMENT && outcome.seq != 0) {
             assert_int_equal(outcome.replayed, !recorded);
-            const struct office_payment *one = office_payment(&office, &outcome.id);
+            const uint32_t id = office_id(&office, &outcome.id);
             assert_int_equal(payment_waited(outcome.status) ? outcome.status : PAYMENT_PLAIN,
-                             one->wait);
-            legs_are(calls[i], one);
+                             wait_of(id));
+            legs_are(calls[i], id);
         }
         if (i == 0 && simulates && lapsed == 0) {
             simulation_is_real(simulation, calls[0]);
@@ -148,27 +162,32 @@ static void round_run(uint64_t *random)
     call_free(simulation);
     assert_int_equal(driver_seq(&driver), seq);
     for (uint32_t account = OFFICE_SELLER; account <= OFFICE_SHOP; account++) {
-        money_is(account, office_posted(&office, account), office_held(&office, account));
+        const struct model_account *books = &office.model.books.accounts[account];
+        money_is(account, (int64_t)model_posted(books), (int64_t)model_held(books));
     }
 }
 
 /* A bit for each kind of case that the runs must reach. */
-static uint32_t cases_of(const struct office_payment *one)
+static uint32_t cases_of(uint32_t id)
 {
-    const bool approved = one->wait == PAYMENT_APPROVED;
-    const bool done = one->known && one->code == CODE_OK;
-    const bool cases[] = {one->wait == PAYMENT_REFUSED,
-                          one->wait == PAYMENT_LAPSED,
-                          approved && one->up_to[0] && one->legs[0] < one->asked[0],
-                          approved && one->condition != FIELD_NONE,
-                          approved && one->kind == KIND_REFUND && one->legs[1] > 0,
-                          one->code == CODE_CONDITION_FAILED,
+    const struct model_payment *one = &office.payments[id];
+    const struct model_posted *done = model_posted_payment(&office.model, id);
+    const enum code code = office.model.records[id].outcome.code;
+    const bool approved = done != NULL && wait_of(id) == PAYMENT_APPROVED;
+    const bool cases[] = {wait_of(id) == PAYMENT_REFUSED,
+                          wait_of(id) == PAYMENT_LAPSED,
+                          approved && one->legs[0].up_to &&
+                              done->legs[0].amount < one->legs[0].amount,
+                          approved && one->conditions_count > 0,
+                          approved && one->follows == FIELD_REFUND && done->legs_count > 1 &&
+                              done->legs[1].amount > 0,
+                          code == CODE_CONDITION_FAILED,
                           approved && one->all_captures,
                           approved && one->force,
-                          payment_turned_down(one->wait) && one->all_captures,
-                          done && one->keep,
-                          done && one->kind == KIND_RAISE,
-                          one->code == CODE_APPROVAL_NEEDED && one->kind == KIND_RAISE};
+                          payment_turned_down(wait_of(id)) && one->all_captures,
+                          done != NULL && one->keep,
+                          done != NULL && one->follows == FIELD_RAISE,
+                          code == CODE_APPROVAL_NEEDED && one->follows == FIELD_RAISE};
     static_assert(ARRAY_COUNT(cases) == CASES, "all are counted");
     uint32_t bits = 0;
     for (uint32_t i = 0; i < CASES; i++) {
@@ -192,9 +211,9 @@ static void the_office_agrees_with_its_model(void **state)
             }
         }
         for (uint32_t i = 1; i <= office.count; i++) {
-            reached |= cases_of(&office.payments[i]);
+            reached |= cases_of(i);
         }
-        (void)tear_down(state);
+        (void)office_close(state);
     }
 }
 
@@ -215,7 +234,7 @@ static void waits(struct command command)
 
 static struct command large(uint64_t id, uint64_t user)
 {
-    return sent_by(make_payment(id, "seller", "shop", 200), user, user == 0 ? 0 : 1);
+    return sent_by(make_payment(id, SELLER, SHOP, 200), user, user == 0 ? 0 : 1);
 }
 
 static enum code both_approve(uint64_t id)
@@ -259,8 +278,8 @@ static void nothing_goes_round_the_wait(void **state)
     assert_int_equal(do_it(make_capture(2, 1, 0)), CODE_ORIGINAL_DIFFERS);
     assert_int_equal(do_it(make_release(3, 1)), CODE_ORIGINAL_DIFFERS);
     assert_int_equal(do_it(make_refund(4, 1, 0)), CODE_ORIGINAL_DIFFERS);
-    assert_int_equal(do_it(make_hold(5, "seller", "shop", 200, 9)), CODE_APPROVAL_NEEDED);
-    assert_int_equal(do_it(make_update("shop", ACCOUNT_CLOSED)), CODE_ACCOUNT_NOT_EMPTY);
+    assert_int_equal(do_it(make_hold(5, SELLER, SHOP, 200, 9)), CODE_APPROVAL_NEEDED);
+    assert_int_equal(do_it(make_update(SHOP, ACCOUNT_CLOSED)), CODE_ACCOUNT_NOT_EMPTY);
     const struct command items[] = {make_refund(6, 1, 0), make_refund(7, 1, 0), large(8, 0)};
     for (uint32_t first = 0; first <= 2; first += 2) {
         struct call *call = call_make(REQUEST_ATOMIC, items + first, 3 - first);
@@ -269,8 +288,10 @@ static void nothing_goes_round_the_wait(void **state)
                          first == 0 ? CODE_ORIGINAL_DIFFERS : CODE_APPROVAL_NEEDED);
         call_free(call);
     }
-    assert_int_equal(do_it((struct command){.kind = COMMAND_RULE_END, .rule_end = {TEXT("each")}}),
-                     CODE_OK);
+    assert_int_equal(
+        do_it((struct command){.kind = COMMAND_RULE_END,
+                               .rule_end = {text_of(model_rule_name(OFFICE_RULE_EACH))}}),
+        CODE_OK);
     money_is(OFFICE_SELLER, 0, 200);
     assert_int_equal(both_approve(1), CODE_OK);
     money_is(OFFICE_SELLER, -200, 0);
@@ -297,14 +318,14 @@ static void the_sender_needs_his_right_to_the_end(void **state)
     waits(large(1, OFFICE_FRIEND));
     waits(large(2, OFFICE_CLERK));
     waits(large(3, 0));
-    struct command anew = office_opening(OFFICE_OPENING - 2, 1);
+    struct command anew = office_opening(&office, OFFICE_OPENING - 2);
     assert_int_equal(
         do_it((struct command){.kind = COMMAND_MANDATE_END, .rule_end = {anew.rule_create.id}}),
         CODE_OK);
-    anew.rule_create.id = TEXT("clerk:3");
+    anew.rule_create.id = TEXT("user0:another");
     assert_int_equal(do_it(anew), CODE_OK);
     assert_int_equal(both_approve(1), CODE_NOT_APPROVED);
-    assert_int_equal(do_it(make_key_end("clerk", 1)), CODE_OK);
+    assert_int_equal(do_it(make_key_end(model_user_name(OFFICE_CLERK - 1), 1)), CODE_OK);
     assert_int_equal(both_approve(2), CODE_NOT_APPROVED);
     assert_int_equal(do_it(make_user("root", ROLE_ADMIN, NULL)), CODE_OK);
     assert_int_equal(do_it(sent_by(make_access(true), OFFICE_BOT + 1, 1)), CODE_OK);
@@ -320,11 +341,11 @@ static void a_mandate_that_he_needs_only_now_is_not_overspent(void **state)
 {
     (void)state;
     const uint64_t user = OFFICE_BOT + 1;
-    assert_int_equal(do_it(make_user("cashier", ROLE_PAY, "seller")), CODE_OK);
+    assert_int_equal(do_it(make_user("cashier", ROLE_PAY, SELLER)), CODE_OK);
     const struct command limits[] = {
-        limited_to(make_mandate("c:total", "cashier", "seller", ""), 199, PERIOD_TOTAL),
-        limited_to(make_mandate("c:each", "cashier", "seller", ""), 199, PERIOD_PAYMENT),
-        limited_to(make_mandate("c:wide", "cashier", "seller", ""), 200, PERIOD_PAYMENT)};
+        limited_to(make_mandate("c:total", "cashier", SELLER, ""), 199, PERIOD_TOTAL),
+        limited_to(make_mandate("c:each", "cashier", SELLER, ""), 199, PERIOD_PAYMENT),
+        limited_to(make_mandate("c:wide", "cashier", SELLER, ""), 200, PERIOD_PAYMENT)};
     for (uint32_t i = 0; i < ARRAY_COUNT(limits); i++) {
         assert_int_equal(do_it(limits[i]), CODE_OK);
     }
@@ -353,11 +374,11 @@ static u128 refunded(uint64_t seq)
 static void a_forced_refund_waits_too(void **state)
 {
     (void)state;
-    struct command paid = make_payment(1, "shop", "seller", 300);
-    add_leg(&paid, "shop", "seller", 5);
+    struct command paid = make_payment(1, SHOP, SELLER, 300);
+    add_leg(&paid, SHOP, SELLER, 5);
     assert_int_equal(do_it(paid), CODE_OK);
     const uint64_t seq = outcome.seq;
-    assert_int_equal(do_it(make_update("seller", ACCOUNT_FROZEN)), CODE_OK);
+    assert_int_equal(do_it(make_update(SELLER, ACCOUNT_FROZEN)), CODE_OK);
     struct command refund = make_refund(2, 1, 0);
     refund.payment.force = true;
     waits(refund);
@@ -371,7 +392,7 @@ static void a_forced_refund_waits_too(void **state)
 static void a_refusal_frees_the_original_and_the_reference(void **state)
 {
     (void)state;
-    assert_int_equal(do_it(make_payment(1, "shop", "seller", 300)), CODE_OK);
+    assert_int_equal(do_it(make_payment(1, SHOP, SELLER, 300)), CODE_OK);
     const uint64_t seq = outcome.seq;
     struct command refund = make_refund(2, 1, 150);
     refund.payment.has_reference = true;
@@ -390,8 +411,8 @@ static void a_chain_through_an_empty_account_can_not_wait(void **state)
 {
     (void)state;
     assert_int_equal(do_it(make_account("empty", "EUR", false, 0)), CODE_OK);
-    struct command chain = make_payment(1, "seller", "empty", 200);
-    add_leg(&chain, "empty", "shop", 200);
+    struct command chain = make_payment(1, SELLER, "empty", 200);
+    add_leg(&chain, "empty", SHOP, 200);
     assert_int_equal(do_it(chain), CODE_INSUFFICIENT_FUNDS);
     money_is(OFFICE_SELLER, 0, 0);
 }
@@ -422,18 +443,19 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_office_agrees_with_its_model),
         cmocka_unit_test_setup_teardown(a_refusal_frees_the_original_and_the_reference, set_up,
-                                        tear_down),
+                                        office_close),
         cmocka_unit_test_setup_teardown(the_scrub_finds_a_posted_payment_that_waits_again, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(at_the_deadline_it_is_too_late, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(nothing_goes_round_the_wait, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_client_names_nothing_but_the_id, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(the_sender_needs_his_right_to_the_end, set_up, tear_down),
+                                        office_close),
+        cmocka_unit_test_setup_teardown(at_the_deadline_it_is_too_late, set_up, office_close),
+        cmocka_unit_test_setup_teardown(nothing_goes_round_the_wait, set_up, office_close),
+        cmocka_unit_test_setup_teardown(a_client_names_nothing_but_the_id, set_up, office_close),
+        cmocka_unit_test_setup_teardown(the_sender_needs_his_right_to_the_end, set_up,
+                                        office_close),
         cmocka_unit_test_setup_teardown(a_mandate_that_he_needs_only_now_is_not_overspent, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_forced_refund_waits_too, set_up, tear_down),
+                                        office_close),
+        cmocka_unit_test_setup_teardown(a_forced_refund_waits_too, set_up, office_close),
         cmocka_unit_test_setup_teardown(a_chain_through_an_empty_account_can_not_wait, set_up,
-                                        tear_down),
+                                        office_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
