@@ -204,9 +204,13 @@ def report(case_, verdict, text, run, seconds):
     sys.stdout.flush()
 
 
-def load():
+def load(names):
+    """Imports the topics of the named tests, or all. Each job of run_jobs needs only one."""
+    topics = {name.partition("/")[0] for name in names}
     for path in sorted(glob.glob(os.path.join(HERE, "test_*.py"))):
-        importlib.import_module(os.path.basename(path)[:-3])
+        module = os.path.basename(path)[:-3]
+        if not topics or module.removeprefix("test_") in topics:
+            importlib.import_module(module)
     with open(SECONDS_FILE, encoding="utf-8") as file:
         recorded = json.load(file)
     for one in CASES:
@@ -283,7 +287,7 @@ def run_all(chosen, options):
 
 def main(arguments):
     options = parse(arguments)
-    load()
+    load([] if options.record else options.names)
     if options.record:
         record(options.record)
         return 0

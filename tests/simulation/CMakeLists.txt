@@ -19,13 +19,8 @@ foreach(symbol open close pwrite writev fdatasync fsync unlink statvfs fail_stop
 endforeach()
 set_target_properties(payledger-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-foreach(check seeds scenarios same-trace regressions corner old-disks joins mandates stale-rows
-        failovers erasures)
-    set(name simulation/${check})
-    if(check STREQUAL "same-trace")
-        set(name simulation/same-seed-same-trace)
-    endif()
-    add_test(NAME ${name}
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check $<TARGET_FILE:payledger-sim> ${check})
-    set_tests_properties(${name} PROPERTIES LABELS simulation TIMEOUT 600)
+foreach(script check same_trace)
+    add_test(NAME simulation/${script}
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:payledger-sim>)
+    set_tests_properties(simulation/${script} PROPERTIES LABELS simulation TIMEOUT 1800)
 endforeach()
