@@ -137,7 +137,7 @@ void ledger_replay_detach(struct ledger *ledger)
 
 uint64_t ledger_replayed_erasure(const struct ledger *ledger)
 {
-    return ledger->erasure_seq;
+    return tail_erasure_seq(ledger->tail);
 }
 
 enum status ledger_replay_sync(struct ledger *ledger)

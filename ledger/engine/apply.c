@@ -77,7 +77,6 @@ void records_add(struct ledger *ledger, const struct command *command,
     record_hash(ledger->hasher, text_in(&view->record));
     if (command->kind == COMMAND_METADATA_ERASE) {
         tail_erase(ledger->tail, command->metadata_erase.record, decision->seq);
-        ledger->erasure_seq = decision->seq;
     }
     if (view->count[TABLE_USERS] > 0) {
         user_events_put(&ledger->store_view, command, decision);

@@ -75,7 +75,6 @@ struct ledger {
     struct position written;
     _Atomic uint64_t access; /* for other threads (login.c) */
     uint64_t uncommitted_bytes;
-    uint64_t erasure_seq; /* of the newest erasure; 0: none since the ledger was opened */
     struct entry_ids ids;
     /* The newest void record that an entry in flight may not know of; 0: none. */
     uint64_t void_seq;

@@ -181,7 +181,8 @@ struct position ledger_written(const struct ledger *ledger)
 uint64_t ledger_uncommitted_bytes(const struct ledger *ledger)
 {
     /* Lists read the file, so they show erased text until the commit. */
-    const bool urgent = store_news_many(ledger->store) || ledger->erasure_seq > ledger->written.seq;
+    const bool urgent =
+        store_news_many(ledger->store) || tail_erasure_seq(ledger->tail) > ledger->written.seq;
     return urgent ? COMMIT_ENTRY_BYTES_MAX : ledger->uncommitted_bytes;
 }
 

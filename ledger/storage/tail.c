@@ -111,6 +111,11 @@ void tail_erase(struct tail *tail, uint64_t record, uint64_t erasure)
     atomic_store(&tail->erasure_seq, erasure);
 }
 
+uint64_t tail_erasure_seq(const struct tail *tail)
+{
+    return atomic_load(&tail->erasure_seq);
+}
+
 bool tail_awaits_erasure(const struct tail *tail, uint64_t after, uint64_t written)
 {
     return written < atomic_load(&tail->erasure_seq) && after < atomic_load(&tail->erased_seq);

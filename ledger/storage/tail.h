@@ -41,6 +41,8 @@ void tail_tell(struct tail *tail, uint64_t seq, uint64_t accounts_count);
 
 /* The newest seq that was told. */
 uint64_t tail_seq(const struct tail *tail);
+/* The seq of the newest erasure; 0: none since the tail was opened. */
+uint64_t tail_erasure_seq(const struct tail *tail);
 
 /*
  * Whether a record after `after` may be erased, but still readable in the ring or in a file that
