@@ -21,6 +21,8 @@ endif()
 if(PAYLEDGER_SANITIZE)
     add_compile_options(-fsanitize=${PAYLEDGER_SANITIZE} -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${PAYLEDGER_SANITIZE})
+    # Reports need only functions and lines. Full debug information takes a third of the build.
+    add_compile_options(-g1)
     if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
         # gcc's flow analysis raises false alarms inside sanitizer instrumentation.
         list(REMOVE_ITEM PAYLEDGER_WARNINGS -Wnull-dereference)
