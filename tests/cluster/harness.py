@@ -23,7 +23,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.dirname(os.path.dirname(HERE))
 # How long each test takes, as --record measured it. Tests above SLOW_S are left out by --quick.
 SECONDS_FILE = os.path.join(HERE, "seconds.json")
-SLOW_S = 8
+SLOW_S = 5
 
 CASES = []
 
