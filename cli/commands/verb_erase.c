@@ -15,6 +15,7 @@ struct record_found {
     int64_t seq;
     char time[TIME_TEXT_BYTES];
     char type[COMMAND_NAME_BYTES];
+    char account[ACCOUNT_ID_BYTES_MAX + 1]; /* whose metadata it sets; "": a payment's */
 };
 
 struct search {
@@ -23,7 +24,8 @@ struct search {
     uint64_t after_seq, last_seq;
     char cursor[CURSOR_BYTES_MAX];
     bool end;
-    uint64_t matched; /* records, with metadata or without */
+    bool keeps_current; /* the metadata that an open account has now */
+    uint64_t matched;   /* records, with metadata or without */
     uint64_t found, erased, not_erasable;
     uint32_t count; /* of the current page */
     struct record_found page[LIST_ITEMS_MAX];
@@ -88,6 +90,7 @@ static enum client_exit search_select(struct console *console, struct search *se
         return console_usage(console, "--account %.80s: must be an account id or pattern", account);
     }
     search->last_seq = SEQ_MAX;
+    search->keeps_current = given == 0;
     if (account != NULL && strcmp(account, "*") != 0) {
         text_copy(search->account, sizeof(search->account), text_of(account));
         return legless_read(console, &search->legless);
@@ -119,7 +122,47 @@ static void event_take(struct search *search, const struct value *event)
         record->seq = seq;
         text_copy(record->time, sizeof(record->time), member_text(event, "time"));
         text_copy(record->type, sizeof(record->type), type);
+        text_copy(record->account, sizeof(record->account),
+                  is_payment ? TEXT("") : member_text(event, "id"));
     }
+}
+
+/* It never prints the metadata, which would leave a copy in terminals and job logs. */
+static void record_print(struct console *console, const char *state,
+                         const struct record_found *record)
+{
+    (void)fprintf(console->out,
+                  console->json
+                      ? "{\"state\":\"%s\",\"seq\":%lld,\"time\":\"%s\",\"type\":\"%s\"}\n"
+                      : "%s: seq %lld  %s  %s\n",
+                  state, (long long)record->seq, record->time, record->type);
+}
+
+/* Takes the records out of the page that hold the current metadata of an open account. */
+static enum client_exit current_keep(struct console *console, struct search *search)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < search->count; i++) {
+        const struct record_found *record = &search->page[i];
+        if (record->account[0] != '\0') {
+            struct reply reply;
+            struct json_writer writer = console_params(console);
+            json_field_string(&writer, "id", record->account);
+            json_object_close(&writer);
+            const enum client_exit end = console_call(console, "account.get", &reply);
+            if (end != CLIENT_DONE) {
+                return end;
+            }
+            if (member_integer(reply.result, "metadata_seq") == record->seq &&
+                !text_equal(member_text(reply.result, "state"), TEXT("closed"))) {
+                record_print(console, "kept", record);
+                continue;
+            }
+        }
+        search->page[count++] = *record;
+    }
+    search->count = count;
+    return CLIENT_DONE;
 }
 
 /* Fills the page with the next records that have metadata. */
@@ -136,6 +179,9 @@ static enum client_exit page_read(struct console *console, struct search *search
         json_field_unsigned(&writer, "from", search->after_seq);
     }
     json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
+    if (args_has(&console->args, "--to")) {
+        json_field_boolean(&writer, "final", true); /* a mistyped year must not mean "now" */
+    }
     enum client_exit end = point_option(console, &writer, "--to", "to");
     json_object_close(&writer);
     end = end == CLIENT_DONE ? console_call(console, "event.list", &reply) : end;
@@ -149,8 +195,9 @@ static enum client_exit page_read(struct console *console, struct search *search
         event_take(search, event);
     }
     text_copy(search->cursor, sizeof(search->cursor), member_text(reply.result, "cursor"));
+    end = search->keeps_current ? current_keep(console, search) : CLIENT_DONE;
     search->found += search->count;
-    return CLIENT_DONE;
+    return end;
 }
 
 /* Fills the page with the next refusals without legs that belong to the account. */
@@ -166,17 +213,6 @@ static bool legless_page(struct search *search, size_t *at)
     }
     search->found += search->count;
     return search->count > 0;
-}
-
-/* It never prints the metadata, which would leave a copy in terminals and job logs. */
-static void record_print(struct console *console, const char *state,
-                         const struct record_found *record)
-{
-    (void)fprintf(console->out,
-                  console->json
-                      ? "{\"state\":\"%s\",\"seq\":%lld,\"time\":\"%s\",\"type\":\"%s\"}\n"
-                      : "%s: seq %lld  %s  %s\n",
-                  state, (long long)record->seq, record->time, record->type);
 }
 
 static void page_print(struct console *console, const struct search *search)

@@ -215,7 +215,16 @@ static bool resembles_date(const char *digits)
             (is_date(fifth, digits + 2, digits) || is_date(fifth, digits, digits + 2)));
 }
 
-/* A seq in the future means now, and scripts rely on that. So only a likely date is rejected. */
+static bool resembles_year(const char *digits)
+{
+    return strlen(digits) == YEAR_DIGITS &&
+           (strncmp(digits, "19", 2) == 0 || strncmp(digits, "20", 2) == 0);
+}
+
+/*
+ * A seq in the future means now, and scripts rely on that. So only a likely date is rejected. An
+ * erasure cannot be undone, so there every doubtful number is.
+ */
 static enum client_exit seq_check(struct console *console, const struct args_option *given,
                                   uint64_t seq)
 {
@@ -229,7 +238,9 @@ static enum client_exit seq_check(struct console *console, const struct args_opt
     const enum client_exit end = console_position(console, &reply);
     const int64_t last = end == CLIENT_DONE ? member_integer(reply.result, "seq") : 0;
     const bool exists = (int64_t)seq <= last;
-    const bool date = resembles_date(given->value);
+    const bool erases = strcmp(console->verb->name, "erase") == 0;
+    const bool date = resembles_date(given->value) || (erases && resembles_year(given->value));
+    const bool rejected = erases || (date && !exists);
     if (end != CLIENT_DONE || (exists && !date)) {
         return end;
     }
@@ -239,10 +250,10 @@ static enum client_exit seq_check(struct console *console, const struct args_opt
     (void)console_fail(console,
                        "%s%s %s is read as a seq%s (the last is %lld). Write a date like "
                        "2026-12-31%s",
-                       date && !exists ? "" : "warning: ", given->option->name, given->value,
+                       rejected ? "" : "warning: ", given->option->name, given->value,
                        exists ? "" : ", and there is no such seq", (long long)last,
                        is_unix ? hint : "");
-    return date && !exists ? CLIENT_USAGE : CLIENT_DONE;
+    return rejected ? CLIENT_USAGE : CLIENT_DONE;
 }
 
 static enum client_exit ending_check(struct console *console, int64_t end_ns)

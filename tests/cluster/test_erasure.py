@@ -120,6 +120,13 @@ async def the_command_selects_asks_and_reports(run):
         assert re.search("requires the role admin.*not_allowed", done.stdout + done.stderr), done
     assert await readable(client) == before
 
+    assert "point_not_reached" in erase(cluster, "--yes", "--to", "2172-12-31",
+                                        status=REFUSED).stderr
+    erase(cluster, "--yes", "--to", 999, status=REFUSED)
+    erase(cluster, "--yes", "--to", 2027, status=USAGE)
+    assert f"kept: seq {opened['seq']}" in erase(cluster, "--yes", "--to", opened["seq"]).stdout
+    assert await readable(client) == before
+
     erase(cluster, "--account", "ada", "--to", seqs[0], stdin="y\n")
     assert await readable(client) == seqs[1:]
     assert "(erased)" in pay_tool(cluster, "account", "get", "ada").stdout
@@ -136,6 +143,11 @@ async def the_command_selects_asks_and_reports(run):
     assert json.loads(erase(cluster, "--account", "ada", "--yes", "--json").stdout) == {
         "found": 1101, "erased": 1101, "not_erasable": 0}
     assert "1 erased" in erase(cluster, "--to", seqs[4], "--yes").stdout
+    await client.call("account.open", {"id": "eve", "currency": "EUR", "metadata": secret("old")})
+    for change in ({"metadata": secret("new")}, {"state": "closed"}):
+        changed = await client.call("account.update", {"id": "eve", **change})
+        assert "1 erased" in erase(cluster, "--to", changed["seq"], "--yes").stdout
+    erase(cluster, "--to", 2019, "--yes", status=USAGE)  # this seq exists
 
     await client.refused("metadata.erase", {**erasure(opened), "record": seqs[0]}, "not_found",
                          param="record_time")
