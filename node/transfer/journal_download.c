@@ -174,6 +174,13 @@ static enum download_result erasures_check(struct download *download, uint32_t p
     if (found.count == 0 || download->awaits_erasures) {
         return found.count == 0 ? DOWNLOAD_COMPLETE : DOWNLOAD_AGAIN;
     }
+    /* An earlier peer may have sent the record. Only one refetch, so that the transfer ends. */
+    if ((download->sender != peer || found.first <= download->sender_seq) &&
+        !download->was_refetched) {
+        download->was_refetched = true;
+        files_trim(download, found.first - 1);
+        return DOWNLOAD_AGAIN;
+    }
     const bool accepts =
         (download->suspected & bit) != 0 || found.count <= download->suspected_count;
     log_warn(PART,
@@ -237,6 +244,10 @@ static enum download_result file_take(struct download *download, uint32_t peer)
                             (piece.last - download->end.seq);
         download->needed_bytes = needed < INT64_MAX ? (uint64_t)needed : INT64_MAX;
         return DOWNLOAD_FULL;
+    }
+    if (download->sender != peer || download->sender_seq > download->end.seq) {
+        download->sender = peer;
+        download->sender_seq = download->end.seq;
     }
     uncovered_add_piece(&download->uncovered, &piece);
     download->files++;

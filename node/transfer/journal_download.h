@@ -36,6 +36,9 @@ struct download {
     bool awaits_erasures;     /* the next request should go to the same peer again */
     uint32_t suspected;       /* a bit for each of node->peers that has sent such records */
     uint64_t suspected_count; /* how many the last of these peers has sent */
+    uint32_t sender;          /* the peer that sent all files after `sender_seq`; 0: unknown */
+    uint64_t sender_seq;
+    bool was_refetched; /* because the sender of such a record was unknown */
 
     /* The current response. */
     struct journal_request request;

@@ -20,10 +20,8 @@ static struct position strange;                /* the stranger's last */
 static struct download download;
 static struct buffer response;
 
-static struct position record_add(struct node_rig *rig, char letter, uint64_t seq)
+static struct position call_apply(struct node_rig *rig, struct call *call, uint64_t seq)
 {
-    const char code[] = {letter, 'X', (char)('A' + seq), '\0'};
-    struct call *call = node_rig_execute(rig, code);
     check_ok(node_submit(&rig->node, call));
     node_rig_step(rig);
     node_rig_apply(rig, 10 + seq);
@@ -31,6 +29,21 @@ static struct position record_add(struct node_rig *rig, char letter, uint64_t se
     node_rig_call_free(call);
     check_ok(ledger_commit(rig->node.ledger));
     return ledger_written(rig->node.ledger);
+}
+
+static struct position record_add(struct node_rig *rig, char letter, uint64_t seq)
+{
+    const char code[] = {letter, 'X', (char)('A' + seq), '\0'};
+    return call_apply(rig, node_rig_execute(rig, code), seq);
+}
+
+static struct position command_add(struct node_rig *rig, struct command command, uint64_t seq)
+{
+    struct call *call = node_rig_execute(rig, "ANY");
+    buffer_clear(&call->request);
+    request_write_head(&call->request, REQUEST_SINGLE, 1);
+    command_write(&call->request, &command);
+    return call_apply(rig, call, seq);
 }
 
 static struct node_rig *rig_make(void)
@@ -308,6 +321,28 @@ static void a_new_ledger_with_another_digest_is_discarded(void **state)
     expect_own(strange);
 }
 
+static void only_the_sender_of_an_uncovered_erased_record_is_suspected(void **state)
+{
+    (void)state;
+    const struct command open = {.kind = COMMAND_ACCOUNT_OPEN,
+                                 .account_open = {.id = TEXT("ada"),
+                                                  .currency.text = TEXT("SXB"),
+                                                  .has_metadata = true,
+                                                  .metadata = TEXT("{\"name\":\"Ada\"}")}};
+    const struct position opened = command_add(sender, open, RECORDS + 1);
+    const struct command erase = {.kind = COMMAND_METADATA_ERASE,
+                                  .metadata_erase = {opened.seq, opened.time_ns}};
+    (void)command_add(sender, erase, RECORDS + 2);
+    reopen();
+    assert_int_equal(fetch(2, sender, opened), DOWNLOAD_AGAIN);
+    assert_int_equal(fetch(3, sender, opened), DOWNLOAD_AGAIN); /* it has nothing to add */
+    assert_int_equal(download.suspected, 0);
+    assert_int_equal(fetch(2, sender, opened), DOWNLOAD_AGAIN);
+    assert_int_equal(fetch(2, sender, opened), DOWNLOAD_AGAIN);
+    assert_int_equal(fetch(3, sender, opened), DOWNLOAD_AGAIN);
+    assert_int_equal(fetch(3, sender, opened), DOWNLOAD_COMPLETE); /* it has the same record */
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -321,6 +356,7 @@ int main(void)
         TEST(rounds_end_when_they_are_short_or_stop_shrinking),
         TEST(an_interrupted_replay_is_at_no_raft_index_until_it_is_finished),
         TEST(a_new_ledger_with_another_digest_is_discarded),
+        TEST(only_the_sender_of_an_uncovered_erased_record_is_suspected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
