@@ -88,7 +88,8 @@ static void together_print(struct requests *requests)
         json_object_close(&writer);
     }
     json_object_close(&writer);
-    if (requests->together.failed || requests->request.failed) {
+    if (requests->together.failed || requests->request.failed ||
+        requests->together_count > BATCH_ITEMS_MAX) {
         (void)fprintf(stderr,
                       "payledgerd: seq %llu: an atomic batch of %u payments is too large for one "
                       "message: it is left out\n",
