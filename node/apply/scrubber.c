@@ -92,9 +92,8 @@ static void resume(struct scrubber *scrubber)
         options->ledger_path != NULL && scrub_marker_read(options->dir_fd, options->ledger_path,
                                                           scrubber->scrub, &scrubber->complete_ns);
     if (scrubber->resumed) {
-        log_info(PART, "the scrub continues its pass: rows=%llu of %llu",
-                 (unsigned long long)scrub_rows_checked(scrubber->scrub),
-                 (unsigned long long)scrub_rows_all(scrubber->scrub));
+        log_info(PART, "the scrub continues its pass: rows=%llu",
+                 (unsigned long long)scrub_rows_checked(scrubber->scrub));
     }
 }
 
