@@ -9,9 +9,15 @@
 #include "node/datadir/directory.h"
 #include "node/datadir/next_ledger.h"
 
+#include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 static const char *const PART = "convert";
+
+enum { LARGE_FILE_BYTES = 16 * 1024 * 1024 };
 
 /* Static, because the new ledger of convert_remake points to it and outlives the call. */
 static struct progress remake_progress;
@@ -160,6 +166,33 @@ static enum status conversion_run(struct conversion *conversion)
     return next_ledger_install(next, &end);
 }
 
+static void *file_close(void *fd)
+{
+    (void)close((int)(intptr_t)fd);
+    return NULL;
+}
+
+/*
+ * Deletes the ledger that was replaced. The kernel frees a file's blocks at its last close, in time
+ * proportional to its size, so a thread does that for a large file while the start continues.
+ */
+static void replaced_remove(struct next_ledger *next)
+{
+    struct stat about;
+    pthread_t thread;
+    const int fd = openat(next->lock_fd, "data.mdb", O_RDONLY | O_CLOEXEC);
+    next_ledger_close(next, false);
+    if (fd < 0) {
+        return;
+    }
+    if (fstat(fd, &about) == 0 && about.st_size >= LARGE_FILE_BYTES &&
+        pthread_create(&thread, NULL, file_close, (void *)(intptr_t)fd) == 0) {
+        (void)pthread_detach(thread);
+    } else {
+        (void)close(fd);
+    }
+}
+
 enum status convert_node_ledger(const char *path, uint64_t map_bytes,
                                 const struct convert_watch *watch, char *error, size_t error_size)
 {
@@ -181,15 +214,19 @@ enum status convert_node_ledger(const char *path, uint64_t map_bytes,
     status = conversion_run(&conversion);
     const bool was_locked = conversion.next.is_locked;
     const bool keeps = conversion.keeps && (watch != NULL || !conversion.is_needed);
-    next_ledger_close(&conversion.next, keeps);
     if (status == STATUS_OK) {
+        replaced_remove(&conversion.next);
         log_info(PART,
                  "switched to the rebuilt ledger: %s has store format %u now, and the same digest",
                  path, ledger_store_format());
-    } else if (conversion.is_needed) {
+        return STATUS_OK;
+    }
+    next_ledger_close(&conversion.next, keeps);
+    if (conversion.is_needed) {
         (void)snprintf(error, error_size, "%s", conversion.next.error);
         return status;
-    } else if (was_locked || status != STATUS_NOT_FOUND) {
+    }
+    if (was_locked || status != STATUS_NOT_FOUND) {
         log_warn(PART, "%s is %s, and the present ledger stays in use: %s", conversion.next.path,
                  was_locked && !keeps ? "deleted" : "left alone", conversion.next.error);
     }

@@ -238,6 +238,13 @@ async def an_interrupted_conversion_resumes_and_shows_its_progress(run):
     done, total = done_of(await node.start())
     assert total // 2 < done < total and not node.next.exists()
 
+    async def is_freed():
+        """A thread closes the replaced file, because it is large."""
+        with contextlib.suppress(FileNotFoundError):
+            return not any("data.mdb (deleted)" in os.readlink(link) for link in pathlib.Path(
+                f"/proc/{cluster.nodes[1].process.pid}/fd").iterdir())
+    await wait_until("the replaced ledger's space", 20, is_freed)
+
 
 def on_terminal(cluster, *words):
     """Returns what the command printed, and what it drew on a terminal as standard error."""
