@@ -134,8 +134,10 @@ static void node_on_copy(void *data, uint32_t peer, struct stream *stream)
 /* --- life
  * ----------------------------------------------------------------------------------------- */
 
-static uint16_t free_port(void)
+/* The socket stays bound without listening, so that the kernel gives its port to nobody else. */
+static uint16_t port_reserve(int *holder)
 {
+    const int on = 1;
     int file = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     struct sockaddr_in address = {.sin_family = AF_INET};
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -143,7 +145,8 @@ static uint16_t free_port(void)
     assert_true(file >= 0);
     assert_int_equal(bind(file, (const struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(getsockname(file, (struct sockaddr *)&address, &size), 0);
-    close(file);
+    assert_int_equal(setsockopt(file, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
+    *holder = file;
     return ntohs(address.sin_port);
 }
 
@@ -204,7 +207,7 @@ struct trio *trio_open(uint32_t count)
     for (uint32_t id = 1; id <= count; id++) {
         struct trio_node *node = trio_node(trio, id);
         trio->peers[id - 1] = (struct consensus_peer){.id = id, .host = "127.0.0.1"};
-        trio->peers[id - 1].port = free_port();
+        trio->peers[id - 1].port = port_reserve(&node->port_holder);
         node->trio = trio;
         node->id = id;
         buffer_init(&node->copy_received, 1024 * 1024);
@@ -287,6 +290,7 @@ void trio_close(struct trio *trio)
     }
     for (uint32_t id = 1; id <= trio->count; id++) {
         buffer_deinit(&trio_node(trio, id)->copy_received);
+        close(trio_node(trio, id)->port_holder);
     }
     assert_int_equal(uv_loop_close(&trio->loop), 0);
     test_dir_remove(trio->dir);

@@ -19,6 +19,7 @@ struct trio_node {
     char dir[256];
     bool closed;
     /* on_role */
+    int port_holder;
     enum consensus_role role;
     uint64_t term;
     uint32_t leader;
