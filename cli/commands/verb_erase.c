@@ -361,6 +361,14 @@ static enum client_exit records_erase(struct console *console, struct search *se
 
 static void summary_print(struct console *console, const struct search *search)
 {
+    if (args_has(&console->args, "--dry-run")) { /* an event does not show whether it is erasable */
+        (void)fprintf(console->out,
+                      console->json ? "{\"found\":%llu}\n"
+                                    : "records with metadata: %llu found. A dry run does not check "
+                                      "whether they are erasable\n",
+                      (unsigned long long)search->found);
+        return;
+    }
     (void)fprintf(console->out,
                   console->json ? "{\"found\":%llu,\"erased\":%llu,\"not_erasable\":%llu}\n"
                                 : "records with metadata: %llu found, %llu erased, %llu not "
@@ -377,11 +385,28 @@ static void summary_print(struct console *console, const struct search *search)
     }
 }
 
+/* A restricted key could find nothing, and the command would then report success. */
+static enum client_exit visibility_check(struct console *console)
+{
+    struct reply reply = {.result = NULL};
+    enum call_end sent = CALL_DONE;
+    struct json_writer writer = console_params(console);
+    json_object_close(&writer);
+    const enum client_exit end = console_send(console, "ledger.info", &sent, &reply);
+    if (end == CLIENT_DONE && text_equal(reply.code, TEXT("not_allowed"))) {
+        (void)console_fail(console, "this key does not see all accounts, and erasing metadata "
+                                    "requires the role admin (not_allowed)");
+        return CLIENT_REFUSED;
+    }
+    return end == CLIENT_DONE && reply.result == NULL ? console_end(console, sent, &reply) : end;
+}
+
 static enum client_exit search_run(struct console *console, struct search *search)
 {
     const bool dry_run = args_has(&console->args, "--dry-run");
     const bool asks = !dry_run && !args_has(&console->args, "--yes");
     enum client_exit end = search_select(console, search);
+    end = end == CLIENT_DONE ? visibility_check(console) : end;
     if (end == CLIENT_DONE && (dry_run || asks)) {
         end = records_list(console, search);
     }

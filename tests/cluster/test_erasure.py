@@ -105,7 +105,9 @@ async def the_command_selects_asks_and_reports(run):
 
     listed = erase(cluster, "--account", "ada", "--dry-run").stdout
     assert re.findall(r"found: seq (\d+)", listed) == [str(seq) for seq in before[:3]], listed
-    assert "MARKER" not in listed
+    assert "MARKER" not in listed and "0 not erasable" not in listed, listed
+    listed = erase(cluster, "--account", "ada", "--dry-run", "--json").stdout
+    assert json.loads(listed.splitlines()[-1]) == {"found": 3}, listed
     for answer in ("", "n\n"):
         done = erase(cluster, "--account", "ada", stdin=answer, status=REFUSED)
         assert "3 records permanently?" in done.stderr, done
@@ -118,6 +120,10 @@ async def the_command_selects_asks_and_reports(run):
                       ("call", "currency.create", '{"code":"USD","scale":2}')):
         done = pay_tool(cluster, *arguments, status=REFUSED, env={"PAYLEDGER_KEY": key_of("otto")})
         assert re.search("requires the role admin.*not_allowed", done.stdout + done.stderr), done
+    await client.call("user.create", user_params("rita", role="read"))
+    done = erase(cluster, "--to", seqs[4], "--yes", status=REFUSED,
+                 env={"PAYLEDGER_KEY": key_of("rita")})
+    assert "requires the role admin" in done.stderr, done
     assert await readable(client) == before
 
     assert "point_not_reached" in erase(cluster, "--yes", "--to", "2172-12-31",
