@@ -125,7 +125,10 @@ enum status ledger_replay_piece(struct ledger *ledger, const struct archive_piec
     struct reader records = reader_of(rest.records.data, rest.records.size);
     status = ledger_begin(ledger);
     while (status == STATUS_OK && position->seq < last) {
-        status = ledger_replay(ledger, read_text(&records, RECORD_BYTES_MAX));
+        const struct text record = read_text(&records, RECORD_BYTES_MAX);
+        struct reader ahead = records;
+        warm_record(ledger, read_text(&ahead, RECORD_BYTES_MAX), position->seq + 2);
+        status = ledger_replay(ledger, record);
     }
     return status == STATUS_OK ? entry_end_replay(ledger) : status;
 }

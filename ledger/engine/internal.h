@@ -184,6 +184,8 @@ enum { WARM_ACCOUNTS = 64 }; /* prefetched at once */
 uint32_t warm_commands(struct ledger *ledger, struct reader ahead);
 uint32_t warm_requests(struct ledger *ledger);
 uint32_t warm_items(const struct ledger *ledger, struct reader ahead);
+/* Prefetches for the replay of a journal record, which may be corrupt or empty. */
+void warm_record(const struct ledger *ledger, struct text record, uint64_t seq);
 
 /* ---- place.c ------------------------------------------------------------------------------- */
 

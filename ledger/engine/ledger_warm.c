@@ -5,6 +5,8 @@
  */
 #include "ledger/engine/internal.h"
 
+#include "ledger/model/record.h"
+
 struct upcoming {
     struct ref accounts[WARM_ACCOUNTS];
     uint32_t count;        /* always even */
@@ -115,4 +117,22 @@ uint32_t warm_items(const struct ledger *ledger, struct reader ahead)
         }
     }
     return commands > 0 ? commands : WARM_ACCOUNTS;
+}
+
+void warm_record(const struct ledger *ledger, struct text record, uint64_t seq)
+{
+    struct reader ahead = reader_of(record.data, record.size);
+    struct decision decision;
+    struct text form;
+    if (!record_head_read(&ahead, seq, &decision, &form)) {
+        return;
+    }
+    struct upcoming upcoming;
+    upcoming.count = 0;
+    upcoming.ids = NULL;
+    ahead = reader_of(form.data, form.size);
+    (void)upcoming_add(ledger->txn, &upcoming, &ahead);
+    for (uint32_t i = 0; i < upcoming.count; i++) {
+        store_warm_account(ledger->txn, upcoming.accounts[i].number);
+    }
 }
