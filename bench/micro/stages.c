@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { WINDOW = ENTRIES_IN_FLIGHT_MAX };
+enum { WINDOW = ENTRIES_WINDOW };
 
 /* One request on its way. */
 struct flight {
