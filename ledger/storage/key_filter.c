@@ -89,7 +89,8 @@ static void word_change(_Atomic uint64_t *word, uint64_t keep, uint64_t set)
     atomic_store_explicit(word, (old & keep) | set, memory_order_release);
 }
 
-void key_filter_end(struct key_filter *filter, uint64_t run)
+/* Stops trusting the filter that this run replaces. */
+static void first_raise(struct key_filter *filter, uint64_t run)
 {
     if (run > atomic_load(&filter->next)) {
         atomic_store(&filter->first, run);
@@ -97,6 +98,11 @@ void key_filter_end(struct key_filter *filter, uint64_t run)
                !MUTANT("replaced-filter-trusted")) {
         atomic_store(&filter->first, run + 1 - KEY_FILTER_RUNS);
     }
+}
+
+void key_filter_end(struct key_filter *filter, uint64_t run)
+{
+    first_raise(filter, run);
     const uint64_t slot = run / KEY_GROUP_RUNS % KEY_FILTER_GROUPS;
     const uint64_t own = (uint64_t)1 << run % KEY_GROUP_RUNS;
     _Atomic uint64_t *words = atomic_load(&filter->groups[slot]);
@@ -113,6 +119,43 @@ void key_filter_end(struct key_filter *filter, uint64_t run)
         }
     }
     atomic_store(&filter->next, run + 1);
+}
+
+void key_filter_load(struct key_filter *filter, uint64_t run)
+{
+    first_raise(filter, run);
+    const uint64_t slot = run / KEY_GROUP_RUNS % KEY_FILTER_GROUPS;
+    _Atomic uint64_t *words = atomic_load(&filter->groups[slot]);
+    filter->used[slot] |= (uint64_t)1 << run % KEY_GROUP_RUNS;
+    for (size_t i = 0; i < bits_count(filter) / 64; i++) {
+        word_change(&words[64 * i + run % KEY_GROUP_RUNS], 0, filter->building[i]);
+    }
+    atomic_store(&filter->next, run + 1);
+}
+
+/* Moves bit b of word w to bit w of word b, by exchanging ever smaller squares of bits. */
+static void square_transpose(_Atomic uint64_t words[64])
+{
+    for (unsigned side = 32; side > 0; side /= 2) {
+        const uint64_t low = UINT64_MAX / (((uint64_t)1 << side) + 1); /* side ones, side zeros */
+        for (unsigned corner = 0; corner < 64; corner += 2 * side) {
+            for (unsigned w = corner; w < corner + side; w++) {
+                const uint64_t upper = atomic_load(&words[w]);
+                word_change(&words[w], low, (atomic_load(&words[w + side]) & low) << side);
+                word_change(&words[w + side], ~low, upper >> side & low);
+            }
+        }
+    }
+}
+
+void key_filter_interleave(struct key_filter *filter)
+{
+    for (int group = 0; group < KEY_FILTER_GROUPS; group++) {
+        _Atomic uint64_t *words = atomic_load(&filter->groups[group]);
+        for (size_t i = 0; words != NULL && i < bits_count(filter); i += 64) {
+            square_transpose(&words[i]);
+        }
+    }
 }
 
 void key_filter_warm(const struct key_filter *filter, uint64_t hash)

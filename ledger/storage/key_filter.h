@@ -34,6 +34,10 @@ void key_filter_deinit(struct key_filter *filter);
 bool key_filter_begin(struct key_filter *filter, uint64_t run);
 void key_filter_add(struct key_filter *filter, struct text key);
 void key_filter_end(struct key_filter *filter, uint64_t run);
+/* Fills a new filter faster: call load instead of end for each run, and then interleave once. No
+ * thread may use the filter before that. */
+void key_filter_load(struct key_filter *filter, uint64_t run);
+void key_filter_interleave(struct key_filter *filter);
 
 uint64_t key_filter_hash(const struct key_filter *filter, struct text key);
 /* Prefetches what key_filter_runs will read for this hash. */

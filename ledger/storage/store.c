@@ -299,6 +299,7 @@ void store_close(struct store *store)
     for (int i = 0; i < KEY_INDEXES; i++) {
         key_filter_deinit(&store->keys[i].filter);
         key_batch_deinit(&store->keys[i].batch);
+        keys_old_forget(&store->keys[i].old);
     }
     free(store);
 }

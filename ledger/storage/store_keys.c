@@ -7,8 +7,6 @@
 
 #include <string.h>
 
-enum { YOUNG_PROBES = 5 };
-
 struct key_index *keys_index(const struct store_txn *txn, enum table table)
 {
     return &txn->store->keys[table == TABLE_REFERENCES];
@@ -22,23 +20,14 @@ static uint64_t *young_word(struct key_index *index, uint64_t hash)
     return &index->young[(hash >> 32) % YOUNG_WORDS];
 }
 
-static uint64_t young_bits(uint64_t hash)
-{
-    uint64_t bits = 0;
-    for (int probe = 0; probe < YOUNG_PROBES; probe++) {
-        bits |= (uint64_t)1 << (hash >> (6 * probe)) % 64;
-    }
-    return bits;
-}
-
 static void young_add(struct key_index *index, uint64_t hash)
 {
-    *young_word(index, hash) |= young_bits(hash);
+    *young_word(index, hash) |= key_word_bits(hash);
 }
 
 static bool young_may_have(struct key_index *index, uint64_t hash)
 {
-    return (*young_word(index, hash) & young_bits(hash)) == young_bits(hash);
+    return (*young_word(index, hash) & key_word_bits(hash)) == key_word_bits(hash);
 }
 
 void store_warm_key(struct store_txn *txn, enum table table, struct text key)
@@ -48,6 +37,7 @@ void store_warm_key(struct store_txn *txn, enum table table, struct text key)
     memory_warm(young_word(index, hash), 1);
     if (key_prefix(key) <= index->settled_highest) {
         key_filter_warm(&index->filter, hash);
+        keys_old_warm(&index->old, hash);
     }
 }
 
@@ -95,6 +85,7 @@ void keys_forget(struct store *store)
     for (int i = 0; i < KEY_INDEXES; i++) {
         store->keys[i].young_valid = false;
         key_batch_clear(&store->keys[i].batch);
+        keys_old_forget(&store->keys[i].old);
     }
 }
 
@@ -189,7 +180,8 @@ static enum status key_find(struct store_txn *txn, enum table table, const struc
     if (status == STATUS_NOT_FOUND && runs->next > 0) {
         status = runs_find(txn, table, runs, key, place);
     }
-    if (status == STATUS_NOT_FOUND && runs->next > 0) {
+    if (status == STATUS_NOT_FOUND && runs->next > 0 &&
+        (txn != &txn->store->write || keys_old_may_have(&index->old, place->hash))) {
         status = tree_find(txn, keys_old_table(table), key, place);
     }
     for (uint64_t run = young ? runs->small : 0; run > 0 && status == STATUS_NOT_FOUND; run--) {
@@ -306,6 +298,9 @@ enum status keys_flush(struct store_txn *txn, enum table table)
     buffer_init(&entries[0], YOUNG_BYTES_MAX);
     buffer_init(&entries[1], YOUNG_BYTES_MAX);
     enum status status = keys_runs(txn, table, &runs);
+    if (status == STATUS_OK && runs->next > 0) {
+        status = keys_old_read(txn, table, batch->count - batch->by_time_count);
+    }
     status = status == STATUS_OK ? recent_count(txn, table, &count) : status;
     status = status == STATUS_OK ? batch_take(batch, entries) : status;
     if (status == STATUS_OK && entries[1].size > 0) {

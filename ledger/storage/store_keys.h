@@ -27,7 +27,8 @@ enum {
     ID_ENTRY_BYTES = 1 + sizeof(struct uuid) + RUN_VALUE_BYTES,
     /* The entries of the recent tree and the small runs together. */
     YOUNG_BYTES_MAX = (KEY_RUN_KEYS + 2 * KEY_SMALL_RUN_KEYS) * RUN_ENTRY_BYTES_MAX,
-    YOUNG_WORDS = KEY_RUN_KEYS / 2
+    YOUNG_WORDS = KEY_RUN_KEYS / 2,
+    KEY_WORD_PROBES = 5
 };
 
 static inline bool keys_indexed(enum table table)
@@ -62,14 +63,34 @@ struct runs {
     struct uuid ordered_first, ordered_last;
 };
 
+/* A key's bits in the young filter and in the old one, which keep them in one word. */
+static inline uint64_t key_word_bits(uint64_t hash)
+{
+    uint64_t bits = 0;
+    for (int probe = 0; probe < KEY_WORD_PROBES; probe++) {
+        bits |= (uint64_t)1 << (hash >> (6 * probe)) % 64;
+    }
+    return bits;
+}
+
+struct old_filter {
+    uint64_t *words; /* NULL until the writer begins to read the tree */
+    uint64_t words_count;
+    struct row_key last; /* the tree is read up to this key */
+    uint64_t seen;       /* the tree's keys up to `last` */
+    bool ended, trusted;
+};
+
 /* The memory of an index. Only the filter is shared; the rest belongs to the writer. */
 struct key_index {
     struct key_filter filter;
     struct row_key absent; /* the last key that was not found, until the next put */
     uint32_t last_lead;    /* the leading four bytes of the last id */
     uint32_t time_lead;    /* and of the last one that was ordered by time */
-    uint64_t drain_run;    /* gives the next block */
+    uint64_t drain_run;    /* gives the next block, unless another is further behind */
     int64_t drain_credit;  /* keys that are due to be drained */
+    /* For each run of a drain, the key_prefix that it has reached. It affects only the order. */
+    uint64_t drained_to[KEY_DRAIN_RUNS];
     /* `young` is a Bloom filter of the recent tree and the small runs as they were when
      * it was built, and of every key added since. No other key has a key_prefix above
      * settled_highest. */
@@ -78,6 +99,7 @@ struct key_index {
     uint32_t young_added; /* ids that are ordered by time, since it was built */
     uint64_t young[YOUNG_WORDS];
     struct key_batch batch;
+    struct old_filter old;
 };
 
 /* ---- store_keys.c -------------------------------------------------------------------------- */
@@ -95,6 +117,17 @@ enum status MUST_CHECK keys_count(struct store_txn *txn, enum table table, uint6
 enum status MUST_CHECK keys_flush(struct store_txn *txn, enum table table);
 /* Must precede a commit. */
 enum status MUST_CHECK keys_finish(struct store_txn *txn);
+
+/* ---- store_old.c, only for the writer ------------------------------------------------------ */
+
+bool keys_old_may_have(const struct old_filter *old, uint64_t hash);
+void keys_old_warm(const struct old_filter *old, uint64_t hash);
+void keys_old_forget(struct old_filter *old);
+/* The only way for a key to enter the old tree. */
+enum status MUST_CHECK keys_old_put(struct store_txn *txn, enum table table,
+                                    const struct store_row *entry);
+/* Adds as much of the old tree to its filter as is due for so many new random keys. */
+enum status MUST_CHECK keys_old_read(struct store_txn *txn, enum table table, uint64_t new_keys);
 
 /* ---- store_runs.c ---------------------------------------------------------------------------- */
 

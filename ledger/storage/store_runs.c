@@ -247,8 +247,9 @@ enum status keys_load(struct store_txn *txn, enum table table)
             keys += block_load(filter, block.value);
             status = block_next(txn, blocks, &block);
         }
-        key_filter_end(filter, run);
+        key_filter_load(filter, run);
     }
+    key_filter_interleave(filter);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
@@ -388,8 +389,7 @@ static enum status block_drain(struct store_txn *txn, enum table table, struct r
     struct text rest = {block.bytes, block.size};
     while (status == STATUS_OK && keys_entry(&rest, &entry)) {
         if (rest.size > 0 || !MUTANT("drain-drops-a-key")) {
-            status = store_put(txn, keys_old_table(table), store_text_value(entry.key), entry.value,
-                               MDB_NOOVERWRITE);
+            status = keys_old_put(txn, table, &entry);
         }
         runs->keys--;
         keys_index(txn, table)->drain_credit--;
@@ -397,8 +397,23 @@ static enum status block_drain(struct store_txn *txn, enum table table, struct r
     return status == STATUS_OK ? keys_runs_write(txn, table, runs) : status;
 }
 
-/* The oldest runs give their first blocks in turn, so the old tree is written in about key order.
+/*
+ * The run that is furthest behind, or the next in turn among equals. The runs thus advance
+ * together, and the part of the old tree that they write stays in the processor's cache.
  */
+static uint64_t drain_choose(struct key_index *index, uint64_t first, uint64_t end)
+{
+    uint64_t best = index->drain_run >= first && index->drain_run < end ? index->drain_run : first;
+    for (uint64_t run = best, left = end - first; left > 0; left--) {
+        if (index->drained_to[run % KEY_DRAIN_RUNS] < index->drained_to[best % KEY_DRAIN_RUNS]) {
+            best = run;
+        }
+        run = run + 1 < end ? run + 1 : first;
+    }
+    index->drain_run = best + 1;
+    return best;
+}
+
 enum status keys_drain(struct store_txn *txn, enum table table, struct runs *runs)
 {
     struct key_index *index = keys_index(txn, table);
@@ -409,17 +424,20 @@ enum status keys_drain(struct store_txn *txn, enum table table, struct runs *run
     enum status status = STATUS_OK;
     index->drain_credit += KEY_DRAIN_PACE;
     while (status == STATUS_OK && index->drain_credit > 0 && runs->first < end) {
-        const bool in_turn = index->drain_run >= runs->first && index->drain_run < end;
-        const uint64_t run = in_turn ? index->drain_run : runs->first;
+        const uint64_t run = drain_choose(index, runs->first, end);
+        uint64_t *drained_to = &index->drained_to[run % KEY_DRAIN_RUNS];
         struct store_row block;
-        index->drain_run = run + 1;
         status = keys_block(txn, keys_runs_table(table), run, TEXT(""), false, &block);
         if (status == STATUS_OK) {
+            *drained_to = key_prefix((struct text){block.key.data + RUN_NUMBER_BYTES,
+                                                   block.key.size - RUN_NUMBER_BYTES});
             status = block_drain(txn, table, runs, &block);
         } else if (status == STATUS_NOT_FOUND && run == runs->first) {
+            *drained_to = 0;
             runs->first++;
             status = keys_runs_write(txn, table, runs);
         } else if (status == STATUS_NOT_FOUND) {
+            *drained_to = UINT64_MAX;
             status = STATUS_OK;
         }
     }

@@ -18,6 +18,9 @@ enum {
     KEY_FILTER_RUNS = 384,
     KEY_FILTER_BITS = 24,  /* for each key: at most 72 MiB for each of the two indexes */
     KEY_BLOCK_BYTES = 960, /* four blocks of ids fill a page */
+    /* The filter of an old tree has a word for each key of one drain, which makes 128 MiB. */
+    KEY_OLD_READ_PACE = 16,    /* keys that are read into it for each new key */
+    KEY_OLD_PER_WORD_MAX = 32, /* a fuller filter would let most keys pass */
 
     CHANGES_ACCOUNTS_MIN = 64 * 1024,
     CHANGES_BLOCK_BYTES = 4076, /* with its checksum, one overflow page */

@@ -81,6 +81,7 @@ WITHOUT_TEST = {
     "ledger/api/user_shown.c": "tests/unit/ledger/rules/test_user.c",
     "ledger/model/table_key.c": "tests/unit/ledger/test_table.c",
     "ledger/model/user_row.c": "tests/unit/ledger/rules/test_user.c",
+    "ledger/storage/store_old.c": "tests/unit/ledger/storage/test_store_keys.c",
     "ledger/storage/key_filter.c": "tests/unit/ledger/storage/test_store_keys.c",
     "ledger/read/user_events.c": "tests/cluster/test_large_ledger.py",
     "node/apply/scrub_marker.c": "tests/cluster/test_large_ledger.py",

@@ -293,6 +293,80 @@ static void a_filter_has_few_false_positives(void **state)
     key_filter_deinit(&filter);
 }
 
+static void loaded_filters_equal_those_that_were_added_one_by_one(void **state)
+{
+    (void)state;
+    enum { FIRST = 70, NEXT = FIRST + KEY_FILTER_RUNS + 9, RUN_KEYS = 50 };
+    struct key_filter filters[2];
+    key_filter_init(&filters[0], RUN_KEYS);
+    key_filter_init(&filters[1], RUN_KEYS);
+    filters[1].seed = filters[0].seed;
+    for (uint64_t run = FIRST; run < NEXT; run++) {
+        for (int loads = 0; loads < 2; loads++) {
+            assert_true(key_filter_begin(&filters[loads], run));
+            for (uint64_t i = run * RUN_KEYS; i < (run + 1) * RUN_KEYS; i++) {
+                key_filter_add(&filters[loads], key_of_number(&i));
+            }
+            (loads ? key_filter_load : key_filter_end)(&filters[loads], run);
+        }
+    }
+    key_filter_interleave(&filters[1]);
+    assert_memory_equal(filters[0].used, filters[1].used, sizeof(filters[0].used));
+    for (uint64_t i = 0; i < (uint64_t)NEXT * RUN_KEYS; i++) {
+        const uint64_t hash = key_filter_hash(&filters[0], key_of_number(&i));
+        const uint64_t group = i / RUN_KEYS / KEY_GROUP_RUNS;
+        assert_int_equal(key_filter_runs(&filters[1], hash, group, FIRST, NEXT),
+                         key_filter_runs(&filters[0], hash, group, FIRST, NEXT));
+    }
+    key_filter_deinit(&filters[0]);
+    key_filter_deinit(&filters[1]);
+}
+
+enum { OLD_KEYS = 1600 };
+
+/* Restarts just as a drain begins, and reads a first piece of the old tree. */
+static struct key_index *old_filter_begin(struct store_rig *rig, uint64_t *model)
+{
+    keys_make(TABLE_REFERENCES);
+    sizes_set(rig, 20, 20);
+    fill(rig, model, 0, OLD_KEYS - 1);
+    reopen(rig);
+    fill(rig, model, OLD_KEYS - 1, OLD_KEYS);
+    struct key_index *index = keys_index(writer(rig), table);
+    assert_true(index->old.seen > 0 && !index->old.trusted);
+    return index;
+}
+
+static void the_old_filter_has_the_keys_that_are_drained_while_it_is_built(void **state)
+{
+    static uint64_t model[KEYS];
+    const struct key_index *index = old_filter_begin(*state, model);
+    for (uint64_t from = OLD_KEYS; from < OLD_KEYS + 600; from += 40) {
+        fill(*state, model, from, from + 40);
+        for (uint64_t at = 0; at < KEYS; at++) {
+            assert_int_equal(get(writer(*state), at), model[at]);
+        }
+    }
+    uint64_t passed = 0;
+    for (uint64_t i = 0; i < 1000; i++) {
+        passed += keys_old_may_have(&index->old, test_random(&dice)) ? 1 : 0;
+    }
+    assert_in_range(passed, 0, 100);
+}
+
+static void an_old_filter_that_missed_a_key_is_not_used(void **state)
+{
+    static uint64_t model[KEYS];
+    const struct key_index *index = old_filter_begin(*state, model);
+    const struct text lowest = {"\0", 1};
+    uint64_t value = 7;
+    check_ok(store_put(writer(*state), TABLE_OLD_REFERENCES, store_text_value(lowest),
+                       key_of_number(&value), 0));
+    fill(*state, model, OLD_KEYS, OLD_KEYS + 200);
+    assert_true(index->old.ended && !index->old.trusted);
+    check_ok(store_value(writer(*state), table, lowest, &value));
+}
+
 static uint64_t flipped_model[KEYS];
 
 static bool keys_right(struct store_txn *txn)
@@ -360,6 +434,9 @@ int main(void)
         STORE_TEST(ids_in_time_order_make_only_one_small_run),
         STORE_TEST(a_commit_may_come_between_a_look_up_and_its_put),
         cmocka_unit_test(a_filter_has_few_false_positives),
+        cmocka_unit_test(loaded_filters_equal_those_that_were_added_one_by_one),
+        STORE_TEST(the_old_filter_has_the_keys_that_are_drained_while_it_is_built),
+        STORE_TEST(an_old_filter_that_missed_a_key_is_not_used),
         STORE_TEST(a_flipped_bit_never_hides_a_key_of_a_run),
         STORE_TEST(a_missing_block_of_ordered_ids_is_noticed),
     };
