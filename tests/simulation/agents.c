@@ -8,7 +8,8 @@ enum { STANDING_MAX = 6 };
 
 static struct model_grant grants[MODEL_RULES]; /* by id */
 static int made, ended;
-static bool hired;
+static bool hired, is_wallet;
+static uint8_t may;
 
 /* The agent's keys: how many were asked for, and what the log has. */
 static struct {
@@ -19,6 +20,11 @@ static struct {
 struct sender agents_sender(void)
 {
     return (struct sender){.user = 1, .key = keys.oldest};
+}
+
+struct sender agents_wallet(struct dice *dice)
+{
+    return is_wallet && dice_chance(dice, 70) ? agents_sender() : (struct sender){0};
 }
 
 bool agents_hired(void)
@@ -45,13 +51,23 @@ static void key_change(struct operation *operation)
     write_format(&operation->request, "\"fingerprint\":\"%064x\"}", keys.asked);
 }
 
-void agents_hire(struct operation *operation)
+void agents_hire(struct operation *operation, struct dice *dice)
 {
+    static const char *const names[] = {"close", "freeze", "unfreeze", "force", "tier"};
     hired = true;
+    is_wallet = world.seed % 3 == 0;
     operation->method = "user.create";
     write_format(&operation->request,
-                 "{\"id\":\"%s\",\"role\":\"read\",\"accounts\":[\"*\"],\"fingerprint\":\"%064d\"}",
-                 model_user_name(0), 1);
+                 "{\"id\":\"%s\",\"role\":\"%s\",\"accounts\":[\"*\"],\"fingerprint\":\"%064d\"",
+                 model_user_name(0), is_wallet ? "pay" : "read", 1);
+    for (unsigned bit = 0; is_wallet && bit < ARRAY_COUNT(names); bit++) {
+        if (dice_chance(dice, 65)) {
+            write_format(&operation->request, "%s\"%s\"", may == 0 ? ",\"may\":[" : ",",
+                         names[bit]);
+            may |= (uint8_t)(1U << bit);
+        }
+    }
+    write_format(&operation->request, "%s}", may == 0 ? "" : "]");
 }
 
 /* The first is a mandate on everything; the others bind it, or name the debit-normal account. */
@@ -104,13 +120,14 @@ static void grant_write(struct buffer *out, const struct model_grant *grant)
 
 void agents_change(struct operation *operation, struct dice *dice)
 {
-    if (dice_chance(dice, 30)) {
+    if (!is_wallet && dice_chance(dice, 30)) {
         key_change(operation);
         return;
     }
     if (dice_chance(dice, 30)) {
         const int account = (int)dice_below(dice, ORACLE_ACCOUNTS);
         operation->method = "account.update";
+        operation->sender = agents_wallet(dice);
         write_format(&operation->request, "{\"id\":\"%s\",\"tier\":\"%s\"}",
                      model_account_name(account),
                      model_tier(MODEL_TIER_EMPTY + (int)dice_below(dice, 2)));
@@ -134,7 +151,9 @@ struct model_command agents_command(const struct command *logged)
     if (logged->kind == COMMAND_USER_CREATE) {
         return (struct model_command){.kind = logged->kind,
                                       .change = {.has_role = true,
-                                                 .role = ROLE_READ,
+                                                 .role = is_wallet ? ROLE_PAY : ROLE_READ,
+                                                 .has_may = may != 0,
+                                                 .may = may,
                                                  .has_accounts = true,
                                                  .accounts = UINT64_MAX,
                                                  .has_key = true}};

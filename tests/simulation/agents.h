@@ -8,15 +8,18 @@
 #include "tests/simulation/answers.h"
 #include "tests/support/model.h"
 
-/* The only user: a reader of all accounts. */
+/* The only user: a reader of all accounts or, in every third seed, a wallet. A wallet has the role
+ * pay and some permissions of `may`. It keeps its key. */
 struct sender agents_sender(void);
+/* The sender of a batch, a simulation or an account update: mostly the wallet, if there is one. */
+struct sender agents_wallet(struct dice *dice);
 /* Whether this run has the agent. Only then do clients use the fields of feature level 3. */
 bool agents_hired(void);
 /* Does the canonical log have the end of this key? */
 bool agents_key_ended(const struct sender *sender);
 
 /* Each fills in method and request. */
-void agents_hire(struct operation *operation);
+void agents_hire(struct operation *operation, struct dice *dice);
 void agents_change(struct operation *operation, struct dice *dice);
 
 /* A command of the log as it was asked for here; fails the run where it was not. */

@@ -353,7 +353,7 @@ static void judge_simulation(const struct operation *operation, const struct val
         return;
     }
     const struct model_posted *posted =
-        oracle_simulate(operation->simulated, time_ns + 1, &outcome);
+        oracle_simulate(operation->simulated, operation->sender, time_ns + 1, &outcome);
     bool same = posted != NULL ? data == NULL
                                : outcome.code == CODE_LIMIT_EXCEEDED || /* its day may have ended */
                                      text_is(data, "code", code_info(outcome.code)->name);
@@ -509,6 +509,7 @@ static enum verdict judge_update(const struct attempt *attempt, const struct rep
         return VERDICT_UNSURE; /* the end of a mandate or rule has overtaken its making */
     }
     if (!text_equal(reply->code, TEXT("account_not_empty")) &&
+        !(attempt->operation->sender.user != 0 && text_equal(reply->code, TEXT("not_allowed"))) &&
         !text_equal(reply->code, TEXT("changed_meanwhile"))) {
         world_fail("a change of an account: %.*s", (int)reply->code.size, reply->code.data);
     }

@@ -81,6 +81,7 @@ static struct operation *make_batch(void)
     operation->count = (uint32_t)dice_between(&dice, 2, BATCH_MAX);
     operation->number = number_take(operation->count);
     operation->method = "payment.batch";
+    operation->sender = agents_wallet(&dice);
     const bool atomic = dice_chance(&dice, 50);
     const bool brief = dice_chance(&dice, 50);
     write_format(&operation->request, "{\"mode\":\"%s\",\"results\":\"%s\",\"items\":[",
@@ -99,6 +100,7 @@ static struct operation *make_update(void)
 {
     struct operation *operation = operation_make(OPERATION_UPDATE);
     operation->method = "account.update";
+    operation->sender = agents_wallet(&dice);
     updates_write(&dice, &operation->request, next_number);
     return operation;
 }
@@ -182,6 +184,7 @@ static struct operation *make_simulation(void)
     struct buffer *request = &operation->request;
     char text[64];
     operation->method = "payment.simulate";
+    operation->sender = agents_wallet(&dice);
     operation->number = number_take(1);
     oracle_forbid(operation->number);
     write_format(request, "{\"mode\":\"independent\",\"items\":[");
@@ -537,7 +540,7 @@ void clients_begin(const struct clients_options *chosen)
         prepare_account(i);
     }
     if (options.mandates) {
-        agents_hire(operation_make(OPERATION_OPEN));
+        agents_hire(operation_make(OPERATION_OPEN), &dice);
     }
     for (uint32_t i = 0; i < operations_count; i++) {
         operations[i]->planned = true;

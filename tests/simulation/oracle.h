@@ -42,8 +42,8 @@ bool oracle_aborted(uint64_t seq);
 bool oracle_entry_ends(uint64_t seq);
 /* What the model would make of a new payment now; NULL if it is refused. Changes nothing. The
  * result lasts until the next call, and the outcome is the caller's. */
-const struct model_posted *oracle_simulate(const struct payment *asked, int64_t time_ns,
-                                           struct model_outcome *outcome);
+const struct model_posted *oracle_simulate(const struct payment *asked, struct sender sender,
+                                           int64_t time_ns, struct model_outcome *outcome);
 /* This payment may never appear: it was refused as surely not executed and never sent again. */
 void oracle_forbid(uint64_t number);
 
