@@ -16,13 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct guard_get {
-    struct raft_io_snapshot_get inner;
-    struct raft_io_snapshot_get *outer;
-    raft_io_snapshot_get_cb done;
-    struct guard *guard;
-};
-
 struct guard_append {
     struct raft_io_append inner;
     struct raft_io_append *outer;
@@ -79,6 +72,7 @@ static int guard_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     if (error == 0) {
         guard->held = guard->stored.index;
         guard_loaded_take(guard, &loaded);
+        guard_snapshot_keep(guard, *snapshot);
     }
     return error;
 }
@@ -266,6 +260,7 @@ static int guard_put(struct raft_io *io, unsigned trailing, struct raft_io_snaps
         guard->restored_index = snapshot->index;
         guard->restored_term = snapshot->term;
     }
+    guard_snapshot_keep(guard, snapshot);
     int error =
         guard->original.snapshot_put(io, trailing, &guard->put.inner, snapshot, guard_put_done);
     if (error != 0) {
@@ -368,42 +363,6 @@ void guard_recv(struct raft_io *io, struct raft_message *message)
 }
 
 /*
- * A snapshot is read for a follower. raft sends it from within its callback: there the guard knows
- * the term that belongs to its index.
- */
-static void guard_get_done(struct raft_io_snapshot_get *inner, struct raft_snapshot *snapshot,
-                           int status)
-{
-    struct guard_get get = *(struct guard_get *)inner->data;
-    free(inner->data);
-    struct guard *guard = get.guard;
-    if (status == 0) {
-        guard->loaded_index = snapshot->index;
-        guard->loaded_term = snapshot->term;
-    }
-    get.done(get.outer, snapshot, status);
-    guard->loaded_index = 0;
-}
-
-static int guard_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *request,
-                              raft_io_snapshot_get_cb done)
-{
-    struct guard *guard = guard_of(io);
-    struct guard_get *get = calloc(1, sizeof *get);
-    if (get == NULL) {
-        return RAFT_NOMEM;
-    }
-    *get = (struct guard_get){.outer = request, .done = done, .guard = guard};
-    get->inner.data = get;
-    request->cb = done;
-    int error = guard->original.snapshot_get(io, &get->inner, guard_get_done);
-    if (error != 0) {
-        free(get);
-    }
-    return error;
-}
-
-/*
  * Answers of raft 0.22 to a leader that say what is wrong.
  *
  * What comes from the leader of an old term is refused with the index of the last entry as the
@@ -466,8 +425,8 @@ static int guard_send(struct raft_io *io, struct raft_io_send *request,
     } else if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
         guard_set_right(guard, &told.append_entries_result);
     } else if (message->type == RAFT_INSTALL_SNAPSHOT &&
-               install->last_index == guard->loaded_index) {
-        install->last_term = guard->loaded_term;
+               install->last_index == guard->snapshot.end.index) {
+        install->last_term = guard->snapshot.end.term;
     } else if (message->type == RAFT_APPEND_ENTRIES) {
         told.append_entries.n_entries = changes_sendable(&message->append_entries);
     }

@@ -10,6 +10,7 @@
 #include "base/system/metrics.h"
 #include "consensus/log/loaded.h"
 #include "consensus/log/owner.h"
+#include "consensus/raft/snapshot.h"
 #include "consensus/transport/endpoint.h"
 
 #include <raft.h>
@@ -21,6 +22,15 @@ struct guard_loaded {
     struct guard_print *prints; /* NULL once a leader's commands have continued them */
     raft_index start;
     size_t count;
+};
+
+/* The newest snapshot that was loaded or given to the disk (guard_snapshot.c). */
+struct guard_snapshot {
+    struct consensus_end end; /* {0}: none */
+    raft_index members_index;
+    size_t members_size;
+    uint8_t members[RAFT_CONFIGURATION_BYTES_MAX];
+    uint8_t manifest[MANIFEST_BYTES];
 };
 
 struct guard {
@@ -48,8 +58,7 @@ struct guard {
     raft_id handed_to;   /* the candidate whose vote said so last */
     bool refusal_logged; /* since the last look of the watchdog */
     enum { HEARS_NO_LEADER, HEARS_OLD_LEADER, HEARS_LEADER } hears; /* what raft is being given */
-    raft_index loaded_index; /* of the snapshot that raft is being given; 0: none */
-    raft_term loaded_term;
+    struct guard_snapshot snapshot;
     raft_index restored_index; /* of the snapshot last loaded at the start, or installed */
     raft_term restored_term;
     struct {
@@ -107,5 +116,13 @@ void guard_loaded_compare(struct guard *guard, const struct raft_append_entries 
 /* Before entries are written. Does not return where they do not continue the loaded ones. */
 void guard_loaded_continue(struct guard *guard, const struct raft_entry entries[], unsigned count);
 void guard_loaded_forget(struct guard *guard);
+
+/* ---- guard_snapshot.c */
+
+/* Copies the snapshot, which may be NULL. */
+void guard_snapshot_keep(struct guard *guard, const struct raft_snapshot *snapshot);
+/* Replaces snapshot_get of raft_io. Calls `done` before it returns, with a copy that raft frees. */
+int guard_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *request,
+                       raft_io_snapshot_get_cb done);
 
 #endif

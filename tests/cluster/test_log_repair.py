@@ -1,4 +1,5 @@
 """Damage to log entries that the ledger has applied costs neither vote nor service."""
+import contextlib
 import os
 
 from client import payment
@@ -7,6 +8,7 @@ from harness import case
 from raft_files import (SECTOR, Ledger, batches, closed_segments, flip, newest_snapshot,
                         open_segment, overwrite, raft_dir)
 from releases import release_build
+from state_transfer import prepared
 
 REPAIRED = "repaired the log"
 
@@ -110,3 +112,18 @@ async def snapshots_are_repaired_at_a_start(run):
     cluster.start()
     await ledger.check()
     assert all("repaired the corrupt snapshot" in cluster.log_text(n) for n in cluster.nodes)
+
+
+@case(90, slow=True)
+async def a_leader_sends_a_snapshot_whose_file_is_corrupt(run):
+    cluster, leader, down, _, _ = await prepared(run, 3)
+    cluster.start(down)
+
+    async def has_ended():  # the leader repairs the file every second
+        for path in raft_dir(cluster, leader).glob("snapshot-*.meta"):
+            with contextlib.suppress(FileNotFoundError):
+                overwrite(path, 40, b"corrupt")
+        return not cluster.nodes[leader].alive() or "offers the state" in cluster.log_text(down)
+    await wait_until("the follower to get the snapshot", 30, has_ended, 0.02)
+    cluster.check_no_crash()
+    await cluster.wait_equal(40)

@@ -506,31 +506,6 @@ static int io_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot
     return 0;
 }
 
-struct get {
-    struct process *process;
-    struct raft_io_snapshot_get *request;
-    raft_io_snapshot_get_cb done;
-};
-
-static void get_done(void *data)
-{
-    struct get get = *(struct get *)data;
-    free(data);
-    get.done(get.request, snapshot_read(&get.process->disk.snapshot), 0);
-}
-
-static int io_get(struct raft_io *io, struct raft_io_snapshot_get *request,
-                  raft_io_snapshot_get_cb done)
-{
-    struct process *process = process_of(io);
-    struct get *get = malloc(sizeof(*get));
-    assert(get != NULL && process->disk.snapshot.index != 0);
-    *get = (struct get){.process = process, .request = request, .done = done};
-    uint64_t delay = dice_between(&world.dice, 100, 3000) * MICROSECONDS;
-    world_after(process_delay(process, delay), process, get_done, get);
-    return 0;
-}
-
 static raft_time io_time(struct raft_io *io)
 {
     return clock_monotonic_ms(&process_of(io)->clock);
@@ -559,7 +534,6 @@ struct raft_io disk_io(struct process *process)
                             .append = io_append,
                             .truncate = io_truncate,
                             .snapshot_put = io_put,
-                            .snapshot_get = io_get,
                             .time = io_time,
                             .random = io_random};
 }

@@ -15,8 +15,6 @@ struct fake {
     raft_io_recv_cb recv;
     uint32_t received;
     struct raft_message sent;
-    struct raft_io_snapshot_get *get;
-    raft_io_snapshot_get_cb get_done;
 };
 
 static struct fake *fake_of(struct raft_io *io)
@@ -42,14 +40,6 @@ static int fake_send(struct raft_io *io, struct raft_io_send *request,
     return 0;
 }
 
-static int fake_get(struct raft_io *io, struct raft_io_snapshot_get *request,
-                    raft_io_snapshot_get_cb done)
-{
-    fake_of(io)->get = request;
-    fake_of(io)->get_done = done;
-    return 0;
-}
-
 static void raft_recv(struct raft_io *io, struct raft_message *message)
 {
     (void)message;
@@ -60,12 +50,8 @@ static struct fake *fake_open(void)
 {
     struct fake *fake = calloc(1, sizeof *fake);
     assert_non_null(fake);
-    fake->io = (struct raft_io){.version = 1,
-                                .impl = fake,
-                                .data = &fake->raft,
-                                .start = fake_start,
-                                .send = fake_send,
-                                .snapshot_get = fake_get};
+    fake->io = (struct raft_io){
+        .version = 1, .impl = fake, .data = &fake->raft, .start = fake_start, .send = fake_send};
     fake->raft.io = &fake->io;
     fake->raft.data = &fake->consensus;
     fake->consensus.raft = &fake->raft;
@@ -505,6 +491,10 @@ static void raft_got_snapshot(struct raft_io_snapshot_get *request, struct raft_
     message.install_snapshot.last_index = snapshot->index;
     message.install_snapshot.last_term = 3;
     assert_int_equal(fake->io.send(&fake->io, &send, &message, NULL), 0);
+    assert_int_equal(snapshot->configuration_index, 7);
+    assert_int_equal(snapshot->configuration.servers[0].id, 5);
+    assert_string_equal(snapshot->bufs[0].base, "manifest");
+    loaded_free(snapshot, NULL, 0);
 }
 
 static void snapshot_goes_out_with_the_term_of_its_index(void **state)
@@ -512,9 +502,14 @@ static void snapshot_goes_out_with_the_term_of_its_index(void **state)
     (void)state;
     struct fake *fake = fake_open();
     struct raft_io_snapshot_get request = {.data = fake};
+    char manifest[MANIFEST_BYTES] = "manifest";
+    struct raft_buffer buffer = {.base = manifest, .len = sizeof(manifest)};
+    struct raft_snapshot newer = {
+        .index = 142, .term = 4, .configuration_index = 7, .bufs = &buffer, .n_bufs = 1};
+    assert_int_equal(raft_configuration_add(&newer.configuration, 5, "5", RAFT_VOTER), 0);
+    guard_snapshot_keep(&fake->consensus.guard, &newer);
+    raft_configuration_close(&newer.configuration);
     assert_int_equal(fake->io.snapshot_get(&fake->io, &request, raft_got_snapshot), 0);
-    struct raft_snapshot newer = {.index = 142, .term = 4};
-    fake->get_done(fake->get, &newer, 0);
     assert_int_equal(fake->sent.install_snapshot.last_index, 142);
     assert_int_equal(fake->sent.install_snapshot.last_term, 4);
     free(fake);
