@@ -46,6 +46,8 @@ class Mutant:
         self.preloads = fields.get("preloads", [])
         self.run = fields.get("run")
         self.command = fields.get("command")
+        is_built = self.command and self.command[0].startswith("build/")
+        self.target = os.path.basename(self.command[0]) if is_built else None
         self.must = fields["must"]
         self.budget_s = fields["budget_s"]
         self.fast = fields.get("fast", False)
@@ -73,8 +75,7 @@ def build(mutants, say):
     failed = set()
     for preset in sorted({m.preset for m in mutants if m.preset}):
         targets = ["payledgerd", "payledger"]
-        targets += sorted({os.path.basename(m.command[0]) for m in mutants
-                           if m.preset == preset and m.command})
+        targets += sorted({m.target for m in mutants if m.preset == preset and m.target})
         say(f"building {preset}")
         for command in (["cmake", "--preset", preset],
                         ["cmake", "--build", os.path.join("build", preset), "-j2", "--target",

@@ -182,6 +182,11 @@ class Files(unittest.TestCase):
                 self.assertIn(mutant.run["workload"], WORKLOADS)
                 runner.known_faults(mutant.run.get("faults", []))
 
+    def test_only_compiled_programs_are_build_targets(self):
+        for mutant in mutants.load():
+            if mutant.target:
+                self.assertRegex(mutant.target, r"^payledger-sim$|_test_", mutant.name)
+
 
 class Commands(unittest.TestCase):
     def test_budgets(self):
