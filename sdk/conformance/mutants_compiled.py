@@ -12,7 +12,7 @@ MUTANTS = {
          "go-http | amount.go | a.units.String() | big.NewInt(a.units.Int64()).String()",
          'java-http | Params.java | name).toString() | name).longValue() + ""'),
         ("metadata is read exactly", "go-http | json.go | decoder.UseNumber() | ",
-         "java-http | Json.java | isExpectedNumberIntToken() | true")],
+         "java-http | Json.java | new BigDecimal(text) | Double.parseDouble(text)")],
     "wrappers_return_only_what_is_posted": [
         ("pending is not paid", "go-http | client.go | result.Status != StatusPosted | false",
          "java-http | Client.java | mode == Mode.POSTED | false")],

@@ -2,6 +2,7 @@ package checks;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.util.RawValue;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;
@@ -35,6 +36,7 @@ final class Checks {
     badInputSendsNothing(client);
     aStoredPaymentIsReplayed(client);
     callbacksMayBlock(client);
+    everyNumberInMetadataCanBeRead(client);
     anInterruptedWriteIsUnknown();
     aProvisionalResultGetsOneWarning(client);
     fails(IOException.class, "set PAYLEDGERD", () -> TestLedger.start("/nonexistent/payledgerd"));
@@ -102,6 +104,15 @@ final class Checks {
     equal(BigInteger.valueOf(5 * 81),
         client.account().statement(new AccountStatementParams().id("shop").limit(7)).stream()
             .map(StatementLine::credits).reduce(BigInteger.ZERO, BigInteger::add));
+  }
+
+  private static void everyNumberInMetadataCanBeRead(Client client) {
+    String numbers = "[1.50,0.12345678901234567890123,123456789012345678901234567890,%s]";
+    ObjectNode fields = payment().toJson();
+    fields.putObject("metadata").putRawValue("n", new RawValue(numbers.formatted("1e99999999999")));
+    long seq = client.pay(new PayParams(fields)).seq();
+    Event event = client.event().list(new EventListParams().from(seq - 1)).iterator().next();
+    equal(numbers.formatted("\"1e99999999999\""), ((PaymentEvent) event).metadata().get("n").toString());
   }
 
   private static void anInterruptedWriteIsUnknown() throws Exception {

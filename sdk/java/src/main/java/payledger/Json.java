@@ -2,7 +2,7 @@ package payledger;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.util.JsonParserDelegate;
+import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonDeserializer;
@@ -14,15 +14,18 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.time.Instant;
 import java.util.function.Function;
 import payledger.model.Event;
 
 /** Converts between the protocol's JSON and Java's values. Numbers stay exact. */
 final class Json {
+  private static final int DEPTH_MAX = 100; // far above any reply of a node; it protects the stack
+  private static final JsonNodeFactory NODES = new JsonNodeFactory(true); // keeps trailing zeros
   static final ObjectMapper MAPPER = JsonMapper.builder()
       .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-      .nodeFactory(new JsonNodeFactory(true))
+      .nodeFactory(NODES)
       .defaultPropertyInclusion(
           JsonInclude.Value.construct(JsonInclude.Include.NON_NULL, JsonInclude.Include.ALWAYS))
       .addModule(new SimpleModule()
@@ -39,14 +42,52 @@ final class Json {
     return MAPPER.createObjectNode();
   }
 
-  /** Reads decimals exactly. USE_BIG_DECIMAL_FOR_FLOATS would turn 1e999 into infinity. */
+  /** Reads decimals exactly, which no setting of Jackson does in all of its versions. */
   static JsonNode parse(byte[] text) throws IOException {
-    return MAPPER.readValue(new JsonParserDelegate(MAPPER.createParser(text)) {
-      @Override
-      public NumberType getNumberType() throws IOException {
-        return isExpectedNumberIntToken() ? super.getNumberType() : NumberType.BIG_DECIMAL;
+    try (JsonParser parser = MAPPER.createParser(text)) {
+      parser.nextToken();
+      return tree(parser, 0);
+    }
+  }
+
+  private static JsonNode tree(JsonParser parser, int depth) throws IOException {
+    if (!parser.hasCurrentToken() || depth > DEPTH_MAX) {
+      throw new IOException("the JSON is empty or nested too deeply");
+    }
+    return switch (parser.currentToken()) {
+      case START_OBJECT -> {
+        ObjectNode object = object();
+        for (String name; (name = parser.nextFieldName()) != null; ) {
+          parser.nextToken();
+          object.set(name, tree(parser, depth + 1));
+        }
+        yield object;
       }
-    }, JsonNode.class);
+      case START_ARRAY -> {
+        var array = NODES.arrayNode();
+        while (parser.nextToken() != JsonToken.END_ARRAY) {
+          array.add(tree(parser, depth + 1));
+        }
+        yield array;
+      }
+      case VALUE_NUMBER_INT -> switch (parser.getNumberType()) {
+        case INT -> NODES.numberNode(parser.getIntValue());
+        case LONG -> NODES.numberNode(parser.getLongValue());
+        default -> NODES.numberNode(parser.getBigIntegerValue());
+      };
+      case VALUE_NUMBER_FLOAT -> decimal(parser.getText());
+      case VALUE_TRUE, VALUE_FALSE -> NODES.booleanNode(parser.getBooleanValue());
+      case VALUE_NULL -> NODES.nullNode();
+      default -> NODES.textNode(parser.getText());
+    };
+  }
+
+  private static JsonNode decimal(String text) {
+    try {
+      return NODES.numberNode(new BigDecimal(text));
+    } catch (NumberFormatException e) {
+      return NODES.textNode(text); // metadata may have an exponent that BigDecimal cannot hold
+    }
   }
 
   static <T> T read(JsonNode json, Class<T> type) {
