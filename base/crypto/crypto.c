@@ -158,6 +158,11 @@ void websocket_accept_key(struct text key, char text[29])
     unsigned size = 0;
     int result = EVP_Digest(joined, key.size + sizeof guid - 1, sha1, &size, EVP_sha1(), NULL);
     assert(result == 1 && size == SHA1_BYTES);
-    int encoded = EVP_EncodeBlock((unsigned char *)text, sha1, SHA1_BYTES);
-    assert(encoded == 28);
+    base64_write(sha1, SHA1_BYTES, text, 29);
+}
+
+void base64_write(const uint8_t *bytes, size_t size, char *text, size_t text_size)
+{
+    assert(text_size == (size + 2) / 3 * 4 + 1);
+    (void)EVP_EncodeBlock((unsigned char *)text, bytes, (int)size);
 }

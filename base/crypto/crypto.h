@@ -30,6 +30,9 @@ bool digest_parse(struct text text, struct digest *digest);
 /* Fills from the operating system's generator; stops the process where it fails. */
 void random_bytes(void *data, size_t size);
 
+/* Writes padded base64 and a NUL, which must fill `text` exactly. */
+void base64_write(const uint8_t *bytes, size_t size, char *text, size_t text_size);
+
 /* Base64 of SHA-1 as the WebSocket handshake wants it (RFC 6455, 4.2.2): 28 characters + NUL. */
 void websocket_accept_key(struct text key, char text[29]);
 

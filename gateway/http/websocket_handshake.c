@@ -29,18 +29,9 @@ static bool key_valid(struct text key)
 
 static void key_make(char key[WEBSOCKET_KEY_BYTES])
 {
-    uint8_t bytes[18] = {0}; /* 16, and two zeros that make the groups whole */
-    random_bytes(bytes, 16);
-    for (size_t i = 0; i < 6; i++) {
-        const uint32_t group =
-            (uint32_t)bytes[3 * i] << 16 | (uint32_t)bytes[3 * i + 1] << 8 | bytes[3 * i + 2];
-        for (size_t j = 0; j < 4; j++) {
-            key[4 * i + j] = base64_digits[group >> (18 - 6 * j) & 63];
-        }
-    }
-    key[22] = '=';
-    key[23] = '=';
-    key[24] = '\0';
+    uint8_t bytes[16];
+    random_bytes(bytes, sizeof bytes);
+    base64_write(bytes, sizeof bytes, key, WEBSOCKET_KEY_BYTES);
     assert(key_valid(text_of(key)));
 }
 

@@ -14,19 +14,8 @@ enum { HASH_TEXT_BYTES = 45, HASHES_MAX = 4 }; /* base64 of 32 bytes, and a term
 
 static void hash_text(struct text content, char text[HASH_TEXT_BYTES])
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     const struct digest digest = digest_of(content.data, content.size);
-    uint8_t bytes[DIGEST_BYTES + 1] = {0}; /* one zero makes the last group whole */
-    memcpy(bytes, digest.bytes, DIGEST_BYTES);
-    for (size_t i = 0; i < 11; i++) {
-        const uint32_t group =
-            (uint32_t)bytes[3 * i] << 16 | (uint32_t)bytes[3 * i + 1] << 8 | bytes[3 * i + 2];
-        for (size_t j = 0; j < 4; j++) {
-            text[4 * i + j] = digits[group >> (18 - 6 * j) & 63];
-        }
-    }
-    text[43] = '=';
-    text[44] = '\0';
+    base64_write(digest.bytes, DIGEST_BYTES, text, HASH_TEXT_BYTES);
 }
 
 static const char *text_find(struct text text, const char *wanted)
