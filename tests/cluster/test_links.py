@@ -60,7 +60,8 @@ async def a_follower_whose_connections_hang_is_back_in_seconds(run):
         await wait_until("the node to say that it serves nobody", 3, not_ready, 0.02)
         await cluster.wait_leader(10)
         run.note(f"ready again after {time.monotonic() - begin:.1f} s")
-        await client.call("payment.create", payment(book.bank, account, 1))
+        # Each direction reconnects on its own, so the one to the leader may still hang.
+        await client.settled("payment.create", payment(book.bank, account, 1), 5)
         assert "does not arrive" in cluster.log_text(leader)
         await check_cluster(cluster)
 
