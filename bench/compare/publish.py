@@ -40,8 +40,13 @@ def publish(found):
     # The machine is described once. A part repeats it only if its run differed.
     common = next((report.machine_text(found[kind]) for kind in made), "")
     page = replace(page, "machine", common)
+    commit = next((found[kind]["machine"].get("commit") for kind in made), None)
     for kind in KINDS:  # a part without a stored result is emptied, not left stale
-        page = replace(page, kind, made.get(kind, "").removeprefix(common))
+        text = made.get(kind, "").removeprefix(common)
+        own = found[kind]["machine"].get("commit") if kind in made else None
+        if commit and own:
+            text = text.replace(common.replace(commit, own) + "\n\n", f"At commit {own}: ")
+        page = replace(page, kind, text)
     with open(PAGE, "w", encoding="utf-8") as file:
         file.write(page)
     print("wrote docs/performance.md")

@@ -84,3 +84,17 @@ class Pairs(unittest.TestCase):
         self.assertIn(" 777 |", page)
         self.assertNotIn(" 123 |", page)
         self.assertNotIn("stale figures", page)
+
+    def test_a_run_at_another_commit_names_only_that_commit(self):
+        found = {}
+        for kind, name, commit in ("loads", "read", "aaa111"), ("postgres", "pool-8", "bbb222"):
+            machine = {**MACHINE, "commit": commit, "versions": {"payledger": "payledger 1"}}
+            found[kind] = {**measured([name], [7] * 3, [1] * 3)[0], "kind": kind,
+                           "machine": machine}
+        with open(publish.PAGE, encoding="utf-8") as file:
+            page = mock.mock_open(read_data=file.read())
+        with mock.patch("builtins.open", page):
+            publish.publish(found)
+        written = page().write.call_args[0][0]
+        self.assertEqual(written.count("Linux 6, ext4"), 1)
+        self.assertIn("At commit bbb222: ", written)
