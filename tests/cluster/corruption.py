@@ -19,14 +19,13 @@ def read(path):
 
 def flip_text(path, text):
     """Flips a bit in each place where the text stands: at least one of them is in use."""
-    data = bytearray(read(path))
+    data = read(path)
     place = data.find(text)
     assert place >= 0, f"{text} is not in {path}"
-    while place >= 0:
-        data[place] ^= 1
-        place = data.find(text, place + 1)
-    with open(path, "r+b") as file:  # in place: the node may have it mapped
-        file.write(data)
+    with open(path, "r+b") as file:  # only these bytes: a running node may be writing others
+        while place >= 0:
+            os.pwrite(file.fileno(), bytes([data[place] ^ 1]), place)
+            place = data.find(text, place + 1)
 
 
 async def filled(run, **options):

@@ -7,6 +7,7 @@ import shutil
 
 from book import check_cluster, posted
 from client import payment
+from cluster import wait_until
 from corruption import DAMAGED, PAYMENTS, filled, flip_text, ledger_file, read, rest
 from harness import case
 from node_logs import logged
@@ -190,7 +191,11 @@ async def while_it_runs_what_the_log_must_have_is_not_forgotten(run):
     client = await run.client(cluster, await cluster.leader())
     for _ in range(20):
         await client.call("payment.create", payment(book.bank, account, 1))
-    await cluster.wait_equal()
+    await client.call("payment.create", payment(book.bank, account, 1, reference="the last one"))
+
+    async def committed():  # an applied payment reaches the file only with the next commit
+        return b"the last one" in read(ledger_file(cluster, victim))
+    await wait_until("the follower to commit the last payment", 20, committed)
     for name in os.listdir(raft + ".old"):  # in place: a replaced file would stop the node
         with open(os.path.join(raft, name), "r+b") as file:
             file.write(read(os.path.join(raft + ".old", name)))
