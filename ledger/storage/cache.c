@@ -98,7 +98,7 @@ void *cache_place(struct cache *cache, uint64_t number)
     }
     const uint32_t slot = slot_of(cache, number);
     uint64_t *held = number_at(cache, slot);
-    assert(*held == number || !is_dirty(cache, slot));
+    assert(!is_dirty(cache, slot) || *held == number); /* a new page faults twice if read first */
     *held = number;
     cache->slots_used = slot < cache->slots_used ? cache->slots_used : slot + 1;
     return held + 1;
