@@ -138,6 +138,14 @@ static void record_print(struct console *console, const char *state,
                   state, (long long)record->seq, record->time, record->type);
 }
 
+static enum client_exit account_ask(struct console *console, const char *id, struct reply *reply)
+{
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "id", id);
+    json_object_close(&writer);
+    return console_call(console, "account.get", reply);
+}
+
 /* Takes the records out of the page that hold the current metadata of an open account. */
 static enum client_exit current_keep(struct console *console, struct search *search)
 {
@@ -146,10 +154,7 @@ static enum client_exit current_keep(struct console *console, struct search *sea
         const struct record_found *record = &search->page[i];
         if (record->account[0] != '\0') {
             struct reply reply;
-            struct json_writer writer = console_params(console);
-            json_field_string(&writer, "id", record->account);
-            json_object_close(&writer);
-            const enum client_exit end = console_call(console, "account.get", &reply);
+            const enum client_exit end = account_ask(console, record->account, &reply);
             if (end != CLIENT_DONE) {
                 return end;
             }
@@ -423,6 +428,10 @@ static enum client_exit search_run(struct console *console, struct search *searc
     if (end == CLIENT_DONE && search->matched == 0 && !args_has(&console->args, "--to")) {
         (void)console_fail(console, "no record matches. Check the account or seq");
         return CLIENT_REFUSED;
+    }
+    if (end == CLIENT_DONE && search->matched == 0 && account_id_valid(text_of(search->account))) {
+        struct reply reply; /* an account may be newer than --to, but it must exist */
+        end = account_ask(console, search->account, &reply);
     }
     if (end == CLIENT_DONE || search->erased > 0) {
         summary_print(console, search);

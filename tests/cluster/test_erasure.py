@@ -133,6 +133,9 @@ async def the_command_selects_asks_and_reports(run):
     assert f"kept: seq {opened['seq']}" in erase(cluster, "--yes", "--to", opened["seq"]).stdout
     assert await readable(client) == before
 
+    mistyped = erase(cluster, "--account", "adda", "--to", seqs[0], "--yes", status=REFUSED)
+    assert "adda" in mistyped.stderr, mistyped
+    assert "0 found" in erase(cluster, "--account", "ada", "--to", 1, "--yes").stdout
     erase(cluster, "--account", "ada", "--to", seqs[0], stdin="y\n")
     assert await readable(client) == seqs[1:]
     assert "(erased)" in pay_tool(cluster, "account", "get", "ada").stdout
