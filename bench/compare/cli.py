@@ -60,6 +60,8 @@ def store_path(options, kind):
 
 
 def save(options, content):
+    if "ticks" in content["machine"]:
+        content["stolen_share"] = machine.stolen_share(content["machine"]["ticks"])
     os.makedirs(options.store, exist_ok=True)
     path = store_path(options, content["kind"])
     with open(path + ".new", "w", encoding="utf-8") as file:

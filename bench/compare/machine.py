@@ -14,6 +14,7 @@ BLOCK_BYTES = 4096
 IDLE_WATCH_S = 1.0
 # More than this share of all cores used by others while nothing of the run works is other load.
 BUSY_SHARE_MAX = 0.1
+STOLEN_SHARE_MAX = 0.05  # a report mentions more
 IDENTITY = ("cpu", "cores", "kernel", "system", "versions", "commit", "packages")
 
 
@@ -45,6 +46,12 @@ def busy_share(seconds=IDLE_WATCH_S):
     return (total - idle) / total if total else 0.0
 
 
+def stolen_share(before: list[int]) -> float:
+    """The share of all cores' time that the hypervisor has withheld since these ticks."""
+    after = _cpu_ticks()
+    return (after[7] - before[7]) / max(1, sum(after) - sum(before))
+
+
 def _cpu_ticks():
     with open("/proc/stat", encoding="ascii") as file:
         return [int(word) for word in file.readline().split()[1:9]]
@@ -57,7 +64,7 @@ def describe(folder, programs):
             "disk": _file_system(folder), "load_average": list(os.getloadavg()),
             "busy_share": busy_share(), "versions": {name: version(command)
                                                      for name, command in programs.items()},
-            "commit": _commit(),
+            "commit": _commit(), "ticks": _cpu_ticks(),
             "packages": {name: _package(name) for name in ("libraft0", "libuv1", "liblmdb0",
                                                            "libssl3", "libssl3t64")}}
 

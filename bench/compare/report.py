@@ -44,6 +44,8 @@ def run_text(report: dict, commands: str | None = None) -> str:
         text += f" The other side is {report['rival']}."
     if flushes:
         text += f" A flush of 4 KiB took {figures.ms_text(figures.median(flushes))} ms."
+    if report.get("stolen_share", 0) > machine.STOLEN_SHARE_MAX:
+        text += f" CPU steal time was {figures.percent_text(report['stolen_share'])}."
     worst = figures.median(busy) if busy else report["machine"]["busy_share"]
     if worst > machine.BUSY_SHARE_MAX:
         text += (f" **The machine was under other load**: {figures.percent_text(worst)} of its "

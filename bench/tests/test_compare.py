@@ -104,6 +104,8 @@ class Reports(unittest.TestCase):
     def test_other_load_is_said(self):
         self.assertNotIn("under other load", report.run_text(a_report([{"busy_share": 0.0}])))
         self.assertIn("under other load", report.run_text(a_report([{"busy_share": 0.5}])))
+        self.assertNotIn("steal", report.run_text({**a_report([]), "stolen_share": 0.01}))
+        self.assertIn("steal time was 30 %", report.run_text({**a_report([]), "stolen_share": 0.3}))
 
     def test_only_what_is_between_the_marks_is_replaced(self):
         begin, end = publish.mark("x", "begins"), publish.mark("x", "ends")
