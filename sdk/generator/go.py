@@ -18,6 +18,11 @@ ZERO_IS_ABSENT = {"limit", "min_seq", "stale", "wait", "force", "keep", "up_to",
 EMPTY_IS_A_VALUE = {"tier"}
 PREFIXES = {"ErrorCode": "Code", "EventType": "Event", "PaymentStatus": "Status",
             "PaymentKind": "Kind", "ClockState": "Clock"}
+# The members of a payment that go into the struct traits of call.go.
+TRAITS = {"id": "p.ID", "legs": "make([]struct{}, len(p.Legs))", "refund": "p.Refund",
+          "capture": "p.Capture", "release": "p.Release", "raise": "p.Raise"}
+SCANNED = {"string": "text", "int64": "integer", "bool": "flag", "*Amount": "amount",
+           "time.Time": "time"}
 EVENT_METHODS = """
 // UnmarshalJSON keeps the event's JSON in Raw. Of a type that is newer than this library, it
 // decodes only the members that all events have.
@@ -97,9 +102,11 @@ def struct(name: str, summary: str, schema: Schema, more: str = "") -> Iterator[
     yield aligned(rows) + more + "}\n"
     if shadows:
         yield ("\n// MarshalJSON omits zero times and nil slices and maps, but not empty ones.\n"
-               f"func (p {name}) MarshalJSON() ([]byte, error) {{\n\ttype plain {name}\n"
-               "\treturn marshal(struct {\n\t\tplain\n" + aligned(shadows, "\t\t")
-               + f"\t}}{{plain(p), {', '.join(values)}}})\n}}\n")
+               f"func (p {name}) MarshalJSON() ([]byte, error) {{\n"
+               "\treturn marshal(p.wire())\n}\n"
+               f"\nfunc (p {name}) wire() any {{\n\ttype plain {name}\n"
+               "\treturn struct {\n\t\tplain\n" + aligned(shadows, "\t\t")
+               + f"\t}}{{plain(p), {', '.join(values)}}}\n}}\n")
 
 
 def event() -> Iterator[str]:
@@ -142,6 +149,40 @@ def types() -> Iterator[str]:
     for method, (name, schema) in parameter_types().items():
         yield from struct(exported(name), f"has the parameters of {method}", schema,
                           outage * (method == "follow"))
+    yield from payment_traits()
+    yield from readers()
+
+
+def payment_traits() -> Iterator[str]:
+    yield "\n" + comment("unwrap returns the value to encode. For a typed payment, it bypasses "
+                         "MarshalJSON, whose output encoding/json would parse again, and also "
+                         "returns the traits.")
+    yield "func unwrap(params any) (value any, t traits, typed bool) {\n"
+    yield "\tswitch p := params.(type) {\n"
+    for method in ["payment.create", *(one for one in WRAPPERS if one != "follow")]:
+        name, schema = parameter_types()[method]
+        values = [f"{exported(field)}: {value}" for field, value in TRAITS.items()
+                  if field in schema["properties"]]
+        yield f"\tcase {name}:\n\t\treturn p.wire(), traits{{{', '.join(values)}}}, true\n"
+    yield "\t}\n\treturn params, t, false\n}\n"
+
+
+def readers() -> Iterator[str]:
+    """The methods with which the scanner of scan.go reads the result of a payment."""
+    names = ["PaymentCreateResult"]
+    for name in names:
+        yield (f"\nfunc (s *scanner) read{name}(v *{name}) {{\n"
+               "\ts.object(func(name []byte) {\n\t\tswitch string(name) {\n")
+        for field, member, required, _ in members(named_schemas()[name]):
+            kind, target = field_type(field, member, required, False), f"&v.{exported(field)}"
+            read = f"s.{SCANNED.get(kind, 'other')}({target})"
+            if kind in ENUMS:
+                read = f"s.text((*string)({target}))"
+            elif kind.startswith("[]") and "properties" in SCHEMAS.get(kind[2:], {}):
+                read = f"scanArray(s, {target}, (*scanner).read{kind[2:]})"
+                names += {kind[2:]} - set(names)
+            yield f'\t\tcase "{field}":\n\t\t\t{read}\n'
+        yield "\t\tdefault:\n\t\t\ts.skip()\n\t\t}\n\t})\n}\n"
 
 
 def method(name: str) -> Iterator[str]:

@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	paramsBytesMax = 4<<20 - 256 // the node's message limit, less the envelope
-	followUpLegs   = 64          // a refund, capture or release may have as many legs as any payment
+	envelopeBytesMax = 256
+	paramsBytesMax   = 4<<20 - envelopeBytesMax // a node takes messages of 4 MiB
+	followUpLegs     = 64                       // a refund, capture or release may have as many legs as any payment
 )
 
 // call is one call of the application. Once it is queued, Client.mu guards the mutable fields.
@@ -31,27 +32,33 @@ type call struct {
 	flight *flight // nil while the call is queued
 	ended  bool
 	done   chan struct{}
-	result json.RawMessage
+	reply  *reply
 	err    *Error
 }
 
+// traits are the parameters that decide how a call is sent.
+type traits struct {
+	ID, Refund, Capture, Release, Raise string
+	Legs                                []struct{}
+	Wait                                bool
+}
+
 func newCall(method string, params any) (*call, error) {
+	params, p, typed := unwrap(params)
 	data, err := encode(params)
 	if err != nil {
 		return nil, err
 	}
-	var p struct {
-		ID                              string
-		Legs                            []struct{}
-		Refund, Capture, Release, Raise string
-		Wait                            bool
+	if !typed {
+		var read traits
+		_ = json.Unmarshal(data, &read) // the node reports members of the wrong type
+		p = read
 	}
-	_ = json.Unmarshal(data, &p) // the node reports members of the wrong type
 	c := &call{method: method, params: data, legs: 1, write: !reads[method],
 		poll: method == "event.list" && p.Wait, done: make(chan struct{})}
 	if p.Refund != "" || p.Capture != "" || p.Release != "" || p.Raise != "" {
 		c.legs = followUpLegs
-	} else if p.Legs != nil {
+	} else if len(p.Legs) > 0 {
 		c.legs = len(p.Legs)
 	}
 	switch method {
@@ -68,11 +75,11 @@ func newCall(method string, params any) (*call, error) {
 
 func (c *call) suspect() { c.doubt = c.write }
 
-func (c *call) end(result json.RawMessage, err *Error) {
+func (c *call) end(r *reply, err *Error) {
 	if !c.ended {
-		c.ended, c.result, c.err = true, result, err
+		c.ended, c.reply, c.err = true, r, err
 		if c.lane.coalesces {
-			c.lane.waking++
+			c.lane.waking.Add(1)
 		}
 		close(c.done)
 	}

@@ -19,6 +19,9 @@ import (
 
 const warningsMax = 100 // distinct ones in the life of a client
 
+// timers holds only timers that have never fired, so their channels are empty.
+var timers = sync.Pool{New: func() any { return time.NewTimer(math.MaxInt64) }}
+
 // Client is a client of one cluster, and is safe for concurrent use. Create one and share it,
 // because only the payments of one client are coalesced. It connects on first use.
 type Client struct {
@@ -125,8 +128,8 @@ func (c *Client) Scale(ctx context.Context, code string) (int, error) {
 }
 
 func invoke[Result any](ctx context.Context, c *Client, method string, params any) (*Result, error) {
-	result := new(Result)
-	if err := c.Call(ctx, method, params, result); err != nil {
+	var result *Result
+	if err := c.Call(ctx, method, params, &result); err != nil {
 		return nil, err
 	}
 	return result, nil
@@ -148,8 +151,13 @@ func (c *Client) do(ctx context.Context, one *call, timeout time.Duration, resul
 	if deadline, ok := ctx.Deadline(); ok && !one.follows {
 		one.deadline = deadline
 	} else if timeout > 0 {
-		timer := time.NewTimer(timeout)
-		defer timer.Stop()
+		timer := timers.Get().(*time.Timer)
+		timer.Reset(timeout)
+		defer func() {
+			if timer.Stop() {
+				timers.Put(timer)
+			}
+		}()
 		one.deadline, expired = one.started.Add(timeout), timer.C
 	}
 	if err := ctx.Err(); err != nil {
@@ -164,16 +172,20 @@ func (c *Client) do(ctx context.Context, one *call, timeout time.Duration, resul
 	if one.err != nil {
 		return one.err
 	}
-	if !one.write && bytes.Contains(one.result, []byte(`"provisional"`)) {
+	if paid, ok := result.(**PaymentCreateResult); ok && paid != nil && one.reply.paid != nil {
+		*paid = one.reply.paid
+		return nil
+	}
+	if !one.write && bytes.Contains(one.reply.Result, []byte(`"provisional"`)) {
 		var note struct{ Warning string }
-		if json.Unmarshal(one.result, &note) == nil && note.Warning != "" {
+		if json.Unmarshal(one.reply.Result, &note) == nil && note.Warning != "" {
 			c.warn(one.method + ": " + note.Warning)
 		}
 	}
 	if result == nil {
 		return nil
 	}
-	if err := json.Unmarshal(one.result, result); err != nil {
+	if err := json.Unmarshal(one.reply.Result, result); err != nil {
 		failed := one.unavailable(CodeUnreachable, "cannot decode the result: "+err.Error(), nil)
 		if one.write {
 			return one.unknown(failed)
@@ -201,10 +213,9 @@ func (c *Client) admit(one *call) bool {
 }
 
 func (c *Client) resume(one *call) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if one.lane.coalesces {
-		one.lane.waking--
+	if one.lane.coalesces && one.lane.waking.Add(-1) == 0 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		one.lane.dispatch()
 	}
 }

@@ -186,7 +186,7 @@ func (f *flight) exchange() (*attempt, *failure) {
 	f.attempt = a
 	f.mu.Unlock()
 	ctx, cancel := context.WithTimeout(f.ctx, limit)
-	r, failed := f.post(ctx, a, requestBody(a.id, calls))
+	r, failed := f.post(ctx, a, calls)
 	if a.seal(); failed != nil && ctx.Err() != nil {
 		failed = &failure{text: fmt.Sprintf("%s within %v", a.silence(), limit)}
 		if f.limit < attemptTimeMax {
@@ -194,11 +194,6 @@ func (f *flight) exchange() (*attempt, *failure) {
 		}
 	}
 	cancel()
-	var batch struct{ Results, Refused []reply }
-	if failed == nil && r.Error == nil && (len(calls) > 1 || calls[0].method == "payment.batch") &&
-		json.Unmarshal(r.Result, &batch) != nil {
-		failed = &failure{text: "the reply is malformed"}
-	}
 	f.mu.Lock()
 	f.attempt = nil
 	if failed != nil {
@@ -208,9 +203,9 @@ func (f *flight) exchange() (*attempt, *failure) {
 		f.lane.grow()
 	}
 	if len(calls) > 1 {
-		return a, f.share(r, batch.Results)
+		return a, f.share(r, r.items)
 	}
-	for _, item := range append(batch.Results, batch.Refused...) {
+	for _, item := range r.items {
 		// An item that lacks permission now may have been posted by the attempt that was lost.
 		if e := item.Error; e != nil && (e.Data.Retryable || calls[0].doubt && e.Code == accessClass) {
 			calls[0].suspect() // the other items may have been executed
@@ -224,22 +219,26 @@ func (f *flight) exchange() (*attempt, *failure) {
 }
 
 func requestBody(id int64, calls []*call) []byte {
-	const envelope = `{"jsonrpc":"2.0","id":%d,"method":%s,"params":%s}`
+	const head = `{"jsonrpc":"2.0","id":%d,"method":`
 	if len(calls) == 1 {
 		method, _ := json.Marshal(calls[0].method)
-		return fmt.Appendf(nil, envelope, id, method, calls[0].params)
+		return fmt.Appendf(nil, head+`%s,"params":%s}`, id, method, calls[0].params)
 	}
-	items := make([][]byte, len(calls))
-	for i, one := range calls {
-		items[i] = one.params
+	size := envelopeBytesMax
+	for _, one := range calls {
+		size += len(one.params) + 1
 	}
-	return fmt.Appendf(nil, envelope, id, `"payment.batch"`, fmt.Appendf(nil,
-		`{"mode":"independent","results":"all","items":[%s]}`, bytes.Join(items, []byte(","))))
+	body := fmt.Appendf(make([]byte, 0, size),
+		head+`"payment.batch","params":{"mode":"independent","results":"all","items":[`, id)
+	for _, one := range calls {
+		body = append(append(body, one.params...), ',')
+	}
+	return append(bytes.TrimSuffix(body, []byte(",")), "]}}"...)
 }
 
 func (f *flight) deliver(one *call, r *reply) {
 	if one.last = nil; r.Error == nil {
-		one.end(r.Result, nil)
+		one.end(r, nil)
 	} else {
 		one.refuse(r.Error)
 	}

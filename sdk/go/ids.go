@@ -46,7 +46,9 @@ func random(count int) []byte {
 
 func formatUUID(id []byte, version byte) string {
 	id[6], id[8] = id[6]&0x0f|version<<4, id[8]&0x3f|0x80
-	text := hex.EncodeToString(id)
+	var digits [32]byte
+	hex.Encode(digits[:], id)
+	text := string(digits[:])
 	return text[:8] + "-" + text[8:12] + "-" + text[12:16] + "-" + text[16:20] + "-" + text[20:]
 }
 

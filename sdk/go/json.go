@@ -59,7 +59,8 @@ func encode(params any) ([]byte, error) {
 		return []byte("{}"), nil
 	case len(data) > paramsBytesMax:
 		return nil, invalid("the parameters have %d bytes; the limit is 4 MiB", len(data))
-	case bytes.Contains(bytes.ReplaceAll(data, []byte(`\\`), nil), []byte(`\ufffd`)):
+	case bytes.IndexByte(data, '\\') >= 0 &&
+		bytes.Contains(bytes.ReplaceAll(data, []byte(`\\`), nil), []byte(`\ufffd`)):
 		// encoding/json writes this escape only in place of an invalid byte.
 		return nil, invalid("a string in the parameters is not valid UTF-8")
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,14 +25,15 @@ type lane struct {
 	coalesces bool
 	itemLimit int
 	starting  bool // a goroutine is about to take calls
-	waking    int  // callers that have their answer but have not run yet; their next payments share a batch
 	queue     []*call
 	halves    [][]*call // of rejected batches; each is sent by itself, before the queue
+	// waking counts callers that have their answer but have not run yet. Their next payments share a batch.
+	waking atomic.Int32
 }
 
 // dispatch starts a flight if calls wait and a slot is free.
 func (l *lane) dispatch() {
-	if !l.starting && l.free > 0 && l.waking == 0 && len(l.queue)+len(l.halves) > 0 {
+	if !l.starting && l.free > 0 && l.waking.Load() == 0 && len(l.queue)+len(l.halves) > 0 {
 		l.starting = true
 		go l.fly()
 	}

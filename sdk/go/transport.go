@@ -35,6 +35,30 @@ type reply struct {
 	ID     *int64
 	Result json.RawMessage
 	Error  *RPCError
+	items  []reply              // of a batch
+	paid   *PaymentCreateResult // Result, if it is already decoded
+}
+
+// decodeReply returns nil unless data is a valid reply to the calls.
+func decodeReply(data []byte, calls []*call) *reply {
+	if len(calls) > 1 {
+		if r := scanPayments(data, len(calls)); r != nil {
+			return r
+		}
+	}
+	r := new(reply)
+	if json.Unmarshal(data, r) != nil || !r.valid() {
+		return nil
+	}
+	var batch struct{ Results, Refused []reply }
+	if r.Error == nil && (len(calls) > 1 || calls[0].method == "payment.batch") &&
+		json.Unmarshal(r.Result, &batch) != nil {
+		return nil
+	}
+	if r.items = batch.Results; len(calls) == 1 {
+		r.items = append(r.items, batch.Refused...)
+	}
+	return r
 }
 
 // valid reports whether there is a result, or an error that says what became of the request.
@@ -86,7 +110,7 @@ func (a *attempt) silence() string {
 }
 
 // post sends one request. It follows no redirect, and never retries.
-func (c *Client) post(ctx context.Context, a *attempt, body []byte) (*reply, *failure) {
+func (c *Client) post(ctx context.Context, a *attempt, calls []*call) (*reply, *failure) {
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(info httptrace.GotConnInfo) {
 			if a.state.CompareAndSwap(connecting, sent); a.state.Load() == unsent {
@@ -94,6 +118,7 @@ func (c *Client) post(ctx context.Context, a *attempt, body []byte) (*reply, *fa
 			}
 		},
 	})
+	body := requestBody(a.id, calls)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, a.url, bytes.NewReader(body))
 	if err != nil {
 		return nil, networkFailure(err)
@@ -114,10 +139,9 @@ func (c *Client) post(ctx context.Context, a *attempt, body []byte) (*reply, *fa
 	if _, err := buffer.ReadFrom(io.LimitReader(response.Body, replyBytesMax)); err != nil {
 		return nil, networkFailure(err)
 	}
-	var r reply
-	if json.Unmarshal(buffer.Bytes(), &r) == nil && r.valid() &&
+	if r := decodeReply(buffer.Bytes(), calls); r != nil &&
 		(r.ID == nil && r.Error != nil || r.ID != nil && *r.ID == a.id) {
-		return &r, nil
+		return r, nil
 	}
 	status, page := response.StatusCode, buffer.String()
 	rejected := status >= 300 && status < 500

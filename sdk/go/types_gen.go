@@ -333,8 +333,12 @@ type BatchItem struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p BatchItem) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p BatchItem) wire() any {
 	type plain BatchItem
-	return marshal(struct {
+	return struct {
 		plain
 		Legs        any `json:"legs,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
@@ -342,7 +346,7 @@ func (p BatchItem) MarshalJSON() ([]byte, error) {
 		Metadata    any `json:"metadata,omitempty"`
 		Amounts     any `json:"amounts,omitempty"`
 		Conditions  any `json:"conditions,omitempty"`
-	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)})
+	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)}
 }
 
 // AccountBalance is an object of the protocol.
@@ -928,8 +932,12 @@ type SimulatedItem struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p SimulatedItem) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p SimulatedItem) wire() any {
 	type plain SimulatedItem
-	return marshal(struct {
+	return struct {
 		plain
 		Legs        any `json:"legs,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
@@ -937,7 +945,7 @@ func (p SimulatedItem) MarshalJSON() ([]byte, error) {
 		Metadata    any `json:"metadata,omitempty"`
 		Amounts     any `json:"amounts,omitempty"`
 		Conditions  any `json:"conditions,omitempty"`
-	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)})
+	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)}
 }
 
 // Simulated is an object of the protocol.
@@ -2039,11 +2047,15 @@ type AccountOpenParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p AccountOpenParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p AccountOpenParams) wire() any {
 	type plain AccountOpenParams
-	return marshal(struct {
+	return struct {
 		plain
 		Metadata any `json:"metadata,omitempty"`
-	}{plain(p), unlessZero(p.Metadata)})
+	}{plain(p), unlessZero(p.Metadata)}
 }
 
 // PaymentCreateParams has the parameters of payment.create.
@@ -2096,8 +2108,12 @@ type PaymentCreateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p PaymentCreateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p PaymentCreateParams) wire() any {
 	type plain PaymentCreateParams
-	return marshal(struct {
+	return struct {
 		plain
 		Legs        any `json:"legs,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
@@ -2105,7 +2121,7 @@ func (p PaymentCreateParams) MarshalJSON() ([]byte, error) {
 		Metadata    any `json:"metadata,omitempty"`
 		Amounts     any `json:"amounts,omitempty"`
 		Conditions  any `json:"conditions,omitempty"`
-	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)})
+	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)}
 }
 
 // ClusterUpgradeParams has the parameters of cluster.upgrade.
@@ -2132,11 +2148,15 @@ type AccountUpdateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p AccountUpdateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p AccountUpdateParams) wire() any {
 	type plain AccountUpdateParams
-	return marshal(struct {
+	return struct {
 		plain
 		Metadata any `json:"metadata,omitempty"`
-	}{plain(p), unlessZero(p.Metadata)})
+	}{plain(p), unlessZero(p.Metadata)}
 }
 
 // UserCreateParams has the parameters of user.create.
@@ -2157,12 +2177,16 @@ type UserCreateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p UserCreateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p UserCreateParams) wire() any {
 	type plain UserCreateParams
-	return marshal(struct {
+	return struct {
 		plain
 		Accounts any `json:"accounts,omitempty"`
 		May      any `json:"may,omitempty"`
-	}{plain(p), unlessZero(p.Accounts), unlessZero(p.May)})
+	}{plain(p), unlessZero(p.Accounts), unlessZero(p.May)}
 }
 
 // UserUpdateParams has the parameters of user.update.
@@ -2185,12 +2209,16 @@ type UserUpdateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p UserUpdateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p UserUpdateParams) wire() any {
 	type plain UserUpdateParams
-	return marshal(struct {
+	return struct {
 		plain
 		Accounts any `json:"accounts,omitempty"`
 		May      any `json:"may,omitempty"`
-	}{plain(p), unlessZero(p.Accounts), unlessZero(p.May)})
+	}{plain(p), unlessZero(p.Accounts), unlessZero(p.May)}
 }
 
 // KeyCreateParams has the parameters of key.create.
@@ -2205,11 +2233,15 @@ type KeyCreateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p KeyCreateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p KeyCreateParams) wire() any {
 	type plain KeyCreateParams
-	return marshal(struct {
+	return struct {
 		plain
 		Until any `json:"until,omitempty"`
-	}{plain(p), unlessZero(p.Until)})
+	}{plain(p), unlessZero(p.Until)}
 }
 
 // KeyEndParams has the parameters of key.end.
@@ -2251,11 +2283,15 @@ type MandateCreateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p MandateCreateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p MandateCreateParams) wire() any {
 	type plain MandateCreateParams
-	return marshal(struct {
+	return struct {
 		plain
 		Until any `json:"until,omitempty"`
-	}{plain(p), unlessZero(p.Until)})
+	}{plain(p), unlessZero(p.Until)}
 }
 
 // MandateEndParams has the parameters of mandate.end.
@@ -2295,11 +2331,15 @@ type RuleCreateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p RuleCreateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p RuleCreateParams) wire() any {
 	type plain RuleCreateParams
-	return marshal(struct {
+	return struct {
 		plain
 		Approvers any `json:"approvers,omitempty"`
-	}{plain(p), unlessZero(p.Approvers)})
+	}{plain(p), unlessZero(p.Approvers)}
 }
 
 // RuleEndParams has the parameters of rule.end.
@@ -2318,11 +2358,15 @@ type MetadataEraseParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p MetadataEraseParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p MetadataEraseParams) wire() any {
 	type plain MetadataEraseParams
-	return marshal(struct {
+	return struct {
 		plain
 		RecordTime any `json:"record_time"`
-	}{plain(p), unlessZero(p.RecordTime)})
+	}{plain(p), unlessZero(p.RecordTime)}
 }
 
 // PeriodSetParams has the parameters of period.set.
@@ -2337,11 +2381,15 @@ type PeriodSetParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p PeriodSetParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p PeriodSetParams) wire() any {
 	type plain PeriodSetParams
-	return marshal(struct {
+	return struct {
 		plain
 		ClosedBefore any `json:"closed_before,omitempty"`
-	}{plain(p), unlessZero(p.ClosedBefore)})
+	}{plain(p), unlessZero(p.ClosedBefore)}
 }
 
 // CurrencyListParams has the parameters of currency.list.
@@ -2422,11 +2470,15 @@ type AccountGetParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p AccountGetParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p AccountGetParams) wire() any {
 	type plain AccountGetParams
-	return marshal(struct {
+	return struct {
 		plain
 		EffectiveBefore any `json:"effective_before,omitempty"`
-	}{plain(p), unlessZero(p.EffectiveBefore)})
+	}{plain(p), unlessZero(p.EffectiveBefore)}
 }
 
 // AccountListParams has the parameters of account.list.
@@ -2451,11 +2503,15 @@ type AccountListParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p AccountListParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p AccountListParams) wire() any {
 	type plain AccountListParams
-	return marshal(struct {
+	return struct {
 		plain
 		EffectiveBefore any `json:"effective_before,omitempty"`
-	}{plain(p), unlessZero(p.EffectiveBefore)})
+	}{plain(p), unlessZero(p.EffectiveBefore)}
 }
 
 // AccountStatementParams has the parameters of account.statement.
@@ -2486,12 +2542,16 @@ type AccountStatementParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p AccountStatementParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p AccountStatementParams) wire() any {
 	type plain AccountStatementParams
-	return marshal(struct {
+	return struct {
 		plain
 		EffectiveFrom   any `json:"effective_from,omitempty"`
 		EffectiveBefore any `json:"effective_before,omitempty"`
-	}{plain(p), unlessZero(p.EffectiveFrom), unlessZero(p.EffectiveBefore)})
+	}{plain(p), unlessZero(p.EffectiveFrom), unlessZero(p.EffectiveBefore)}
 }
 
 // AccountSumParams has the parameters of account.sum.
@@ -2516,11 +2576,15 @@ type AccountSumParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p AccountSumParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p AccountSumParams) wire() any {
 	type plain AccountSumParams
-	return marshal(struct {
+	return struct {
 		plain
 		EffectiveBefore any `json:"effective_before,omitempty"`
-	}{plain(p), unlessZero(p.EffectiveBefore)})
+	}{plain(p), unlessZero(p.EffectiveBefore)}
 }
 
 // PaymentBatchParams has the parameters of payment.batch.
@@ -2535,11 +2599,15 @@ type PaymentBatchParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p PaymentBatchParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p PaymentBatchParams) wire() any {
 	type plain PaymentBatchParams
-	return marshal(struct {
+	return struct {
 		plain
 		Items any `json:"items"`
-	}{plain(p), unlessZero(p.Items)})
+	}{plain(p), unlessZero(p.Items)}
 }
 
 // PaymentSimulateParams has the parameters of payment.simulate.
@@ -2556,11 +2624,15 @@ type PaymentSimulateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p PaymentSimulateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p PaymentSimulateParams) wire() any {
 	type plain PaymentSimulateParams
-	return marshal(struct {
+	return struct {
 		plain
 		Items any `json:"items"`
-	}{plain(p), unlessZero(p.Items)})
+	}{plain(p), unlessZero(p.Items)}
 }
 
 // PaymentApproveParams has the parameters of payment.approve.
@@ -2649,12 +2721,16 @@ type EventListParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p EventListParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p EventListParams) wire() any {
 	type plain EventListParams
-	return marshal(struct {
+	return struct {
 		plain
 		Accounts any `json:"accounts,omitempty"`
 		Types    any `json:"types,omitempty"`
-	}{plain(p), unlessZero(p.Accounts), unlessZero(p.Types)})
+	}{plain(p), unlessZero(p.Accounts), unlessZero(p.Types)}
 }
 
 // LedgerTotalsParams has the parameters of ledger.totals.
@@ -2699,11 +2775,15 @@ type ClusterClockParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p ClusterClockParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p ClusterClockParams) wire() any {
 	type plain ClusterClockParams
-	return marshal(struct {
+	return struct {
 		plain
 		AdvanceTo any `json:"advance_to,omitempty"`
-	}{plain(p), unlessZero(p.AdvanceTo)})
+	}{plain(p), unlessZero(p.AdvanceTo)}
 }
 
 // ClusterAddParams has the parameters of cluster.add.
@@ -2714,11 +2794,15 @@ type ClusterAddParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p ClusterAddParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p ClusterAddParams) wire() any {
 	type plain ClusterAddParams
-	return marshal(struct {
+	return struct {
 		plain
 		Nodes any `json:"nodes"`
-	}{plain(p), unlessZero(p.Nodes)})
+	}{plain(p), unlessZero(p.Nodes)}
 }
 
 // ClusterRemoveParams has the parameters of cluster.remove.
@@ -2729,11 +2813,15 @@ type ClusterRemoveParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p ClusterRemoveParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p ClusterRemoveParams) wire() any {
 	type plain ClusterRemoveParams
-	return marshal(struct {
+	return struct {
 		plain
 		Nodes any `json:"nodes"`
-	}{plain(p), unlessZero(p.Nodes)})
+	}{plain(p), unlessZero(p.Nodes)}
 }
 
 // ClusterLeadParams has the parameters of cluster.lead.
@@ -2774,15 +2862,19 @@ type PayParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p PayParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p PayParams) wire() any {
 	type plain PayParams
-	return marshal(struct {
+	return struct {
 		plain
 		Legs        any `json:"legs,omitempty"`
 		Conditions  any `json:"conditions,omitempty"`
 		Metadata    any `json:"metadata,omitempty"`
 		EffectiveAt any `json:"effective_at,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)})
+	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
 // RefundParams has the parameters of refund.
@@ -2811,14 +2903,18 @@ type RefundParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p RefundParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p RefundParams) wire() any {
 	type plain RefundParams
-	return marshal(struct {
+	return struct {
 		plain
 		Amounts     any `json:"amounts,omitempty"`
 		Metadata    any `json:"metadata,omitempty"`
 		EffectiveAt any `json:"effective_at,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)})
+	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
 // HoldParams has the parameters of hold.
@@ -2855,15 +2951,19 @@ type HoldParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p HoldParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p HoldParams) wire() any {
 	type plain HoldParams
-	return marshal(struct {
+	return struct {
 		plain
 		Legs        any `json:"legs,omitempty"`
 		Conditions  any `json:"conditions,omitempty"`
 		Metadata    any `json:"metadata,omitempty"`
 		EffectiveAt any `json:"effective_at,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)})
+	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
 // CaptureParams has the parameters of capture.
@@ -2890,14 +2990,18 @@ type CaptureParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p CaptureParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p CaptureParams) wire() any {
 	type plain CaptureParams
-	return marshal(struct {
+	return struct {
 		plain
 		Amounts     any `json:"amounts,omitempty"`
 		Metadata    any `json:"metadata,omitempty"`
 		EffectiveAt any `json:"effective_at,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)})
+	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
 // RaiseParams has the parameters of raise.
@@ -2924,14 +3028,18 @@ type RaiseParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p RaiseParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p RaiseParams) wire() any {
 	type plain RaiseParams
-	return marshal(struct {
+	return struct {
 		plain
 		Amounts     any `json:"amounts,omitempty"`
 		Metadata    any `json:"metadata,omitempty"`
 		EffectiveAt any `json:"effective_at,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)})
+	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
 // ReleaseParams has the parameters of release.
@@ -2952,13 +3060,17 @@ type ReleaseParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p ReleaseParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p ReleaseParams) wire() any {
 	type plain ReleaseParams
-	return marshal(struct {
+	return struct {
 		plain
 		Metadata    any `json:"metadata,omitempty"`
 		EffectiveAt any `json:"effective_at,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)})
+	}{plain(p), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
 // FollowParams has the parameters of follow.
@@ -2981,10 +3093,146 @@ type FollowParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p FollowParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p FollowParams) wire() any {
 	type plain FollowParams
-	return marshal(struct {
+	return struct {
 		plain
 		Accounts any `json:"accounts,omitempty"`
 		Types    any `json:"types,omitempty"`
-	}{plain(p), unlessZero(p.Accounts), unlessZero(p.Types)})
+	}{plain(p), unlessZero(p.Accounts), unlessZero(p.Types)}
+}
+
+// unwrap returns the value to encode. For a typed payment, it bypasses MarshalJSON, whose output
+// encoding/json would parse again, and also returns the traits.
+func unwrap(params any) (value any, t traits, typed bool) {
+	switch p := params.(type) {
+	case PaymentCreateParams:
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), Refund: p.Refund, Capture: p.Capture, Release: p.Release, Raise: p.Raise}, true
+	case PayParams:
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs))}, true
+	case RefundParams:
+		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true
+	case HoldParams:
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs))}, true
+	case CaptureParams:
+		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
+	case RaiseParams:
+		return p.wire(), traits{ID: p.ID, Raise: p.Raise}, true
+	case ReleaseParams:
+		return p.wire(), traits{ID: p.ID, Release: p.Release}, true
+	}
+	return params, t, false
+}
+
+func (s *scanner) readPaymentCreateResult(v *PaymentCreateResult) {
+	s.object(func(name []byte) {
+		switch string(name) {
+		case "id":
+			s.text(&v.ID)
+		case "kind":
+			s.text((*string)(&v.Kind))
+		case "original":
+			s.text(&v.Original)
+		case "force":
+			s.flag(&v.Force)
+		case "keep":
+			s.flag(&v.Keep)
+		case "all_captures":
+			s.flag(&v.AllCaptures)
+		case "pending_seq":
+			s.integer(&v.PendingSeq)
+		case "approvals":
+			scanArray(s, &v.Approvals, (*scanner).readApproval)
+		case "ends_at":
+			s.other(&v.EndsAt)
+		case "status":
+			s.text((*string)(&v.Status))
+		case "seq":
+			s.integer(&v.Seq)
+		case "term":
+			s.integer(&v.Term)
+		case "time":
+			s.time(&v.Time)
+		case "replayed":
+			s.flag(&v.Replayed)
+		case "balances":
+			scanArray(s, &v.Balances, (*scanner).readAccountBalance)
+		case "legs":
+			scanArray(s, &v.Legs, (*scanner).readLegResult)
+		default:
+			s.skip()
+		}
+	})
+}
+
+func (s *scanner) readApproval(v *Approval) {
+	s.object(func(name []byte) {
+		switch string(name) {
+		case "rule":
+			s.text(&v.Rule)
+		case "need":
+			s.integer(&v.Need)
+		case "by":
+			s.other(&v.By)
+		default:
+			s.skip()
+		}
+	})
+}
+
+func (s *scanner) readAccountBalance(v *AccountBalance) {
+	s.object(func(name []byte) {
+		switch string(name) {
+		case "account":
+			s.text(&v.Account)
+		case "posted":
+			s.amount(&v.Posted)
+		case "held":
+			s.amount(&v.Held)
+		case "available":
+			s.amount(&v.Available)
+		default:
+			s.skip()
+		}
+	})
+}
+
+func (s *scanner) readLegResult(v *LegResult) {
+	s.object(func(name []byte) {
+		switch string(name) {
+		case "debit":
+			s.text(&v.Debit)
+		case "credit":
+			s.text(&v.Credit)
+		case "amount":
+			s.amount(&v.Amount)
+		case "currency":
+			s.text(&v.Currency)
+		case "debit_balance":
+			s.amount(&v.DebitBalance)
+		case "credit_balance":
+			s.amount(&v.CreditBalance)
+		case "debit_entry":
+			s.integer(&v.DebitEntry)
+		case "credit_entry":
+			s.integer(&v.CreditEntry)
+		case "debit_held":
+			s.amount(&v.DebitHeld)
+		case "credit_held":
+			s.amount(&v.CreditHeld)
+		case "asked":
+			s.amount(&v.Asked)
+		case "raised":
+			s.amount(&v.Raised)
+		case "captured":
+			s.amount(&v.Captured)
+		case "refunded":
+			s.amount(&v.Refunded)
+		default:
+			s.skip()
+		}
+	})
 }
