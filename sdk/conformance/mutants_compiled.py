@@ -143,6 +143,13 @@ MUTANTS = {
          "java-http | Flight.java | !Boolean.FALSE.equals(error.data().recorded()) | false")],
     "the_tests_of_the_language_pass": [
         ("an empty slice is sent", "go-http | json.go | .IsNil() | .Len() == 0"),
+        ("results are decoded exactly", 'go-http | scan.go | !s.accept("0") | true',
+         "java-http | Json.java | text.substring(0, 19) | text.substring(0, 18)"),
+        ("typed legs are counted", "go-http | types_gen.go | , Raise: p.Raise | "),
+        ("a waiting thread runs no tasks",
+         "java-http | Call.java | Runnable::run | super.defaultExecutor()"),
+        ("a full pool aborts the call",
+         "java-http | Call.java | RejectedExecutionException e | ArithmeticException e"),
         ("a hold needs hold_seconds",
          "java-http | Params.java | !fields.hasNonNull(name) | false")],
 }

@@ -43,13 +43,16 @@ def spell(schema: Schema, primitive: bool = False) -> str:
     return PRIMITIVES.get(text, text) if primitive else text
 
 
+def component(member: Schema, required: bool) -> str:
+    """The type of a record's component. An absent flag is false."""
+    return spell(member, (required or spell(member) == "Boolean") and not is_nullable(member))
+
+
 def record(name: str, summary: str, schema: Schema) -> Iterator[str]:
     components = []
     for field, member, required, _ in members(schema):
-        # An absent flag is false.
-        primitive = (required or spell(member) == "Boolean") and not is_nullable(member)
         marks = f'@JsonProperty("{field}")' + " @JsonInclude" * (required and is_nullable(member))
-        components.append(f"\n    {marks} {spell(member, primitive)} {camel(field)}")
+        components.append(f"\n    {marks} {component(member, required)} {camel(field)}")
     yield javadoc(summary + ". An absent member is null, or false for a flag")
     parent = " implements Event" * (name in EVENTS)
     yield f"public record {name}({','.join(components)}){parent} {{}}\n"
@@ -185,6 +188,40 @@ def api() -> Iterator[str]:
     yield "}\n"
 
 
+def decoded(schema: Schema, json: str, records: list[str]) -> str:
+    """The expression that converts a JsonNode. It adds the records that it needs to the list."""
+    kind, schema = classify(schema)
+    if kind == "array":
+        return f"Json.list({json}, item -> {decoded(schema['items'], 'item', records)})"
+    if kind in PLAIN:
+        return f"Json.scalar({json}, {PLAIN[kind]}.class)"
+    if kind not in records:
+        records.append(kind)
+    return f"read{kind}({json})"
+
+
+def decoders() -> Iterator[str]:
+    yield javadoc("Builds the result of a payment as Json.bind would, but without reflection")
+    yield "final class Decoders {\n  private Decoders() {}\n"
+    records = ["PaymentCreateResult"]
+    for name in records:
+        cases, names = "", []
+        yield (f"\n  static {name} read{name}(JsonNode json) {{\n    if (!json.isObject()) {{\n"
+               f"      return Json.bind(json, {name}.class);\n    }}\n")
+        for field, member, required, _ in members(named_schemas()[name]):
+            absent = {"long": "0L", "int": "0", "boolean": "false"}.get(component(member, required))
+            yield f"    {spell(member)} {camel(field)} = null;\n"
+            names.append(f"{camel(field)} == null ? {absent} : " * bool(absent) + camel(field))
+            cases += f'        case "{field}" -> {camel(field)} = '
+            cases += decoded(member, "value", records) + ";\n"
+        yield ("    for (var members = json.fields(); members.hasNext(); ) {\n"
+               "      var member = members.next();\n      JsonNode value = member.getValue();\n"
+               f"      switch (member.getKey()) {{\n{cases}        default -> {{}}\n"
+               "      }\n    }\n")
+        yield fill(f"return new {name}({', '.join(names)});", "    ") + "  }\n"
+    yield "}\n"
+
+
 def source(package: str, parts: Iterable[str], imports: list[str]) -> str:
     body = "".join(parts)
     words = set(re.findall(r"\w+", re.sub(r"(?s)/\*.*?\*/", "", body)))
@@ -204,8 +241,9 @@ def outputs() -> dict[str, str]:
         model[name] = fluent(name, f"The parameters of {method}", schema)
     files = {f"{MODEL}/{name}.java": source("payledger.model", parts, IMPORTS)
              for name, parts in model.items()}
-    files[f"{PACKAGE}/Api.java"] = source(
-        "payledger", api(), IMPORTS + [f"payledger.model.{name}" for name in model])
+    imports = IMPORTS + [f"payledger.model.{name}" for name in model]
+    for name, parts in (("Api", api()), ("Decoders", decoders())):
+        files[f"{PACKAGE}/{name}.java"] = source("payledger", parts, imports)
     files["sdk/java/pom.xml"] = re.sub("<version>.*</version>", f"<version>{VERSION}</version>",
                                        (TOP / "sdk/java/pom.xml").read_text(), count=1)
     return files

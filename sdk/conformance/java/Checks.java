@@ -15,7 +15,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.logging.Logger;
 import java.util.stream.IntStream;
 import payledger.*;
@@ -27,6 +29,9 @@ final class Checks {
   private Checks() {}
 
   public static void main(String[] arguments) throws Exception {
+    // With few cores, CompletableFuture would not use the common pool.
+    System.setProperty("java.util.concurrent.ForkJoinPool.common.parallelism", "4");
+    DecoderChecks.run();
     Client client = TestLedger.start().client().withTimeout(Duration.ofMinutes(2));
     client.currency().create(new CurrencyCreateParams().code("EUR").scale(2));
     for (String id : List.of("bank", "shop")) {
@@ -36,6 +41,8 @@ final class Checks {
     badInputSendsNothing(client);
     aStoredPaymentIsReplayed(client);
     callbacksMayBlock(client);
+    tasksOfTheCommonPoolMayBlock(client.withTimeout(Duration.ofSeconds(20)));
+    callersThatLeaveHoldUpNoOthers(client);
     everyNumberInMetadataCanBeRead(client);
     anInterruptedWriteIsUnknown();
     aProvisionalResultGetsOneWarning(client);
@@ -104,6 +111,43 @@ final class Checks {
     equal(BigInteger.valueOf(5 * 81),
         client.account().statement(new AccountStatementParams().id("shop").limit(7)).stream()
             .map(StatementLine::credits).reduce(BigInteger.ZERO, BigInteger::add));
+  }
+
+  private static void tasksOfTheCommonPoolMayBlock(Client client) throws Exception {
+    Runnable payTwice = () -> IntStream.range(0, 2).forEach(i -> client.pay(payment()));
+    CompletableFuture.supplyAsync(() -> IntStream.range(0, 40)
+        .mapToObj(i -> CompletableFuture.runAsync(payTwice)).toArray(CompletableFuture<?>[]::new))
+        .thenCompose(CompletableFuture::allOf).get(15, TimeUnit.SECONDS);
+  }
+
+  private static void callersThatLeaveHoldUpNoOthers(Client client) throws Exception {
+    List<FutureTask<?>> callers = new ArrayList<>();
+    List<Thread> threads = new ArrayList<>();
+    for (int i = 0; i < 32; i++) {
+      callers.add(new FutureTask<>(() -> IntStream.range(0, 30).forEach(j -> {
+        PayParams params = payment();
+        try {
+          equal(params.id(), client.pay(params).id());
+        } catch (LedgerException e) {
+          equal(true, Thread.interrupted());
+        }
+      }), null));
+      threads.add(new Thread(callers.get(i)));
+      threads.get(i).setDaemon(true);
+      threads.get(i).start();
+    }
+    for (int i = 0; i < 200; i++) {
+      threads.get(i % 16).interrupt();
+      Thread.sleep(1);
+    }
+    for (FutureTask<?> caller : callers) {
+      caller.get(60, TimeUnit.SECONDS);
+    }
+    ForkJoinPool full = new ForkJoinPool(1, ForkJoinPool.defaultForkJoinWorkerThreadFactory, null,
+        false, 1, 1, 1, null, 1, TimeUnit.SECONDS);
+    CompletableFuture.runAsync(() -> client.pay(payment()), full)
+        .handle((none, e) -> e == null ? null : (LedgerException) e.getCause()).join();
+    client.pay(payment());
   }
 
   private static void everyNumberInMetadataCanBeRead(Client client) {

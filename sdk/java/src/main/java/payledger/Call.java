@@ -5,6 +5,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import payledger.model.ErrorCode;
 import payledger.model.ErrorData;
@@ -14,6 +17,7 @@ import payledger.model.RpcError;
 final class Call {
   private static final int PARAMS_BYTES_MAX = (4 << 20) - 256; // a message, less its envelope
   private static final int FOLLOW_UP_LEGS = 64; // a refund or capture may have this many
+  private static final int WAKES = 2; // the threads that a woken thread wakes
 
   final String method;
   final byte[] params; // serialised once, for all attempts
@@ -26,7 +30,13 @@ final class Call {
   final long timeoutMs;
   final CompletableFuture<JsonNode> done = new CompletableFuture<>();
   /** Callers wait for this. A flight completes it without the lock, which they need next. */
-  final CompletableFuture<Void> released = new CompletableFuture<>();
+  final CompletableFuture<Void> released = new CompletableFuture<>() {
+    /** With the common pool, get() would run other tasks while other callers wait for this one. */
+    @Override
+    public Executor defaultExecutor() {
+      return Runnable::run;
+    }
+  };
   boolean follows; // it belongs to a follow loop, so close() ends it
   boolean blocks; // a thread waits for it, and calls Engine.resume afterwards
   boolean woken; // that thread counts in Lane.waking
@@ -73,6 +83,26 @@ final class Call {
       } else {
         released.complete(null);
       }
+    }
+  }
+
+  /** Runs the call, and blocks until it has ended. Engine.resume must follow. */
+  void await(Engine engine) {
+    try {
+      if (Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+      blocks = true;
+      engine.start(this).released.get();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      engine.abort(this, "aborted", "the thread was interrupted");
+    } catch (ExecutionException | RejectedExecutionException e) { // a ForkJoinPool is at its limit
+      engine.abort(this, "aborted", "the thread cannot wait: " + e.getMessage());
+    }
+    released.complete(null); // after an abort, no flight may rely on this thread to wake others
+    for (int i = 0; flight != null && i < WAKES; i++) {
+      flight.release();
     }
   }
 

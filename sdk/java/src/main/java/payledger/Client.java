@@ -10,7 +10,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 import java.util.function.Function;
@@ -114,7 +113,7 @@ public final class Client extends Api implements AutoCloseable {
 
   @Override
   <T> T invoke(String method, Params params, Class<T> type, Mode mode) {
-    ObjectNode fields = fields(params);
+    ObjectNode fields = fields(params, mode);
     while (true) {
       Call call = new Call(method, fields, timeout);
       T result = await(call, type, mode);
@@ -126,7 +125,7 @@ public final class Client extends Api implements AutoCloseable {
 
   @Override
   <T> CompletableFuture<T> invokeAsync(String method, Params params, Class<T> type, Mode mode) {
-    ObjectNode fields = fields(params);
+    ObjectNode fields = fields(params, mode);
     return later(new Call(method, fields, timeout), type, mode, new CompletableFuture<>(), fields);
   }
 
@@ -146,12 +145,14 @@ public final class Client extends Api implements AutoCloseable {
     }, rows, () -> false);
   }
 
-  private static ObjectNode fields(Params params) {
-    return params == null ? Json.object() : params.toJson();
+  /** A call serialises its fields at once, so only further pages need a copy. */
+  private static ObjectNode fields(Params params, Mode mode) {
+    ObjectNode fields = params == null ? Json.object() : params.checked();
+    return mode == Mode.CONTINUED ? fields.deepCopy() : fields;
   }
 
   private static ObjectNode paged(Params params) {
-    return Json.object().put("limit", PAGE_ROWS).setAll(fields(params));
+    return Json.object().put("limit", PAGE_ROWS).setAll(fields(params, Mode.CONTINUED));
   }
 
   /** Copies the cursor of a finished call into the fields, and returns whether a page follows. */
@@ -191,22 +192,14 @@ public final class Client extends Api implements AutoCloseable {
 
   private <T> T await(Call call, Class<T> type, Mode mode) {
     try {
-      if (Thread.interrupted()) {
-        throw new InterruptedException();
-      }
-      call.blocks = true;
-      engine.start(call).released.get();
-      call.done.get();
+      call.await(engine);
       return outcome(call, type, mode); // before resume(), so that a next payment is in time
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      engine.abort(call, "aborted", "the thread was interrupted");
-    } catch (ExecutionException e) {
-      e.getCause().fillInStackTrace(); // outcome() throws it, and it should show the caller
+    } catch (LedgerException e) {
+      e.fillInStackTrace(); // it should show the caller
+      throw e;
     } finally {
       engine.resume(call);
     }
-    return outcome(call, type, mode);
   }
 
   private <T> CompletableFuture<T> later(

@@ -9,7 +9,9 @@ import java.net.URI;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import payledger.Transport.Attempt;
@@ -28,7 +30,7 @@ final class Flight {
   private static final long BACKOFF_MS_MAX = 1_000;
 
   final Thread thread = Thread.currentThread();
-  final List<Call> settled = new ArrayList<>(); // ended by this thread, and not yet released
+  final Queue<Call> settled = new ConcurrentLinkedQueue<>(); // ended here, and not yet released
   private final Engine engine;
   private final Lane lane;
   private final List<Call> calls;
@@ -87,9 +89,16 @@ final class Flight {
     }
   }
 
-  private void release() {
-    settled.forEach(call -> call.released.complete(null));
-    settled.clear();
+  /**
+   * Releases settled calls up to the first waiting thread, which continues in {@link Call#await}.
+   * A single thread that woke all callers would be preempted by each of them.
+   */
+  void release() {
+    for (Call call; (call = settled.poll()) != null; ) {
+      if (call.released.complete(null) && call.blocks) {
+        return;
+      }
+    }
   }
 
   /** Makes one attempt. Returns null if no further one is needed. */
@@ -217,12 +226,13 @@ final class Flight {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     body.writeBytes(("{\"jsonrpc\":\"2.0\",\"id\":" + id + ",\"method\":").getBytes(UTF_8));
     body.writeBytes(Json.write(batch ? "payment.batch" : calls.get(0).method));
-    String before = ",\"params\":"
-        + (batch ? "{\"mode\":\"independent\",\"results\":\"all\",\"items\":[" : "");
+    String before = batch ? "{\"mode\":\"independent\",\"results\":\"all\",\"items\":[" : "";
+    body.writeBytes((",\"params\":" + before).getBytes(UTF_8));
     for (Call call : calls) {
-      body.writeBytes(before.getBytes(UTF_8));
+      if (call != calls.get(0)) {
+        body.write(',');
+      }
       body.writeBytes(call.params);
-      before = ",";
     }
     body.writeBytes((batch ? "]}}" : "}").getBytes(UTF_8));
     return body.toByteArray();

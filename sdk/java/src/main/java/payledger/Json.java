@@ -15,9 +15,14 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
 import java.io.IOException;
 import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
 import java.util.function.Function;
 import payledger.model.Event;
+import payledger.model.PaymentCreateResult;
 
 /** Converts between the protocol's JSON and Java's values. Numbers stay exact. */
 final class Json {
@@ -31,15 +36,18 @@ final class Json {
       .addModule(new SimpleModule()
           .addSerializer(Instant.class, ToStringSerializer.instance)
           .addSerializer(Overdraft.class, ToStringSerializer.instance)
-          .addDeserializer(Instant.class, from(json -> Instant.parse(json.asText())))
+          .addDeserializer(Instant.class, from(json -> instant(json.asText())))
           .addDeserializer(Overdraft.class, from(json -> Overdraft.parse(json.asText())))
           .addDeserializer(Event.class, from(Json::event)))
       .build();
+  private static volatile Second lastSecond;
+
+  private record Second(String text, long epoch) {}
 
   private Json() {}
 
   static ObjectNode object() {
-    return MAPPER.createObjectNode();
+    return NODES.objectNode();
   }
 
   /** Reads decimals exactly, which no setting of Jackson does in all of its versions. */
@@ -91,6 +99,47 @@ final class Json {
   }
 
   static <T> T read(JsonNode json, Class<T> type) {
+    return json == null ? null : type == PaymentCreateResult.class
+        ? type.cast(Decoders.readPaymentCreateResult(json)) : bind(json, type);
+  }
+
+  /** Converts a value in the form that a node sends, and leaves any other to {@link #bind}. */
+  static <T> T scalar(JsonNode json, Class<T> type) {
+    String text = json.textValue();
+    Object value = text;
+    if (text == null) {
+      value = json.isBoolean() ? json.booleanValue()
+          : json.isInt() || json.isLong() ? json.longValue() : null;
+    } else if (type == BigInteger.class) {
+      value = new BigInteger(text);
+    } else if (type == Instant.class) {
+      value = instant(text);
+    } else if (type == UUID.class && text.length() == 36) {
+      value = UUID.fromString(text);
+    }
+    return type.isInstance(value) ? type.cast(value) : bind(json, type);
+  }
+
+  static <T> List<T> list(JsonNode json, Function<JsonNode, T> convert) {
+    ClientBuilder.check(json.isArray() || json.isNull(), "not an array");
+    List<T> items = new ArrayList<>(json.size());
+    json.forEach(item -> items.add(convert.apply(item)));
+    return json.isNull() ? null : items;
+  }
+
+  /** Instant.parse is slow, so it runs once for all times within the same second. */
+  private static Instant instant(String text) {
+    if (text.length() != 30 || text.charAt(19) != '.' || !text.endsWith("Z")) {
+      return Instant.parse(text);
+    }
+    Second second = lastSecond;
+    if (second == null || !text.startsWith(second.text)) {
+      lastSecond = second = new Second(text.substring(0, 19), Instant.parse(text).getEpochSecond());
+    }
+    return Instant.ofEpochSecond(second.epoch, Integer.parseUnsignedInt(text, 20, 29, 10));
+  }
+
+  static <T> T bind(JsonNode json, Class<T> type) {
     try {
       return MAPPER.treeToValue(json, type);
     } catch (IOException e) {

@@ -22,13 +22,18 @@ public abstract class Params {
   /** Returns the protocol's JSON, for example to store a payment for a later retry. */
   @JsonValue
   public final ObjectNode toJson() {
+    return checked().deepCopy();
+  }
+
+  /** Returns the fields themselves, which the caller must neither change nor keep. */
+  final ObjectNode checked() {
     for (String name : required) {
       // Without hold_seconds, for example, a hold would be posted as a payment.
       if (!fields.hasNonNull(name)) {
         throw new IllegalArgumentException(getClass().getSimpleName() + " needs the field " + name);
       }
     }
-    return fields.deepCopy();
+    return fields;
   }
 
   protected final void restore(ObjectNode json) {
