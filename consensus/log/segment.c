@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <pthread.h>
 #include <raft.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +35,52 @@ enum {
     SUM_POLYNOMIAL = 0x04c11db7,
 };
 
+/* ---- libraft's checksum --------------------------------------------------------------------- */
+
+/* [n][byte] is the checksum of that byte followed by n zero bytes. */
+static uint32_t sums[SUM_STEP_BYTES][UINT8_MAX + 1];
+
+static void sums_init(void)
+{
+    for (uint32_t i = 0; i <= UINT8_MAX; i++) {
+        uint32_t sum = i << 24;
+        for (int bit = 0; bit < 8; bit++) {
+            sum = (sum << 1) ^ (sum >> 31 != 0 ? SUM_POLYNOMIAL : 0U);
+        }
+        sums[0][i] = sum;
+    }
+    for (size_t zeros = 1; zeros < SUM_STEP_BYTES; zeros++) {
+        for (uint32_t i = 0; i <= UINT8_MAX; i++) {
+            const uint32_t sum = sums[zeros - 1][i];
+            sums[zeros][i] = (sum << 8) ^ sums[0][sum >> 24];
+        }
+    }
+}
+
+__attribute__((used)) uint32_t segment_checksum_add(const uint8_t *bytes, size_t size, uint32_t sum)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    const int result = pthread_once(&once, sums_init);
+    assert(result == 0);
+    size_t at = 0;
+    for (; size - at >= SUM_STEP_BYTES; at += SUM_STEP_BYTES) {
+        const uint64_t word = get_u64(bytes + at) ^ __builtin_bswap32(sum);
+        sum = 0;
+        for (size_t i = 0; i < SUM_STEP_BYTES; i++) {
+            sum ^= sums[SUM_STEP_BYTES - 1 - i][(uint8_t)(word >> 8 * i)];
+        }
+    }
+    for (; at < size; at++) {
+        sum = (sum << 8) ^ sums[0][(sum >> 24) ^ bytes[at]];
+    }
+    return sum;
+}
+
+uint32_t segment_checksum(const uint8_t *bytes, size_t size)
+{
+    return segment_checksum_add(bytes, size, 0);
+}
+
 /* ---- the bytes of one ----------------------------------------------------------------------- */
 
 struct scan {
@@ -41,49 +88,12 @@ struct scan {
     size_t size;
     size_t at;  /* where the next batch begins */
     size_t end; /* of the batch that was judged last; 0 unless its header is whole */
-    /* [n][byte] is the checksum of that byte followed by n zero bytes. */
-    uint32_t sums[SUM_STEP_BYTES][UINT8_MAX + 1];
 };
-
-static void sums_init(struct scan *scan)
-{
-    for (uint32_t i = 0; i <= UINT8_MAX; i++) {
-        uint32_t sum = i << 24;
-        for (int bit = 0; bit < 8; bit++) {
-            sum = (sum << 1) ^ (sum >> 31 != 0 ? SUM_POLYNOMIAL : 0U);
-        }
-        scan->sums[0][i] = sum;
-    }
-    for (size_t zeros = 1; zeros < SUM_STEP_BYTES; zeros++) {
-        for (uint32_t i = 0; i <= UINT8_MAX; i++) {
-            const uint32_t sum = scan->sums[zeros - 1][i];
-            scan->sums[zeros][i] = (sum << 8) ^ scan->sums[0][sum >> 24];
-        }
-    }
-}
 
 static uint32_t sum_of(const struct scan *scan, size_t from, size_t to)
 {
     assert(from <= to && to <= scan->size);
-    uint32_t sum = 0;
-    for (; to - from >= SUM_STEP_BYTES; from += SUM_STEP_BYTES) {
-        const uint64_t word = get_u64(scan->bytes + from) ^ __builtin_bswap32(sum);
-        sum = 0;
-        for (size_t i = 0; i < SUM_STEP_BYTES; i++) {
-            sum ^= scan->sums[SUM_STEP_BYTES - 1 - i][(uint8_t)(word >> 8 * i)];
-        }
-    }
-    for (size_t i = from; i < to; i++) {
-        sum = (sum << 8) ^ scan->sums[0][(sum >> 24) ^ scan->bytes[i]];
-    }
-    return sum;
-}
-
-uint32_t segment_checksum(const uint8_t *bytes, size_t size)
-{
-    struct scan scan = {.bytes = bytes, .size = size};
-    sums_init(&scan);
-    return sum_of(&scan, 0, size);
+    return segment_checksum(scan->bytes + from, to - from);
 }
 
 static bool is_blank(const struct scan *scan, size_t from, size_t to)
@@ -161,7 +171,6 @@ struct segment_verdict segment_judge(const uint8_t *bytes, size_t size)
     if (get_u64(bytes) != FORM) {
         return (struct segment_verdict){.state = fault_judge(&scan, FORM_BYTES)};
     }
-    sums_init(&scan);
     scan.at = FORM_BYTES;
     enum segment_state state = batch_judge(&scan);
     while (state == SEGMENT_WHOLE && !is_at_end(&scan)) {
@@ -218,7 +227,6 @@ size_t segment_salvage(const uint8_t *bytes, size_t size, const struct segment_v
     if (size < FORM_BYTES || is_at_end(&scan)) {
         return 0;
     }
-    sums_init(&scan);
     scan.at = FORM_BYTES;
     const struct segment_gap format = {
         .state = SEGMENT_DAMAGED, .is_counted = true, .has_only_commands = true, .end = FORM_BYTES};

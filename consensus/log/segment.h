@@ -75,6 +75,9 @@ size_t segment_salvage(const uint8_t *bytes, size_t size, const struct segment_v
 
 /* libraft's CRC. */
 uint32_t segment_checksum(const uint8_t *bytes, size_t size);
+/* Continues that CRC. A statically linked libraft calls this too (cmake/static_raft.cmake). */
+uint32_t segment_checksum_add(const uint8_t *bytes, size_t size,
+                              uint32_t sum) __asm__("__wrap_byteCrc32");
 /* The content of a file in raft's directory, for the caller to free. NULL with errno. */
 uint8_t *segment_load(int dir_fd, const char *name, size_t *size);
 /* Creates or replaces a file there, atomically and durably. False with errno. */

@@ -126,10 +126,7 @@ async def three_nodes_pay_in_an_empty_root_directory(run):
             await pays_and_repairs_itself(Root(path, stack))
 
         daemon = archive / "bin/payledgerd"
-        bindings = subprocess.run([daemon, "--version"], capture_output=True, text=True, check=True,
-                                  env={"LD_DEBUG": "bindings", "LD_BIND_NOW": "1"}).stderr
-        assert [line for line in bindings.splitlines()  # see consensus/log/aio.c
-                if "libraft" in line and f"to {daemon} " in line and "`syscall'" in line]
+        assert not list(archive.glob("lib/libraft*"))  # see cmake/static_raft.cmake
         sources = (archive / "licenses/README").read_text()
         assert "source glibc=" in sources and "source raft=" in sources, sources
         assert "linking exception" in (archive / "licenses/libraft0.copyright").read_text()

@@ -131,12 +131,28 @@ static void raft_loads_what_a_crash_leaves_and_nothing_else(void **state)
     assert_int_equal(loaded(&whole, &torn, SAMPLE_BYTES), all);
 }
 
+/* libraft continues one checksum over the entries of a batch. */
+static void a_checksum_continues_at_any_byte(void **state)
+{
+    (void)state;
+    uint8_t bytes[100] = {0};
+    for (size_t size = 0; size < sizeof(bytes); size++) {
+        for (size_t cut = 0; cut <= size; cut++) {
+            const uint32_t first = segment_checksum(bytes, cut);
+            assert_int_equal(segment_checksum_add(bytes + cut, size - cut, first),
+                             sum_of(bytes, size));
+        }
+        bytes[size] = (uint8_t)(size * 167 + 13);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_flipped_bit_and_each_cut_within_a_batch_is_noticed),
         cmocka_unit_test(no_torn_write_is_taken_for_damage),
         cmocka_unit_test(raft_loads_what_a_crash_leaves_and_nothing_else),
+        cmocka_unit_test(a_checksum_continues_at_any_byte),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
