@@ -78,7 +78,7 @@ struct old_filter {
     uint64_t words_count;
     struct row_key last; /* the tree is read up to this key */
     uint64_t seen;       /* the tree's keys up to `last` */
-    bool ended, trusted;
+    bool trusted;
 };
 
 /* The memory of an index. Only the filter is shared; the rest belongs to the writer. */

@@ -74,7 +74,7 @@ enum status keys_old_read(struct store_txn *txn, enum table table, uint64_t new_
 {
     struct key_index *index = keys_index(txn, table);
     struct old_filter *old = &index->old;
-    if (old->ended || new_keys == 0) {
+    if (old->trusted || new_keys == 0) {
         return STATUS_OK;
     }
     const enum table tree = keys_old_table(table);
@@ -98,8 +98,13 @@ enum status keys_old_read(struct store_txn *txn, enum table table, uint64_t new_
         }
         old->seen += count;
     }
-    /* A corrupt page can hide keys. Look-ups then keep using the tree, and the scrub reports it. */
-    old->ended = status == STATUS_NOT_FOUND;
-    old->trusted = old->ended && old->seen == keys;
-    return old->ended ? STATUS_OK : status;
+    if (status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    /* A corrupt page hides its keys from look-ups too, so they would be taken for new ones. */
+    if (old->seen != keys) {
+        return store_damaged(txn->store, tree, NULL, "LMDB counts other rows");
+    }
+    old->trusted = true;
+    return STATUS_OK;
 }

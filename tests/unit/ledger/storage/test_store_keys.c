@@ -354,7 +354,8 @@ static void the_old_filter_has_the_keys_that_are_drained_while_it_is_built(void 
     assert_in_range(passed, 0, 100);
 }
 
-static void an_old_filter_that_missed_a_key_is_not_used(void **state)
+/* LMDB counts a key that the reading never meets, as with a stale page. */
+static void an_old_tree_with_a_hidden_key_is_corrupt(void **state)
 {
     static uint64_t model[KEYS];
     const struct key_index *index = old_filter_begin(*state, model);
@@ -362,8 +363,9 @@ static void an_old_filter_that_missed_a_key_is_not_used(void **state)
     uint64_t value = 7;
     check_ok(store_put(writer(*state), TABLE_OLD_REFERENCES, store_text_value(lowest),
                        key_of_number(&value), 0));
-    fill(*state, model, OLD_KEYS, OLD_KEYS + 200);
-    assert_true(index->old.ended && !index->old.trusted);
+    check_status(keys_old_read(writer(*state), table, OLD_KEYS), STATUS_CORRUPT);
+    assert_non_null(strstr(store_damage(writer(*state)->store), "LMDB counts other rows"));
+    assert_false(index->old.trusted);
     check_ok(store_value(writer(*state), table, lowest, &value));
 }
 
@@ -436,7 +438,7 @@ int main(void)
         cmocka_unit_test(a_filter_has_few_false_positives),
         cmocka_unit_test(loaded_filters_equal_those_that_were_added_one_by_one),
         STORE_TEST(the_old_filter_has_the_keys_that_are_drained_while_it_is_built),
-        STORE_TEST(an_old_filter_that_missed_a_key_is_not_used),
+        STORE_TEST(an_old_tree_with_a_hidden_key_is_corrupt),
         STORE_TEST(a_flipped_bit_never_hides_a_key_of_a_run),
         STORE_TEST(a_missing_block_of_ordered_ids_is_noticed),
     };
