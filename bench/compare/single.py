@@ -13,10 +13,9 @@ from .payledger import Payledger
 LOAD = dataclasses.replace(FULL, ids="random", warmup=0)
 ROUND_S_MAX = 60
 FIRST_RATE = 200_000  # a guess, which sets the length of the first round
-SCRUB_SETTLE_S = 3  # until the node counts as quiet
-SCRUB_SAMPLE_S = 20
+SCRUB_WHOLE_S = 100  # for the pass over the smaller ledger
+SCRUB_SAMPLE_S = 60  # of the pass over the larger one
 SCRUB_POLL_S = 0.25
-ROWS_PER_PAYMENT = 2  # its record and its id
 
 
 def _fill(system: Payledger, payments: int) -> Result:
@@ -33,26 +32,41 @@ def _fill(system: Payledger, payments: int) -> Result:
     return {"rate": paid / sum(lengths), "rate_lowest": min(rates)}
 
 
-def _scrub(system: Payledger, stored: int) -> Result:
-    """Times the first pass of a node that has just started. A long one is extrapolated from its
-    beginning, where the rows cost most."""
-    begin = time.monotonic()
-    samples: list[tuple[float, float]] = []
-    while (elapsed := time.monotonic() - begin) < SCRUB_SETTLE_S + SCRUB_SAMPLE_S:
-        metrics = system.metrics(1)
-        if metrics["payledger_scrub_passes_total"] > 0:
-            return {"scrub_s": elapsed, "scrub_estimated": False}
-        if elapsed >= SCRUB_SETTLE_S:
-            samples.append((elapsed, metrics["payledger_scrub_rows"]))
-        time.sleep(SCRUB_POLL_S)
+def _row_s(samples: list[tuple[float, float]]) -> float:
+    """Seconds for each row, from samples of the time and the rows checked."""
     (first_s, first_rows), (last_s, last_rows) = samples[0], samples[-1]
     if last_rows <= first_rows:
         raise workspace.Failed("the scrub made no progress")
-    return {"scrub_s": ROWS_PER_PAYMENT * stored * (last_s - first_s) / (last_rows - first_rows),
-            "scrub_estimated": True}
+    return (last_s - first_s) / (last_rows - first_rows)
 
 
-def _stage(system: Payledger, payments: int) -> Result:
+def _scrub(system: Payledger, stored: int, limit_s: float, id_s: float | None) -> Result:
+    """Times the first pass of a node that has just started, and estimates what is left after
+    limit_s. A pass reads the records and then the ids, which cost far less. If it does not reach
+    the ids, each counts as id_s, or as a record without that figure."""
+    begin = time.monotonic()
+    samples: list[tuple[float, float]] = []
+    while True:
+        metrics = system.metrics(1)
+        elapsed, rows = time.monotonic() - begin, metrics["payledger_scrub_rows"]
+        samples.append((elapsed, rows))
+        done = metrics["payledger_scrub_passes_total"] > 0
+        if done or elapsed >= limit_s:
+            break
+        time.sleep(SCRUB_POLL_S)
+    of_ids = [sample for sample in samples if sample[1] >= stored]
+    if of_ids and of_ids[0][1] < rows:
+        id_s = _row_s(of_ids)
+    if not done:
+        # The first half pays for mapping the index into the new process, which happens only once.
+        row_s = _row_s(samples[len(samples) // 2:])
+        left = max(0, 2 * stored - rows)
+        ids_left = min(stored, left)
+        elapsed += (left - ids_left) * row_s + ids_left * (id_s or row_s)
+    return {"scrub_s": elapsed, "scrub_estimated": not done, "scrub_id_s": id_s}
+
+
+def _stage(system: Payledger, payments: int, scrub_s: float, id_s: float | None) -> Result:
     stage = _fill(system, payments)
     stage.update(stored=system.stored(), memory=workspace.memory_bytes(system.roots()) / 2**20,
                  disk=system.disk_bytes(1) / 1e6)
@@ -60,7 +74,7 @@ def _stage(system: Payledger, payments: int) -> Result:
     with contextlib.suppress(FileNotFoundError):  # so that a whole pass begins
         os.remove(os.path.join(system.cluster.data_dir(1), "scrub"))
     stage["ready_s"] = state.time_to_ready(system, 1)
-    stage.update(_scrub(system, stage["stored"]))
+    stage.update(_scrub(system, stage["stored"], scrub_s, id_s))
     stage["index"] = system.metrics(1)["payledger_index_bytes"] / 1e6
     rounds.say(str(stage))
     return stage
@@ -69,7 +83,8 @@ def _stage(system: Payledger, payments: int) -> Result:
 def run(system: Payledger, payments: int) -> Result:
     """Measures at a tenth of the payments, and at the end."""
     system.start()
-    return {"stages": [_stage(system, payments // 10), _stage(system, payments)]}
+    tenth = _stage(system, payments // 10, SCRUB_WHOLE_S, None)
+    return {"stages": [tenth, _stage(system, payments, SCRUB_SAMPLE_S, tenth["scrub_id_s"])]}
 
 
 def text(content: Result) -> str:
@@ -87,7 +102,7 @@ def text(content: Result) -> str:
         row("ready after `kill -9`, s", "ready_s"),
         ["scrub pass on the quiet node, s",
          *(figures.ratio_text(stage["scrub_s"])
-           + (f" (estimate from {SCRUB_SAMPLE_S} s)" if stage["scrub_estimated"] else "")
+           + (" (estimate)" if stage["scrub_estimated"] else "")
            for stage in stages)],
     ]
     head = ["", *(f"{stage['stored']:,} stored" for stage in stages)]
