@@ -94,11 +94,11 @@ static void table_begin(struct scrub *scrub, enum table table)
 }
 
 /* LMDB counts as many accounts as the position. Without memory for them they are looked up. */
-static void entries_begin(struct scrub *scrub)
+void scrub_entries_begin(struct scrub *scrub)
 {
     free(scrub->entries);
     scrub->entries = NULL;
-    if (scrub->mode == SCRUB_AT_ONCE && scrub->begin.accounts_count <= SCRUB_ENTRIES_ACCOUNTS_MAX) {
+    if (scrub->begin.accounts_count <= SCRUB_ENTRIES_ACCOUNTS_MAX) {
         scrub->entries = calloc(scrub->begin.accounts_count + 1, sizeof(*scrub->entries));
     }
 }
@@ -118,7 +118,7 @@ static enum status pass_begin(struct scrub *scrub)
     enum status status = scrub_passed(scrub, counts_check(scrub));
     scrub->unmatched = (struct scrub_unmatched){0};
     if (status == STATUS_OK) {
-        entries_begin(scrub);
+        scrub_entries_begin(scrub);
         status = user_events_count(scrub->txn, &scrub->unmatched.user_events);
     }
     return status == STATUS_OK ? scrub_passed(scrub, newest_digest_check(scrub)) : status;

@@ -42,9 +42,8 @@ struct scrub {
     uint64_t last_number;   /* there, where its keys are without gaps */
     uint64_t ids_counted;   /* rows of payment_ids that lead to a record of the beginning */
     struct scrub_sum *sums; /* by currency number; CURRENCIES_MAX + 1 */
-    /* By account number: how many entries it has. Where a pass sees one moment, its walk through
-     * the accounts notes here what each side of a payment would look up again. NULL: it looks up.
-     */
+    /* By account number: how many entries this pass has seen it have. That count never falls, so
+     * only a later entry needs a look-up of the account. May be NULL. */
     uint64_t *entries;
     const struct scrub_known *known; /* may be NULL */
     uint64_t passed_over;            /* contradictions of the present pass */
@@ -68,6 +67,9 @@ static inline bool overdraft_is(const struct account *account, const struct over
  * Each row must be said once: the end of the pass compares their number.
  */
 void scrub_owns(struct scrub *scrub, enum table table, uint64_t seq);
+
+/* Makes `entries` anew, with zeros for the accounts of `begin`. */
+void scrub_entries_begin(struct scrub *scrub);
 
 /* The payment that this row leads to becomes `record` and `command`: one that took its id. */
 enum status MUST_CHECK scrub_payment_at(struct scrub *scrub, const struct store_row *row,

@@ -68,5 +68,6 @@ bool scrub_resume(struct scrub *scrub, struct text saved)
         at += carried[i].size;
     }
     scrub->now.seq = then.seq;
+    scrub_entries_begin(scrub);
     return true;
 }

@@ -194,12 +194,16 @@ enum status scrub_meta(struct scrub *scrub, const struct store_row *row, const v
 static enum status entries_of(struct scrub *scrub, const struct store_row *row, uint64_t number,
                               uint64_t enough, uint64_t *entries)
 {
-    /* The walk through the accounts was in this transaction, and found all of them. */
-    if (scrub->entries != NULL && number >= 1 && number <= scrub->begin.accounts_count) {
+    const bool noted =
+        scrub->entries != NULL && number >= 1 && number <= scrub->begin.accounts_count;
+    if (noted && scrub->entries[number] >= enough) {
         *entries = scrub->entries[number];
         return STATUS_OK;
     }
     const enum status status = store_account_entries(scrub->txn, number, enough, entries);
+    if (noted && status == STATUS_OK) {
+        scrub->entries[number] = *entries;
+    }
     return scrub_referred(scrub, row, status, "an account of it is missing");
 }
 

@@ -1,6 +1,6 @@
 /*
  * The scrub runs on a thread of its own, which may wait for the disk. It reads a piece, and then
- * sleeps: as long as the piece took on a quiet node, and much longer on a busy one.
+ * sleeps: briefly on a quiet node, and much longer than the piece took on a busy one.
  */
 #include "node/apply/scrubber.h"
 
@@ -97,7 +97,7 @@ static void resume(struct scrubber *scrubber)
     }
 }
 
-/* Returns the pause before the next pass. An idle node should not scrub half of all its time. */
+/* Returns the pause before the next pass. An idle node should not scrub all the time. */
 static uint64_t pass_done(struct scrubber *scrubber)
 {
     const uint64_t earned_ms = SCRUB_PAUSE_FACTOR * scrubber->work_ms;
@@ -190,7 +190,8 @@ static uint64_t piece(struct scrubber *scrubber)
     if (now_ms() >= scrubber->save_at_ms) {
         save(scrubber);
     }
-    return busy ? SCRUB_PIECE_PAUSE_MS + SCRUB_PAUSE_FACTOR * took_ms : took_ms;
+    return busy ? SCRUB_PIECE_PAUSE_MS + SCRUB_PAUSE_FACTOR * took_ms
+                : took_ms / SCRUB_QUIET_PAUSE_DIVISOR;
 }
 
 /* ---- the thread ---------------------------------------------------------------------------- */
