@@ -137,7 +137,7 @@ MUTANTS = {
         ("results must match the items",
          "go-http | lane.go | matches := len(items) == len(f.calls) | "
          "items = append(items, items...); matches := true",
-         "java-http | Flight.java | items.size() != calls.size() | false")],
+         "java-http | Flight.java | items.size() == calls.size() | true")],
     "an_error_of_the_batch_applies_to_every_item": [
         ("unknown applies to every item", "go-http | lane.go | !e.Data.isRecorded(false) | false",
          "java-http | Flight.java | !Boolean.FALSE.equals(error.data().recorded()) | false")],

@@ -1,5 +1,7 @@
 package payledger;
 
+import static payledger.ClientBuilder.check;
+
 import java.math.BigDecimal;
 import java.math.BigInteger;
 
@@ -11,13 +13,10 @@ public final class Amounts {
 
   /** Converts text to minor units: {@code parse("19.99", 2)} is 1999. */
   public static BigInteger parse(String text, int scale) {
-    if (!text.matches("-?[0-9]+(\\.[0-9]+)?")) {
-      throw new IllegalArgumentException('"' + text + "\" is not a decimal amount such as 19.99");
-    }
+    check(text.matches("-?[0-9]+(\\.[0-9]+)?"),
+        "\"%s\" is not a decimal amount such as 19.99", text);
     BigDecimal decimal = new BigDecimal(text);
-    if (decimal.scale() > checked(scale)) {
-      throw new IllegalArgumentException(text + " has more than " + scale + " decimals");
-    }
+    check(decimal.scale() <= checked(scale), "%s has more than %s decimals", text, scale);
     return decimal.setScale(scale).unscaledValue();
   }
 
@@ -27,9 +26,7 @@ public final class Amounts {
   }
 
   private static int checked(int scale) {
-    if (scale < 0 || scale > SCALE_MAX) {
-      throw new IllegalArgumentException("scale must be from 0 to " + SCALE_MAX + ", not " + scale);
-    }
+    check(scale >= 0 && scale <= SCALE_MAX, "scale must be from 0 to %s, not %s", SCALE_MAX, scale);
     return scale;
   }
 }

@@ -118,8 +118,13 @@ final class Call {
     return error.data().retryAfterMs() == null ? 0 : error.data().retryAfterMs();
   }
 
-  /** Handles an error reply. The call stays open if it is to be sent again. */
-  void refuse(RpcError error) {
+  /** Handles a reply. The call stays open if it is to be sent again. */
+  void deliver(JsonNode result, RpcError error) {
+    last = null;
+    if (error == null) {
+      end(result, null);
+      return;
+    }
     ErrorData data = error.data();
     if (data.recorded() == null) {
       suspect();

@@ -13,7 +13,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 import java.util.function.Function;
-import payledger.model.Currency;
 import payledger.model.ErrorCode;
 import payledger.model.Event;
 import payledger.model.EventListResult;
@@ -66,9 +65,7 @@ public final class Client extends Api implements AutoCloseable {
   /** The number of decimals of a currency. The result is cached. */
   public int scale(String code) {
     if (!engine.scales.containsKey(code)) {
-      for (Currency currency : currency().list()) {
-        engine.scales.put(currency.code(), currency.scale());
-      }
+      currency().list().forEach(currency -> engine.scales.put(currency.code(), currency.scale()));
     }
     if (!engine.scales.containsKey(code)) {
       throw new RefusedException(
@@ -164,7 +161,7 @@ public final class Client extends Api implements AutoCloseable {
 
   private Call raw(String method, ObjectNode params) {
     check(!method.matches("session\\.login|event\\.(un)?subscribe"),
-        method + " cannot be called directly; use the option key or follow()");
+        "%s cannot be called directly; use the option key or follow()", method);
     return new Call(method, params, timeout);
   }
 

@@ -91,9 +91,9 @@ public final class ClientBuilder {
     return new Client(new Engine(urls, transport, coalesce, onRetry), timeout);
   }
 
-  static void check(boolean condition, String problem) {
+  static void check(boolean condition, String problem, Object... values) {
     if (!condition) {
-      throw new IllegalArgumentException(problem);
+      throw new IllegalArgumentException(problem.formatted(values));
     }
   }
 
@@ -102,10 +102,10 @@ public final class ClientBuilder {
         NODE.matcher(node.matches("[^/]+:[0-9]+") ? (tls ? "https://" : "http://") + node : node);
     URI url = match.matches() ? URI.create(match.group(1) + "/v1") : null;
     check(url != null && url.getHost() != null && url.getPort() != 0 && url.getPort() <= 65_535,
-        "node " + node + " is neither HOST:PORT nor an http or https URL; this client speaks "
-        + "HTTP only, and a host name must not contain an underscore");
+        "node %s is neither HOST:PORT nor an http or https URL; this client speaks "
+        + "HTTP only, and a host name must not contain an underscore", node);
     check(!tls || url.getScheme().equals("https"),
-        "a CA is set, but node " + node + " does not use TLS; use https");
+        "a CA is set, but node %s does not use TLS; use https", node);
     return url;
   }
 

@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -68,7 +67,7 @@ final class Engine {
       return call;
     }
     Lane lane = call.method.equals("payment.create") ? payments : call.poll ? polls : plain;
-    Future<?> timer = TIMER.schedule(() -> expire(call), call.timeoutMs, TimeUnit.MILLISECONDS);
+    var timer = TIMER.schedule(() -> expire(call), call.timeoutMs, TimeUnit.MILLISECONDS);
     running.add(call);
     call.onEnd = () -> {
       timer.cancel(false);
@@ -120,8 +119,9 @@ final class Engine {
     call.fail(call.unavailable("unreachable", text.toString(), cause));
   }
 
-  /** Goes to the next node. Attempts that fail together move the client once. */
-  void moveOn(Transport.Attempt attempt) {
+  /** Notes a failure and moves the client on. Attempts that fail together move it once. */
+  void blame(Transport.Attempt attempt, Transport.Failure failure) {
+    failures.put(attempt.node, failure);
     if (turn == attempt.turn) {
       turn++;
     }

@@ -1,6 +1,7 @@
 package payledger;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static payledger.ClientBuilder.check;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -62,7 +63,7 @@ final class Flight {
     if (!shared) {
       // Without this, a client whose deadlines are short would never leave a stalled node.
       if (attempt != null && timedOut) {
-        flight.blame(attempt, new Failure(attempt.silence() + " before the deadline"));
+        flight.engine.blame(attempt, new Failure(attempt.silence() + " before the deadline"));
       }
       flight.thread.interrupt();
     }
@@ -141,14 +142,16 @@ final class Flight {
 
   private Client.Retry conclude(Attempt current, Failure failure) {
     try {
-      failure = failure != null ? failure : judge(current.reply);
+      if (failure == null) {
+        judge(current.reply);
+      }
     } catch (RuntimeException e) {
       failure = new Failure("the reply is malformed", false, e);
     }
     long waitMs = 0;
     hopeless.remove(current.node);
     if (failure != null) {
-      blame(current, failure);
+      engine.blame(current, failure);
       engine.delays.clear();
       for (Call call : calls) {
         call.last = null;
@@ -190,11 +193,6 @@ final class Flight {
     return new Client.Retry(calls.get(0).method, current.node, ++attempts, failure.text(), waitMs);
   }
 
-  private void blame(Attempt current, Failure failure) {
-    engine.failures.put(current.node, failure);
-    engine.moveOn(current);
-  }
-
   private Failure noteDelay(Attempt current, Call call) {
     String code = call.last.data().code();
     Failure failure = new Failure(call.last.message() + " (" + code + ")");
@@ -203,7 +201,7 @@ final class Flight {
       engine.delays.put(call.method, new Engine.Delay(System.nanoTime(), call.last));
     }
     if (!code.equals(ErrorCode.OVERLOADED)) {
-      engine.moveOn(current);
+      engine.blame(current, failure);
     }
     return failure;
   }
@@ -238,8 +236,8 @@ final class Flight {
     return body.toByteArray();
   }
 
-  /** Gives a reply to the calls. Returns a failure if the reply cannot be used. */
-  private Failure judge(JsonNode reply) {
+  /** Gives a reply to the calls. If it is malformed, this throws before any call gets it. */
+  private void judge(JsonNode reply) {
     RpcError error = Json.read(reply.get("error"), RpcError.class);
     JsonNode result = reply.path("result");
     JsonNode items = result.has("results") ? result.get("results") : result.path("refused");
@@ -247,7 +245,8 @@ final class Flight {
       lane.grow();
     }
     if (calls.size() > 1) {
-      return error == null ? share(items) : share(error, reply);
+      share(reply, items, error);
+      return;
     }
     Call call = calls.get(0);
     for (int i = 0; call.method.equals("payment.batch") && i < items.size(); i++) {
@@ -259,65 +258,52 @@ final class Flight {
         error = open;
       }
     }
-    deliver(call, result, error);
-    return null;
+    call.deliver(result, error);
   }
 
-  /** Gives each coalesced payment the reply that it would have got alone. */
-  private Failure share(JsonNode items) {
+  private void deliverItems(JsonNode items) {
+    check(items.size() == calls.size(), "the reply to a batch does not match its items");
     List<RpcError> errors = new ArrayList<>();
     for (JsonNode item : items) {
-      if (items.size() != calls.size() || !Transport.isReply(item)) {
-        break;
-      }
+      check(Transport.isReply(item), "an item has neither a result nor an error");
       if (item.get("error") instanceof ObjectNode error) {
         removePrefix(error, "message", "items[" + errors.size() + "].");
         removePrefix(error.get("data"), "param", "items[" + errors.size() + "].");
       }
       errors.add(Json.read(item.get("error"), RpcError.class));
     }
-    for (int i = 0; errors.size() == items.size() && i < errors.size(); i++) {
-      deliver(calls.get(i), items.get(i).get("result"), errors.get(i));
+    for (int i = 0; i < errors.size(); i++) {
+      calls.get(i).deliver(items.get(i).get("result"), errors.get(i));
     }
-    return errors.size() == calls.size() ? null
-        : new Failure("the reply to a batch does not match its items");
   }
 
-  private Failure share(RpcError error, JsonNode reply) {
-    if ("items".equals(error.data().param())
+  /** Gives each coalesced payment the reply that it would have got alone. */
+  private void share(JsonNode reply, JsonNode items, RpcError error) {
+    if (error == null) {
+      deliverItems(items);
+    } else if ("items".equals(error.data().param())
         && error.data().code().matches("overloaded|too_many_items")) {
       // This is the user's rate limit. A lone payment would have got "overloaded".
       ((ObjectNode) reply.get("error")).putObject("data").put("code", ErrorCode.OVERLOADED)
           .put("retryable", true).put("recorded", false);
       engine.delays.put("payment.create",
           new Engine.Delay(System.nanoTime(), Json.read(reply.get("error"), RpcError.class)));
-      int half = calls.size() / 2;
-      lane.shrink(handBack(), half);
+      lane.shrink(calls.size() / 2, handBack());
     } else if (!Boolean.FALSE.equals(error.data().recorded()) || error.code() == ACCESS_CLASS
         || isGeneralDelay(error)) {
-      calls.forEach(call -> deliver(call, null, error));
+      calls.forEach(call -> call.deliver(null, error));
     } else {
       // Some item made the whole request invalid. Halving finds it, so only its caller fails.
       List<Call> open = handBack();
       lane.halves.push(open.subList(open.size() / 2, open.size()));
       lane.halves.push(open.subList(0, open.size() / 2));
     }
-    return null;
   }
 
   private static void removePrefix(JsonNode object, String name, String prefix) {
     String text = object.hasNonNull(name) ? object.get(name).textValue() : "";
     if (text.startsWith(prefix)) {
       ((ObjectNode) object).put(name, text.substring(prefix.length()));
-    }
-  }
-
-  private static void deliver(Call call, JsonNode result, RpcError error) {
-    call.last = null;
-    if (error == null) {
-      call.end(result, null);
-    } else {
-      call.refuse(error);
     }
   }
 

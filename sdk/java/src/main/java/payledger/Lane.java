@@ -49,7 +49,7 @@ final class Lane {
   }
 
   /** Puts a batch that exceeds the user's rate back, to be sent in smaller ones. */
-  void shrink(List<Call> calls, int limit) {
+  void shrink(int limit, List<Call> calls) {
     itemLimit = limit;
     Set<Call> behind = queue;
     queue = new LinkedHashSet<>(calls);
