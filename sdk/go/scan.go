@@ -9,7 +9,8 @@ import (
 
 // scanner decodes the reply to coalesced payments in one pass and without reflection. It reads only
 // compact JSON with plain values itself, and hands every other value to encoding/json. Once it has
-// failed, its output must be discarded.
+// failed, its output must be discarded. Unlike encoding/json, it matches the case of names, and may
+// resolve a repeated name differently. A node sends each name once, in lower case.
 type scanner struct {
 	rest   []byte
 	failed bool
