@@ -28,5 +28,17 @@ public final class DecoderChecks {
         throw new AssertionError(json + " was read as " + result);
       }
     }
+    rejects("{\"legs\": [{\"amount\": 19.99}]}");
+    rejects("{\"status\": \"posted\"}, \"status\": \"pending\"}");
+    rejects("{} {}");
+  }
+
+  private static void rejects(String text) {
+    try {
+      Object result = Json.read(Json.parse(text.getBytes(UTF_8)), PaymentCreateResult.class);
+      throw new AssertionError(text + " was read as " + result);
+    } catch (IOException | IllegalArgumentException expected) {
+      // The client treats both as a reply that it cannot use.
+    }
   }
 }

@@ -30,6 +30,7 @@ final class Json {
   private static final JsonNodeFactory NODES = new JsonNodeFactory(true); // keeps trailing zeros
   static final ObjectMapper MAPPER = JsonMapper.builder()
       .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+      .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT) // it would truncate an amount
       .nodeFactory(NODES)
       .defaultPropertyInclusion(
           JsonInclude.Value.construct(JsonInclude.Include.NON_NULL, JsonInclude.Include.ALWAYS))
@@ -54,7 +55,9 @@ final class Json {
   static JsonNode parse(byte[] text) throws IOException {
     try (JsonParser parser = MAPPER.createParser(text)) {
       parser.nextToken();
-      return tree(parser, 0);
+      JsonNode value = tree(parser, 0);
+      ClientBuilder.check(parser.nextToken() == null, "text follows the JSON value");
+      return value;
     }
   }
 
