@@ -98,7 +98,7 @@ MUTANTS = {
          "java-http | Flight.java | (shared || attempt.seal()) | !shared")],
     "close_waits_for_calls_and_ends_follow": [
         ("close waits for calls", "go-http | client.go | c.running.Wait() | ",
-         "java-http | Engine.java | CompletableFuture::join | CompletableFuture::isDone")],
+         "java-http | Engine.java | null).join() | null).isDone()")],
     "at_most_64_requests_are_in_flight": [
         ("64 requests at most", "go-http | lane.go | = 64 | = 65",
          "java-http | Engine.java | = 64 | = 65")],
@@ -153,6 +153,8 @@ MUTANTS = {
          "java-http | Call.java | Runnable::run | super.defaultExecutor()"),
         ("a full pool aborts the call",
          "java-http | Call.java | RejectedExecutionException e | ArithmeticException e"),
+        ("a lack of threads is survived",
+         "java-http | Lane.java | OutOfMemoryError e | StackOverflowError e"),
         ("a hold needs hold_seconds",
          "java-http | Params.java | !fields.hasNonNull(name) | false")],
 }

@@ -17,6 +17,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.logging.Logger;
 import java.util.stream.IntStream;
@@ -43,6 +44,7 @@ final class Checks {
     callbacksMayBlock(client);
     tasksOfTheCommonPoolMayBlock(client.withTimeout(Duration.ofSeconds(20)));
     callersThatLeaveHoldUpNoOthers(client);
+    aLackOfThreadsFailsOnlyItsCall(client);
     everyNumberInMetadataCanBeRead(client);
     anInterruptedWriteIsUnknown();
     aProvisionalResultGetsOneWarning(client);
@@ -147,6 +149,26 @@ final class Checks {
         false, 1, 1, 1, null, 1, TimeUnit.SECONDS);
     CompletableFuture.runAsync(() -> client.pay(payment()), full)
         .handle((none, e) -> e == null ? null : (LedgerException) e.getCause()).join();
+    client.pay(payment());
+  }
+
+  private static void aLackOfThreadsFailsOnlyItsCall(Client client) throws Exception {
+    var field = Class.forName("payledger.Lane").getDeclaredField("THREADS");
+    field.setAccessible(true);
+    ThreadPoolExecutor pool = (ThreadPoolExecutor) field.get(null);
+    var factory = pool.getThreadFactory();
+    pool.setThreadFactory(task -> {
+      throw new OutOfMemoryError("unable to create native thread");
+    });
+    pool.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
+    while (pool.getPoolSize() > 0) {
+      Thread.sleep(5);
+    }
+    try {
+      throw new AssertionError(client.withTimeout(Duration.ofMillis(100)).pay(payment()));
+    } catch (UnavailableException e) {
+      pool.setThreadFactory(factory);
+    }
     client.pay(payment());
   }
 

@@ -6,7 +6,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadLocalRandom;
@@ -141,8 +140,7 @@ final class Engine {
     }
     open.stream().filter(call -> call.follows)
         .forEach(call -> abort(call, "closed", "the client is closed"));
-    open.stream().map(call -> call.done.exceptionally(error -> null))
-        .forEach(CompletableFuture::join);
+    open.forEach(call -> call.done.exceptionally(error -> null).join());
     transport.close();
   }
 }

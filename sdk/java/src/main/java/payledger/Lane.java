@@ -38,8 +38,12 @@ final class Lane {
   /** Starts a flight if calls wait and a slot is free. */
   void dispatch() {
     if (!starting && free > 0 && waking.get() == 0 && !(queue.isEmpty() && halves.isEmpty())) {
-      THREADS.execute(this::fly);
-      starting = true;
+      try {
+        THREADS.execute(this::fly);
+        starting = true;
+      } catch (OutOfMemoryError e) {
+        // No thread could start. The calls wait for the next dispatch, or for their deadline.
+      }
     }
   }
 
