@@ -193,6 +193,14 @@ static void fill(void)
                                                    .per = PERIOD_DAY}};
         run(&command);
     }
+    for (int i = 0; i < 2; i++) { /* nor may random commands create two users */
+        command = (struct model_command){
+            .kind = COMMAND_USER_CREATE,
+            .sender = MODEL_LOCAL,
+            .change = {.user = i, .has_role = true, .role = ROLE_ADMIN, .has_key = true, .key = i}};
+        run(&command);
+    }
+    assert_int_equal(done[COMMAND_USER_CREATE], 2);
     for (uint32_t i = 0; i < COMMANDS_MIN || (i < COMMANDS_MAX && !(all_done() && all_have_rows()));
          i++) {
         command = model_random_command(&world);
