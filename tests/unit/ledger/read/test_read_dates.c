@@ -37,12 +37,30 @@ static struct model_command payment_make(void)
     return (struct model_command){.kind = COMMAND_PAYMENT, .payment = payment};
 }
 
+/* Random reports rarely end before an account was opened. */
+static void early_reports_agree(int64_t start_ns)
+{
+    for (int i = 0; i < ACCOUNTS; i++) {
+        const struct model_report report = {.before_ns = start_ns + i * MODEL_QUARTER_NS,
+                                            .account = i,
+                                            .seq = world.model.seq,
+                                            .limit = 100};
+        uint64_t ignored = 0;
+        const char *fault =
+            model_report_fault(&world.model, world.leader.ledger, &report, &ignored);
+        if (fault != NULL) {
+            fail_msg("%s before quarter %d", fault, i);
+        }
+    }
+}
+
 static void reports_agree(uint32_t group_slots)
 {
     world = (struct model_world){0};
     model_world_open(&world, PAYMENTS);
     date_group_slots = group_slots;
-    world.leader.now_ns = 2000000 * MODEL_QUARTER_NS;
+    const int64_t start_ns = 2000000 * MODEL_QUARTER_NS;
+    world.leader.now_ns = start_ns;
     run((struct model_command){.kind = COMMAND_CURRENCY_CREATE, .scale = 2});
     for (int i = 0; i < PAYMENTS; i++) {
         if (i % 5 == 0 && i / 5 < ACCOUNTS) { /* most accounts are opened after some dates */
@@ -55,6 +73,7 @@ static void reports_agree(uint32_t group_slots)
         run(payment_make());
     }
     model_check_dates(&world, 150);
+    early_reports_agree(start_ns);
     model_world_close(&world);
 }
 
