@@ -3,10 +3,11 @@
 # so the release build of payledgerd contains libraft if it is the version that the tests cover.
 option(PAYLEDGER_STATIC_RAFT "link libraft into payledgerd where possible" ${PAYLEDGER_HARDENED})
 
-find_library(RAFT_STATIC NAMES libraft.a PATHS ${RAFT_LIBDIR} NO_DEFAULT_PATH)
-if(PAYLEDGER_STATIC_RAFT AND RAFT_STATIC AND RAFT_VERSION VERSION_EQUAL 0.22.1)
+# RAFT_VERSION describes only the library in RAFT_LIBDIR, so no cached path may stand in for it.
+find_library(raft_archive NAMES libraft.a PATHS ${RAFT_LIBDIR} NO_DEFAULT_PATH NO_CACHE)
+if(PAYLEDGER_STATIC_RAFT AND raft_archive AND RAFT_VERSION VERSION_EQUAL 0.22.1)
     include(CheckCSourceCompiles)
-    set(static_raft -Wl,--whole-archive ${RAFT_STATIC} -Wl,--no-whole-archive -l:liblz4.so.1)
+    set(static_raft -Wl,--whole-archive ${raft_archive} -Wl,--no-whole-archive -l:liblz4.so.1)
     block()
         set(CMAKE_REQUIRED_LINK_OPTIONS -pie)
         set(CMAKE_REQUIRED_LIBRARIES ${static_raft} PkgConfig::UV)

@@ -1,7 +1,7 @@
 # The simulator: raft and LMDB are linked statically, since their insides are needed: a symbol of
 # raft that makes it tell its callbacks, and LMDB's system calls, which the linker redirects.
 file(GLOB simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
-find_library(RAFT_STATIC NAMES libraft.a REQUIRED)
+find_library(RAFT_STATIC NAMES libraft.a HINTS ${RAFT_LIBDIR} REQUIRED)
 find_library(LMDB_STATIC NAMES liblmdb.a REQUIRED)
 
 set(model_sources model model_approval model_batch model_dates model_erasure model_extras
