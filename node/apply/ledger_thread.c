@@ -455,7 +455,7 @@ enum status ledger_thread_open(struct ledger_thread **out,
     thread->options = *options;
     thread->pipeline = (struct pipeline){.window = options->entries_window,
                                          .depth_max = ENTRIES_IN_FLIGHT_MAX,
-                                         .pace_ns = ENTRY_PACE_US * UINT64_C(1000)};
+                                         .pace_ns = PIPELINE_PACE_US * UINT64_C(1000)};
     list_init(&thread->deadlines);
     list_init(&thread->readable);
     seq_wait_init(&thread->applied, ledger_position(options->ledger).seq);

@@ -23,7 +23,7 @@ void submit_open(struct node *node)
     list_init(&submit->parked);
     submit->barriers = (struct pipeline){.window = 1,
                                          .depth_max = BARRIERS_IN_FLIGHT_MAX,
-                                         .pace_ns = BARRIER_PACE_US * UINT64_C(1000)};
+                                         .pace_ns = PIPELINE_PACE_US * UINT64_C(1000)};
     node->submit = submit;
 }
 

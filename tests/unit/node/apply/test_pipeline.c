@@ -95,7 +95,7 @@ static void entries_in_flight_are_paced_and_bounded_in_bytes(void **state)
         }
         submit(rig, call);
         assert_int_equal(thread->gathering, count - 1 > ENTRIES_WINDOW);
-        rig->now_ns += thread->gathering ? ENTRY_PACE_US * UINT64_C(1000) : 0;
+        rig->now_ns += thread->gathering ? 60 * MS / ENTRIES_IN_FLIGHT_MAX : 0; /* 1.5 trips */
         node_rig_step(rig);
         assert_int_equal(thread->pipeline.in_flight, count - 1);
     }
@@ -119,8 +119,8 @@ static void a_follower_has_several_barriers_in_flight(void **state)
     assert_true(node_rig_sent(rig, 2, &item));
     submit(rig, reads[2] = node_rig_read(rig));
     assert_false(node_rig_sent(rig, 2, &item));
-    assert_int_equal(node_barrier_wait_ns(&rig->node), BARRIER_PACE_US * 1000);
-    rig->now_ns += BARRIER_PACE_US * UINT64_C(1000);
+    assert_int_equal(node_barrier_wait_ns(&rig->node), PIPELINE_PACE_US * 1000);
+    rig->now_ns += PIPELINE_PACE_US * UINT64_C(1000);
     node_barrier_issue(&rig->node);
     assert_true(node_rig_sent(rig, 2, &item));
     forward_on_answer(&rig->node, 2, &(struct link_item){.ticket = item.ticket});
