@@ -57,6 +57,7 @@ static enum exit_status ledger_start(struct start *start)
     probe_tell(node->port.probe, "the node is starting: checking the ledger");
     fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
     fault_suspect(true);
+    const uint64_t opening_ms = clock_monotonic_ms(node->clock);
     enum status status = ledger_open(&node->ledger, &options, error, sizeof(error));
     if (status == STATUS_CORRUPT) {
         node_damaged(node, error);
@@ -67,7 +68,9 @@ static enum exit_status ledger_start(struct start *start)
     }
     node->opened_index = ledger_written(node->ledger).index;
     fault_log_index(damage_opened_index(node));
-    damage_check(node);
+    /* A node that restarted itself for an offer has passed a full startup check already. Opening
+     * verifies the indexes' runs, and counts as part of this second check. */
+    damage_check(node, start->is_offered ? opening_ms : clock_monotonic_ms(node->clock));
     fault_suspect(false);
     struct ledger_thread_options thread_options = {.ledger = node->ledger,
                                                    .metrics = &node->metrics,

@@ -99,18 +99,17 @@ enum exit_status damage_look(struct node *node)
     return datadir_mark_clear(node->dir) == STATUS_OK ? EXIT_DONE : EXIT_DISK;
 }
 
-void damage_check(struct node *node)
+void damage_check(struct node *node, uint64_t begin_ms)
 {
     struct scrub *scrub = NULL;
     /* Nothing is written yet: one transaction for all, so that each step is short. */
     enum status status = scrub_open(&scrub, node->ledger, SCRUB_AT_ONCE);
-    const uint64_t begin_ms = clock_monotonic_ms(node->clock);
     bool done = false;
-    while (status == STATUS_OK && !done &&
-           clock_monotonic_ms(node->clock) - begin_ms < SCRUB_START_MS) {
+    for (bool late = false; status == STATUS_OK && !done && !late;) {
         status = scrub_step(scrub, SCRUB_START_ROWS, &done);
         metric_set(&node->metrics, METRIC_SCRUB_ROWS,
                    status == STATUS_OK ? scrub_rows_checked(scrub) : 0);
+        late = clock_monotonic_ms(node->clock) - begin_ms >= SCRUB_START_MS;
     }
     if (status == STATUS_OK && done) {
         log_info(PART, "scrub complete, the ledger is intact: rows=%llu",

@@ -69,8 +69,8 @@ uint64_t damage_opened_index(struct node *node);
 void node_damaged(void *data, const char *what) __attribute__((noreturn));
 /* At a start: was the ledger marked as damaged? Then the note needs-state is there afterwards. */
 enum exit_status damage_look(struct node *node);
-/* At a start, before this node votes or answers: a scrub, as far as SCRUB_START_MS reaches. */
-void damage_check(struct node *node);
+/* Scrubs the ledger before the node votes or responds, until SCRUB_START_MS after begin_ms. */
+void damage_check(struct node *node, uint64_t begin_ms);
 
 /* ---- contradiction.c */
 void contradiction_open(struct node *node);

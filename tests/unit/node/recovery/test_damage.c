@@ -129,7 +129,23 @@ static void check(void *data)
 {
     struct node_rig *rig = data;
     rig->node.argv = restart_arguments;
-    damage_check(&rig->node);
+    damage_check(&rig->node, clock_monotonic_ms(rig->node.clock));
+}
+
+static void check_late(void *data)
+{
+    struct node_rig *rig = data;
+    damage_check(&rig->node, clock_monotonic_ms(rig->node.clock) - SCRUB_START_MS);
+}
+
+static void a_check_without_time_left_takes_one_step(void **state)
+{
+    struct node_rig *rig = *state;
+    char output[1024];
+    make_currency_durable(rig);
+    assert_int_equal(child_run(check_late, rig, output, sizeof(output)), CHILD_RETURNED);
+    assert_non_null(strstr(output, "rows="));
+    assert_null(strstr(output, "rows=0"));
 }
 
 static void the_check_at_a_start_finds_damage(void **state)
@@ -233,6 +249,7 @@ int main(int argc, char **argv)
         TEST(what_came_from_the_log_since_the_start_must_be_there),
         TEST(alone_it_stops),
         TEST(the_check_at_a_start_finds_damage),
+        TEST(a_check_without_time_left_takes_one_step),
         TEST(the_ledger_thread_gives_up_at_damage),
         TEST(a_mark_of_a_crash_becomes_a_note),
         TEST(a_mark_says_what_the_log_must_have),
