@@ -38,9 +38,10 @@ def store_orders(system: Payledger, orders: int, rate: int | None = None) -> Non
     expected = rate or FILL_FIRST_RATE
     while (stored := system.stored()) < orders:
         seconds = max(1, min(FILL_ROUND_S_MAX, round((orders - stored) / expected)))
-        done = system.run(dataclasses.replace(ORDERS, rate=rate, seconds=seconds, warmup=0))
-        expected = max(1, done["payments_per_s"])
-        rounds.say(f"{system.stored():,} stored, {expected:,.0f}/s")
+        paced = rate and min(rate, max(ORDERS.payments, orders - stored))
+        done = system.run(dataclasses.replace(ORDERS, rate=paced, seconds=seconds, warmup=0))
+        expected = rate or max(1, done["payments_per_s"])
+        rounds.say(f"{system.stored():,} stored, {done['payments_per_s']:,.0f}/s")
 
 
 def steady_load(system: Payledger, seconds: int = ROUND_S) -> Result:
@@ -111,14 +112,20 @@ def replace(system: Payledger) -> Result:
     return found
 
 
-def missed(system: Payledger) -> Result:
-    """From the start of a follower that missed orders and a snapshot until it is ready."""
+def restart_with(system: Payledger, raft: str) -> None:
+    """Restarts each node with these Raft settings."""
     cluster = system.cluster
-    cluster.raft = SMALL_LOG
+    cluster.raft = raft
     cluster.write_config()
     for number in cluster.nodes:
         cluster.kill(number)
         time_to_ready(system, number)
+
+
+def missed(system: Payledger) -> Result:
+    """From the start of a follower that missed orders and a snapshot until it is ready. The nodes
+    must run with SMALL_LOG."""
+    cluster = system.cluster
     with spared_follower(system) as follower:
         calm = steady_load(system)
         cluster.kill(follower)

@@ -13,6 +13,7 @@ ROWS = 20  # payments, refusals and holds of the quiet account
 ORDERS_PER_HOLD = 100  # open holds of other accounts grow with the ledger
 HOLDS_PER_BATCH = 1000
 HOLD_S = 86400
+MISSED_PAIRS = 3
 READS: dict[str, tuple[str, str, Result]] = {
     "events": ("event.list", "events", {"accounts": ["quiet"]}),
     "refusals": ("event.list", "events", {"accounts": ["quiet"], "types": ["payment.refused"]}),
@@ -77,10 +78,30 @@ def _restart_s(system: Payledger) -> float:
     return state.time_to_ready(system, follower)
 
 
+def _missed(systems: tuple[Payledger, Payledger]) -> list[Result]:
+    """Each system's medians over alternating pairs."""
+    def configure(raft: str) -> None:
+        for system in systems:
+            with rounds.turn(system):
+                catch_up.restart_with(system, raft)
+
+    samples: tuple[list[Result], list[Result]] = ([], [])
+    configure(catch_up.SMALL_LOG)
+    for number in range(MISSED_PAIRS):
+        for side in (number % 2, 1 - number % 2):
+            with rounds.turn(systems[side]):
+                samples[side].append(catch_up.missed(systems[side]))
+    configure("")
+    return [{name: figures.median([one[name] for one in each]) for name in each[0]}
+            for each in samples]
+
+
 def run(small: Payledger, large: Payledger, orders: int, seconds: int, count: int) -> Result:
     """The rates are measured in `count` alternating pairs, since the machine's speed may drift."""
     systems = (small, large)
     stages = [_fill(small, orders // 10), _fill(large, orders)]
+    for stage, missed in zip(stages, _missed(systems), strict=True):
+        stage.update(missed)
     rates: tuple[list[float], list[float]] = ([], [])
     for number in range(count):
         for side in (number % 2, 1 - number % 2):
@@ -91,7 +112,6 @@ def run(small: Payledger, large: Payledger, orders: int, seconds: int, count: in
         with rounds.turn(system):
             stage.update(rate=figures.median(each), ready_s=_restart_s(system))
             stage.update(catch_up.replace(system))
-            stage.update(catch_up.missed(system))
     return {"stages": stages,
             "rate_kept": figures.median([late / early for early, late in zip(*rates, strict=True)])}
 
