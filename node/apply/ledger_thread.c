@@ -358,7 +358,8 @@ enum ledger_step ledger_thread_step(struct ledger_thread *thread)
     if (!free_to_go) {
         return LEDGER_STEP_BLOCKED;
     }
-    return more ? LEDGER_STEP_MORE : LEDGER_STEP_IDLE;
+    /* work_all must see the delayed work at once. After a nap, it would count later payments. */
+    return more || thread->commit_delayed_work ? LEDGER_STEP_MORE : LEDGER_STEP_IDLE;
 }
 
 /* The last round: what is inside gets its answer; what raft has not stored it will replay. */

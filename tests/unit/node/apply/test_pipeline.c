@@ -170,6 +170,25 @@ static void a_stale_list_ends_the_postponement_of_a_commit(void **state)
     calls_free(rig, calls, 2);
 }
 
+/* A follower that slept first would blame the commit for the payments that came meanwhile. */
+static void the_thread_does_not_sleep_after_a_commit_that_delayed_an_entry(void **state)
+{
+    struct node_rig *rig = *state;
+    struct ledger_thread *thread = rig->node.ledger_thread;
+    struct call *call = node_rig_execute(rig, "EUR");
+    node_rig_lead(rig);
+    submit(rig, call);
+    node_rig_apply(rig, 1);
+    rig->now_ns += COMMIT_PERIOD_MS_MAX * MS;
+    atomic_store(&thread->apply_bytes, 1); /* a barrier's entry arrives during the commit */
+    assert_int_equal(ledger_thread_step(thread), LEDGER_STEP_MORE);
+    assert_int_equal(ledger_written(rig->node.ledger).seq, 1);
+    atomic_store(&thread->apply_bytes, 0);
+    assert_int_equal(ledger_thread_step(thread), LEDGER_STEP_IDLE);
+    assert_false(thread->pace.delayed_payments);
+    calls_free(rig, &call, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(void)
@@ -180,6 +199,7 @@ int main(void)
         TEST(entries_in_flight_are_paced_and_bounded_in_bytes),
         TEST(a_follower_has_several_barriers_in_flight),
         TEST(a_stale_list_ends_the_postponement_of_a_commit),
+        TEST(the_thread_does_not_sleep_after_a_commit_that_delayed_an_entry),
         TEST(requests_wait_a_moment_for_the_next_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
