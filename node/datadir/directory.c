@@ -31,6 +31,35 @@ bool directory_sync(const char *path)
     return synced;
 }
 
+enum { WRITE_STEP_BYTES = 512 * 1024 };
+
+bool directory_file_write(const char *path, struct text bytes)
+{
+    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    size_t done = 0;
+    if (fd < 0) {
+        return false;
+    }
+    while (done < bytes.size) {
+        const size_t left = bytes.size - done;
+        const ssize_t count =
+            write(fd, bytes.data + done, left < WRITE_STEP_BYTES ? left : WRITE_STEP_BYTES);
+        if (count < 0 && errno != EINTR) {
+            break;
+        }
+        if (count > 0 && sync_file_range(fd, (off_t)done, count,
+                                         SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0) {
+            break;
+        }
+        done += count > 0 ? (size_t)count : 0;
+    }
+    const bool written = done == bytes.size && fsync(fd) == 0;
+    const int reason = errno;
+    (void)close(fd);
+    errno = reason;
+    return written;
+}
+
 bool directory_make(const char *path)
 {
     if (mkdir(path, 0700) != 0) {

@@ -4,6 +4,7 @@
 #ifndef NODE_DIRECTORY_H
 #define NODE_DIRECTORY_H
 
+#include "base/bytes.h"
 #include "base/limits.h"
 #include "base/status.h"
 
@@ -19,6 +20,12 @@
 
 /* What was made, renamed or removed in it is so for good. False with errno. */
 bool directory_sync(const char *path);
+
+/*
+ * Writes a whole file and syncs it, but not its directory. The writes are small, so that they do
+ * not delay a Raft log on the same disk. False with errno.
+ */
+bool directory_file_write(const char *path, struct text bytes);
 
 /* Makes one directory (mode 0700) and syncs its parent. False with errno; one that exists is fine.
  */

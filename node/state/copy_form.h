@@ -50,8 +50,9 @@ enum {
     /* A journal file ends after the entry that brings it to this size. An interruption loses one.
      */
     TRANSFER_FILE_BYTES = 4 * 1024 * 1024,
-    /* A replay flushes the ledger, and deletes the replayed files, after so many records. */
-    TRANSFER_STEP_RECORDS = 100000,
+    /* A replay flushes the ledger, and deletes the replayed files, after so many records. Larger
+     * commits stall the other users of the disk. */
+    TRANSFER_STEP_RECORDS = 10000,
     /* A longer round is followed by another, so that the peers retain their logs only briefly. */
     TRANSFER_SHORT_RECORDS = 1000000,
     COPY_ASK_BYTES = 24,

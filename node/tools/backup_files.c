@@ -280,42 +280,13 @@ enum exit_status backup_files_read(struct backup_files *files, uint32_t index,
     return EXIT_DONE;
 }
 
-enum { WRITE_STEP_BYTES = 512 * 1024 };
-
-/* Little at a time: a node that shares the disk would wait with its log for all of it at once. */
-static bool file_write(const char *path, struct text bytes)
-{
-    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    size_t done = 0;
-    if (fd < 0) {
-        return false;
-    }
-    while (done < bytes.size) {
-        const size_t left = bytes.size - done;
-        const ssize_t count =
-            write(fd, bytes.data + done, left < WRITE_STEP_BYTES ? left : WRITE_STEP_BYTES);
-        if (count < 0 && errno != EINTR) {
-            break;
-        }
-        if (count > 0 && sync_file_range(fd, (off_t)done, count,
-                                         SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0) {
-            break;
-        }
-        done += count > 0 ? (size_t)count : 0;
-    }
-    const bool written = done == bytes.size && fsync(fd) == 0;
-    const int reason = errno;
-    (void)close(fd);
-    errno = reason;
-    return written;
-}
-
 enum exit_status backup_files_mark_empty(struct backup_files *files)
 {
     char path[FILE_PATH_BYTES];
     (void)snprintf(path, sizeof(path), "%s/" EMPTY_NAME, files->path);
-    return file_write(path, TEXT("")) && directory_sync(files->path) ? EXIT_DONE
-                                                                     : disk_error(files, path);
+    return directory_file_write(path, TEXT("")) && directory_sync(files->path)
+               ? EXIT_DONE
+               : disk_error(files, path);
 }
 
 /* Lists the directory again. *last: the seq at which the backup ends now. */
@@ -368,9 +339,9 @@ enum exit_status backup_files_add(struct backup_files *files, const struct archi
     (void)snprintf(unfinished, sizeof(unfinished), "%s/" UNFINISHED_NAME ".%016llx", files->path,
                    run);
     const enum exit_status status =
-        file_write(unfinished, bytes)        ? file_publish(files, unfinished, path)
-        : errno == ENOENT || errno == ESTALE ? other_run(files)
-                                             : disk_error(files, unfinished);
+        directory_file_write(unfinished, bytes) ? file_publish(files, unfinished, path)
+        : errno == ENOENT || errno == ESTALE    ? other_run(files)
+                                                : disk_error(files, unfinished);
     (void)unlink(unfinished);
     if (status != EXIT_DONE) {
         return status;

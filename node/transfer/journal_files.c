@@ -3,7 +3,6 @@
 
 #include "base/system/log.h"
 #include "node/datadir/directory.h"
-#include "node/transfer/copy_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -80,18 +79,12 @@ bool journal_file_write(const struct node *node, uint64_t number, struct text by
     journal_path(node, UNFINISHED, unfinished);
     file_path(node, number, path);
     (void)unlink(unfinished);
-    struct copy_file *file = NULL;
-    uint64_t size = 0;
-    struct digest digest;
     const bool written = (number > 1 || directory_make(dir)) &&
-                         copy_file_open(&file, unfinished) == STATUS_OK &&
-                         copy_file_write(file, bytes.data, bytes.size) == STATUS_OK &&
-                         copy_file_end(file, &size, &digest) == STATUS_OK &&
-                         rename(unfinished, path) == 0 && directory_sync(dir);
+                         directory_file_write(unfinished, bytes) && rename(unfinished, path) == 0 &&
+                         directory_sync(dir);
     if (!written && errno != ENOSPC) {
         disk_failed(path);
     }
-    copy_file_close(file);
     if (!written) {
         (void)unlink(unfinished);
         (void)unlink(path);
