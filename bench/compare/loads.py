@@ -59,7 +59,8 @@ LOADS = (
     Load("open-10k", "10,000 arrivals/s", "single", arrivals(10_000)),
     Load("open-20k", "20,000 arrivals/s", "single", arrivals(20_000)),
     Load("full", "4 clients, batches of 8,189", "batches", FULL),
-    Load("random", "`full` with random ids", "batches", dataclasses.replace(FULL, ids="random")),
+    Load("random", "4 clients, batches of 8,189, random ids", "batches",
+         dataclasses.replace(FULL, ids="random")),
     # It comes first in its group, and fills the account cache for the other two.
     Load("million", "`full` on 1,000,000 accounts", "large",
          dataclasses.replace(FULL, accounts=MILLION)),

@@ -15,9 +15,10 @@ def mark(name, place):
 
 
 def texts(found):
-    """{kind: its text} of what is stored. A load that ran beside PostgreSQL appears only there."""
-    if found.get("loads") and found.get("postgres"):
-        beside = {row["name"] for row in found["postgres"]["rounds"]}
+    """{kind: its text} of what is stored. A load that ran beside a rival appears only there."""
+    if found.get("loads"):
+        beside = {row["name"] for rival in pairs.RIVALS if found.get(rival)
+                  for row in found[rival]["rounds"]}
         rounds = [row for row in found["loads"]["rounds"] if row["name"] not in beside]
         found = {**found, "loads": {**found["loads"], "rounds": rounds}}
     return {kind: text(found[kind]) for kind, text in KINDS.items() if found.get(kind)}

@@ -100,8 +100,9 @@ def run(small: Payledger, large: Payledger, orders: int, seconds: int, count: in
     """The rates are measured in `count` alternating pairs, since the machine's speed may drift."""
     systems = (small, large)
     stages = [_fill(small, orders // 10), _fill(large, orders)]
-    for stage, missed in zip(stages, _missed(systems), strict=True):
-        stage.update(missed)
+    for system, stage, missed in zip(systems, stages, _missed(systems), strict=True):
+        with rounds.turn(system):  # before the rates, which add a million orders
+            stage.update(missed, **catch_up.replace(system))
     rates: tuple[list[float], list[float]] = ([], [])
     for number in range(count):
         for side in (number % 2, 1 - number % 2):
@@ -111,7 +112,6 @@ def run(small: Payledger, large: Payledger, orders: int, seconds: int, count: in
     for system, stage, each in zip(systems, stages, rates, strict=True):
         with rounds.turn(system):
             stage.update(rate=figures.median(each), ready_s=_restart_s(system))
-            stage.update(catch_up.replace(system))
     return {"stages": stages,
             "rate_kept": figures.median([late / early for early, late in zip(*rates, strict=True)])}
 

@@ -45,13 +45,14 @@ class Pairs(unittest.TestCase):
         self.assertEqual(set(order), {"ours"})
         self.assertIn("0.80 0.80 0.80", pairs.ratios_text(content))
 
-    def test_a_load_beside_postgres_is_published_once(self):
-        alone, _ = measured(["read", "pool-8"], [555] * 3 + [777] * 3, [1] * 6)
-        beside, _ = measured(["pool-8"], [888] * 3, [1] * 3)
-        page = "".join(publish.texts({"loads": alone,
-                                      "postgres": {**beside, "kind": "postgres"}}).values())
-        self.assertEqual([rate in page for rate in (" 555 |", " 777 |", " 888 |")],
-                         [True, False, True])
+    def test_a_load_beside_a_rival_is_published_once(self):
+        alone, _ = measured(["read", "alone"], [777] * 3 + [555] * 3, [1] * 6)
+        beside, _ = measured(["alone"], [888] * 3, [1] * 3)
+        for rival in ("postgres", "tigerbeetle"):
+            texts = publish.texts({"loads": alone, rival: {**beside, "kind": rival}})
+            page = "".join(texts.values())
+            self.assertEqual([rate in page for rate in (" 555 |", " 777 |", " 888 |")],
+                             [True, False, True])
 
     def test_a_group_has_one_network_and_one_disk(self):
         for known in loads.KINDS.values():
