@@ -105,6 +105,7 @@ void damage_check(struct node *node, uint64_t begin_ms)
     /* Nothing is written yet: one transaction for all, so that each step is short. */
     enum status status = scrub_open(&scrub, node->ledger, SCRUB_AT_ONCE);
     bool done = false;
+    begin_ms = node->ledger_is_new ? clock_monotonic_ms(node->clock) : begin_ms;
     for (bool late = false; status == STATUS_OK && !done && !late;) {
         status = scrub_step(scrub, SCRUB_START_ROWS, &done);
         metric_set(&node->metrics, METRIC_SCRUB_ROWS,

@@ -69,7 +69,8 @@ uint64_t damage_opened_index(struct node *node);
 void node_damaged(void *data, const char *what) __attribute__((noreturn));
 /* At a start: was the ledger marked as damaged? Then the note needs-state is there afterwards. */
 enum exit_status damage_look(struct node *node);
-/* Scrubs the ledger before the node votes or responds, until SCRUB_START_MS after begin_ms. */
+/* Scrubs the ledger before the node votes or responds, until SCRUB_START_MS after begin_ms.
+ * A new ledger has never been checked, and always gets the full time. */
 void damage_check(struct node *node, uint64_t begin_ms);
 
 /* ---- contradiction.c */

@@ -107,6 +107,7 @@ struct node {
     struct queue events;        /* from the ledger thread */
     struct ledger *ledger;
     uint64_t opened_index; /* raft index that the ledger had on disk when it was opened */
+    bool ledger_is_new;    /* a state transfer has replaced the ledger during this start */
     struct ledger_thread *ledger_thread;
     struct consensus *consensus;
     struct client_port port;

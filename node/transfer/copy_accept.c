@@ -89,5 +89,6 @@ void copy_exchange(struct node *node, const char *dir, uint64_t index, bool read
         fail_stop(EXIT_DISK, PART, "cannot remove the marker file needs-state");
     }
     directory_remove_ledger(dir);
+    node->ledger_is_new = true;
     metric_add(&node->metrics, METRIC_SNAPSHOTS_INSTALLED, 1);
 }

@@ -148,6 +148,28 @@ static void a_check_without_time_left_takes_one_step(void **state)
     assert_null(strstr(output, "rows=0"));
 }
 
+static void a_new_ledger_gets_the_full_time(void **state)
+{
+    struct node_rig *rig = *state;
+    char output[1024];
+    node_rig_lead(rig);
+    for (unsigned i = 1; i <= SCRUB_START_ROWS; i++) {
+        const char code[] = {'X', (char)('A' + i / 26), (char)('A' + i % 26), '\0'};
+        struct call *call = node_rig_execute(rig, code);
+        check_ok(node_submit(&rig->node, call));
+        node_rig_step(rig);
+        node_rig_apply(rig, i);
+        assert_true(node_rig_answered(rig, call) && call->code == CODE_OK);
+        node_rig_call_free(call);
+    }
+    check_ok(ledger_commit(rig->node.ledger));
+    assert_int_equal(child_run(check_late, rig, output, sizeof(output)), CHILD_RETURNED);
+    assert_null(strstr(output, "scrub complete"));
+    rig->node.ledger_is_new = true;
+    assert_int_equal(child_run(check_late, rig, output, sizeof(output)), CHILD_RETURNED);
+    assert_non_null(strstr(output, "scrub complete"));
+}
+
 static void the_check_at_a_start_finds_damage(void **state)
 {
     struct node_rig *rig = *state;
@@ -250,6 +272,7 @@ int main(int argc, char **argv)
         TEST(alone_it_stops),
         TEST(the_check_at_a_start_finds_damage),
         TEST(a_check_without_time_left_takes_one_step),
+        TEST(a_new_ledger_gets_the_full_time),
         TEST(the_ledger_thread_gives_up_at_damage),
         TEST(a_mark_of_a_crash_becomes_a_note),
         TEST(a_mark_says_what_the_log_must_have),

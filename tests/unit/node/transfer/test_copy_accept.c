@@ -74,6 +74,7 @@ static void the_copy_takes_the_ledgers_place_and_the_note_goes(void **state)
     node->ledger_thread = NULL;
     ledger_close(node->ledger);
     copy_exchange(node, copy, index, false);
+    assert_true(node->ledger_is_new);
     assert_int_equal(access(copy, F_OK), -1);
     struct consensus_manifest none;
     check_status(datadir_needs_state_read(node->dir, &none), STATUS_NOT_FOUND);
