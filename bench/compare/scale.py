@@ -128,12 +128,12 @@ def text(content: Result) -> str:
         row("a node's memory without mapped files, MiB", "memory"),
         row("a node's ledger file, MB", "disk"),
         *(row(f"a quiet account's {name}, ms", name) for name in READS),
-        row("ready after `kill -9` under full load, s", "ready_s"),
+        row("ready after full load and `kill -9`, s", "ready_s"),
         row(f"ready after missing {catch_up.MISSED:,} orders and a snapshot, s", "missed_s"),
         row("received for that, MB", "missed_mb"),
-        row("p99 of payments meanwhile, factor", "missed_p99"),
+        row("p99 during the catch-up, factor", "missed_p99"),
         row("replacing a node, from `join` until it votes, s", "replace_s"),
-        row("p99 of payments meanwhile, factor", "replace_p99"),
+        row("p99 during the replacement, factor", "replace_p99"),
     ]
     head = ["", f"{small['stored']:,} stored", f"{large['stored']:,} stored"]
     return report.page(content, head, rows)

@@ -34,7 +34,7 @@ def run(system: Payledger, build: str, orders: int) -> Result:
 def text(content: Result) -> str:
     rows = [[what, figures.ratio_text(content[name])] for what, name in (
         ("`payledgerd rebuild` beside the running node, s", "rebuild_s"),
-        ("p99 of payments meanwhile, factor", "rebuild_p99"),
+        ("p99 during the rebuild, factor", "rebuild_p99"),
         ("ready after the restart with the new release, s", "ready_s"),
         ("for comparison, replacing a node with the earlier release, s", "replace_s"))]
     return report.page(content, ["", f"{content['stored']:,} stored"], rows)
