@@ -206,8 +206,10 @@ static int flow_send(struct raft_io *io, struct raft_io_send *outer,
     request->done = done;
     request->peer = peer;
     uint64_t backlog = peer->queued + transport_backlog(flow->transport, id);
+    /* A follower discards a membership change while it writes earlier entries (changes.c). */
+    const uint32_t resend_ms = append->entries[0].type == RAFT_CHANGE ? 0 : flow->resend_ms;
     if (flow_repeats(peer, append->term, epoch, append->prev_log_index, backlog, now_ms,
-                     flow->resend_ms)) {
+                     resend_ms)) {
         list_push(&flow->dropped, &request->node);
         return 0;
     }

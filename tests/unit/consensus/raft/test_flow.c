@@ -44,6 +44,7 @@ struct fake {
     struct raft_append_entries messages[8];
     uint32_t taken_count;
     uint32_t done_count;
+    bool change_first;
     uv_loop_t loop;
 };
 
@@ -79,6 +80,7 @@ static void send_entries(struct fake *fake, struct raft_io_send *request, raft_i
         entries[i].term = i + 1;
         entries[i].buf.len = 1000;
     }
+    entries[0].type = fake->change_first ? RAFT_CHANGE : RAFT_COMMAND;
     message.append_entries.term = 1;
     message.append_entries.prev_log_index = previous;
     message.append_entries.entries = entries;
@@ -167,6 +169,29 @@ static void repetition_is_dropped_and_answered_later(void **state)
     free(fake);
 }
 
+static void only_a_membership_change_is_repeated_once_it_left_the_queue(void **state)
+{
+    (void)state;
+    for (uint32_t change = 0; change < 2; change++) {
+        struct fake *fake = fake_open();
+        struct raft_io_send requests[3];
+        fake->change_first = change == 1;
+        send_entries(fake, &requests[0], 10, 2);
+        send_entries(fake, &requests[1], 10, 2);
+        assert_int_equal(fake->taken_count, 1);
+        fake->taken_done[0](fake->taken[0], 0);
+        send_entries(fake, &requests[2], 10, 2);
+        assert_int_equal(fake->taken_count, 1 + change);
+        if (fake->change_first) {
+            fake->taken_done[1](fake->taken[1], 0);
+        }
+        flow_answer(&fake->consensus.flow);
+        assert_int_equal(fake->done_count, 3);
+        assert_int_equal(uv_loop_close(&fake->loop), 0);
+        free(fake);
+    }
+}
+
 static void a_vote_that_met_a_dead_connection_is_sent_once_more(void **state)
 {
     (void)state;
@@ -229,6 +254,7 @@ int main(void)
         cmocka_unit_test(short_timeouts_are_kept_alive),
         cmocka_unit_test(the_first_entry_after_a_pause_is_sent_at_once),
         cmocka_unit_test(repetition_is_dropped_and_answered_later),
+        cmocka_unit_test(only_a_membership_change_is_repeated_once_it_left_the_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
