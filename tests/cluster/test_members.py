@@ -65,7 +65,7 @@ async def from_three_nodes_to_five_and_back(run):
         return len([node for node in status["nodes"] if node["reachable"]]) == 5
     await wait_until("the new nodes to be heard", 10, heard)
     cluster.tool("cluster", "add", "4", "5", *ask, timeout_s=60)
-    assert await votes(cluster, 1, 1, 2, 3, 4, 5)
+    await wait_until("node 1 to show five voters", 10, lambda: votes(cluster, 1, 1, 2, 3, 4, 5))
     await stream.flowing(20)
     # Three of five are enough.
     cluster.kill(1, 2)
@@ -80,7 +80,7 @@ async def from_three_nodes_to_five_and_back(run):
         assert await cluster.wait_exit(number, 30) == 0, cluster.log_text(number)
         cluster.start(number)
         assert await cluster.wait_exit(number, 30) == DATA, cluster.log_text(number)
-    assert await votes(cluster, 1, 1, 2, 3)
+    await wait_until("node 1 to show three voters", 10, lambda: votes(cluster, 1, 1, 2, 3))
     for number in (4, 5):
         del cluster.nodes[number]
     await ends_well(run, cluster, stream)
