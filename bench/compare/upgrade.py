@@ -3,12 +3,14 @@ then rebuilt by this build, and then restarted with it."""
 
 import asyncio
 
-from . import catch_up, figures, payledger, report
+from . import catch_up, figures, payledger, report, rounds
 from .drivers import Result
 from .loads import ORDERS
 from .payledger import Payledger
 from .state import time_to_ready
 from .workspace import Wrong
+
+LONG_LOG = "snapshot_trailing = 65536"  # as docs/operations/upgrade.md prescribes
 
 
 def run(system: Payledger, build: str, orders: int) -> Result:
@@ -17,6 +19,7 @@ def run(system: Payledger, build: str, orders: int) -> Result:
     system.open(ORDERS.accounts)
     catch_up.store_orders(system, orders)
     found: Result = {"stored": system.stored(), **catch_up.replace(system)}
+    catch_up.restart_with(system, LONG_LOG)
     cluster.build = build
     with catch_up.spared_follower(system) as follower:
         calm = catch_up.steady_load(system)
@@ -28,6 +31,8 @@ def run(system: Payledger, build: str, orders: int) -> Result:
             found["ready_s"] = time_to_ready(system, follower)
     if "switched to the rebuilt ledger" not in cluster.log_text(follower):
         raise Wrong(f"node {follower} did not switch: {cluster.tails()}")
+    if "a whole copy of its ledger" in cluster.log_text(follower):
+        rounds.say(f"node {follower} needed a state transfer: {cluster.tails()}")
     return found
 
 
