@@ -10,11 +10,13 @@ from client import payment
 from cluster import wait_until
 from corruption import DAMAGED, PAYMENTS, filled, flip_text, ledger_file, read, rest
 from harness import case
+from membership import ends_well, paying
 from node_logs import logged
 
 DATA_STATUS = 65
 MENDED = "the transferred ledger is intact"
 PAGE_BYTES = 4096
+TXNID_OFFSET = 144  # in a meta page of LMDB
 
 
 def flip_anywhere(path, count):
@@ -202,3 +204,26 @@ async def while_it_runs_what_the_log_must_have_is_not_forgotten(run):
     flip_text(ledger_file(cluster, victim), account.encode())
     log = await cluster.wait_new_life(victim)
     assert DAMAGED in log and MENDED in log and "the log lost its tail" in log, log
+
+
+def select_previous_commit(path):
+    """Flips one bit, so that the older meta page has the higher transaction id."""
+    data = read(path)
+    txnid, place = min((int.from_bytes(data[at:at + 8], "little"), at)
+                       for at in (TXNID_OFFSET, PAGE_BYTES + TXNID_OFFSET))
+    with open(path, "r+b") as file:
+        file.seek(place)
+        file.write((txnid ^ 1 << 14).to_bytes(8, "little"))
+
+
+@case(90)
+async def a_ledger_that_opens_at_its_previous_commit_loses_no_payment(run):
+    cluster, _, stream = await paying(run)
+    for victims in ([1], list(cluster.nodes)):
+        for number in victims:
+            await cluster.terminate(number)
+            select_previous_commit(ledger_file(cluster, number))
+        cluster.start(*victims)
+        await cluster.wait_leader()
+        await stream.flowing(50)
+    await ends_well(run, cluster, stream)

@@ -265,7 +265,26 @@ static enum status ask(struct ledger *ledger, const struct query *query, struct 
     return status;
 }
 
-enum trial { TRIAL_SAME, TRIAL_NOTICED, TRIAL_NOTICED_BY_A_READ, TRIAL_WRONG, TRIAL_CRASHED };
+enum trial {
+    TRIAL_SAME,
+    TRIAL_NOTICED,
+    TRIAL_NOTICED_BY_A_READ,
+    TRIAL_EARLIER,
+    TRIAL_WRONG,
+    TRIAL_CRASHED
+};
+
+enum { META_PAGES = 2, META_TXNID_OFFSET = 144 };
+
+static uint64_t answers_seq;
+
+/* LMDB opens the meta page with the higher transaction id, so a flip there can select the previous
+ * commit. That ledger is intact and reports its earlier position, from which a node catches up. */
+static bool is_in_transaction_id(uint64_t bit)
+{
+    const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    return bit / 8 / page < META_PAGES && bit / 8 % page / 8 == META_TXNID_OFFSET / 8;
+}
 
 /* In a process of its own. Without a scrub reads alone must notice what they can. */
 static enum trial try_ledger(bool scrub)
@@ -279,6 +298,9 @@ static enum trial try_ledger(bool scrub)
     if (ledger_open(&ledger, &options, error, sizeof(error)) != STATUS_OK ||
         (scrub && scrub_all(ledger, &position) != STATUS_OK)) {
         return TRIAL_NOTICED;
+    }
+    if (scrub && ledger_written(ledger).seq < answers_seq) {
+        return TRIAL_EARLIER;
     }
     for (uint32_t i = 0; i < questions_count; i++) {
         struct digest answer;
@@ -327,6 +349,7 @@ static void flip(int fd, uint64_t bit)
 static void answers_note(void)
 {
     questions_make();
+    answers_seq = ledger_written(driver.ledger).seq;
     for (uint32_t i = 0; i < questions_count; i++) {
         check_ok(ask(driver.ledger, &questions[i], &answers[i]));
     }
@@ -360,7 +383,8 @@ static void a_flipped_bit_is_noticed_or_changes_nothing(void **state)
         const enum trial trial = run_trial(scrub);
         flip(fd, bit);
         counts[scrub][trial]++;
-        if (scrub && trial == TRIAL_WRONG) {
+        if ((scrub && trial == TRIAL_WRONG) ||
+            (trial == TRIAL_EARLIER && !is_in_transaction_id(bit))) {
             fail_msg("bit %llu of %s gives a wrong answer", (unsigned long long)bit, file_path);
         }
     }
