@@ -7,9 +7,9 @@ import asyncio
 import atexit
 import contextlib
 import http.client
+import itertools
 import json
 import os
-import random
 import re
 import shutil
 import signal
@@ -36,6 +36,7 @@ SURPLUS_ROWS = "other rows than the records"
 BAD_LINE = re.compile(r"^.*(assertion|sanitizer|runtime error:).*$", re.MULTILINE | re.IGNORECASE)
 
 _clusters = []
+_ports = itertools.cycle(sorted(range(PORT_MIN, PORT_MAX + 1), key=lambda _: os.urandom(4)))
 
 
 def slow(seconds):
@@ -44,20 +45,16 @@ def slow(seconds):
 
 
 def free_ports(count):
-    """Ports of 127.0.0.1 that nobody listens on; all different."""
-    held = []
-    try:
-        while len(held) < count:
-            probe = socket.socket()
-            with contextlib.suppress(OSError):
-                probe.bind(("127.0.0.1", random.randint(PORT_MIN, PORT_MAX)))
-                held.append(probe)
-                continue
-            probe.close()
-        return [probe.getsockname()[1] for probe in held]
-    finally:
-        for probe in held:
-            probe.close()
+    """Unused ports of 127.0.0.1. A port is returned again only after all others, because the port
+    of a stopped node also looks unused."""
+    ports = []
+    for port in itertools.islice(_ports, PORT_MAX - PORT_MIN + 1):
+        if len(ports) == count:
+            return ports
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            ports.append(port)
+    raise OSError(f"fewer than {count} ports from {PORT_MIN} to {PORT_MAX} are unused")
 
 
 def stop_everything():
@@ -439,6 +436,7 @@ class Cluster:
             seen = {}
             for number in self.running():
                 reply = await asyncio.to_thread(self.post, number, "ledger.digest", {"stale": True})
+                assert "result" in reply, reply  # the node may be restarting itself
                 seen[number] = (reply["result"]["seq"], reply["result"]["digest"])
             if len({seq for seq, _ in seen.values()}) != 1:
                 raise AssertionError(f"sequences differ: {seen}")

@@ -18,7 +18,8 @@ class Script:
         self.ports = None
         while self.ports is None:
             client, peer = free_ports(2)
-            if all(self.free(port + i) for port in (client, peer) for i in range(3)):
+            ports = {port + i for port in (client, peer) for i in range(3)}
+            if len(ports) == 6 and all(map(self.free, ports)):
                 self.ports = {"--client-port": client, "--peer-port": peer}
 
     @staticmethod

@@ -1,16 +1,20 @@
 """Sets up a node that needs a state transfer, optionally over slow links."""
+import asyncio
 import contextlib
 import random
 import time
 
 from book import Book
 from client import payment
-from cluster import free_ports, wait_until
+from cluster import free_ports, slow, wait_until
 from proxy import Proxy
 
 # So little log is kept that a few thousand payments leave a follower behind.
 SMALL_LOG = "snapshot_mb = 1  snapshot_trailing = 64"
 BATCH_ITEMS = 400
+# libraft queues messages for an unreachable node, and drops them at a failed attempt to connect.
+# A node that returns before that can still catch up from the queue. This is four such attempts.
+QUEUE_DROPPED_S = 0.6
 
 
 class Weight:
@@ -67,6 +71,7 @@ async def prepared(run, batches, **options):
     async def taken():
         return await cluster.metric_sum("payledger_snapshots_taken_total", [leader]) > before + 1
     await wait_until("the leader to take snapshots", 20, taken)
+    await asyncio.sleep(slow(QUEUE_DROPPED_S))
     return cluster, await cluster.wait_leader(), down, client, weight
 
 

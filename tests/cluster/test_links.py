@@ -16,9 +16,7 @@ async def proxied(run):
     """A running cluster, and {(from, to): the proxy through which one node dials another}."""
     cluster = run.cluster()
     cluster.format()
-    # Those of the nodes are free, too, until all of them run.
-    taken = {port for node in cluster.nodes.values() for port in (node.peer_port, node.client_port)}
-    ports = [port for port in free_ports(40) if port not in taken]
+    ports = free_ports(40)
     proxies = {}
     try:
         for one in cluster.nodes:
