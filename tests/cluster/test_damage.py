@@ -3,19 +3,21 @@ answers, or while it runs, and fetches the state from a peer; alone it stops."""
 import asyncio
 import os
 import random
+import re
 import shutil
 
-from book import check_cluster, posted
+from book import Book, check_cluster, posted
 from client import payment
 from cluster import wait_until
 from corruption import DAMAGED, PAYMENTS, filled, flip_text, ledger_file, read, rest
 from harness import case
-from membership import ends_well, paying
 from node_logs import logged
+from raft_files import newest_snapshot, raft_dir
+from state_transfer import SMALL_LOG, Weight
 
 DATA_STATUS = 65
 MENDED = "the transferred ledger is intact"
-PAGE_BYTES = 4096
+PAGE_BYTES = os.sysconf("SC_PAGESIZE")
 TXNID_OFFSET = 144  # in a meta page of LMDB
 
 
@@ -216,14 +218,58 @@ def select_previous_commit(path):
         file.write((txnid ^ 1 << 14).to_bytes(8, "little"))
 
 
-@case(90)
-async def a_ledger_that_opens_at_its_previous_commit_loses_no_payment(run):
-    cluster, _, stream = await paying(run)
-    for victims in ([1], list(cluster.nodes)):
+def stored_seq(cluster, number):
+    done = cluster.daemon("check", "--config", cluster.config, "--node", str(number))
+    found = re.search(r"seq (\d+)", done.stdout + done.stderr)
+    assert found, done
+    return int(found[1])
+
+
+async def lose_last_commit(run, cluster, victims, with_snapshot):
+    """Pays a batch, and restarts the victims with ledger files from before it."""
+    client = await run.client(cluster, await cluster.leader())
+    book = await Book.make(client)
+    weight = Weight(book, await book.customer(client))
+
+    async def commit():  # a list waits for the ledger's file
+        seq, _ = await cluster.wait_equal()
         for number in victims:
-            await cluster.terminate(number)
+            assert "result" in cluster.post(number, "currency.list", {"min_seq": seq})
+        return seq
+
+    async def snapshot_taken():
+        snapshot = newest_snapshot(cluster, victims[0])
+        return snapshot not in files and os.path.exists(f"{snapshot}.meta")
+
+    for _ in range(5):  # a further commit may come before the kill
+        await commit()
+        files = set(raft_dir(cluster, victims[0]).iterdir())
+        await weight.add(await run.client(cluster, await cluster.leader()), 1)
+        seq = await commit()
+        if with_snapshot:
+            await wait_until("a snapshot", 20, snapshot_taken, 0.005)
+        cluster.kill(*victims)
+        for number in victims:
             select_previous_commit(ledger_file(cluster, number))
+        went_back = all(stored_seq(cluster, number) < seq for number in victims)
         cluster.start(*victims)
         await cluster.wait_leader()
-        await stream.flowing(50)
-    await ends_well(run, cluster, stream)
+        await check_cluster(cluster)
+        for number in victims:
+            await answers(run, cluster, number, weight.account, weight.made)
+        if went_back:
+            return
+    raise AssertionError("the previous commit always had the batch")
+
+
+@case(90)
+async def a_ledger_that_opens_at_its_previous_commit_loses_no_payment(run):
+    await lose_last_commit(run, await run.started(), [1, 2, 3], False)
+
+
+@case(90)
+async def a_previous_commit_behind_the_snapshot_is_caught_up(run):
+    cluster = await run.started(raft=SMALL_LOG)
+    victim = await cluster.follower()
+    await lose_last_commit(run, cluster, [victim], True)
+    assert MENDED in cluster.log_text(victim)

@@ -389,10 +389,11 @@ static void a_flipped_bit_is_noticed_or_changes_nothing(void **state)
         }
     }
     for (int scrub = 1; scrub >= 0; scrub--) {
-        print_message("%s: same=%u noticed=%u by_a_read=%u wrong=%u crashed=%u\n",
+        print_message("%s: same=%u noticed=%u by_a_read=%u earlier=%u wrong=%u crashed=%u\n",
                       scrub != 0 ? "with the scrub" : "reads alone", counts[scrub][TRIAL_SAME],
                       counts[scrub][TRIAL_NOTICED], counts[scrub][TRIAL_NOTICED_BY_A_READ],
-                      counts[scrub][TRIAL_WRONG], counts[scrub][TRIAL_CRASHED]);
+                      counts[scrub][TRIAL_EARLIER], counts[scrub][TRIAL_WRONG],
+                      counts[scrub][TRIAL_CRASHED]);
     }
     assert_int_equal(run_trial(true), TRIAL_SAME);
     assert_int_equal(close(fd), 0);
