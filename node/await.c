@@ -24,6 +24,7 @@ struct await {
     bool there;
     uv_getaddrinfo_t request;
     bool resolved;
+    void *abandoned;   /* set if nobody waits for the lookup: what its callback must free */
     int result;        /* of the look-up, as libuv says it */
     uint64_t begun_ms; /* of the waiting; 0: nothing was waited for */
     uint64_t busy_ms;  /* since when another process listens there; 0: none does */
@@ -35,7 +36,10 @@ static void on_resolved(uv_getaddrinfo_t *request, int result, struct addrinfo *
     struct await *await = request->data;
     await->resolved = true;
     await->result = result;
-    (void)addresses; /* in the request, too */
+    if (await->abandoned != NULL) {
+        uv_freeaddrinfo(addresses);
+        free(await->abandoned);
+    }
 }
 
 /* 0, or the errno of what stands in the way. */
@@ -159,7 +163,8 @@ enum exit_status await_network(struct node *node)
     while (status == EXIT_DONE && node->stop == STOP_NO && !(clients->there && peers->there)) {
         for (struct await *await = clients; await <= peers && status == EXIT_DONE; await++) {
             if (!await->there && !resolve(await)) {
-                return EXIT_DONE; /* a thread may still write to what await has */
+                await->abandoned = awaits;
+                return EXIT_DONE;
             }
             status = await->there ? EXIT_DONE : look(await);
         }

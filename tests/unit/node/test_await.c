@@ -5,6 +5,7 @@
 
 #include <arpa/inet.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,10 +20,8 @@ static void on_tick(uv_timer_t *timer)
 
 static void stop_soon(uv_timer_t *timer)
 {
-    /* A stop during a name lookup leaves its memory to the process exit, which counts as a leak. */
-    if (timer->loop->active_reqs.count == 0) {
-        node.stop = STOP_CLOSE;
-    }
+    (void)timer;
+    node.stop = STOP_CLOSE;
 }
 
 static enum exit_status run(const char *host, uint16_t port, uv_timer_cb tick)
@@ -63,6 +62,35 @@ static void a_missing_address_is_waited_for_until_the_node_stops(void **state)
     assert_int_equal(node.stop, STOP_CLOSE);
 }
 
+static uv_sem_t pool_released;
+
+static void pool_block(uv_work_t *work)
+{
+    (void)work;
+    uv_sem_wait(&pool_released);
+}
+
+static void stop_during_lookup(uv_timer_t *timer)
+{
+    assert_int_equal(timer->loop->active_reqs.count, 1);
+    node.stop = STOP_CLOSE;
+    uv_stop(timer->loop);
+    uv_sem_post(&pool_released);
+}
+
+/* The lookup waits behind other work in the thread pool. The address sanitizer reports a leak. */
+static void a_lookup_that_outlasts_the_wait_frees_its_memory(void **state)
+{
+    (void)state;
+    uv_work_t work;
+    assert_int_equal(uv_sem_init(&pool_released, 0), 0);
+    assert_int_equal(uv_queue_work(uv_default_loop(), &work, pool_block, NULL), 0);
+    assert_int_equal(run("127.0.0.1", 0, stop_during_lookup), EXIT_DONE);
+    assert_int_equal(node.stop, STOP_CLOSE);
+    assert_int_equal(uv_run(uv_default_loop(), UV_RUN_DEFAULT), 0);
+    uv_sem_destroy(&pool_released);
+}
+
 /* Another process gives its address back while this one waits. */
 static int holder = -1;
 
@@ -94,7 +122,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_there_is_not_waited_for),
         cmocka_unit_test(a_missing_address_is_waited_for_until_the_node_stops),
+        cmocka_unit_test(a_lookup_that_outlasts_the_wait_frees_its_memory),
         cmocka_unit_test(an_address_in_use_may_become_free),
     };
+    (void)setenv("UV_THREADPOOL_SIZE", "1", 1);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
