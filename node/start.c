@@ -68,9 +68,7 @@ static enum exit_status ledger_start(struct start *start)
     }
     node->opened_index = ledger_written(node->ledger).index;
     fault_log_index(damage_opened_index(node));
-    /* A node that restarted itself for an offer has checked its ledger at an earlier start.
-     * Opening verifies the indexes' runs, and counts as part of this second check. */
-    damage_check(node, start->is_offered ? opening_ms : clock_monotonic_ms(node->clock));
+    damage_check(node, start->is_offered, opening_ms);
     fault_suspect(false);
     struct ledger_thread_options thread_options = {.ledger = node->ledger,
                                                    .metrics = &node->metrics,

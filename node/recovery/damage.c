@@ -99,13 +99,14 @@ enum exit_status damage_look(struct node *node)
     return datadir_mark_clear(node->dir) == STATUS_OK ? EXIT_DONE : EXIT_DISK;
 }
 
-void damage_check(struct node *node, uint64_t begin_ms)
+void damage_check(struct node *node, bool is_offered, uint64_t opening_ms)
 {
     struct scrub *scrub = NULL;
     /* Nothing is written yet: one transaction for all, so that each step is short. */
     enum status status = scrub_open(&scrub, node->ledger, SCRUB_AT_ONCE);
     bool done = false;
-    begin_ms = node->ledger_is_new ? clock_monotonic_ms(node->clock) : begin_ms;
+    const bool was_checked = is_offered && !node->ledger_is_new;
+    const uint64_t begin_ms = was_checked ? opening_ms : clock_monotonic_ms(node->clock);
     for (bool late = false; status == STATUS_OK && !done && !late;) {
         status = scrub_step(scrub, SCRUB_START_ROWS, &done);
         metric_set(&node->metrics, METRIC_SCRUB_ROWS,

@@ -69,9 +69,10 @@ uint64_t damage_opened_index(struct node *node);
 void node_damaged(void *data, const char *what) __attribute__((noreturn));
 /* At a start: was the ledger marked as damaged? Then the note needs-state is there afterwards. */
 enum exit_status damage_look(struct node *node);
-/* Scrubs the ledger before the node votes or responds, until SCRUB_START_MS after begin_ms.
- * A new ledger has never been checked, and always gets the full time. */
-void damage_check(struct node *node, uint64_t begin_ms);
+/* Scrubs the ledger for SCRUB_START_MS before the node votes or responds. A node that restarted for
+ * an offer and kept its ledger has checked it before. Its time counts from opening_ms, because
+ * opening the ledger verifies the indexes. */
+void damage_check(struct node *node, bool is_offered, uint64_t opening_ms);
 
 /* ---- contradiction.c */
 void contradiction_open(struct node *node);

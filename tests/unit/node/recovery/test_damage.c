@@ -129,13 +129,13 @@ static void check(void *data)
 {
     struct node_rig *rig = data;
     rig->node.argv = restart_arguments;
-    damage_check(&rig->node, clock_monotonic_ms(rig->node.clock));
+    damage_check(&rig->node, false, 0);
 }
 
 static void check_late(void *data)
 {
     struct node_rig *rig = data;
-    damage_check(&rig->node, clock_monotonic_ms(rig->node.clock) - SCRUB_START_MS);
+    damage_check(&rig->node, true, clock_monotonic_ms(rig->node.clock) - SCRUB_START_MS);
 }
 
 static void a_check_without_time_left_takes_one_step(void **state)
