@@ -5,6 +5,7 @@ find_package(OpenSSL 3 REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 pkg_check_modules(CJSON REQUIRED IMPORTED_TARGET libcjson)
+unset(RAFT_FOUND CACHE) # the installed version may have changed since the last configuration
 pkg_check_modules(RAFT IMPORTED_TARGET raft)
 
 # raft before 0.22 counts replicas to commit entries of earlier terms (Raft paper, figure 8)
