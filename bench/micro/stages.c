@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "gateway/render/render.h"
 #include "ledger/dates/dates.h"
 
 #include <stdlib.h>
@@ -267,6 +268,9 @@ uint64_t stages_balance_ns(struct world *world)
                           .effective_before_ns = date_slot(world->now_ns) * DATE_SLOT_NS};
     memcpy(query.account, names.debit, query.account_size);
     buffer_init(&answer, ANSWER_BYTES_MAX);
+    struct json_writer writer = json_writer_of(&answer);
+    query.on_found = render_found;
+    query.on_found_data = &writer;
     node_commit(&world->follower);
     /* The first read faults the pages into the map. */
     must(ledger_scan(world->follower.ledger, &query, &answer), "ledger_scan");

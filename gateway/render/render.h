@@ -39,6 +39,10 @@ void render_immediate(const struct call *call, const struct gateway_backend *bac
  */
 struct told render_told(const struct call *call, struct buffer *out);
 
+/* The found_callback of a call's scan. It appends a u32 size and the object's JSON members.
+ * `data` is a json_writer of `answer`. */
+size_t render_found(void *data, const struct found *found, struct buffer *answer);
+
 /* The status page of GET /: one self-contained HTML document, UTF-8, never freed. */
 struct text page_text(void);
 

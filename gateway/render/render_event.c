@@ -3,11 +3,6 @@
 #include "gateway/render/render_parts.h"
 #include "ledger/api/event.h"
 
-static struct event_cursor cursor_behind(const struct event_shown *event)
-{
-    return event_cursor_of(event->seq, event->time_ns, event->code);
-}
-
 static void cursor_field(struct json_writer *writer, const struct event_cursor *cursor)
 {
     char text[EVENT_CURSOR_BYTES];
@@ -17,7 +12,7 @@ static void cursor_field(struct json_writer *writer, const struct event_cursor *
 
 void event_write(struct json_writer *writer, const struct event_shown *event)
 {
-    const struct event_cursor cursor = cursor_behind(event);
+    const struct event_cursor cursor = event_cursor_of(event->seq, event->time_ns, event->code);
     cursor_field(writer, &cursor);
     json_field_string(writer, "type", event_type_name(event->type));
     if (event_is_payment(event->type)) {
@@ -50,30 +45,21 @@ static bool takers_read(struct reader *reader)
 bool events_write(struct json_writer *writer, const struct query *query,
                   const struct answer_head *head, struct reader *reader)
 {
-    const size_t begin = writer->out->size;
-    struct event_cursor cursor = {0};
-    struct event_shown event;
-    uint32_t shown = 0;
+    struct event_cursor cursor;
     json_key(writer, "events");
     json_array_open(writer);
-    while (shown < head->count && writer->out->size - begin < LIST_BYTES_MAX) {
-        if (event_shown_read(reader, &event) != STATUS_OK || !takers_read(reader)) {
+    for (uint32_t i = 0; i < head->count; i++) {
+        json_object_open(writer);
+        if (!found_copy(writer, reader) || !takers_read(reader)) {
             return false;
         }
-        json_object_open(writer);
-        event_write(writer, &event);
         json_object_close(writer);
-        cursor = cursor_behind(&event);
-        shown++;
     }
     json_array_close(writer);
-    const bool cut = shown < head->count;
-    if (cut) {
-        *reader = reader_of(NULL, 0);
-    } else if (!event_cursor_read(reader, &cursor)) {
+    if (!event_cursor_read(reader, &cursor)) {
         return false;
     }
-    const bool end = !cut && (query->oldest_first ? head->cursor >= head->seq : head->cursor == 0);
+    const bool end = query->oldest_first ? head->cursor >= head->seq : head->cursor == 0;
     if (end && !query->oldest_first) {
         json_key(writer, "cursor");
         json_null(writer);

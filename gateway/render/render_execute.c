@@ -177,20 +177,19 @@ static bool access_render(struct json_writer *writer, struct reader *reader)
 static bool changed_object_render(struct json_writer *writer, enum shown shown,
                                   struct reader *reader)
 {
-    uint64_t cursor = 0;
     switch (shown) {
     case SHOWN_ACCOUNT:
-        return account_render(writer, reader, &cursor);
+        return account_render(writer, reader);
     case SHOWN_CURRENCY:
         return currency_created_render(writer, reader);
     case SHOWN_LEVEL:
         json_field_unsigned(writer, "level", read_varint(reader));
         return !reader->failed;
     case SHOWN_USER:
-        return user_render(writer, reader, &cursor);
+        return user_render(writer, reader);
     case SHOWN_MANDATE:
     case SHOWN_RULE:
-        return rule_render(writer, reader, &cursor);
+        return rule_render(writer, reader);
     case SHOWN_PERIOD:
         return period_render(writer, reader);
     case SHOWN_ACCESS:

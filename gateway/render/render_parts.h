@@ -80,13 +80,15 @@ void outcome_error_write(struct json_writer *writer, const struct outcome *outco
 #define OBJECT(schema, write, ...) void write(struct json_writer *writer, __VA_ARGS__);
 #include "gateway/methods/results.def"
 
-/*
- * Each decodes one object, writes its members without braces, and sets *cursor to the list cursor
- * that continues after it. They return false if the bytes are damaged.
- */
-bool account_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
-bool user_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
-bool rule_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+/* Each decodes one object and writes its members without braces. False if the bytes are damaged. */
+bool account_render(struct json_writer *writer, struct reader *reader);
+bool user_render(struct json_writer *writer, struct reader *reader);
+bool rule_render(struct json_writer *writer, struct reader *reader);
+
+/* Copy what render_found wrote: the members of one object, or an array of objects. Likewise. */
+bool found_copy(struct json_writer *writer, struct reader *reader);
+bool found_array_copy(struct json_writer *writer, const char *key, uint32_t count,
+                      struct reader *reader);
 
 /* Of a payment that is not plain: "kind", and what it says of its original, as fields. */
 void kind_write(struct json_writer *writer, const struct payment *payment);

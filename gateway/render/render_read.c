@@ -131,78 +131,120 @@ void payment_write_then(struct json_writer *writer, const struct payment_shown *
     payment_tail_write(writer, &view->payment);
 }
 
-/* ---- rows of lists -------------------------------------------------------------------------- */
+static void payment_json(struct json_writer *writer, const struct payment_shown *view)
+{
+    const struct position_shown position = position_then(&view->outcome);
+    payment_head_write(writer, view, &position);
+    legs_write(writer, view, NULL);
+    if (view->outcome.code == CODE_OK) {
+        balances_write(writer, &view->outcome);
+    } else {
+        outcome_error_write(writer, &view->outcome, "", &position, false);
+    }
+    payment_tail_write(writer, &view->payment);
+}
 
-/* Like account_render. The cursor of a currency or user is its number, and otherwise a seq. */
-typedef bool (*row_render)(struct json_writer *writer, struct reader *reader, uint64_t *cursor);
+/* ---- scans, which run on this thread and write JSON at once --------------------------------- */
 
-bool account_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+static void found_json(struct json_writer *writer, const struct found *found)
+{
+    switch (found->kind) {
+    case FOUND_ACCOUNT:
+        account_json(writer, found->account);
+        break;
+    case FOUND_CURRENCY:
+        currency_json(writer, found->currency);
+        break;
+    case FOUND_PAYMENT:
+        payment_json(writer, found->payment);
+        break;
+    case FOUND_EVENT:
+        event_write(writer, found->event);
+        break;
+    case FOUND_ACCOUNT_PAST:
+        account_past_json(writer, found->account_past);
+        break;
+    case FOUND_STATEMENT:
+        statement_json(writer, found->statement);
+        break;
+    case FOUND_LINE:
+        line_json(writer, found->line);
+        break;
+    case FOUND_USER:
+        user_json(writer, found->user, found->maker);
+        break;
+    case FOUND_RULE:
+        (found->rule->rule.holder != 0 ? mandate_json : rule_json)(writer, &found->rule->rule,
+                                                                   found->rule);
+        break;
+    }
+}
+
+size_t render_found(void *data, const struct found *found, struct buffer *answer)
+{
+    struct json_writer *writer = data;
+    assert(writer->out == answer);
+    const size_t begin = answer->size;
+    write_u32(answer, 0);
+    writer->comma = false;
+    found_json(writer, found);
+    if (answer->failed) {
+        return 0;
+    }
+    const size_t size = answer->size - begin - sizeof(uint32_t);
+    put_u32(answer->data + begin, (uint32_t)size);
+    return size + TEXT("{},").size;
+}
+
+bool found_copy(struct json_writer *writer, struct reader *reader)
+{
+    const uint32_t size = read_u32(reader);
+    const uint8_t *members = read_bytes(reader, size);
+    if (members == NULL || size == 0) {
+        return false;
+    }
+    json_raw(writer, (struct text){(const char *)members, size});
+    return true;
+}
+
+bool found_array_copy(struct json_writer *writer, const char *key, uint32_t count,
+                      struct reader *reader)
+{
+    bool valid = true;
+    json_key(writer, key);
+    json_array_open(writer);
+    for (uint32_t i = 0; valid && i < count; i++) {
+        json_object_open(writer);
+        valid = found_copy(writer, reader);
+        json_object_close(writer);
+    }
+    json_array_close(writer);
+    return valid;
+}
+
+/* ---- objects from the ledger thread or a peer, in binary form ------------------------------- */
+
+bool account_render(struct json_writer *writer, struct reader *reader)
 {
     struct account_shown view;
     if (account_shown_read(reader, &view) != STATUS_OK) {
         return false;
     }
     account_json(writer, &view);
-    *cursor = view.seq;
     return true;
 }
 
-static bool account_past_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
-{
-    struct account_past view;
-    if (account_past_read(reader, &view) != STATUS_OK) {
-        return false;
-    }
-    account_past_json(writer, &view);
-    *cursor = view.seq;
-    return true;
-}
-
-static bool line_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
-{
-    struct line_shown view;
-    if (line_shown_read(reader, &view) != STATUS_OK) {
-        return false;
-    }
-    line_json(writer, &view);
-    *cursor = view.seq;
-    return true;
-}
-
-static bool currency_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
-{
-    struct currency_shown view;
-    if (currency_shown_read(reader, &view) != STATUS_OK) {
-        return false;
-    }
-    currency_json(writer, &view);
-    (*cursor)++;
-    return true;
-}
-
-static bool total_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
-{
-    struct currency_shown view;
-    if (currency_shown_read(reader, &view) != STATUS_OK) {
-        return false;
-    }
-    total_json(writer, &view);
-    (*cursor)++;
-    return true;
-}
-
-bool rule_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+bool rule_render(struct json_writer *writer, struct reader *reader)
 {
     struct rule_shown view;
     if (rule_shown_read(reader, &view) != STATUS_OK) {
         return false;
     }
-    (view.rule.holder != 0 ? mandate_json : rule_json)(writer, &view.rule, &view);
-    *cursor = view.rule.seq;
+    found_json(writer, &(struct found){.kind = FOUND_RULE, .rule = &view});
     return true;
 }
 
-bool user_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+bool user_render(struct json_writer *writer, struct reader *reader)
 {
     struct user user;
     struct text maker;
@@ -210,26 +252,16 @@ bool user_render(struct json_writer *writer, struct reader *reader, uint64_t *cu
         return false;
     }
     user_json(writer, &user, maker);
-    *cursor = user.number;
     return true;
 }
 
-static bool payment_render(struct json_writer *writer, struct reader *reader, uint64_t *cursor)
+static bool payment_render(struct json_writer *writer, struct reader *reader)
 {
     struct payment_shown view;
     if (payment_shown_read(reader, &view) != STATUS_OK) {
         return false;
     }
-    const struct position_shown position = position_then(&view.outcome);
-    payment_head_write(writer, &view, &position);
-    legs_write(writer, &view, NULL);
-    if (view.outcome.code == CODE_OK) {
-        balances_write(writer, &view.outcome);
-    } else {
-        outcome_error_write(writer, &view.outcome, "", &position, false);
-    }
-    payment_tail_write(writer, &view.payment);
-    *cursor = view.outcome.seq;
+    payment_json(writer, &view);
     return true;
 }
 
@@ -238,6 +270,11 @@ static bool payment_render(struct json_writer *writer, struct reader *reader, ui
 static void cursor_write(struct json_writer *writer, const struct query *query,
                          const struct answer_head *head, uint64_t cursor)
 {
+    json_key(writer, "cursor");
+    if (cursor == 0) {
+        json_null(writer);
+        return;
+    }
     if (query->kind != QUERY_STATEMENT && query->kind != QUERY_PAYMENT_LIST && !query->effective) {
         json_u128(writer, cursor);
         return;
@@ -248,61 +285,50 @@ static void cursor_write(struct json_writer *writer, const struct query *query,
     json_string(writer, text);
 }
 
-/* A page ends with the view by which it has LIST_BYTES_MAX; those behind it are read anew. */
 static bool page_write(struct json_writer *writer, const char *key, const struct query *query,
-                       const struct answer_head *head, struct reader *reader, row_render render)
+                       const struct answer_head *head, struct reader *reader)
 {
-    const size_t begin = writer->out->size;
-    uint64_t cursor = query->cursor;
+    const bool valid = found_array_copy(writer, key, head->count, reader);
+    cursor_write(writer, query, head, head->cursor);
+    return valid;
+}
+
+/* The ledger thread only estimates the size of this page, so it is cut here. */
+static bool totals_write(struct json_writer *writer, const struct query *query,
+                         const struct answer_head *head, struct reader *reader)
+{
+    const size_t end = query->limit == 0 ? SIZE_MAX : writer->out->size + LIST_BYTES_MAX;
     uint32_t shown = 0;
-    json_key(writer, key);
+    json_key(writer, "totals");
     json_array_open(writer);
-    const bool whole = query->kind == QUERY_TOTALS && query->limit == 0;
-    while (shown < head->count && (whole || writer->out->size - begin < LIST_BYTES_MAX)) {
-        json_object_open(writer);
-        if (!render(writer, reader, &cursor)) {
+    for (; shown < head->count && writer->out->size < end; shown++) {
+        struct currency_shown view;
+        if (currency_shown_read(reader, &view) != STATUS_OK) {
             return false;
         }
+        json_object_open(writer);
+        total_json(writer, &view);
         json_object_close(writer);
-        shown++;
     }
     json_array_close(writer);
     const bool cut = shown < head->count;
     if (cut) {
         *reader = reader_of(NULL, 0);
     }
-    json_key(writer, "cursor");
-    if (!cut && head->cursor == 0) {
-        json_null(writer);
-    } else {
-        cursor_write(writer, query, head, cut ? cursor : head->cursor);
-    }
+    cursor_write(writer, query, head, cut ? query->cursor + shown : head->cursor);
     return true;
-}
-
-static bool statement_write(struct json_writer *writer, const struct query *query,
-                            const struct answer_head *head, struct reader *reader)
-{
-    struct statement_head statement;
-    if (statement_head_read(reader, &statement) != STATUS_OK) {
-        return false;
-    }
-    statement_json(writer, &statement);
-    return query->effective ? effective_lines_write(writer, head, reader)
-                            : page_write(writer, "lines", query, head, reader, line_render);
 }
 
 /* Writes the members of a result that come before the position of the state. False on damage. */
 static bool members_write(struct json_writer *writer, const struct query *query,
                           const struct answer_head *head, struct reader *reader)
 {
-    const row_render account = query_is_past(query) ? account_past_render : account_render;
-    uint64_t cursor = 0;
     switch (query->kind) {
     case QUERY_ACCOUNT_GET:
-        return head->count == 1 && account(writer, reader, &cursor);
+        return head->count == 1 &&
+               (query_is_scan(query) ? found_copy : account_render)(writer, reader);
     case QUERY_PAYMENT_GET:
-        return head->count == 1 && payment_render(writer, reader, &cursor);
+        return head->count == 1 && payment_render(writer, reader);
     case QUERY_INFO:
         info_json(writer, head);
         return true;
@@ -312,24 +338,26 @@ static bool members_write(struct json_writer *writer, const struct query *query,
         digest_json(writer, head);
         return true;
     case QUERY_TOTALS:
-        return page_write(writer, "totals", query, head, reader, total_render);
+        return totals_write(writer, query, head, reader);
     case QUERY_ACCOUNT_LIST:
-        return page_write(writer, "accounts", query, head, reader, account);
+        return page_write(writer, "accounts", query, head, reader);
     case QUERY_CURRENCY_LIST:
-        return page_write(writer, "currencies", query, head, reader, currency_render);
+        return page_write(writer, "currencies", query, head, reader);
     case QUERY_USER_LIST:
-        return page_write(writer, "users", query, head, reader, user_render);
+        return page_write(writer, "users", query, head, reader);
     case QUERY_MANDATE_LIST:
-        return page_write(writer, "mandates", query, head, reader, rule_render);
+        return page_write(writer, "mandates", query, head, reader);
     case QUERY_RULE_LIST:
-        return page_write(writer, "rules", query, head, reader, rule_render);
+        return page_write(writer, "rules", query, head, reader);
     case QUERY_PAYMENT_LIST:
     case QUERY_FOLLOWER_LIST:
     case QUERY_HOLD_LIST:
     case QUERY_ID_LIST:
-        return page_write(writer, "payments", query, head, reader, payment_render);
+        return page_write(writer, "payments", query, head, reader);
     case QUERY_STATEMENT:
-        return statement_write(writer, query, head, reader);
+        return found_copy(writer, reader) &&
+               (query->effective ? effective_lines_write(writer, head, reader)
+                                 : page_write(writer, "lines", query, head, reader));
     case QUERY_EVENT_LIST:
         return events_write(writer, query, head, reader);
     case QUERY_SIMULATE:

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/system/log.h"
+#include "gateway/render/render.h"
 
 enum status worker_scan(struct gateway_worker *worker, const struct query *query,
                         struct buffer *answer)
@@ -26,7 +27,11 @@ enum status worker_scan(struct gateway_worker *worker, const struct query *query
 
 void worker_scan_call(struct call *call)
 {
-    if (worker_scan(call->worker, &call->query, &call->answer) != STATUS_OK) {
+    struct json_writer writer = json_writer_of(&call->answer);
+    struct query query = call->query;
+    query.on_found = render_found;
+    query.on_found_data = &writer;
+    if (worker_scan(call->worker, &query, &call->answer) != STATUS_OK) {
         call->code = CODE_INTERNAL;
     }
 }

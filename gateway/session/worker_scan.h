@@ -10,7 +10,7 @@
  * ends where the ledger is damaged, and else the log says what it was. */
 enum status MUST_CHECK worker_scan(struct gateway_worker *worker, const struct query *query,
                                    struct buffer *answer);
-/* The same for a call, whose code says that it failed. */
+/* The same for a call, with its objects as JSON. A failure sets the call's code. */
 void worker_scan_call(struct call *call);
 
 #endif

@@ -44,13 +44,4 @@ struct line_shown {
     int64_t effective_ns;
 };
 
-void account_past_write(struct buffer *out, const struct account_past *view);
-void statement_head_write(struct buffer *out, const struct statement_head *head);
-void line_shown_write(struct buffer *out, const struct line_shown *line);
-
-/* Texts are borrowed from the reader's bytes. STATUS_INVALID on any damage. */
-enum status MUST_CHECK account_past_read(struct reader *reader, struct account_past *view);
-enum status MUST_CHECK statement_head_read(struct reader *reader, struct statement_head *head);
-enum status MUST_CHECK line_shown_read(struct reader *reader, struct line_shown *line);
-
 #endif

@@ -6,7 +6,7 @@
 #ifndef LEDGER_QUERY_H
 #define LEDGER_QUERY_H
 
-#include "ledger/api/event.h"
+#include "ledger/api/found.h"
 
 enum query_kind {
     QUERY_ACCOUNT_GET,
@@ -46,6 +46,9 @@ struct point {
 struct query {
     enum query_kind kind;
     struct sender asker; /* the answer has what he sees now (ledger/rules/sight.h) */
+    /* Receives each object, on the thread that runs the query. NULL: found_encode. */
+    found_callback *on_found;
+    void *on_found_data;
     /* ACCOUNT_GET, PAYMENT_LIST, STATEMENT, RULE_LIST; of ACCOUNT_LIST how ids begin, of
      * MANDATE_LIST the holder, or nothing */
     char account[ACCOUNT_ID_BYTES_MAX + 1];
@@ -105,7 +108,7 @@ bool query_is_scan(const struct query *query);
 enum unreached { UNREACHED_NONE, UNREACHED_FROM, UNREACHED_TO, UNREACHED_CLOSE };
 
 /*
- * The head of every answer, then `count` views:
+ * The head of every answer, then what on_found wrote for `count` objects:
  *   ACCOUNT_GET, ACCOUNT_LIST: account_shown, of the past account_past; PAYMENT_GET,
  *   PAYMENT_LIST, FOLLOWER_LIST, HOLD_LIST, ID_LIST: payment_shown;
  *   STATEMENT: a statement_head, then line_shown; by effective time also the cursor's u32 slot

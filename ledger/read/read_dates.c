@@ -217,7 +217,7 @@ enum status run_effective_statement(struct run *run, const struct account *accou
     if (status == STATUS_OK && query->cursor != 0) {
         status = merge_seek(run, &merge, cursor);
     }
-    statement_head_write(run->answer, head);
+    run_add(run, &(struct found){.kind = FOUND_STATEMENT, .statement = head});
     return status == STATUS_OK ? lines_add(run, &merge, query->cursor != 0 ? cursor : begin)
                                : status;
 }

@@ -205,12 +205,10 @@ static enum status event_tell(struct run *run, struct happened *happened)
         sight_veil_event(run->viewer, sight, &event);
     }
     if (status == STATUS_OK) {
-        const size_t size_before = run->answer->size;
-        event_shown_write(run->answer, &event);
+        run_add(run, &(struct found){.kind = FOUND_EVENT, .event = &event});
         write_varint(run->answer, taken_count);
         write_bytes(run->answer, run->takers.data, run->takers.size);
-        run_view_added(run, size_before,
-                       event_is_payment(event.type) ? event.payment.payment.metadata.size : 0);
+        run->shown += query->on_found == NULL ? JSON_GROWTH * run->takers.size : 0;
         status = run->takers.failed ? STATUS_NO_MEMORY : STATUS_OK;
     }
     return status;

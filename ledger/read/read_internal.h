@@ -6,7 +6,6 @@
 #ifndef LEDGER_READ_INTERNAL_H
 #define LEDGER_READ_INTERNAL_H
 
-#include "ledger/api/past_shown.h"
 #include "ledger/read/past.h"
 #include "ledger/read/read.h"
 
@@ -34,8 +33,8 @@ struct view *run_view(struct run *run);
 enum sight run_sight(struct run *run, uint64_t seq);
 
 bool run_full(const struct run *run);
-/* A view was written behind size_before. */
-void run_view_added(struct run *run, size_t size_before, size_t metadata_size);
+/* Hands an object to the query's callback, and counts it. */
+void run_add(struct run *run, const struct found *found);
 /* The number of the account that the query names; 0 where the asker sees none. */
 enum status MUST_CHECK run_account(const struct run *run, uint64_t *number);
 /* An account that there is, and its currency. */

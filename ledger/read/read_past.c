@@ -95,19 +95,17 @@ enum status run_past_account_add(struct run *run, uint64_t number)
     if (status != STATUS_OK) {
         return status;
     }
-    const size_t size_before = run->answer->size;
-    account_past_write(run->answer,
-                       &(struct account_past){.id = {.data = account.id, .size = account.id_size},
-                                              .currency = text_of(currency.code),
-                                              .scale = currency.scale,
-                                              .debit_normal = account.debit_normal,
-                                              .effective = run->query->effective,
-                                              .posted = visit.posted,
-                                              .held = visit.held,
-                                              .entries = visit.last,
-                                              .seq = account.seq,
-                                              .time_ns = account.time_ns});
-    run_view_added(run, size_before, 0);
+    const struct account_past past = {.id = {.data = account.id, .size = account.id_size},
+                                      .currency = text_of(currency.code),
+                                      .scale = currency.scale,
+                                      .debit_normal = account.debit_normal,
+                                      .effective = run->query->effective,
+                                      .posted = visit.posted,
+                                      .held = visit.held,
+                                      .entries = visit.last,
+                                      .seq = account.seq,
+                                      .time_ns = account.time_ns};
+    run_add(run, &(struct found){.kind = FOUND_ACCOUNT_PAST, .account_past = &past});
     return STATUS_OK;
 }
 
@@ -338,10 +336,8 @@ enum status run_line_fill(struct run *run, const struct account *account,
 
 void run_line_add(struct run *run, const struct line_shown *line)
 {
-    const size_t size_before = run->answer->size;
     if (line->debits != 0 || line->credits != 0) {
-        line_shown_write(run->answer, line);
-        run_view_added(run, size_before, 0);
+        run_add(run, &(struct found){.kind = FOUND_LINE, .line = line});
     }
 }
 
@@ -410,6 +406,6 @@ enum status run_statement(struct run *run)
     }
     head.opening = span.from.posted;
     head.closing = span.to.posted;
-    statement_head_write(run->answer, &head);
+    run_add(run, &(struct found){.kind = FOUND_STATEMENT, .statement = &head});
     return lines_add(run, &span, &from);
 }

@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
-#include "ledger/api/user_shown.h"
 #include "ledger/dates/dates.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/record.h"
@@ -33,15 +32,16 @@ bool run_full(const struct run *run)
            run->looked >= LIST_RECORDS_MAX || run->answer->failed;
 }
 
-/*
- * A view was added. Names of fields make it four times as long as JSON, but for metadata, which is
- * JSON already. Whoever shows a list ends it at the exact byte; this only saves reading further.
- */
-void run_view_added(struct run *run, size_t size_before, size_t metadata_size)
+void run_add(struct run *run, const struct found *found)
 {
-    const size_t size = run->answer->size - size_before;
-    run->shown += size < metadata_size ? 0 : 4 * (size - metadata_size) + metadata_size;
-    run->head.count++;
+    const struct query *query = run->query;
+    const size_t size = query->on_found == NULL
+                            ? found_encode(found, run->answer)
+                            : query->on_found(query->on_found_data, found, run->answer);
+    if (found->kind != FOUND_STATEMENT) { /* it precedes the lines of every page */
+        run->shown += size;
+        run->head.count++;
+    }
 }
 
 enum status run_account_read(struct run *run, uint64_t number, struct account *account,
@@ -66,9 +66,7 @@ static enum status account_add(struct run *run, uint64_t number)
     if (account.metadata_seq != 0) {
         view.metadata = state_account_metadata(run_view(run), &account, &view.metadata_erased);
     }
-    const size_t size_before = run->answer->size;
-    account_shown_write(run->answer, &view);
-    run_view_added(run, size_before, view.metadata.size);
+    run_add(run, &(struct found){.kind = FOUND_ACCOUNT, .account = &view});
     return STATUS_OK;
 }
 
@@ -82,9 +80,7 @@ static enum status currency_add(struct run *run, uint32_t number)
     struct currency_shown view;
     currency_shown_of(&currency, &view);
     sight_veil_currency(run->viewer, &view);
-    const size_t size_before = run->answer->size;
-    currency_shown_write(run->answer, &view);
-    run_view_added(run, size_before, 0);
+    run_add(run, &(struct found){.kind = FOUND_CURRENCY, .currency = &view});
     return STATUS_OK;
 }
 
@@ -128,10 +124,8 @@ static enum status payment_add(struct run *run, uint64_t seq, bool then)
     if (status != STATUS_OK) {
         return status;
     }
-    const size_t size_before = run->answer->size;
     sight_veil_payment(run->viewer, sight, &view);
-    payment_shown_write(run->answer, &view);
-    run_view_added(run, size_before, view.payment.metadata.size);
+    run_add(run, &(struct found){.kind = FOUND_PAYMENT, .payment = &view});
     return STATUS_OK;
 }
 
@@ -232,9 +226,7 @@ static enum status user_add(struct run *run, uint64_t number)
     if (status != STATUS_OK) {
         return status;
     }
-    const size_t size_before = run->answer->size;
-    user_shown_write(run->answer, &user, text_of(maker.id));
-    run_view_added(run, size_before, 0);
+    run_add(run, &(struct found){.kind = FOUND_USER, .user = &user, .maker = text_of(maker.id)});
     return STATUS_OK;
 }
 

@@ -163,9 +163,7 @@ static enum status rule_add(struct run *run, const struct rule *rule, const stru
         status = available_fill(run->txn, account->number, run->head.time_ns, &shown);
     }
     if (status == STATUS_OK) {
-        const size_t size_before = run->answer->size;
-        rule_shown_write(run->answer, &shown);
-        run_view_added(run, size_before, 0);
+        run_add(run, &(struct found){.kind = FOUND_RULE, .rule = &shown});
     }
     return status;
 }

@@ -202,6 +202,7 @@ static void refusal_veil(const struct user *viewer, struct payment_shown *shown)
         if (!sight_sender(viewer, text_of(shown->by.id)) &&
             !sight_account(viewer, leg->debit.text)) {
             outcome->subject = TEXT("");
+            outcome->currency = TEXT("");
             outcome->available = 0;
             outcome->needed = 0;
         }
@@ -214,6 +215,7 @@ static void refusal_veil(const struct user *viewer, struct payment_shown *shown)
     default:
         if (outcome->needed != 0 &&
             (!sight_account(viewer, leg->debit.text) || !sight_account(viewer, leg->credit.text))) {
+            outcome->currency = TEXT("");
             outcome->available = 0;
             outcome->needed = 0;
         }

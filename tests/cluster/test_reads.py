@@ -1,5 +1,6 @@
 """Reads: linearizable, min_seq, stale; the cursor of a history; what an answer's seq means."""
 import asyncio
+import json
 
 from book import Book, history, posted
 from client import RpcError, payment
@@ -151,6 +152,28 @@ async def list_bounds(run):
     error = await client.refused("payment.list", {"account": "no-such-account"}, "not_found",
                                  number=-32012)
     assert error.data["seq"] > 0, error.data
+
+
+@case()
+async def a_page_ends_at_its_byte_limit_and_the_next_continues(run):
+    client = await run.client(await run.common(), 2)
+    book = await Book.make(client)
+    alice = await book.customer(client)
+    items = [payment(book.bank, alice, 1, reference=f"{alice}-{number:0100}")
+             for number in range(1000)]
+    await client.call("payment.batch", {"mode": "independent", "items": items})
+    for method, params, key in (
+            ("payment.list", {"account": alice}, "payments"),
+            ("account.statement", {"id": alice}, "lines"),
+            ("event.list", {"accounts": [alice], "types": ["payment.posted"]}, "events")):
+        page = await client.call(method, {**params, "limit": 1000})
+        rows = page[key]
+        size = len(json.dumps(rows, separators=(",", ":")))
+        assert 0 <= size - 256 * 1024 < 1024, (method, size)
+        while page["cursor"] and not page.get("end"):
+            page = await client.call(method, {**params, "limit": 1000, "cursor": page["cursor"]})
+            rows += page[key]
+        assert sorted(row["reference"] for row in rows) == [item["reference"] for item in items]
 
 
 @case()

@@ -4,7 +4,6 @@
  */
 #include "base/check.h"
 #include "ledger/api/outcome.h"
-#include "ledger/api/past_shown.h"
 #include "ledger/api/query.h"
 #include "ledger/api/rule_shown.h"
 #include "ledger/api/user_shown.h"
@@ -19,9 +18,6 @@ enum {
     ANSWER_CURRENCY,
     ANSWER_PAYMENT,
     ANSWER_HEAD,
-    ANSWER_PAST,
-    ANSWER_STATEMENT,
-    ANSWER_LINE,
     ANSWER_USER,
     ANSWER_ACCESS,
     ANSWER_RULE,
@@ -58,26 +54,6 @@ static bool copy_user(uint8_t kind, struct reader *reader, struct buffer *again)
     }
     if (kind == ANSWER_ACCESS && access_shown_read(reader, &access) == STATUS_OK) {
         access_shown_write(again, &access);
-        return true;
-    }
-    return false;
-}
-
-static bool copy_past(uint8_t kind, struct reader *reader, struct buffer *again)
-{
-    struct account_past account;
-    struct statement_head head;
-    struct line_shown line;
-    if (kind == ANSWER_PAST && account_past_read(reader, &account) == STATUS_OK) {
-        account_past_write(again, &account);
-        return true;
-    }
-    if (kind == ANSWER_STATEMENT && statement_head_read(reader, &head) == STATUS_OK) {
-        statement_head_write(again, &head);
-        return true;
-    }
-    if (kind == ANSWER_LINE && line_shown_read(reader, &line) == STATUS_OK) {
-        line_shown_write(again, &line);
         return true;
     }
     return false;
@@ -120,9 +96,6 @@ static bool copy(uint8_t kind, struct reader *reader, struct buffer *again)
     }
     if (kind >= ANSWER_USER) {
         return copy_user(kind, reader, again);
-    }
-    if (kind > ANSWER_HEAD) {
-        return copy_past(kind, reader, again);
     }
     struct answer_head head;
     if (answer_head_read(reader, &head) != STATUS_OK) {

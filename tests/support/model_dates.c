@@ -3,6 +3,7 @@
 #include "ledger/api/past_shown.h"
 #include "ledger/api/sum.h"
 #include "tests/support/check.h"
+#include "tests/support/found.h"
 #include "tests/support/model_internal.h"
 
 #include <string.h>
@@ -144,7 +145,7 @@ static struct query query_of(const struct check *check, enum query_kind kind, in
 static struct reader scan(struct check *check, const struct query *query)
 {
     buffer_clear(&check->answer);
-    check_ok(ledger_scan(check->ledger, query, &check->answer));
+    check_ok(found_scan(check->ledger, query, &check->answer));
     struct reader reader = reader_of(check->answer.data, check->answer.size);
     check_ok(answer_head_read(&reader, &check->head));
     return reader;
@@ -173,7 +174,7 @@ static const char *balance_fault(struct check *check, int account)
     if (check->head.code != code || code != CODE_OK) {
         return check->head.code == code ? NULL : "a balance has another code";
     }
-    check_ok(account_past_read(&reader, &past));
+    found_account_past(&reader, &past);
     check->fingerprint += (uint64_t)past.posted * (uint64_t)(2 * account + 1);
     return past.posted == wanted ? NULL : "a balance differs";
 }
@@ -237,7 +238,7 @@ static const char *statement_fault(struct check *check, int account)
                        ? NULL
                        : "a statement fails";
         }
-        check_ok(statement_head_read(&reader, &statement));
+        found_statement(&reader, &statement);
         if (statement.opening != on_side(check, account, expected->opening) ||
             statement.closing != on_side(check, account, expected->balances[account])) {
             return "the opening or closing balance differs";
@@ -245,7 +246,7 @@ static const char *statement_fault(struct check *check, int account)
         for (uint32_t i = 0; i < check->head.count; i++, at++) {
             struct line_shown line;
             const struct expected_line *wanted = &expected->lines[at];
-            check_ok(line_shown_read(&reader, &line));
+            found_line(&reader, &line);
             balance += (i128)wanted->credits - (i128)wanted->debits;
             check->fingerprint = check->fingerprint * 31 + line.seq;
             if (at == expected->count || line.seq != wanted->seq ||

@@ -9,6 +9,7 @@
 #include "ledger/read/trail.h"
 #include "ledger/rules/sight.h"
 #include "tests/support/check.h"
+#include "tests/support/found.h"
 
 #include <string.h>
 
@@ -83,7 +84,7 @@ static bool page_keep(const struct model *model, struct ledger *ledger, struct q
     struct answer_head head;
     static struct event_shown event;
     buffer_clear(answer);
-    check_ok(ledger_scan(ledger, query, answer));
+    check_ok(found_scan(ledger, query, answer));
     struct reader reader = reader_of(answer->data, answer->size);
     check_ok(answer_head_read(&reader, &head));
     assert_int_equal(head.code, CODE_OK);

@@ -3,6 +3,7 @@
 
 #include "ledger/api/rule_shown.h"
 #include "tests/support/check.h"
+#include "tests/support/found.h"
 
 enum { ORIGINALS = 3000 };
 
@@ -34,7 +35,7 @@ static void compare_list(struct model_world *world, struct query query,
         struct answer_head head;
         query.limit = 1 + (uint32_t)model_below(world, 100);
         buffer_clear(&answer);
-        check_ok(ledger_scan(world->leader.ledger, &query, &answer));
+        check_ok(found_scan(world->leader.ledger, &query, &answer));
         struct reader reader = reader_of(answer.data, answer.size);
         check_ok(answer_head_read(&reader, &head));
         assert_int_equal(head.code, CODE_OK);
@@ -113,7 +114,7 @@ void model_compare_limits(struct model_world *world, int account)
     query.account_size = (uint8_t)id.size;
     buffer_init(&answer, ANSWER_BYTES_MAX);
     check_ok(ledger_commit(world->leader.ledger));
-    check_ok(ledger_scan(world->leader.ledger, &query, &answer));
+    check_ok(found_scan(world->leader.ledger, &query, &answer));
     struct reader reader = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&reader, &head));
     assert_int_equal(head.code, model->books.accounts[account].exists ? CODE_OK : CODE_NOT_FOUND);

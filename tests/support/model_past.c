@@ -4,6 +4,7 @@
 #include "ledger/api/past_shown.h"
 #include "ledger/api/sum.h"
 #include "tests/support/check.h"
+#include "tests/support/found.h"
 #include "tests/support/model_internal.h"
 
 #include <string.h>
@@ -177,7 +178,7 @@ static struct reader scan(struct model_world *world, const struct query *query,
                           struct buffer *answer, struct answer_head *head)
 {
     buffer_clear(answer);
-    check_ok(ledger_scan(world->leader.ledger, query, answer));
+    check_ok(found_scan(world->leader.ledger, query, answer));
     struct reader reader = reader_of(answer->data, answer->size);
     check_ok(answer_head_read(&reader, head));
     return reader;
@@ -245,12 +246,12 @@ static void compare_statement(struct model_world *world, int account, struct buf
         struct statement_head statement;
         struct reader reader = scan(world, &query, answer, &head);
         assert_int_equal(head.code, CODE_OK);
-        check_ok(statement_head_read(&reader, &statement));
+        found_statement(&reader, &statement);
         assert_true(statement.opening == posted_after(list, begin));
         assert_true(statement.closing == posted_after(list, end));
         for (uint32_t i = 0; i < head.count; i++) {
             struct line_shown line;
-            check_ok(line_shown_read(&reader, &line));
+            found_line(&reader, &line);
             at = line_next(list, at, end);
             assert_true(at < end);
             compare_line(world, &list->lines[at], &line);
@@ -284,7 +285,7 @@ static void compare_moment(struct model_world *world, int account, struct buffer
     }
     struct account_past past;
     const uint32_t count = lines_before(list, &query.to, 0);
-    check_ok(account_past_read(&reader, &past));
+    found_account_past(&reader, &past);
     assert_true(past.posted == posted_after(list, count));
     assert_true(past.held == (count > 0 ? list->lines[count - 1].held : 0));
     assert_true(past.entries == (count > 0 ? list->lines[count - 1].entries : 0));

@@ -25,6 +25,13 @@ static inline bool render_answer(const struct call *answered, struct buffer *tex
     return render_told(answered, text).code == CODE_OK;
 }
 
+/* Adds an object to call.answer as a scan does. */
+static inline void scan_finds(struct found found)
+{
+    struct json_writer writer = json_writer_of(&call.answer);
+    (void)render_found(&writer, &found, &call.answer);
+}
+
 static inline int render_rig_open(void **state)
 {
     (void)state;

@@ -114,48 +114,20 @@ static void a_page_ends_at_its_bound_and_goes_on_behind_it(void **state)
     enum { COUNT = 1000 };
     (void)state;
     struct answer_head head = a_head(COUNT);
-    begin("{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"account.list\",\"params\":{"
-          "\"limit\":1000,\"cursor\":\"5000\"}}");
-    struct account_shown account = an_account();
+    begin("{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"ledger.totals\",\"params\":{"
+          "\"limit\":1000,\"cursor\":\"50\"}}");
+    const struct u192 sum = {{0, 0, UINT64_MAX}};
+    const struct currency_shown currency = {.code = TEXT("EUR"),
+                                            .debits_posted = sum,
+                                            .credits_posted = sum,
+                                            .debits_held = sum,
+                                            .credits_held = sum};
     answer_head_write(&call.answer, &head);
     for (uint32_t i = 0; i < COUNT; i++) {
-        account.seq = 5001 + i;
-        account_shown_write(&call.answer, &account);
+        currency_shown_write(&call.answer, &currency);
     }
-    uint64_t cursor = page_cursor(0);
-    assert_int_equal(cursor, 5000 + times_in_reply("\"opened_at\""));
-
-    begin("{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"payment.list\",\"params\":{"
-          "\"account\":\"a\",\"limit\":1000}}");
-    static char metadata[1000];
-    memset(metadata, 'm', sizeof metadata);
-    metadata[0] = '"';
-    metadata[sizeof metadata - 1] = '"';
-    static struct payment_shown view;
-    view = (struct payment_shown){.outcome = an_outcome(CODE_OK),
-                                  .payment = {.short_form = true,
-                                              .has_metadata = true,
-                                              .metadata = {metadata, sizeof metadata},
-                                              .legs_count = 1}};
-    view.payment.id = view.outcome.id;
-    view.payment.legs[0] = (struct leg){.debit.text = TEXT("a"),
-                                        .credit.text = TEXT("b"),
-                                        .currency.text = TEXT("EUR"),
-                                        .amount = 5};
-    view.entries[0].number = view.entries[1].number = 1;
-    head.cursor = 1;
-    answer_head_write(&call.answer, &head);
-    for (uint32_t i = 0; i < COUNT; i++) {
-        view.outcome.seq = COUNT - i;
-        payment_shown_write(&call.answer, &view);
-    }
-    cursor = page_cursor(1);
-    char last[32];
-    char next[32];
-    (void)snprintf(last, sizeof last, "\"seq\":%u,", (unsigned)cursor);
-    (void)snprintf(next, sizeof next, "\"seq\":%u,", (unsigned)cursor - 1);
-    assert_int_equal(times_in_reply(last), 1);
-    assert_int_equal(times_in_reply(next), 0);
+    const uint64_t cursor = page_cursor(0);
+    assert_int_equal(cursor, 50 + times_in_reply("\"currency\""));
 }
 
 int main(void)

@@ -26,7 +26,7 @@ static void accounts_are_shown(void **state)
     view.overdraft_kind = OVERDRAFT_UNLIMITED;
     view.overdraft_limit = 0;
     answer_head_write(&call.answer, &head);
-    account_shown_write(&call.answer, &view);
+    scan_finds((struct found){.kind = FOUND_ACCOUNT, .account = &view});
     assert_true(render_answer(&call, &out));
     assert_has("\"overdraft\":\"unlimited\"");
     assert_has("\"available\":null");

@@ -52,7 +52,7 @@ static void lists_of_users_go_on(void **state)
     head.cursor = 3;
     begin("{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"user.list\",\"params\":{\"limit\":1}}");
     answer_head_write(&call.answer, &head);
-    user_shown_write(&call.answer, &user, TEXT(""));
+    scan_finds((struct found){.kind = FOUND_USER, .user = &user});
     assert_true(render_answer(&call, &out));
     assert_out("{\"jsonrpc\":\"2.0\",\"id\":7,\"result\":{\"users\":[{" USER
                "}],\"cursor\":\"3\",\"seq\":42,\"term\":3,\"time\":" TIME "}}");

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "tests/support/check.h"
 #include "tests/support/follow_rig.h"
+#include "tests/support/found.h"
 #include "tests/support/users_rig.h"
 
 #include <string.h>
@@ -94,7 +95,7 @@ static void expect_page(const struct query *query, const uint64_t *seqs)
 {
     uint32_t count = 0;
     buffer_clear(&answer);
-    check_ok(ledger_scan(driver.ledger, query, &answer));
+    check_ok(found_scan(driver.ledger, query, &answer));
     struct reader reader = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&reader, &head));
     assert_int_equal(head.code, CODE_OK);
@@ -113,7 +114,7 @@ static void expect_page(const struct query *query, const uint64_t *seqs)
 static enum code refusal(const struct query *query)
 {
     buffer_clear(&answer);
-    check_ok(ledger_scan(driver.ledger, query, &answer));
+    check_ok(found_scan(driver.ledger, query, &answer));
     struct reader reader = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&reader, &head));
     assert_int_equal(head.count, 0);
@@ -238,7 +239,7 @@ static void many_filters_are_read_for_together(void **state)
     query.from = (struct point){.kind = POINT_SEQ, .seq = 6};
     query.limit = 2;
     buffer_clear(&answer);
-    check_ok(ledger_scan(driver.ledger, &query, &answer));
+    check_ok(found_scan(driver.ledger, &query, &answer));
     struct reader reader = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&reader, &head));
     assert_int_equal(head.count, 2);

@@ -4,6 +4,7 @@
 #include "tests/support/bank_rig.h"
 #include "tests/support/check.h"
 #include "tests/support/follow_rig.h"
+#include "tests/support/found.h"
 
 #define SECOND_NS ((int64_t)1000000000)
 
@@ -35,7 +36,7 @@ static void expect_page(const struct query *query, const uint64_t *ids)
     uint32_t count = 0;
     check_ok(ledger_commit(driver.ledger));
     buffer_clear(&answer);
-    check_ok(ledger_scan(driver.ledger, query, &answer));
+    check_ok(found_scan(driver.ledger, query, &answer));
     struct reader reader = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&reader, &head));
     assert_int_equal(head.code, CODE_OK);
@@ -55,7 +56,7 @@ static enum code refusal(struct query query)
 {
     check_ok(ledger_commit(driver.ledger));
     buffer_clear(&answer);
-    check_ok(ledger_scan(driver.ledger, &query, &answer));
+    check_ok(found_scan(driver.ledger, &query, &answer));
     struct reader reader = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&reader, &head));
     assert_int_equal(head.count, 0);
@@ -121,7 +122,7 @@ static void expect_taken(uint64_t id, const uint64_t *taken, uint32_t count)
     struct payment_shown view;
     check_ok(ledger_commit(driver.ledger));
     buffer_clear(&answer);
-    check_ok(ledger_scan(driver.ledger, &query, &answer));
+    check_ok(found_scan(driver.ledger, &query, &answer));
     struct reader reader = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&reader, &head));
     assert_int_equal(head.count, 1);

@@ -5,6 +5,7 @@
 #include "ledger/read/read.h"
 #include "tests/support/check.h"
 #include "tests/support/follow_rig.h"
+#include "tests/support/found.h"
 
 #include <string.h>
 
@@ -117,7 +118,7 @@ static void list(struct query query, struct event_filter *filter, struct listed 
     memset(listed, 0, sizeof(*listed));
     do {
         buffer_clear(&answer);
-        check_ok(ledger_scan(driver.ledger, &query, &answer));
+        check_ok(found_scan(driver.ledger, &query, &answer));
         struct reader reader = reader_of(answer.data, answer.size);
         check_ok(answer_head_read(&reader, &head));
         assert_int_equal(head.code, CODE_OK);
@@ -208,7 +209,7 @@ static void a_quiet_account_needs_one_page(void **state)
                                     .account_size = pending ? 0 : 4};
         struct answer_head head;
         buffer_clear(&answer);
-        check_ok(ledger_scan(driver.ledger, &query, &answer));
+        check_ok(found_scan(driver.ledger, &query, &answer));
         struct reader reader = reader_of(answer.data, answer.size);
         check_ok(answer_head_read(&reader, &head));
         assert_true(head.code == CODE_OK && head.count == (pending ? 0 : 1) && head.cursor == 0);

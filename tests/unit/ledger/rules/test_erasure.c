@@ -7,6 +7,7 @@
 #include "ledger/scrub/scrub.h"
 #include "ledger/storage/store_internal.h"
 #include "tests/support/driver_fixture.h"
+#include "tests/support/found.h"
 #include "tests/support/users_rig.h"
 
 #include <string.h>
@@ -198,7 +199,7 @@ static bool live_events_have_secret(void)
                                 .filters_count = 1};
     struct buffer answer;
     buffer_init(&answer, ANSWER_BYTES_MAX);
-    check_ok(ledger_scan(driver.ledger, &query, &answer));
+    check_ok(found_scan(driver.ledger, &query, &answer));
     const bool found = has_secret(text_in(&answer));
     buffer_deinit(&answer);
     return found;

@@ -4,6 +4,7 @@
 #include "ledger/api/past_shown.h"
 #include "ledger/scrub/scrub.h"
 #include "tests/support/follow_rig.h"
+#include "tests/support/found.h"
 #include "tests/support/limit_rig.h"
 
 #define JANUARY  "2040-01-01T00:00:00Z"
@@ -60,10 +61,12 @@ static enum code posted_before(const char *id, const char *time, i128 *posted)
     memcpy(query.account, id, query.account_size);
     buffer_init(&answer, ANSWER_BYTES_MAX);
     check_ok(ledger_commit(driver.ledger));
-    check_ok(ledger_scan(driver.ledger, &query, &answer));
+    check_ok(found_scan(driver.ledger, &query, &answer));
     struct reader reader = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&reader, &head));
-    check_ok(head.code == CODE_OK ? account_past_read(&reader, &past) : STATUS_OK);
+    if (head.code == CODE_OK) {
+        found_account_past(&reader, &past);
+    }
     *posted = past.posted;
     buffer_deinit(&answer);
     return head.code;

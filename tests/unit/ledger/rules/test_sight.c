@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "tests/support/check.h"
+#include "tests/support/found.h"
 #include "tests/support/users_rig.h"
 
 static struct driver driver;
@@ -43,7 +44,7 @@ static struct answer_head ask(uint64_t user, struct query query)
     query.asker = (struct sender){.user = user, .key = 1};
     query.limit = 1;
     buffer_clear(&answer);
-    check_ok(ledger_scan(driver.ledger, &query, &answer));
+    check_ok(found_scan(driver.ledger, &query, &answer));
     views = reader_of(answer.data, answer.size);
     check_ok(answer_head_read(&views, &head));
     return head;
