@@ -21,8 +21,10 @@ CLONE_NEWNET = 0x40000000
 SLOW = float(os.environ.get("PAYLEDGER_TEST_SLOW", "1"))  # multiplies the time limits
 # The arm64 kernel has the 16 KiB pages of Apple's processors.
 KERNELS = {"amd64": "linux-image-cloud-amd64", "arm64": "linux-image-arm64-16k"}
-EMULATORS = {"amd64": ["qemu-system-x86_64", "-cpu", "Nehalem"],
-             "arm64": ["qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a76"]}
+# With two emulated x86 CPUs, the kernel can panic on a stale breakpoint while it patches its code.
+EMULATORS = {"amd64": ["qemu-system-x86_64", "-cpu", "Nehalem", "-smp", "1"],
+             "arm64": ["qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a76",
+                       "-smp", "2"]}
 CONSOLES = {"amd64": "ttyS0", "arm64": "ttyAMA0"}
 MODULES = ["virtio_pci", "virtio_blk", "virtio_net", "crc32c", "ext4"]
 INIT = f"""#!/busybox sh
@@ -131,7 +133,7 @@ class Machine(contextlib.ExitStack):
         sh("ip", "-batch", "-", input="link set lo up\ntuntap add tap0 mode tap\n"
            f"link set tap0 up\naddress add {HOST}/24 dev tap0\n")
         self.process = self.spawn(
-            *EMULATORS[self.arch], "-smp", "2", "-m", "3G", "-nodefaults", "-display", "none",
+            *EMULATORS[self.arch], "-m", "3G", "-nodefaults", "-display", "none",
             "-serial", "stdio", "-no-reboot", "-initrd", self.initramfs(),
             "-kernel", self.kernel / f"boot/vmlinuz-{self.version}",
             "-append", f"console={CONSOLES[self.arch]} loglevel=1 panic=-1 net.ifnames=0",
