@@ -108,14 +108,20 @@ def network_text(content: Result) -> str:
 
 
 def rival_text(content: Result) -> str:
+    """A load that is also in the result content["above"] shows only its ratio."""
+    shown = {load.what for load in _measured(content["above"])} if "above" in content else set()
+
+    def both(load: Load, name: str) -> list[str]:
+        if load.what in shown:
+            return ["-", "-"]
+        return [*_cells(content, load, OURS, (name,)), *_cells(content, load, OTHER, (name,))]
+
     rival = RIVALS[content["kind"]]
     return report.page(
         content, ["load", "payledger/s", f"{rival}/s", "ratio", "payledger p99 ms",
                   f"{rival} p99 ms"],
-        [[load.what, *_cells(content, load, OURS, ("rate",)),
-          *_cells(content, load, OTHER, ("rate",)),
-          figures.ratio_text(figures.median(ratios(content, load, "rate"))),
-          *_cells(content, load, OURS, ("p99",)), *_cells(content, load, OTHER, ("p99",))]
+        [[load.what, *both(load, "rate"),
+          figures.ratio_text(figures.median(ratios(content, load, "rate"))), *both(load, "p99")]
          for load in _measured(content)])
 
 

@@ -54,6 +54,12 @@ class Pairs(unittest.TestCase):
             self.assertEqual([rate in page for rate in (" 555 |", " 777 |", " 888 |")],
                              [True, False, True])
 
+    def test_a_load_beside_both_rivals_has_one_rate(self):
+        beside, _ = measured(["alone"], [888] * 3, [444] * 3)
+        texts = publish.texts({rival: {**beside, "kind": rival} for rival in pairs.RIVALS})
+        page = "".join(texts.values())
+        self.assertEqual((page.count(" 888 |"), page.count(" 2.00 |")), (1, 2))
+
     def test_a_group_has_one_network_and_one_disk(self):
         for known in loads.KINDS.values():
             setups = {(load.group, load.round_trip_ms, load.flush_ms) for load in known}
