@@ -92,7 +92,8 @@ static void jump_log(const struct log_clock *before, const struct log_clock *aft
                   text);
     }
     if (after->state != before->state) {
-        log_info(PART, "the ledger's clock is %s%s", log_clock_state_name(after->state),
+        log_info(PART, "the ledger's clock has the state \"%s\"%s",
+                 log_clock_state_name(after->state),
                  after->state == LOG_CLOCK_SURE ? ": a quorum of the node clocks agrees"
                  : after->state == LOG_CLOCK_HELD
                      ? ": no quorum of the node clocks agrees, so the last agreed clock runs on"

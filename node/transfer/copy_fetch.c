@@ -411,7 +411,10 @@ bool fetch_own_opens(struct node *node)
 {
     const enum exit_status found = copy_own_opens(node);
     if (found != EXIT_DONE && found != EXIT_DATA && node->stop == STOP_NO) {
-        fail_stop(EXIT_DISK, PART, "cannot examine the local ledger before it is replaced");
+        fail_stop(EXIT_DISK, PART,
+                  "cannot examine the local ledger before it is replaced: the check ended with "
+                  "status %d. Check the disk and free memory, and start the node again",
+                  (int)found);
     }
     return found == EXIT_DONE;
 }

@@ -56,7 +56,7 @@ static uint32_t kept_count(const struct node *node)
     uint32_t count = 0;
     DIR *stream = opendir(datadir_path(node->dir));
     if (stream == NULL) {
-        fail_stop(EXIT_DISK, PART, "%s: %s", datadir_path(node->dir), strerror(errno));
+        fail_stop(EXIT_DISK, PART, "cannot list %s: %s", datadir_path(node->dir), strerror(errno));
     }
     for (const char *name = directory_next(stream); name != NULL; name = directory_next(stream)) {
         count += strncmp(name, KEPT_PREFIX, sizeof(KEPT_PREFIX) - 1) == 0;
