@@ -85,7 +85,8 @@ bool account_render(struct json_writer *writer, struct reader *reader);
 bool user_render(struct json_writer *writer, struct reader *reader);
 bool rule_render(struct json_writer *writer, struct reader *reader);
 
-/* Copy what render_found wrote: the members of one object, or an array of objects. Likewise. */
+/* Copy what render_found wrote: the members of one object, or an array of objects. False if the
+ * bytes are damaged. */
 bool found_copy(struct json_writer *writer, struct reader *reader);
 bool found_array_copy(struct json_writer *writer, const char *key, uint32_t count,
                       struct reader *reader);

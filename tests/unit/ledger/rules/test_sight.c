@@ -151,6 +151,29 @@ static void nobody_is_called_as_a_node_is(void **state)
     assert_int_equal(do_it(make_user("node:3", ROLE_READ, NULL)), CODE_ALREADY_EXISTS);
 }
 
+static void hidden_amounts_hide_their_currency(void **state)
+{
+    (void)state;
+    static const enum code codes[] = {CODE_OVERFLOW, CODE_LIMIT_EXCEEDED};
+    static struct payment_shown shown;
+    const struct user payee = {.id = "ann",
+                               .id_size = 3,
+                               .role = ROLE_READ,
+                               .patterns_count = 1,
+                               .pattern_sizes = {5},
+                               .patterns = {"alice"}};
+    for (size_t i = 0; i < ARRAY_COUNT(codes); i++) {
+        shown.payment.legs_count = 1;
+        shown.payment.legs[0] =
+            (struct leg){.debit.text = TEXT("bank"), .credit.text = TEXT("alice")};
+        shown.outcome = (struct outcome){
+            .code = codes[i], .available = 1, .needed = 2, .currency = TEXT("EUR")};
+        sight_veil_payment(&payee, SIGHT_WHOLE, &shown);
+        assert_true(shown.outcome.available == 0 && shown.outcome.needed == 0);
+        assert_int_equal(shown.outcome.currency.size, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +183,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(old_states_are_read_with_the_rights_of_now, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(no_cursor_of_ids_names_anothers_payment, set_up, tear_down),
+        cmocka_unit_test(hidden_amounts_hide_their_currency),
         cmocka_unit_test_setup_teardown(nobody_is_called_as_a_node_is, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
