@@ -81,6 +81,7 @@ struct cluster_status {
     bool ready;      /* may serve: a leader is known, the ledger is not far behind */
     char ready_reason[96];
     bool members_pending; /* the members shown are not yet committed, and may be undone */
+    bool members_stale;   /* the leader may have later members than this node's log has */
     struct cluster_clock clock;
     uint32_t nodes_count;
     struct cluster_node nodes[NODES_MAX];

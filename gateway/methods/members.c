@@ -42,7 +42,7 @@ static bool is_so(const struct cluster_status *status, enum members_want want, u
 
 bool members_are_so(const struct cluster_status *status, const struct members_wish *wish)
 {
-    bool so = wish->want == MEMBERS_LEAD || !status->members_pending;
+    bool so = wish->want == MEMBERS_LEAD || (!status->members_pending && !status->members_stale);
     for (uint32_t i = 0; i < wish->count; i++) {
         so = so && is_so(status, wish->want, wish->nodes[i]);
     }
@@ -151,6 +151,9 @@ enum code members_prepare(const struct gateway_backend *backend, const struct ca
     }
     if (members_are_so(&status, wish)) {
         return CODE_OK;
+    }
+    if (status.members_stale && wish->want != MEMBERS_LEAD) {
+        return CODE_OK; /* the result says that it is not done, so the client asks again */
     }
     const enum code code = judge(&status, wish, failure);
     if (code == CODE_OK) {

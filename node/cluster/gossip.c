@@ -352,6 +352,18 @@ static bool node_ready(struct node *node, uint64_t now_ns, char *reason, size_t 
     return why == NULL;
 }
 
+/* A node that catches up passes through earlier memberships. During a change the leader reports no
+ * index of its members, and any entry that it has applied may hold the last ones. */
+static bool members_are_stale(struct node *node)
+{
+    const struct peer_state *leader = node_peer(node, node->leader);
+    if (leader == NULL) {
+        return false;
+    }
+    const uint64_t index = leader->log.members_index;
+    return consensus_last_index(node->consensus) < (index != 0 ? index : leader->status.index);
+}
+
 void gossip_refresh(struct node *node)
 {
     uint64_t now_ns = clock_monotonic_ns(node->clock);
@@ -364,6 +376,7 @@ void gossip_refresh(struct node *node)
     consensus_members(node->consensus, &members);
     struct cluster_status status = {.node = node->id,
                                     .members_pending = !members.settled,
+                                    .members_stale = members_are_stale(node),
                                     .level = position.level,
                                     .leader = node->leader,
                                     .term = node->term,

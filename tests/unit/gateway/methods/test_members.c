@@ -123,6 +123,20 @@ static void who_knows_no_members_does_not_judge(void **state)
     assert_int_equal(ask(MEMBERS_REMOVE, 2, 3), CODE_NOT_NOW);
 }
 
+/* The node is replaying a replacement, during which only two nodes voted. */
+static void stale_members_neither_reject_nor_start_nor_complete_a_change(void **state)
+{
+    (void)state;
+    cluster.members_stale = true;
+    cluster.nodes[2].votes = false;
+    assert_int_equal(ask(MEMBERS_ADD, 4, 5), CODE_OK);
+    assert_int_equal(ask(MEMBERS_REMOVE, 2, 0), CODE_OK);
+    assert_int_equal(wished.want, MEMBERS_AS_THEY_ARE);
+    assert_false(members_are_so(&cluster, &(struct members_wish){MEMBERS_REMOVE, 2, {3, 4}}));
+    assert_int_equal(ask(MEMBERS_LEAD, 2, 0), CODE_OK);
+    assert_int_equal(wished.want, MEMBERS_LEAD);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -133,6 +147,8 @@ int main(void)
         cmocka_unit_test_setup(an_add_goes_on_while_a_new_member_copies_the_ledger, set_up),
         cmocka_unit_test_setup(who_must_be_up_first_is_named, set_up),
         cmocka_unit_test_setup(who_knows_no_members_does_not_judge, set_up),
+        cmocka_unit_test_setup(stale_members_neither_reject_nor_start_nor_complete_a_change,
+                               set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

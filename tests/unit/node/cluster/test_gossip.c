@@ -47,6 +47,29 @@ static void a_peer_is_shown_as_it_told(void **state)
     assert_int_equal(peer->counters[METRIC_FORWARDS], 8);
 }
 
+static void members_are_stale_until_the_log_has_the_leaders(void **state)
+{
+    struct node_rig *rig = *state;
+    hear(rig);
+    rig->node.leader = 2;
+    struct peer_state *leader = node_peer(&rig->node, 2);
+    const uint64_t last = 5;
+    struct raft_trail *trail = &rig->node.consensus->raft->trail;
+    *trail = (struct raft_trail){.offset = last, .snapshot = {.index = last, .term = 1}};
+    const struct {
+        uint64_t members_index, applied_index;
+        bool stale;
+    } cases[] = {
+        {last + 1, last, true}, {last, last + 9, false}, {0, last + 1, true}, {0, last, false}};
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        leader->log.members_index = cases[i].members_index;
+        leader->status.index = cases[i].applied_index;
+        (void)look(rig, 2);
+        assert_int_equal(status.members_stale, cases[i].stale);
+    }
+    *trail = (struct raft_trail){0};
+}
+
 static void what_is_no_address_is_not_shown(void **state)
 {
     struct node_rig *rig = *state;
@@ -211,6 +234,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_peer_is_shown_as_it_told),
+        TEST(members_are_stale_until_the_log_has_the_leaders),
         TEST(what_is_no_address_is_not_shown),
         TEST(silent_peers_are_not_reachable),
         TEST(the_node_itself_is_always_reachable),
