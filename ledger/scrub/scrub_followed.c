@@ -25,11 +25,11 @@ enum status scrub_follower(struct scrub *scrub, const struct store_row *row)
         status = store_followed(scrub->txn, original, &followed);
     }
     if (status == STATUS_NOT_FOUND) {
-        return scrub_wrong(scrub, row, "its original does not know that it was followed");
+        return scrub_wrong(scrub, row, "its original payment does not show it");
     }
     if (status == STATUS_OK && (original >= decision->seq || followed.newest_seq < decision->seq ||
                                 followed.legs_count != payment->legs_count)) {
-        return scrub_wrong(scrub, row, "its original knows another one that followed it");
+        return scrub_wrong(scrub, row, "its original shows another payment in its place");
     }
     if (status == STATUS_OK && payment->kind == KIND_RAISE &&
         (followed.raise_seq < decision->seq || followed.ends_ns < decision->ends_ns)) {
@@ -139,7 +139,7 @@ enum status scrub_followed(struct scrub *scrub, const struct store_row *row, con
     status = posted_at(scrub, row, followed.newest_seq);
     if (status == STATUS_OK &&
         (!payment_follows(payment) || !uuid_equal(&payment->original, &id))) {
-        return scrub_wrong(scrub, row, "the newest that followed it names another payment");
+        return scrub_wrong(scrub, row, "its newest linked payment has another original");
     }
     return status == STATUS_OK ? followers_count(scrub, row, followed.newest_seq) : status;
 }
@@ -179,7 +179,7 @@ enum status scrub_is_due(struct scrub *scrub, const struct store_row *row, bool 
         scrub_owns(scrub, TABLE_DUE, decision->seq);
     }
     if ((status == STATUS_OK) != due) {
-        return scrub_wrong(scrub, row, "the hold has ended and is due, or neither");
+        return scrub_wrong(scrub, row, "the hold's status disagrees with table due");
     }
     return due ? scrub_due_indexed(scrub, row, ends_ns) : STATUS_OK;
 }

@@ -67,7 +67,7 @@ enum status scrub_in_force(struct scrub *scrub, const struct store_row *row, con
         status = rule_at(scrub, row, in_force->seqs[i], &rule);
         if (status == STATUS_OK &&
             (rule.ended_seq != 0 || !text_equal(key_of_number(&rule.holder), row->key))) {
-            return scrub_wrong(scrub, row, "it lists what has ended, or is another's");
+            return scrub_wrong(scrub, row, "it lists an ended or unrelated mandate or rule");
         }
     }
     return status;
@@ -107,7 +107,7 @@ static enum status change_reached(struct scrub *scrub, const struct store_row *r
         scrub_owns(scrub, TABLE_IN_FORCE, seq);
     }
     return in_force.changed_seq < seq || (rule->seq != seq && rule->ended_seq != seq)
-               ? scrub_wrong(scrub, row, "its mandate or rule does not know of it")
+               ? scrub_wrong(scrub, row, "its mandate or rule lacks this change")
                : STATUS_OK;
 }
 
@@ -141,7 +141,7 @@ static enum status share_reached(struct scrub *scrub, const struct store_row *ro
         scrub_owns(scrub, TABLE_COUNTERS, decision->seq);
     }
     return counter.changed_seq < decision->seq || counter.resets_ns <= decision->time_ns
-               ? scrub_wrong(scrub, row, "a counter that it moved is behind it")
+               ? scrub_wrong(scrub, row, "a limit's counter lacks this payment")
                : STATUS_OK;
 }
 

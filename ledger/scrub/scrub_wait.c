@@ -13,13 +13,13 @@ enum status scrub_wait(struct scrub *scrub, const struct store_row *row)
     struct followed followed;
     assert(payment_waited(wait->status));
     enum status status = store_followed(scrub->txn, wait->first_seq, &followed);
-    status = scrub_referred(scrub, row, status, "nothing says how its wait stands");
+    status = scrub_referred(scrub, row, status, "its approval state is missing");
     if (status != STATUS_OK) {
         return status;
     }
     if (!payment_waited(followed.status) || followed.newest_seq < decision->seq ||
         (wait->status != PAYMENT_PENDING && followed.newest_seq != decision->seq)) {
-        return scrub_wrong(scrub, row, "its wait stands at another step");
+        return scrub_wrong(scrub, row, "its approval state does not match this record");
     }
     if (decision->seq != wait->first_seq) {
         return STATUS_OK;
@@ -35,6 +35,6 @@ enum status scrub_wait_row(struct scrub *scrub, const struct store_row *row, uin
     const enum status status = scrub_payment_at(scrub, row, followed->newest_seq);
     return status == STATUS_OK && (wait->status != followed->status || wait->first_seq != seq ||
                                    scrub->command.payment.legs_count != followed->legs_count)
-               ? scrub_wrong(scrub, row, "the newest step of the payment says something else")
+               ? scrub_wrong(scrub, row, "it disagrees with the newest approval record")
                : status;
 }

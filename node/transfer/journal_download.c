@@ -136,7 +136,10 @@ static enum download_result mismatch(struct download *download, uint32_t peer)
 {
     const bool was_resumed = download->request.seq > download->base.seq;
     if (was_resumed && (!download->was_restarted || download->base.seq == 0)) {
-        log_warn(PART, "the journal of node %u does not continue the download: deleting it", peer);
+        log_warn(
+            PART,
+            "the journal of node %u does not continue the download: starting the download again",
+            peer);
         download->was_restarted = true;
         start_over(download, download->base);
         return DOWNLOAD_AGAIN;
