@@ -137,8 +137,10 @@ enum code members_prepare(const struct gateway_backend *backend, const struct ca
     const struct members_wish *wish = &call->rpc.members;
     struct cluster_status status = {.leader = 0};
     backend->status(backend->data, &status);
-    /* To a node that has just joined everybody would seem removed. */
-    if (votes_after(&status, &(struct members_wish){.want = MEMBERS_AS_THEY_ARE}) == 0) {
+    /* To a node that has just joined everybody would seem removed. One that is removed while it
+     * joins never catches up. */
+    if (votes_after(&status, &(struct members_wish){.want = MEMBERS_AS_THEY_ARE}) == 0 ||
+        (status.members_stale && !is_so(&status, MEMBERS_ADD, status.node))) {
         failure_set(failure, CODE_NOT_NOW, NULL,
                     "this node does not know the membership yet: try another node");
         return CODE_NOT_NOW;

@@ -361,7 +361,7 @@ static bool members_are_stale(struct node *node)
         return false;
     }
     const uint64_t index = leader->log.members_index;
-    return consensus_last_index(node->consensus) < (index != 0 ? index : leader->status.index);
+    return consensus_last_stored(node->consensus) < (index != 0 ? index : leader->status.index);
 }
 
 void gossip_refresh(struct node *node)

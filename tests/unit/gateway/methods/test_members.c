@@ -128,6 +128,9 @@ static void stale_members_neither_reject_nor_start_nor_complete_a_change(void **
 {
     (void)state;
     cluster.members_stale = true;
+    cluster.node = 4;
+    assert_int_equal(ask(MEMBERS_ADD, 4, 5), CODE_NOT_NOW);
+    cluster.node = 2;
     cluster.nodes[2].votes = false;
     assert_int_equal(ask(MEMBERS_ADD, 4, 5), CODE_OK);
     assert_int_equal(ask(MEMBERS_REMOVE, 2, 0), CODE_OK);

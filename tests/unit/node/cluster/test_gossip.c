@@ -54,8 +54,7 @@ static void members_are_stale_until_the_log_has_the_leaders(void **state)
     rig->node.leader = 2;
     struct peer_state *leader = node_peer(&rig->node, 2);
     const uint64_t last = 5;
-    struct raft_trail *trail = &rig->node.consensus->raft->trail;
-    *trail = (struct raft_trail){.offset = last, .snapshot = {.index = last, .term = 1}};
+    rig->node.consensus->raft->last_stored = last;
     const struct {
         uint64_t members_index, applied_index;
         bool stale;
@@ -67,7 +66,7 @@ static void members_are_stale_until_the_log_has_the_leaders(void **state)
         (void)look(rig, 2);
         assert_int_equal(status.members_stale, cases[i].stale);
     }
-    *trail = (struct raft_trail){0};
+    rig->node.consensus->raft->last_stored = 0;
 }
 
 static void what_is_no_address_is_not_shown(void **state)
