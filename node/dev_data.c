@@ -3,8 +3,8 @@
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
-#include "node/tools/backup.h"
-#include "node/tools/backup_files.h"
+#include "node/tools/backup/backup.h"
+#include "node/tools/backup/backup_files.h"
 
 #include <errno.h>
 #include <signal.h>

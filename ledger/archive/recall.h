@@ -1,7 +1,7 @@
 /*
  * What was asked for at a seq, as a client would ask for it again: with names in the place of
  * numbers, and the currency of each leg also where it was left out. Old disks give back what a
- * cluster has lost so (node/tools/missing.h), where a name may be another account by now.
+ * cluster has lost so (node/tools/missing/missing.h), where a name may be another account by now.
  */
 #ifndef LEDGER_RECALL_H
 #define LEDGER_RECALL_H

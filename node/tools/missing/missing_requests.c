@@ -3,18 +3,18 @@
  * cluster may have got some of them again does no harm: ids make them safe.
  *
  * What was refused comes back as refused: tried now it might succeed. Payments that came together
- * are one request, of which all are posted or none. Holds: node/tools/missing_holds.c. What seems
- * to have been paid again under another id: node/tools/missing_since.c. Freezes, limits and rules
- * that are in the way: node/tools/missing_obstacles.c.
+ * are one request, of which all are posted or none. Holds: node/tools/missing/missing_holds.c. What
+ * seems to have been paid again under another id: node/tools/missing/missing_since.c. Freezes,
+ * limits and rules that are in the way: node/tools/missing/missing_obstacles.c.
  */
-#include "node/tools/missing_internal.h"
+#include "node/tools/missing/missing_internal.h"
 
 #include "base/check.h"
 #include "gateway/methods/params.h"
 #include "ledger/model/extras.h"
-#include "node/tools/missing_holds.h"
-#include "node/tools/missing_obstacles.h"
-#include "node/tools/missing_since.h"
+#include "node/tools/missing/missing_holds.h"
+#include "node/tools/missing/missing_obstacles.h"
+#include "node/tools/missing/missing_since.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,7 +6,7 @@
  * The file of the ledger lags behind what the cluster has acknowledged. The backup therefore passes
  * a read barrier first, and waits until the file has reached the seq of that barrier.
  */
-#include "node/tools/backup.h"
+#include "node/tools/backup/backup.h"
 
 #include "base/check.h"
 #include "base/system/clock.h"
@@ -14,7 +14,7 @@
 #include "ledger/archive/archive.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/identity.h"
-#include "node/tools/backup_files.h"
+#include "node/tools/backup/backup_files.h"
 #include "node/tools/backup_process.h"
 #include "node/tools/live_ledger.h"
 #include "node/tools/survivor.h"

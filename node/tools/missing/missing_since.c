@@ -7,7 +7,7 @@
  * a file of payments, of which a line was refused and paid with a further attempt, is sent again.
  * Otherwise the same accounts and the same amount are a hint for people.
  */
-#include "node/tools/missing_since.h"
+#include "node/tools/missing/missing_since.h"
 
 #include "base/check.h"
 

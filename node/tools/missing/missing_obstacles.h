@@ -6,7 +6,7 @@
 #ifndef NODE_MISSING_OBSTACLES_H
 #define NODE_MISSING_OBSTACLES_H
 
-#include "node/tools/missing_since.h"
+#include "node/tools/missing/missing_since.h"
 
 struct obstacles;
 

@@ -3,7 +3,7 @@
 #define NODE_IMPORT_EXPECT_H
 
 #include "ledger/model/view.h"
-#include "node/tools/import_input.h"
+#include "node/tools/import/import_input.h"
 
 struct expected {
     struct input input;

@@ -2,16 +2,16 @@
  * Each line is one log entry of the real ledger. The ledger and the backup grow in a directory
  * beside the target, which gets its name only when all is durable.
  */
-#include "node/tools/import.h"
+#include "node/tools/import/import.h"
 
 #include "base/check.h"
 #include "base/system/clock.h"
 #include "ledger/archive/replay.h"
 #include "ledger/model/level.h"
 #include "node/datadir/directory.h"
-#include "node/tools/backup_files.h"
-#include "node/tools/import_expect.h"
-#include "node/tools/import_parse.h"
+#include "node/tools/backup/backup_files.h"
+#include "node/tools/import/import_expect.h"
+#include "node/tools/import/import_parse.h"
 
 #include <errno.h>
 #include <fcntl.h>

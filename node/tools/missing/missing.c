@@ -2,12 +2,12 @@
  * payledgerd missing: opens an old ledger, compares it with the cluster, and says how much there is
  * to bring back. missing_cluster.c finds where they part, missing_requests.c writes what is behind.
  */
-#include "node/tools/missing.h"
+#include "node/tools/missing/missing.h"
 
 #include "base/check.h"
 #include "node/datadir/directory.h"
 #include "node/tools/backup_process.h"
-#include "node/tools/missing_internal.h"
+#include "node/tools/missing/missing_internal.h"
 #include "node/tools/survivor.h"
 
 #include <stdio.h>

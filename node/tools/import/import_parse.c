@@ -3,7 +3,7 @@
  * over before each read, so it holds at most one long line and the lines of one read, and no line
  * waits for later input.
  */
-#include "node/tools/import_parse.h"
+#include "node/tools/import/import_parse.h"
 
 #include "base/check.h"
 #include "base/queue.h"

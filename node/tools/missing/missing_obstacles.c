@@ -3,7 +3,7 @@
  * than its payments had. A rule can be in the way without any change, because it counts the
  * payments of many days on the day they come back.
  */
-#include "node/tools/missing_obstacles.h"
+#include "node/tools/missing/missing_obstacles.h"
 
 #include "base/system/clock.h"
 #include "ledger/model/rule.h"

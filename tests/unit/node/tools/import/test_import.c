@@ -1,9 +1,9 @@
 /* A random history that the model accepts is imported, and its backup has the model's accounts. */
-#include "node/tools/import.h"
+#include "node/tools/import/import.h"
 
 #include "gateway/methods/params.h"
 #include "ledger/archive/replay.h"
-#include "node/tools/backup_files.h"
+#include "node/tools/backup/backup_files.h"
 #include "tests/support/check.h"
 #include "tests/support/model_world.h"
 

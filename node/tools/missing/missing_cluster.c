@@ -2,7 +2,7 @@
  * Where do an old ledger and the cluster part? Up to there they have the same records, so a few
  * questions find it (log matching).
  */
-#include "node/tools/missing_internal.h"
+#include "node/tools/missing/missing_internal.h"
 
 #include "base/check.h"
 

@@ -9,8 +9,8 @@
 #include "node/datadir/convert.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
-#include "node/tools/backup.h"
-#include "node/tools/backup_files.h"
+#include "node/tools/backup/backup.h"
+#include "node/tools/backup/backup_files.h"
 #include "node/tools/check.h"
 #include "node/tools/survivor.h"
 

@@ -1,10 +1,10 @@
-/* How payments that hold money come back from an old ledger (node/tools/missing.c). */
+/* How payments that hold money come back from an old ledger (node/tools/missing/missing.c). */
 #ifndef NODE_MISSING_HOLDS_H
 #define NODE_MISSING_HOLDS_H
 
 #include "ledger/ledger.h"
 #include "ledger/model/command.h"
-#include "node/tools/missing_internal.h"
+#include "node/tools/missing/missing_internal.h"
 
 enum comes_back {
     BACK_AS_ASKED,

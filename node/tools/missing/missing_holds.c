@@ -7,7 +7,7 @@
  * What ends a hold that the cluster still has comes back as it was asked for, unless the
  * hold has expired there in the meantime: a capture would then be rejected, and its money lost.
  */
-#include "node/tools/missing_holds.h"
+#include "node/tools/missing/missing_holds.h"
 
 #include "base/check.h"
 #include "ledger/archive/recall.h"

@@ -5,7 +5,7 @@
 #ifndef NODE_MISSING_SINCE_H
 #define NODE_MISSING_SINCE_H
 
-#include "node/tools/missing_internal.h"
+#include "node/tools/missing/missing_internal.h"
 
 struct since {
     struct missing *missing;

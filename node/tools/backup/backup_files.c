@@ -1,5 +1,5 @@
 /* Finds, reads and writes the files of a backup. */
-#include "node/tools/backup_files.h"
+#include "node/tools/backup/backup_files.h"
 
 #include "base/check.h"
 #include "node/datadir/directory.h"

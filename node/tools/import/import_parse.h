@@ -4,7 +4,7 @@
 
 #include "base/list.h"
 #include "ledger/model/command.h"
-#include "node/tools/import_input.h"
+#include "node/tools/import/import_input.h"
 
 struct parsed_line {
     uint64_t number;

@@ -1,5 +1,5 @@
 /* Reads the files of an import line by line. */
-#include "node/tools/import_input.h"
+#include "node/tools/import/import_input.h"
 
 #include <errno.h>
 #include <fcntl.h>

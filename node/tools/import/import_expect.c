@@ -1,5 +1,5 @@
 /* Reads the expected balances before an import, and compares them with the ledger after it. */
-#include "node/tools/import_expect.h"
+#include "node/tools/import/import_expect.h"
 
 #include "base/text/amount.h"
 #include "ledger/model/state.h"
