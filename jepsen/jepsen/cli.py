@@ -10,13 +10,14 @@ import time
 from . import doctor as doctors, matrix as matrices, mutants as mutant_files
 from . import nemesis, paths, report as reports
 from . import runner, sandbox, store
+from .walk import batch as walks
 from .workloads import ALL as WORKLOADS
 
 
 def main(arguments):
     options = _parser().parse_args(arguments)
     commands = {"doctor": doctor, "test": test, "matrix": matrix, "mutants": mutants,
-                "check": check, "soak": soak}
+                "check": check, "soak": soak, "walk": walk}
     if options.command != "check":  # it needs no namespaces
         if not sandbox.inside():
             return sandbox.enter(arguments)
@@ -65,6 +66,14 @@ def _parser():
     soak_parser = commands.add_parser("soak", help="random cells until the time is over")
     soak_parser.add_argument("--budget", default="150m")
     _common(soak_parser)
+    walk_parser = commands.add_parser("walk", help="random walks through the fault model")
+    walk_parser.add_argument("--seed", type=int, help="of the first walk; the others count up")
+    walk_parser.add_argument("--walks", type=int, default=1)
+    walk_parser.add_argument("--fixed", action="store_true", help="the seeds in walk-seeds.txt")
+    walk_parser.add_argument("--jobs", type=int, default=8, help="walks at once")
+    walk_parser.add_argument("--stop-at", nargs="?", const="", metavar="KIND",
+                             help="start no more walks after a failure, or one of this kind")
+    walk_parser.add_argument("--build", default=paths.BUILD, help="directory of the binaries")
     return parser
 
 
@@ -150,6 +159,13 @@ def soak(options):
     say(command)
     course = matrices.Course(options, command, say)
     return close_many(course.run(matrices.soak_cells(seed)))
+
+
+def walk(options):
+    check_binaries(options.build)
+    first = seed_of(options)
+    seeds = walks.fixed_seeds() if options.fixed else list(range(first, first + options.walks))
+    return close(walks.run(seeds, options.jobs, options.build, options.stop_at, say))
 
 
 def mutants(options):

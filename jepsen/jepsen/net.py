@@ -73,6 +73,12 @@ class Network:
         self.cuts.add((source, target))
         self._set(source, target)
 
+    def set_cuts(self, cuts):
+        """Cuts exactly these links. One that stays cut lets no packet through meanwhile."""
+        changed, self.cuts = self.cuts ^ cuts, cuts
+        for source, target in changed:
+            self._set(source, target)
+
     def mend_cuts(self):
         self._renew(self.cuts)
 

@@ -20,6 +20,8 @@ SCRATCH_ENV = "JEPSEN_SCRATCH"
 LEFTOVER_WAIT_S = 5
 INTERRUPTED_WAIT_S = 10  # for an orderly end
 PREFIX = "payledger-jepsen-"
+UNSHARE = ("setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--fork",
+           "--kill-child", "--mount-proc", "--propagation", "private")
 
 
 def inside():
@@ -54,9 +56,7 @@ def enter(arguments):
     links = set(os.listdir("/sys/class/net"))
     if not told:
         child = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--fork",
-             "--kill-child", "--mount-proc", "--propagation", "private",
-             "/usr/bin/python3", paths.RUN, *arguments],
+            [*UNSHARE, "/usr/bin/python3", paths.RUN, *arguments],
             env={**os.environ, SCRATCH_ENV: directory, "PYTHONDONTWRITEBYTECODE": "1"})
         if told:
             child.kill()

@@ -11,7 +11,7 @@ from . import paths
 
 KEPT = 100
 YOUNG_S = 3600
-STAMP = "[0-9]" * 8 + "T*Z"
+STAMP = "[0-9]" * 8 + "T*Z*"
 
 
 def valid(directory):

@@ -1,0 +1,1 @@
+"""The random walk through the fault model. jepsen/README.md describes it."""

@@ -1,0 +1,63 @@
+"""One walk, as the first process of its own namespaces: SEED PROGRAMS STORE. It prints JSON."""
+
+import asyncio
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from . import plan
+from .backups import Backups
+from .checks import Failure
+from .ending import Ending
+from .events import Events
+from .payer import Payer
+from .world import World
+
+SCRATCH = Path("/run/walk")
+
+
+async def walk(world: World) -> None:
+    world.note(str(world.plan))
+    await asyncio.gather(*(node.require("format") for node in world.nodes))
+    payer = Payer(world)
+    payer.quiet = True
+    backups = Backups(world, payer)
+
+    async def steps() -> None:
+        await payer.open_accounts()
+        events = Events(world, payer, backups)
+        for _ in range(plan.STEPS):
+            await events.step()
+        await Ending(world, payer, backups).run()
+    jobs = (world.watch(), world.watch_repairs(), payer.keep_paying(), backups.serve(), steps())
+    done, _ = await asyncio.wait([asyncio.create_task(job) for job in jobs],
+                                 return_when=asyncio.FIRST_COMPLETED)
+    for task in done:
+        task.result()
+
+
+def main(seed: str, programs: str, store: str) -> None:
+    if os.getpid() != 1:
+        sys.exit("use jepsen/run walk")
+    subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)
+    SCRATCH.mkdir()
+    world = World(plan.draw(int(seed)), SCRATCH, Path(store), Path(programs))
+    reason = None
+    try:
+        asyncio.run(walk(world))
+    except Failure as failure:
+        reason = str(failure)
+        world.note(f"FAILED: {reason}")
+    for node in world.nodes:
+        node.kill()
+    for node in world.nodes:
+        node.reap()
+    world.network.switch.close()
+    if reason:
+        subprocess.run(["cp", "-a", "--sparse=always", SCRATCH, world.store / "data"], check=False)
+    print(json.dumps({"reason": reason, "counts": world.counts, "cpu_s": sum(os.times()[:4])}))
+
+
+main(*sys.argv[1:])

@@ -1,0 +1,91 @@
+"""The verdicts of a walk, as pure functions of what it recorded."""
+
+import collections
+import dataclasses
+import math
+import uuid
+from typing import Any
+
+LIMITED, LIMIT = "limited", 1  # an account, and how many open holds its rule allows
+
+
+class Failure(Exception):
+    def __init__(self, kind: str, text: str) -> None:
+        super().__init__(f"{kind}: {text}")
+        self.kind = kind
+
+
+@dataclasses.dataclass
+class Ack:
+    """A response that says that a payment took effect."""
+    id: str
+    seq: int
+    term: int
+    time: float
+    conditional: bool = False  # whether stored rows could make the ledger refuse it
+
+
+@dataclasses.dataclass
+class Fault:
+    """The time in which a node is faulty."""
+    node: int
+    kind: str  # stale-ledger, corrupt-ledger, corrupt-log, dropped-writes or lost-disk
+    begin: float
+    end: float = math.inf
+    dropped: bytes = b""  # the log writes that the node lost
+    abandoned: set[int] = dataclasses.field(default_factory=set)  # absent when its wait ended
+    inode: int = 0  # of the damaged ledger
+    sound_at_seq: int | None = None  # where it first looked repaired
+    lost_vote: bool = False  # it has to become a new member
+
+    @property
+    def in_ledger(self) -> bool:
+        return self.kind.endswith("-ledger")
+
+
+def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bool) -> str | None:
+    """Which of the two exceptions to safety covers the loss of this payment."""
+    for fault in faults:
+        if fault.abandoned and uuid.UUID(ack.id).bytes in fault.dropped:
+            return "expired wait"
+        if fault.in_ledger and not confirmed and ack.conditional \
+                and leaders.get(ack.term) == fault.node and fault.begin <= ack.time <= fault.end:
+            return "faulty leader's response"
+    return None
+
+
+def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
+           leaders: dict[int, int], confirmed: bool) -> list[str]:
+    """Compares the posted payments with the responses. Returns the excused losses."""
+    for field in ("id", "reference", "release"):
+        counts = collections.Counter(event[field] for event in events if event.get(field))
+        for value, count in counts.items():
+            if count > 1:
+                raise Failure("paid-twice", f"{count} payments have the {field} {value}")
+    held = 0
+    for event in events:
+        held += (event["type"] == "payment.held") - (event["type"] == "payment.released")
+        if held > LIMIT:
+            raise Failure("limit-broken", f"payment {event['id']} exceeds the rule's limit")
+    # A retry can pay a lost payment again, but not in the same place.
+    posted = {(event["id"], event["seq"], event["term"]) for event in events}
+    excused = []
+    for ack in acks:
+        if (ack.id, ack.seq, ack.term) not in posted:
+            reason = excuse(ack, faults, leaders, confirmed)
+            if not reason:
+                raise Failure("lost-payment", f"{ack.id} was acknowledged at {ack.time:.2f} s with "
+                              f"seq {ack.seq} in term {ack.term}, and is not in the history there")
+            excused.append(reason)
+    return excused
+
+
+def may_wait(problem: str, nodes: int, faults: list[Fault], old_nodes: int) -> bool:
+    """Whether a quorum may wait for one absent node, given the faults that are not repaired."""
+    quorum = nodes // 2 + 1
+    sound = nodes - 1 - len(faults)
+    if problem == "digest_differs":
+        return sound < quorum and any(fault.in_ledger for fault in faults)
+    # An older release does not enter a new term on request, so its report may not count.
+    reports = nodes - 1 - sum(fault.lost_vote for fault in faults) - old_nodes
+    return problem == "vote_withheld" and reports < min(nodes, nodes - quorum + 2)

@@ -1,0 +1,162 @@
+"""One node's machine: its disk, boot id, clock, process and log."""
+
+import asyncio
+import contextlib
+import ctypes
+import json
+import os
+import signal
+import subprocess
+import uuid
+from collections.abc import Iterator
+from pathlib import Path
+from typing import IO, Any
+
+from .. import net
+from ..clock import Clock
+from .checks import Failure
+
+PEER_PORT, CLIENT_PORT = 7100, 7200
+DISK_BYTES = 512 << 20
+CALL_S = 2.0
+COMMAND_S = 120
+POLL_S = 0.05
+CLONE_NEWNS, MS_REMOUNT, MS_BIND = 0x20000, 32, 4096
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+Json = dict[str, Any]
+
+
+def _checked(result: int) -> None:
+    if result != 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+
+
+class Machine:
+    def __init__(self, number: int, store: Path, program: Path, config: Path, clock: bool) -> None:
+        self.number, self.program, self.config = number, program, config
+        self.disk = config.parent / f"n{number}"
+        self.data = self.disk / "data"
+        self.raft = self.data / "raft"
+        self.ledger = self.data / "ledger" / "data.mdb"
+        self.boot_id = config.parent / f"boot{number}"
+        self.clock = Clock(config.parent / f"clock{number}") if clock else None
+        self.process: subprocess.Popen[bytes] | None = None
+        self.stopping = False
+        self.paused = False
+        self.start_at = 0.0  # the earliest time for the next start
+        self.log = (store / f"n{number}.log").open("ab", buffering=0)
+        self._reader = (store / f"n{number}.log").open("rb", buffering=0)
+        self._unread = b""
+        self.last_line = ""
+        self.disk.mkdir()
+        self._mount(0, DISK_BYTES)
+        self.reboot()
+
+    def __repr__(self) -> str:
+        return f"n{self.number}"
+
+    def _mount(self, flags: int, size: int) -> None:
+        _checked(LIBC.mount(b"tmpfs", bytes(self.disk), b"tmpfs", flags, b"size=%d" % size))
+
+    def limit_disk(self, free: int | None) -> None:
+        """Leaves so many bytes free, or plenty."""
+        with self.frozen():
+            disk = os.statvfs(self.disk)
+            used = (disk.f_blocks - disk.f_bfree) * disk.f_frsize
+            self._mount(MS_REMOUNT, DISK_BYTES if free is None else used + free)
+
+    def reboot(self) -> None:
+        self.boot_id.write_text(f"{uuid.uuid4()}\n")
+
+    def _enter(self) -> None:
+        _checked(LIBC.setns(os.open(f"/run/netns/{self}", os.O_RDONLY), net.CLONE_NEWNET))
+        _checked(LIBC.unshare(CLONE_NEWNS))
+        _checked(LIBC.mount(bytes(self.boot_id), b"/proc/sys/kernel/random/boot_id", None,
+                            MS_BIND, None))
+
+    def _spawn(self, output: IO[bytes] | int, *arguments: object) -> "subprocess.Popen[bytes]":
+        environment = dict(os.environ)
+        if self.clock:
+            preload, variables = self.clock.environment()
+            environment.update(variables, LD_PRELOAD=preload)
+        return subprocess.Popen([self.program, *map(str, arguments), "--node", str(self.number)],
+                                stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
+                                env=environment, preexec_fn=self._enter)
+
+    def start(self) -> None:
+        self.process = self._spawn(self.log, "start", "--config", self.config)
+        self.stopping = self.paused = False
+
+    async def command(self, verb: str, *more: object,
+                      config: Path | None = None) -> tuple[int, str]:
+        """Runs payledgerd beside the node. Returns its exit status and output."""
+        process = self._spawn(subprocess.PIPE, verb, "--config", config or self.config, *more)
+        for _ in range(int(COMMAND_S / POLL_S)):
+            await asyncio.sleep(POLL_S)
+            if process.poll() is not None:
+                return process.returncode, process.communicate()[0].decode(errors="replace").strip()
+        process.kill()
+        raise Failure("hung-command", f"{verb} on {self} did not end within {COMMAND_S} s")
+
+    async def require(self, verb: str, *more: object, config: Path | None = None) -> str:
+        status, output = await self.command(verb, *more, config=config)
+        if status != 0:
+            raise Failure(f"{verb}-failed", f"on {self}, with status {status}: {output}")
+        return output
+
+    def kill(self) -> None:
+        """The process does nothing more, but `reap` must follow before its files are touched."""
+        if self.process:
+            self.process.kill()
+
+    def reap(self) -> None:
+        if self.process:
+            self.process.wait()
+            self.process = None
+
+    def stop(self) -> None:
+        if self.process and not self.stopping:
+            self.stopping = True
+            self.process.terminate()
+
+    def pause(self, paused: bool) -> None:
+        if self.process and paused != self.paused:
+            self.paused = paused
+            self.process.send_signal(signal.SIGSTOP if paused else signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def frozen(self) -> Iterator[None]:
+        """Keeps the node from writing for a moment."""
+        was_paused = self.paused
+        self.pause(True)
+        if self.process and self.process.returncode is None:
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        try:
+            yield
+        finally:
+            self.pause(was_paused)
+
+    def new_lines(self) -> list[str]:
+        *whole, self._unread = (self._unread + self._reader.read()).split(b"\n")
+        lines = [line.decode(errors="replace") for line in whole]
+        self.last_line = lines[-1] if lines else self.last_line
+        return lines
+
+    async def call(self, method: str, params: Json | None = None, seconds: float = CALL_S) -> Json:
+        """The JSON-RPC response, or {} if none came."""
+        body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params or {}})
+        host = net.address(self.number)
+        try:
+            async with asyncio.timeout(seconds):
+                reader, writer = await asyncio.open_connection(host, CLIENT_PORT)
+                with contextlib.closing(writer):
+                    writer.write(f"POST /v1 HTTP/1.1\r\nHost: {host}:{CLIENT_PORT}\r\n"
+                                 "Connection: close\r\nContent-Type: application/json\r\n"
+                                 f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
+                    return dict(json.loads((await reader.read()).partition(b"\r\n\r\n")[2]))
+        except (OSError, ValueError):
+            return {}
+
+    async def result(self, method: str, params: Json | None = None) -> Json:
+        return dict((await self.call(method, params)).get("result", {}))

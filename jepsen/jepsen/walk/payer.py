@@ -1,0 +1,79 @@
+"""The clients of a walk. Some payments must be refused, so that a stale row changes a decision."""
+
+import asyncio
+import random
+import uuid
+
+from .checks import LIMIT, LIMITED, Ack, Failure
+from .machine import Json, Machine
+from .world import World
+
+PAUSE_S = 0.3
+PAY_S = 1.0
+HOLD_S = 86400  # longer than any clock is wrong
+KINDS = ("plain", "plain", "order", "same-order", "retry", "hold", "release")
+
+
+class Payer:
+    def __init__(self, world: World) -> None:
+        self.world = world
+        self.rng = random.Random(f"payments {world.plan.seed}")
+        self.acks: list[Ack] = []
+        self.posted: dict[str, Json] = {}  # the last acknowledged request of each kind
+        self.quiet = False  # while an event sends its own payments
+
+    async def open_accounts(self) -> None:
+        requests: list[tuple[str, Json]] = [("currency.create", {"code": "EUR", "scale": 2})]
+        requests += [("account.open", {"id": name, "currency": "EUR", "overdraft": "unlimited"})
+                     for name in ("bank", "shop", LIMITED)]
+        requests += [("rule.create", {"id": "limit", "debit": LIMITED, "currency": "EUR",
+                                      "max": str(LIMIT), "per": "total", "restores": True})]
+        for method, params in requests:
+            if not await self.world.until(lambda: self.world.leader().result(method, params)):
+                raise Failure("no-start", f"{await self.world.leader().call(method, params)}")
+        for kind in ("plain", "order", "hold", "release"):
+            params = self._request(kind)
+            if not await self.world.until(lambda: self._send(kind, params, self.world.leader())):
+                raise Failure("no-start", f"the first payment of the kind {kind} was not posted")
+
+    def _request(self, kind: str) -> Json:
+        fresh = {"id": str(uuid.UUID(int=self.rng.getrandbits(128), version=4))}
+        if kind == "retry":
+            return self.posted["plain"]
+        if kind == "same-order":
+            return self.posted["order"] | fresh
+        if kind == "release":
+            return fresh | {"release": self.posted["hold"]["id"]}
+        fresh |= {"debit": "bank", "credit": "shop", "amount": "1"}
+        if kind == "hold":
+            return fresh | {"debit": LIMITED, "hold_seconds": HOLD_S}
+        return fresh | ({"reference": f"order {fresh['id'][:13]}"} if kind == "order" else {})
+
+    async def _send(self, kind: str, params: Json, node: Machine) -> Ack | None:
+        reply = await node.call("payment.create", params, PAY_S)
+        result = reply.get("result")
+        outcome = f"seq {result['seq']} term {result['term']}" if result else \
+            reply.get("error", {}).get("data", {}).get("code", "no response")
+        self.world.note(f"    pay {kind} {params['id']} at {node}: {outcome}")
+        if not result:
+            return None
+        self.posted[kind] = params
+        self.acks.append(Ack(params["id"], result["seq"], result["term"], self.world.now(),
+                             conditional=kind not in ("plain", "order")))
+        return self.acks[-1]
+
+    async def pay(self, kind: str = "plain", node: Machine | None = None) -> Ack | None:
+        """One attempt, by default at the leader."""
+        world = self.world
+        if kind == "hold-or-release":
+            return await self.pay("release") or await self.pay("hold")
+        node = node or (world.leader() if world.leader() in world.present() else
+                        self.rng.choice(world.present() or world.nodes))
+        return await self._send(kind, self._request(kind), node)
+
+    async def keep_paying(self) -> None:
+        while True:
+            await asyncio.sleep(PAUSE_S)
+            nodes = [node for node in self.world.running() if not node.paused]
+            if nodes and not self.quiet:
+                await self.pay(self.rng.choice(KINDS), self.rng.choice(nodes))

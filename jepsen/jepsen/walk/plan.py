@@ -1,0 +1,39 @@
+"""What a seed decides before the first step."""
+
+import dataclasses
+import random
+
+STEPS = 16
+SHORT_WAIT_S = 3
+LONG_WAIT_S = 3600  # outlasts the walk, so that a needless wait is a failure
+
+
+@dataclasses.dataclass
+class Plan:
+    seed: int
+    nodes: int
+    confirm_results: bool
+    old: list[int]  # nodes that begin on the previous release
+    round_trip_ms: int
+    leaves_at: int | None  # the step from which one node stays away
+    peer_wait_s: int
+    snapshot_s: int
+    trailing: int
+    wrong_clocks: list[int]  # the minority whose clocks may be moved
+
+    @property
+    def quorum(self) -> int:
+        return self.nodes // 2 + 1
+
+
+def draw(seed: int) -> Plan:
+    rng = random.Random(seed)
+    nodes = rng.choice((3, 3, 5))
+    numbers = range(1, nodes + 1)
+    return Plan(
+        seed, nodes, confirm_results=rng.random() < 0.5,
+        old=sorted(rng.sample(numbers, rng.randrange(1, nodes))) if rng.random() < 0.2 else [],
+        round_trip_ms=rng.choice((0, 0, 10, 40)),
+        leaves_at=rng.randrange(STEPS // 2, STEPS) if rng.random() < 0.4 else None,
+        peer_wait_s=rng.choice((SHORT_WAIT_S, LONG_WAIT_S)), snapshot_s=rng.choice((1, 1, 2, 5)),
+        trailing=rng.choice((1, 4, 8)), wrong_clocks=rng.sample(numbers, nodes // 2))

@@ -1,0 +1,270 @@
+"""The cluster of a walk: what disturbs it now, which node is faulty, and what the nodes log."""
+
+import asyncio
+import collections
+import dataclasses
+import itertools
+import math
+import re
+import shutil
+import signal
+import subprocess
+import time
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+from typing import TypeVar
+
+from .. import net
+from .checks import Failure, Fault
+from .machine import CLIENT_PORT, PEER_PORT, Machine
+from .plan import Plan
+
+WATCH_S = 0.1
+ASK_S = 0.3
+RESTART_S = 1.0
+RECONNECT_S = 2.0  # a node that was disturbed still counts as unreachable for so long
+PATIENCE_S = 90  # for whatever must happen; the product's longest pause is a minute
+RESTARTED_STATUSES = (74, 75)
+KEEPS_LOST_PAYMENTS = 76
+RECOVERY_MARKERS = ("doubt", "needs-state", "replay", "damaged")
+ABSENCES = ("down", "off", "paused", "cut", "full")
+
+T = TypeVar("T")
+
+
+@dataclasses.dataclass(eq=False)
+class Disturbance:
+    kind: str  # one of ABSENCES, "slow" or "clock"
+    node: Machine
+    until: float  # the step that ends it
+    links: tuple[tuple[int, int], ...] = ()
+    amount: int = 0  # milliseconds of delay or clock offset, or free bytes
+
+
+class World:
+    def __init__(self, plan: Plan, scratch: Path, store: Path, programs: Path) -> None:
+        self.plan, self.scratch, self.store = plan, scratch, store
+        self.begin = time.monotonic()
+        self.steps_log = (store / "steps.log").open("w", buffering=1)
+        self.step = 0
+        self.disturbances: list[Disturbance] = []
+        self.disturbed_at: dict[int, float] = {}
+        self.faults: list[Fault] = []
+        self.leaders: dict[int, int] = {}  # by term
+        self.gone: Machine | None = None
+        self.stranded: list[Machine] = []  # exited with entries that an expired wait gave up
+        self.counts: collections.Counter[str] = collections.Counter()
+        self.network = net.Network(plan.nodes, plan.seed, plan.round_trip_ms)
+        subprocess.run([programs / "payledger", "pki", "init", "--dir", scratch / "pki", "--nodes",
+                        str(plan.nodes)], check=True, capture_output=True)
+        self.release = self._configure(programs / "payledgerd", "cluster.conf")
+        old = self._configure(programs / "payledgerd-old", "old.conf") if plan.old else self.release
+        self.nodes = [Machine(number, store, *(old if number in plan.old else self.release),
+                              number in plan.wrong_clocks) for number in range(1, plan.nodes + 1)]
+
+    def _configure(self, program: Path, name: str) -> tuple[Path, Path]:
+        plan = self.plan
+        knows_wait = b"peer_wait_seconds" in program.read_bytes()
+        (self.scratch / name).write_text("\n".join([
+            'cluster = "walk"', 'data = "n{id}/data"', "workers = 1", "map_mb = 64",
+            "insecure_open = true", "request_timeout_ms = 1500", "disk_reserve_mb = 16",
+            "log_requests = 0", f"confirm_results = {str(plan.confirm_results).lower()}",
+            *(f'node {number} {{ peer = "{net.address(number)}:{PEER_PORT}"  '
+              f'client = "{net.address(number)}:{CLIENT_PORT}" }}'
+              for number in range(1, plan.nodes + 1)),
+            'tls { ca = "pki/ca.pem"  cert = "pki/node{id}.pem"  key = "pki/node{id}.key" }',
+            "raft {", "heartbeat_ms = 60", "election_timeout_ms = 500",
+            f"snapshot_seconds = {plan.snapshot_s}", f"snapshot_trailing = {plan.trailing}",
+            f"peer_wait_seconds = {plan.peer_wait_s}" if knows_wait else "", "}\n"]))
+        return program, self.scratch / name
+
+    def now(self) -> float:
+        return time.monotonic() - self.begin
+
+    def note(self, text: str) -> None:
+        wall = time.time()
+        self.steps_log.write(f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(wall))}."
+                             f"{int(wall % 1 * 1000):03}Z {self.now():6.2f} {text}\n")
+
+    async def until(self, ask: Callable[[], Awaitable[T]], seconds: float = PATIENCE_S,
+                    pause_s: float = ASK_S) -> T:
+        """Asks until the answer is true or the time is over. Returns the last answer."""
+        deadline = self.now() + seconds
+        while not (answer := await ask()) and self.now() < deadline:
+            await asyncio.sleep(pause_s)
+        return answer
+
+    def has(self, node: Machine, *kinds: str) -> bool:
+        return any(one.node is node and one.kind in kinds for one in self.disturbances)
+
+    def running(self) -> list[Machine]:
+        return [node for node in self.nodes if node.process and not node.stopping]
+
+    def present(self) -> list[Machine]:
+        return [node for node in self.running() if not self.has(node, *ABSENCES)]
+
+    def old(self) -> list[Machine]:
+        return [node for node in self.nodes if node.program != self.release[0]]
+
+    def leader(self) -> Machine:
+        """The last known one."""
+        return self.nodes[self.leaders[max(self.leaders)] - 1 if self.leaders else 0]
+
+    def unrepaired(self) -> list[Fault]:
+        return [fault for fault in self.faults if fault.end == math.inf]
+
+    def has_bad_ledger(self, node: Machine) -> bool:
+        return any(fault.node == node.number and fault.in_ledger and
+                   (not node.ledger.exists() or node.ledger.stat().st_ino == fault.inode)
+                   for fault in self.unrepaired())
+
+    def abandoned(self) -> set[int]:
+        return {number for fault in self.faults for number in fault.abandoned}
+
+    def add_fault(self, node: Machine, kind: str, text: str, dropped: bytes = b"") -> None:
+        fault = Fault(node.number, kind, self.now(), dropped=dropped, lost_vote=kind == "lost-disk")
+        fault.inode = node.ledger.stat().st_ino if fault.in_ledger else 0
+        self.faults.append(fault)
+        self.counts[kind] += 1
+        self.note(f"FAULT {node} {kind}: {text}")
+
+    def disturb(self, kind: str, node: Machine, steps: float,
+                links: tuple[tuple[int, int], ...] = (), amount: int = 0) -> Disturbance:
+        one = Disturbance(kind, node, self.step + steps, links, amount)
+        self.disturbances.append(one)
+        self.note(f"{node} {kind} until step {one.until} {links or ''} {amount or ''}".rstrip())
+        self._apply(one)
+        return one
+
+    def end(self, ending: list[Disturbance]) -> None:
+        for one in ending:
+            self.disturbances.remove(one)
+            self.note(f"{one.node} no longer {one.kind}")
+            self._apply(one)
+        self.supervise()
+
+    def _apply(self, changed: Disturbance) -> None:
+        node = changed.node
+        amount = next((one.amount for one in self.disturbances
+                       if one.node is node and one.kind == changed.kind), None)
+        if changed.kind == "paused":
+            node.pause(amount is not None)
+        elif changed.kind == "full":
+            node.limit_disk(amount)
+        elif changed.kind == "clock" and node.clock:
+            node.clock.shift(amount or 0)
+        elif changed.kind == "slow":
+            for link in changed.links:
+                self.network.quality(*link, delay_ms=amount or 0)
+        elif changed.kind in ("cut", "off"):
+            off = {one.node.number for one in self.disturbances if one.kind == "off"}
+            self.network.set_cuts(
+                {link for one in self.disturbances if one.kind == "cut" for link in one.links} |
+                {link for link in itertools.permutations(range(1, self.plan.nodes + 1), 2)
+                 if off & set(link)})
+
+    async def halt(self, node: Machine, clean: bool) -> Disturbance:
+        """Ends the process. The node stays down until the caller ends the disturbance."""
+        held = self.disturb("down", node, math.inf)
+        self.note(f"{node} is {'stopped' if clean else 'killed'}")
+        if clean:
+            node.pause(False)
+            node.stop()
+        else:
+            node.kill()
+            node.reap()
+
+        async def ended() -> bool:
+            return node.process is None
+        if not await self.until(ended, pause_s=WATCH_S):
+            raise Failure("hung-stop", f"{node} still runs {PATIENCE_S} s after SIGTERM")
+        return held
+
+    async def replace(self, node: Machine) -> None:
+        """Gives the node a new, empty disk, as the runbook says."""
+        held = await self.halt(node, clean=False)
+        self.end([one for one in self.disturbances if one.node is node and one.kind == "full"])
+        self.add_fault(node, "lost-disk", "replaced with join")
+        shutil.move(node.data, node.disk / f"lost-{len(self.faults)}")
+        node.reboot()
+        await node.require("join")
+        self.end([held])
+
+    def supervise(self) -> None:
+        """Reads the logs, judges each exit, and starts the nodes that should run."""
+        for node in self.nodes:
+            if not node.process or self.has(node, *ABSENCES, "slow"):
+                self.disturbed_at[node.number] = self.now()
+        for node in self.nodes:
+            status = node.process.poll() if node.process else None
+            for line in node.new_lines():
+                self._read(node, line)
+            if status is not None:
+                node.reap()
+                self._exited(node, status)
+            if not node.process and not self.has(node, "down", "off", "paused") \
+                    and node not in self.stranded and self.now() >= node.start_at:
+                self.note(f"{node} starts")
+                node.start()
+
+    def _read(self, node: Machine, line: str) -> None:
+        own = [fault for fault in self.unrepaired() if fault.node == node.number]
+        bad_ledger = any(fault.in_ledger for fault in own)
+        if found := re.search(r"term=(\d+) leader=([1-9])", line):
+            self.leaders[int(found[1])] = int(found[2])
+        elif "Assertion" in line and not (bad_ledger and "mdb.c" in line):
+            raise Failure("assertion", f"{node}: {line}")
+        elif "differs from the majority's" in line or "ledger's file is corrupt" in line:
+            self.counts["outvoted" if "majority" in line else "corruption found"] += 1
+            if not bad_ledger and node.number not in self.abandoned():
+                raise Failure("sound-node-outvoted", f"{node}: {line}")
+        elif "the transferred ledger is intact" in line:
+            self.counts["state transfer"] += 1
+        elif "rejoin" in line:
+            for fault in own:
+                fault.lost_vote |= not fault.in_ledger
+        elif found := re.search(r"going on without node (\d+)", line):
+            self.counts["ended wait"] += 1
+            absent = {number for number, at in self.disturbed_at.items()
+                      if self.now() - at < RECONNECT_S and number != node.number}
+            if self.has(node, "cut", "slow"):
+                absent.add(int(found[1]))
+            self.note(f"{node} goes on without n{found[1]}; unreachable: {sorted(absent)}")
+            for fault in own:
+                if fault.dropped and int(found[1]) in absent:
+                    fault.abandoned |= absent
+
+    def _exited(self, node: Machine, status: int) -> None:
+        self.note(f"{node} exited with status {status}")
+        if node.stopping and status in (0, -signal.SIGTERM):
+            return
+        if status == KEEPS_LOST_PAYMENTS and node.number in self.abandoned():
+            self.stranded.append(node)
+        elif status in RESTARTED_STATUSES or status < 0 and self.has_bad_ledger(node):
+            node.start_at = self.now() + RESTART_S
+        else:
+            raise Failure("node-exited", f"{node}, with status {status}: {node.last_line}")
+
+    async def watch(self) -> None:
+        while True:
+            self.supervise()
+            await asyncio.sleep(WATCH_S)
+
+    async def watch_repairs(self) -> None:
+        """A node is repaired once it has a sound ledger, votes, and then applies a new record."""
+        while True:
+            await asyncio.sleep(ASK_S)
+            for fault in self.unrepaired():
+                node = self.nodes[fault.node - 1]
+                recovering = self.has_bad_ledger(node) or node not in self.present() or \
+                    any((node.data / name).exists() for name in RECOVERY_MARKERS)
+                status = {} if recovering else await node.result("cluster.status")
+                rows = {row["id"]: row for row in status.get("nodes", ())}
+                if not status.get("ready") or not rows[node.number]["votes"]:
+                    fault.sound_at_seq = None
+                elif fault.sound_at_seq is None:
+                    fault.sound_at_seq = max(row.get("seq") or 0 for row in rows.values())
+                elif rows[node.number]["seq"] > fault.sound_at_seq:
+                    self.supervise()
+                    fault.end = self.now()
+                    self.note(f"{node} is repaired")
