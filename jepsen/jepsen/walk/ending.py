@@ -76,12 +76,15 @@ class Ending:
         for node, status in (await self._statuses()).items():
             if node not in world.old() and any(
                     not problem.get("over") and f"--without {gone.number}" in problem["text"] and
-                    (problem["node"] == node.number or problem["code"] == "digest_differs") and
+                    problem["node"] in (0, node.number) and
                     checks.may_wait(problem["code"], world.plan.nodes, faults, old_nodes)
                     for problem in status.get("problems", ())):
                 world.counts["proceed"] += 1
                 outcome = await node.command("proceed", "--without", gone.number)
                 world.note(f"proceed on {node}: {outcome}")
+                if outcome[0] == 0:
+                    self.proceed_at = world.now() + OPERATOR_S
+                    break
         return False
 
     async def _healed(self) -> bool:

@@ -5,7 +5,7 @@ import random
 
 STEPS = 16
 SHORT_WAIT_S = 3
-LONG_WAIT_S = 3600  # outlasts the walk, so that a needless wait is a failure
+ENDLESS_WAIT = 0  # so that a needless wait is a failure
 
 
 @dataclasses.dataclass
@@ -35,5 +35,5 @@ def draw(seed: int) -> Plan:
         old=sorted(rng.sample(numbers, rng.randrange(1, nodes))) if rng.random() < 0.2 else [],
         round_trip_ms=rng.choice((0, 0, 10, 40)),
         leaves_at=rng.randrange(STEPS // 2, STEPS) if rng.random() < 0.4 else None,
-        peer_wait_s=rng.choice((SHORT_WAIT_S, LONG_WAIT_S)), snapshot_s=rng.choice((1, 1, 2, 5)),
+        peer_wait_s=rng.choice((SHORT_WAIT_S, ENDLESS_WAIT)), snapshot_s=rng.choice((1, 1, 2, 5)),
         trailing=rng.choice((1, 4, 8)), wrong_clocks=rng.sample(numbers, nodes // 2))

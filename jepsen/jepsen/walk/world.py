@@ -20,6 +20,7 @@ from .machine import CLIENT_PORT, PEER_PORT, Machine
 from .plan import Plan
 
 WATCH_S = 0.1
+STARVED_S = 0.05  # a timer that is later than this shows that the machine is overloaded
 ASK_S = 0.3
 RESTART_S = 1.0
 RECONNECT_S = 2.0  # a node that was disturbed still counts as unreachable for so long
@@ -46,6 +47,7 @@ class World:
         self.plan, self.scratch, self.store = plan, scratch, store
         self.begin = time.monotonic()
         self.steps_log = (store / "steps.log").open("w", buffering=1)
+        self.unstarved_s = 0.0  # the clock of all time limits
         self.step = 0
         self.disturbances: list[Disturbance] = []
         self.disturbed_at: dict[int, float] = {}
@@ -89,8 +91,8 @@ class World:
     async def until(self, ask: Callable[[], Awaitable[T]], seconds: float = PATIENCE_S,
                     pause_s: float = ASK_S) -> T:
         """Asks until the answer is true or the time is over. Returns the last answer."""
-        deadline = self.now() + seconds
-        while not (answer := await ask()) and self.now() < deadline:
+        deadline = self.unstarved_s + seconds
+        while not (answer := await ask()) and self.unstarved_s < deadline:
             await asyncio.sleep(pause_s)
         return answer
 
@@ -248,7 +250,10 @@ class World:
     async def watch(self) -> None:
         while True:
             self.supervise()
+            before = self.now()
             await asyncio.sleep(WATCH_S)
+            if self.now() - before < WATCH_S + STARVED_S:
+                self.unstarved_s += WATCH_S
 
     async def watch_repairs(self) -> None:
         """A node is repaired once it has a sound ledger, votes, and then applies a new record."""
