@@ -12,9 +12,16 @@ pkg_check_modules(RAFT IMPORTED_TARGET raft)
 # and acknowledges indexes that it never checked: it loses acknowledged payments.
 if(NOT RAFT_FOUND OR RAFT_VERSION VERSION_LESS 0.22.1)
     message(FATAL_ERROR
-        "payledger needs raft 0.22.1 or newer, found '${RAFT_VERSION}'. Older versions lose "
-        "acknowledged payments. Run scripts/install-deps; by hand on Debian 12, with the backports "
-        "suite enabled: apt-get install libraft-dev/bookworm-backports libraft0/bookworm-backports")
+        "payledger needs libraft 0.22.1, found '${RAFT_VERSION}'. Older versions lose acknowledged "
+        "payments. Run scripts/install-deps, or see "
+        "docs/operations/other-systems.md#build-libraft")
+endif()
+# consensus/ writes internal fields of libraft, whose meaning any release may change.
+if(RAFT_VERSION VERSION_GREATER 0.22.1 AND NOT "$ENV{PAYLEDGER_UNTESTED_RAFT}")
+    message(FATAL_ERROR
+        "payledger depends on internals of libraft 0.22.1, but found ${RAFT_VERSION}. See "
+        "docs/operations/other-systems.md#build-libraft. To try this version anyway, set "
+        "PAYLEDGER_UNTESTED_RAFT=1 in the environment.")
 endif()
 
 # Distributions disagree on whether wslay has a file for pkg-config or for CMake.

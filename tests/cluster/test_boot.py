@@ -7,6 +7,9 @@ import re
 import signal
 import ssl
 import subprocess
+import tempfile
+import time
+from pathlib import Path
 
 from book import Book, Stream, check_stream
 from cluster import wait_until
@@ -162,10 +165,20 @@ def expire(cluster, number):
     request = subprocess.run(
         ["openssl", "x509", "-x509toreq", "-in", f"{name}.pem", "-signkey", f"{name}.key",
          "-copy_extensions", "copyall"], capture_output=True, check=True)
-    subprocess.run(
-        ["openssl", "x509", "-req", "-CA", f"{cluster.pki}/ca.pem", "-CAkey",
-         f"{cluster.pki}/ca.key", "-days", "-1", "-copy_extensions", "copyall", "-out",
-         f"{name}.pem"], input=request.stdout, capture_output=True, check=True)
+    # OpenSSL 3.5 refuses a negative -days, and in 3.0 only `openssl ca` takes dates.
+    start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() - days * 86400))
+                  for days in (2, 1))
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "index").touch()
+        Path(folder, "request").write_bytes(request.stdout)
+        Path(folder, "config").write_text(
+            "[own]\ndatabase = index\nserial = serial\ncopy_extensions = copyall\npolicy = any\n"
+            "[any]\ncommonName = supplied\n")
+        subprocess.run(
+            ["openssl", "ca", "-batch", "-config", "config", "-name", "own", "-in", "request",
+             "-cert", f"{cluster.pki}/ca.pem", "-keyfile", f"{cluster.pki}/ca.key", "-md", "sha256",
+             "-create_serial", "-preserveDN", "-startdate", start, "-enddate", end, "-notext",
+             "-outdir", ".", "-out", f"{name}.pem"], cwd=folder, capture_output=True, check=True)
 
 
 @case(60)

@@ -116,7 +116,23 @@ async def another_system_needs_only_the_libraries(_run):
     assert (done := install_deps(other)).returncode == 0, done
     done = install_deps(other, nothing)
     assert done.returncode == 1 and "wslay" not in done.stderr, done
-    assert all(word in done.stderr for word in ("raft >= 0.22.1", "lmdb", "archive")), done
-    done = install_deps("ID=debian\nVERSION_ID=12\nVERSION_CODENAME=bookworm\n", nothing,
-                        "setpriv", "--reuid=65534")
-    assert done.returncode == 1 and "run sudo" in done.stderr, done
+    assert all(word in done.stderr for word in ("raft >= 0.22.1", "lmdb", "from-source")), done
+    for release in ("ID=debian\nVERSION_CODENAME=bookworm\n", "ID=ubuntu\nID_LIKE=debian\n",
+                    'ID=linuxmint\nID_LIKE="ubuntu debian"\n'):
+        done = install_deps(release, nothing, "setpriv", "--reuid=65534")
+        assert done.returncode == 1 and "run sudo" in done.stderr, done
+
+
+@case(120, slow=True)
+async def only_the_tested_libraft_is_accepted_by_default(_run):
+    real = Path(output("pkg-config", "--variable=pcfiledir", "raft"), "raft.pc").read_text()
+    with tempfile.TemporaryDirectory() as folder:
+        for version, untested, refusal in (("0.22.2", "", "PAYLEDGER_UNTESTED_RAFT"),
+                                           ("0.18.1", "1", "#build-libraft"),
+                                           ("0.22.2", "1", None)):
+            Path(folder, "raft.pc").write_text(re.sub("Version:.*", f"Version: {version}", real))
+            done = subprocess.run(
+                ["cmake", "-G", "Ninja", "-S", TREE, "-B", folder], capture_output=True, text=True,
+                env=dict(os.environ, PKG_CONFIG_PATH=folder, PAYLEDGER_UNTESTED_RAFT=untested),
+                check=False)
+            assert done.returncode == bool(refusal) and (refusal or "") in done.stderr, done
