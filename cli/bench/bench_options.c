@@ -93,7 +93,7 @@ static enum client_exit read_exponent(struct console *console, struct bench_opti
     char *end = NULL;
     options->exponent = value == NULL ? BENCH_ZIPF_EXPONENT : strtod(value, &end);
     if (value != NULL && (value[strspn(value, "0123456789.")] != '\0' || end == value ||
-                          *end != '\0' || options->exponent > BENCH_EXPONENT_MAX)) {
+                          *end != '\0' || options->exponent > (double)BENCH_EXPONENT_MAX)) {
         return console_usage(console,
                              "--exponent %.40s: must be a number from 0 to %d, such as 0.99", value,
                              BENCH_EXPONENT_MAX);

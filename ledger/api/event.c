@@ -53,7 +53,7 @@ uint32_t event_type_of(const struct decision *decision, const struct payment *pa
            : payment->kind == KIND_RAISE ? EVENT_RAISED
            : payment->kind == KIND_END   ? EVENT_EXPIRED
            : payment_releases(payment)   ? EVENT_RELEASED
-                                         : COMMAND_PAYMENT;
+                                         : (enum event_type)COMMAND_PAYMENT;
 }
 
 /* ---- cursors -------------------------------------------------------------------------------- */

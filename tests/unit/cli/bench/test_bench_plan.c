@@ -149,8 +149,8 @@ static void test_uniform_accounts_are_all_alike(void **state)
     const struct bench_options options = options_of(ACCOUNTS, BENCH_UNIFORM);
     count_sides(&options, PAYMENTS, debits, credits);
     for (int i = 0; i < ACCOUNTS; i++) {
-        check_count(debits[i], PAYMENTS, 1.0 / ACCOUNTS);
-        check_count(credits[i], PAYMENTS, 1.0 / ACCOUNTS);
+        check_count(debits[i], PAYMENTS, 1.0 / (double)ACCOUNTS);
+        check_count(credits[i], PAYMENTS, 1.0 / (double)ACCOUNTS);
     }
 }
 

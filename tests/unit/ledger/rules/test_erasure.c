@@ -13,7 +13,8 @@
 #include <string.h>
 
 static const char SECRET[] = "{\"name\":\"Ada\"}";
-static const struct uuid ENTRY_ID = {.bytes = "sixteen-bytes-id"};
+static const struct uuid ENTRY_ID = {
+    .bytes = {'s', 'i', 'x', 't', 'e', 'e', 'n', '-', 'b', 'y', 't', 'e', 's', '-', 'i', 'd'}};
 
 static struct outcome outcome;
 
