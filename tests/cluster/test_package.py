@@ -2,11 +2,15 @@
 copy of this machine that exists in namespaces alone (`machine`)."""
 import contextlib
 import glob
+import json
 import os
 import subprocess
+import tarfile
 import tempfile
+import zipfile
+from pathlib import Path
 
-from cluster import wait_until
+from cluster import slow, wait_until
 from harness import HERE, TREE, Skip, case
 from subprocesses import output
 
@@ -120,6 +124,27 @@ async def lintian_finds_no_error(run):
         assert len(packages) == 3 and printed in packages and "/payledger_" in printed, printed
         report = output("lintian", "--fail-on", "error", *packages)
         assert "no-manual-page" not in report, report
+
+
+def licenses_in(path):
+    if path.suffix in (".jar", ".whl"):
+        with zipfile.ZipFile(path) as archive:
+            return [archive.read(name) for name in archive.namelist() if name.endswith("/LICENSE")]
+    with tarfile.open(path) as archive:
+        return [archive.extractfile(one).read() for one in archive if one.name.endswith("/LICENSE")]
+
+
+@case(300, slow=True)
+async def the_source_and_the_libraries_carry_the_license_text(_run):
+    text = Path("/usr/share/common-licenses/Apache-2.0").read_bytes()
+    version = json.loads(output("git", "-C", TREE, "show", "HEAD:package.json"))["version"]
+    with tempfile.TemporaryDirectory(prefix="payledger-package-") as folder:
+        done = subprocess.run([Path(TREE, "scripts/packaging/libraries"), version, folder],
+                              capture_output=True, timeout=slow(280), check=False)
+        assert done.returncode == 0, done
+        found = {path.name: [text in one for one in licenses_in(path)]
+                 for path in Path(folder).iterdir() if path.suffix != ".pom"}
+        assert list(found.values()) == [[True]] * 5, found
 
 
 @case(240)
