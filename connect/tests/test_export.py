@@ -16,7 +16,7 @@ from payledger import __version__, new_id, parse_amount
 from support import PROGRAM, TOP, Case, add_history, add_user, open_books, pay
 
 SCHEMA = Path(os.environ.get("PAYLEDGER_CAMT_SCHEMA")
-              or TOP.parent / "shared/data/camt.053.001.08.xsd")
+              or Path(os.environ.get("PAYLEDGER_DATA", ""), "camt.053.001.08.xsd"))
 
 
 class ExportCase(Case):
@@ -196,7 +196,7 @@ class Quick(ExportCase):
 
     def test_camt053_is_valid_by_the_iso_schema(self):
         if not SCHEMA.exists():
-            self.skipTest(f"{SCHEMA} is missing")
+            self.skipTest(f"{SCHEMA} is missing (PAYLEDGER_DATA names its directory)")
         for arguments in (("ann", "2100-02"), ("ann", "2099-12"), ("ann:JPY", "2100-01"),
                           ("ann", "2100-01", "--tz", "-05:00", "--original-reference"),
                           ("bank:KWD", "2100-03", "--iban", "de89 3704 0044 0532 0130 00")):

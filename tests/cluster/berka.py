@@ -6,10 +6,8 @@ import uuid
 from decimal import Decimal
 
 from client import leg
-from harness import TREE
 
-DATA = os.environ.get("PAYLEDGER_DATA", os.path.join(os.path.dirname(TREE), "shared", "data"))
-FILE = os.path.join(DATA, "berka-trans.csv.gz")
+FILE = os.path.join(os.environ.get("PAYLEDGER_DATA", ""), "berka-trans.csv.gz")
 NAMESPACE = uuid.UUID("7b1e9b0a-9f5c-4d53-8a43-3d4f0f6f2c11")
 SETTLEMENT = {"VKLAD": "cash", "VYBER": "cash", "VYBER KARTOU": "card", "": "interest-and-fees"}
 
