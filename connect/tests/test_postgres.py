@@ -194,6 +194,18 @@ class Full(Case):
                          [("shop:sub", {"n": 1})])
         old.stop()
 
+    def test_the_copy_is_shared_with_release_0_3_0(self):
+        self.new_ledger()
+        add_history(self.client, self.nodes)
+        old = {"program": unpack_release(self.folder, "c8ce1963")}
+        for release in (old, {}, old):
+            pay(self.client, metadata=METADATA)
+            copier = self.start("postgres", self.server.conninfo, **release)
+            copier.wait_log("copying")
+            self.check()
+            self.check_holds()
+            copier.stop()
+
     def test_erasures_are_applied_also_if_release_0_2_0_copied_them(self):
         def erase(event):
             self.client.metadata.erase(record=event["seq"], record_time=event["time"])

@@ -312,10 +312,16 @@ class Full(WebhookCase):
         self.assertEqual(len(set(self.ids())), lost + 1)  # the same seq has another webhook-id
 
     def test_the_state_file_is_shared_with_release_0_2_0(self):
+        self.share_state_file("75058d70", None)
+
+    def test_the_state_file_is_shared_with_release_0_3_0(self):
+        self.share_state_file("c8ce1963", 1)
+
+    def share_state_file(self, commit, old_version):
         self.new_ledger()
         open_books(self.client)
-        old = {"program": unpack_release(self.folder, "75058d70")}
-        for release, version in ((old, None), ({}, 1), (old, None)):
+        old = {"program": unpack_release(self.folder, commit)}
+        for release, version in ((old, old_version), ({}, 1), (old, old_version)):
             pay(self.client)
             sender = self.start(*self.command("--from", "0", "--account", "ann"), **release)
             self.wait_delivered()

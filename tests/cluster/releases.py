@@ -11,7 +11,7 @@ import tarfile
 from client import leg, legs_payment, payment
 from harness import TREE, Skip
 
-FIRST, SECOND, THIRD = "ce315c18", "beb403e3", "75058d70"
+FIRST, SECOND, THIRD, FOURTH = "ce315c18", "beb403e3", "75058d70", "c8ce1963"
 DATA, TRY_AGAIN, CONFIG = 65, 75, 78  # exit statuses
 ARCHIVES = pathlib.Path(TREE, "tests", "releases", "data")
 LIBRARIES = pathlib.Path(TREE, "tests", "releases", "libraries")
@@ -228,13 +228,16 @@ async def check_odd_references(client, items_too):
 
 
 def library_interfaces(checkout):
-    """{name: {"has": [...], "needs": [...]}} of both libraries: see tests/releases/libraries/."""
+    """{name: {"has": [...], "needs": [...]}} of all libraries: see tests/releases/libraries/."""
     subprocess.run([os.path.join(TREE, "sdk", "prepare")], check=True)
     found = {}
-    for language, program, script in (("python", sys.executable, "describe.py"),
-                                      ("typescript", "node", "describe.mjs")):
+    for language, *program, script in (("python", sys.executable, "describe.py"),
+                                       ("typescript", "node", "describe.mjs"),
+                                       ("go", "go", "run", "describe.go"),
+                                       ("java", sys.executable, "describe_java.py")):
         done = subprocess.run(
-            [program, LIBRARIES / script, os.path.join(checkout, "sdk", language)],
+            [*program, LIBRARIES / script, os.path.join(checkout, "sdk", language)],
+            env=dict(os.environ, GOCACHE=os.path.join(TREE, "build", "go-cache")),
             stdout=subprocess.PIPE, check=True)
         found.update({f"{language} {name}": facts
                       for name, facts in json.loads(done.stdout).items()})

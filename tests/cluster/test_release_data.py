@@ -14,7 +14,7 @@ from client import new_id, payment
 from cluster import slow, wait_until
 from harness import case
 from preload import preloaded
-from releases import (CONFIG, DATA, FIRST, HUGE, ODD_REFERENCES, SECOND, THIRD, TRY_AGAIN,
+from releases import (CONFIG, DATA, FIRST, FOURTH, HUGE, ODD_REFERENCES, SECOND, THIRD, TRY_AGAIN,
                       check_answers, check_odd_references, daemon, take_over, unpacked)
 
 
@@ -63,6 +63,11 @@ async def the_directories_of_the_third_release_start(run):
 
 
 @case(60)
+async def the_directories_of_the_fourth_release_start(run):
+    await directories_start(run, FOURTH)
+
+
+@case(60)
 async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
     await backup_and_survivor_are_restored(run, SECOND)
 
@@ -70,6 +75,11 @@ async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
 @case(60)
 async def the_backup_and_a_survivor_of_the_third_release_are_restored(run):
     await backup_and_survivor_are_restored(run, THIRD)
+
+
+@case(60)
+async def the_backup_and_a_survivor_of_the_fourth_release_are_restored(run):
+    await backup_and_survivor_are_restored(run, FOURTH)
 
 
 def missing(cluster, source, **env):
@@ -86,7 +96,7 @@ async def missing_reads_the_ledger_of_every_release(run):
     """The cluster has the beginning of the old history. The requests from the old ledger are
     compared with those from a ledger that this build has restored from it."""
     for commit, name, common in ((FIRST, "killed", 40), (SECOND, "data/node1", 81),
-                                 (THIRD, "data/node1", 81)):
+                                 (THIRD, "data/node1", 81), (FOURTH, "data/node1", 81)):
         cluster, old, _ = unpacked(run, commit, 1)
         source, temporary = old / name, pathlib.Path(cluster.dir, "tmp")
         temporary.mkdir()
@@ -138,7 +148,7 @@ async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
 
 @case(60)
 async def the_stopped_nodes_of_later_releases_are_checked_and_backed_up(run):
-    for commit in (SECOND, THIRD):
+    for commit in (SECOND, THIRD, FOURTH):
         cluster, old, _ = unpacked(run, commit, 3)
         shutil.move(old / "data", cluster.dir)
         seq = re.search(r"is whole: seq (\d+)", daemon(cluster, "check", "--full")).group(1)

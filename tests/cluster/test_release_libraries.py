@@ -5,7 +5,7 @@ import pathlib
 import shutil
 
 from harness import TREE, case
-from releases import LIBRARIES, THIRD, library_interfaces
+from releases import LIBRARIES, library_interfaces
 
 # (file, old text, new text, what must be reported)
 BREAKS = [
@@ -18,13 +18,17 @@ BREAKS = [
      "typescript node lost idFrom"),
     ("typescript/src/node.ts", "newId(): string", "newId(seed: number): string",
      "typescript node.newId needs argument 0"),
+    ("go/ids.go", "func NewID()", "func NewID(seed int)", "go payledger lost NewID func() string"),
+    ("java/src/main/java/payledger/Ids.java", "public static UUID idFrom", "static UUID idFrom",
+     "java payledger.Ids lost static java.util.UUID idFrom(java.util.UUID, java.lang.String)"),
 ]
 
 
 async def breaks_of(checkout):
     today = await asyncio.to_thread(library_interfaces, checkout)
     found = []
-    for old in map(json.loads, (LIBRARIES / f"{THIRD}.jsonl").read_text("utf-8").splitlines()):
+    recorded = "".join(file.read_text("utf-8") for file in sorted(LIBRARIES.glob("*.jsonl")))
+    for old in map(json.loads, recorded.splitlines()):
         name = old["name"]
         new = today.get(name, {"has": [], "needs": []})
         found += [f"{name} lost {one}" for one in old["has"] if one not in new["has"]]
@@ -33,7 +37,7 @@ async def breaks_of(checkout):
 
 
 @case(120, slow=True)
-async def the_interface_of_the_third_release_is_kept(_run):
+async def the_interface_of_each_release_is_kept(_run):
     found = await breaks_of(TREE)
     assert not found, "\n".join(found[:40])
 
@@ -41,7 +45,7 @@ async def the_interface_of_the_third_release_is_kept(_run):
 @case(120, slow=True)
 async def a_break_of_the_interface_is_found(run):
     checkout = pathlib.Path(run.cluster().dir)
-    for part in ("python/payledger", "typescript/src"):
+    for part in ("python/payledger", "typescript/src", "go", "java/src"):
         shutil.copytree(pathlib.Path(TREE, "sdk", part), checkout / "sdk" / part)
     for name, old, new, _ in BREAKS:
         file = checkout / "sdk" / name

@@ -9,7 +9,7 @@ from book import Book, Stream, check_stream
 from client import new_id, payment
 from cluster import wait_until
 from harness import case
-from releases import (DATA, FIRST, SECOND, THIRD, TRY_AGAIN, answers_to, check_answers,
+from releases import (DATA, FIRST, FOURTH, SECOND, THIRD, TRY_AGAIN, answers_to, check_answers,
                       check_odd_references, common_history, daemon, first_history,
                       questions_about, release_build, send_all, take_over)
 
@@ -99,10 +99,15 @@ async def the_third_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, THIRD, 2)
 
 
+@case(120, slow=True)
+async def the_fourth_release_is_upgraded_node_by_node(run):
+    await upgraded_node_by_node(run, FOURTH, 3)
+
+
 @case(90, slow=True)
 async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
     """The package is installed, and cron runs the new program, before the node is restarted."""
-    for commit in (SECOND, THIRD):
+    for commit in (FOURTH, SECOND, THIRD):  # the last one needs the key
         cluster = run.cluster(nodes=1)
         cluster.build = release_build(commit)
         cluster.format()
@@ -189,10 +194,11 @@ async def the_first_release_is_taken_over_after_kill_9_under_load(run):
 @case(60)
 async def nodes_of_all_releases_agree_on_the_order_of_metrics(run):
     """Nodes send their metrics without names, so a new metric must follow all released ones."""
-    cluster = run.cluster(nodes=3)
+    cluster = run.cluster(nodes=5)
     cluster.build = release_build(SECOND)
     cluster.format()
-    for number, build in enumerate((cluster.build, release_build(THIRD), run.build), 1):
+    builds = [*map(release_build, (SECOND, THIRD, FOURTH)), run.build, run.build]
+    for number, build in enumerate(builds, 1):
         cluster.start(number, build=build)
     cluster.build = run.build
     await cluster.wait_leader()
@@ -202,5 +208,5 @@ async def nodes_of_all_releases_agree_on_the_order_of_metrics(run):
         assert sent == newest[:len(sent)], next(a for a, b in zip(sent, newest) if a != b)
 
     async def green():
-        return [(await cluster.status(number))["spare"] for number in cluster.nodes] == [1, 1, 1]
-    await wait_until("every node to report that one node may fail", 20, green)
+        return [(await cluster.status(number))["spare"] for number in cluster.nodes] == [2] * 5
+    await wait_until("every node to report that two nodes may fail", 20, green)

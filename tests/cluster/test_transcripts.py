@@ -50,6 +50,11 @@ async def release_75058d70(run):
     await check(run, "75058d70")
 
 
+@case(120, slow=True)
+async def release_c8ce1963(run):
+    await check(run, "c8ce1963")
+
+
 @case()
 async def only_additions_pass(_run):
     def paths(old, new):

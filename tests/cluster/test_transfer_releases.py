@@ -3,7 +3,7 @@ from harness import case
 from journal_transfer import check_transferred, kill_in_transfer, leftovers
 from kill_procedures import episode, folder, leave_behind, pay, plain, stop, take_snapshot
 from kill_sweep import DOWN, PEER, VICTIM
-from releases import SECOND, THIRD, release_build
+from releases import FOURTH, SECOND, THIRD, release_build
 
 
 async def transfer_between(run, scene, senders, receiver):
@@ -39,6 +39,15 @@ async def with_the_second_release(run):
 @case(150, slow=True)
 async def with_the_third_release(run):
     await both_directions(run, THIRD)
+
+
+@case(150, slow=True)
+async def with_the_fourth_release(run):
+    old = release_build(FOURTH)
+    scene = await plain(run, old)
+    for senders, receiver in ((old, run.build), (run.build, old)):
+        assert "the journal after" in await transfer_between(run, scene, senders, receiver)
+    await check_transferred(run, scene)
 
 
 @case(150, slow=True)

@@ -57,7 +57,7 @@ node 1 {{ peer = "127.0.0.1:7101"  client = "127.0.0.1:2346"
          peer_listen = "127.0.0.1:7102"  client_listen = "127.0.0.1:2347" }}
 tls {{ ca = "pki/ca.pem"  cert = "pki/node{{id}}.pem"  key = "pki/node{{id}}.key"  clients = true }}
 raft {{ heartbeat_ms = {5}  election_timeout_ms = {6}  snapshot_mb = {7}  snapshot_trailing = {8}
-       copy_hold_mb = {9} }}
+       copy_hold_mb = {9}{raft} }}
 """
 BOUNDS = {"least": (1, 1, 100, 16, 0, 5, 50, 1, 1, 64),
           "most": (64, 1024, 60000, 65536, 1048576, 10000, 600000, 1024, 1048576, 65536),
@@ -150,6 +150,27 @@ payledgerd check --from backup --full
 payledgerd restore --config most.conf --node 1 --from backup
 payledgerd import --from missing.jsonl --to imported
 """
+SINCE_C8CE1963 = f"""
+payledger refund 00000000-0000-4000-8000-0000000000d5 --all-captures {ID}e1 --json
+payledger pay alice shop 1.00 EUR --effective-at 2020-01-15 --reference dated {ID}e2 --json
+payledger payment list --reference-prefix dat --json
+payledger period close 2020-01 --json
+payledger pay alice shop 1.00 EUR --effective-at 2020-01-16 {ID}e3 --json
+payledger statement shop --month 2020-01 --effective --csv
+payledger account list --at 2020-01-31 --effective --csv
+payledger totals --prefix s --at 2020-01-31 --effective --json
+payledger totals --at 2200-01-01 --final --json
+payledger period reopen 2020-01 --json
+payledger period window 3d --json
+payledger period show --json
+payledger account update alice --tier gold --json
+payledger rule create cap --debit alice --max '9.00 EUR' --per total --tier gold --restores --json
+payledger user update app --may freeze,tier --json
+payledger erase --payment first --dry-run --json
+payledger erase --payment first --yes --json
+payledger payment get 00000000-0000-4000-8000-0000000000a1 --json
+payledgerd rebuild --config cluster.conf --node 1
+"""
 
 
 def uuid(number):
@@ -236,12 +257,15 @@ def flags(build):
 
 def steps(checkout, build):
     third = os.path.exists(os.path.join(checkout, "sdk"))
+    fourth = os.path.exists(os.path.join(checkout, "sdk", "go"))
     first = not third and not os.path.exists(os.path.join(checkout, "docs", "batch.md"))
     yield {"cluster": "new", "name": "cluster for the examples"}
     yield from documented(checkout)
     yield {"cluster": "new", "name": "cluster for the commands"}
     more = "" if first else 'log_format = "json"  log_requests = 0  admin = "' + "1" * 64 + '"'
-    configs = {f"{name}.conf": CONFIG.format(*numbers, name=name, more=more)
+    more += "  confirm_results = true" * fourth
+    raft = "  snapshot_seconds = 60" * fourth
+    configs = {f"{name}.conf": CONFIG.format(*numbers, name=name, more=more, raft=raft)
                for name, numbers in BOUNDS.items()}
     for name, text in {**FILES, **configs}.items():
         yield {"write": name, "name": name, "text": text}
@@ -250,6 +274,7 @@ def steps(checkout, build):
     yield from requests(first or third)
     yield from commands(ONLY_CE315C18 if first else SINCE_BEB403E3)
     yield from commands(SINCE_75058D70 if third else "")
+    yield from commands(SINCE_C8CE1963 if fourth else "")
     yield {"metrics": "all", "name": "metrics"}
     yield {"methods": "all", "name": "methods"}
     yield from flags(build)
