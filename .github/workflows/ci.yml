@@ -9,9 +9,11 @@ jobs:
     timeout-minutes: 90
     # The tests create network namespaces and mount file systems. The upgrade tests build earlier
     # releases from the history. The format check and the linters are those of Debian 12.
+    # A container's own files are on overlayfs, which nodes do not support, so /tmp is a volume.
     container:
       image: debian:12
       options: --privileged --init
+      volumes: [/tmp]
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
