@@ -3,7 +3,7 @@
 jepsen/mutants/NAME.json
     name         also the value of PAYLEDGER_MUTANT in builds with such switches
     what         what is broken, in a sentence
-    instrument   "jepsen", "simulation", or "unit" or "cluster" for a test of that kind
+    instrument   "jepsen", "walk", "simulation", or "unit" or "cluster" for a test of that kind
     preset       CMake preset whose build has the switch, null: the release build
     environment  {variable: value} of the nodes, or of the command
     preloads     names of files in jepsen/tools, for LD_PRELOAD

@@ -13,12 +13,13 @@ from .world import WATCH_S, World
 
 FAULTS_MAX = 3  # a node preserves three ledgers, and then needs an operator
 TRY_S = 2.5  # how long an event tries to get a payment through
-GAPS_S = (0.05, 0.3, 0.8, 1.5)
-# A table, a payment that writes to it, and a payment whose outcome depends on that write.
-TABLES = 4 * [("counters", "hold-or-release", "hold")] + \
-    2 * [("references", "order", "same-order")] + \
-    [("payment_ids", "plain", "retry"), ("followed", "hold-or-release", "release"),
-     ("accounts", "plain", "plain"), ("payments", "plain", "retry")]
+GAPS_S = (0.05, 0.2, 0.5, 1.2)
+# A table, and three payments: one prepares, one writes to the table, one depends on that write.
+TABLES = 5 * [("counters", "hold", "release", "hold")] + \
+    2 * [("references", "order", "order", "same-order")] + \
+    [("counters", "release", "hold", "hold"), ("followed", "hold", "release", "release"),
+     ("payment_ids", "plain", "plain", "retry"), ("accounts", "plain", "plain", "plain"),
+     ("payments", "plain", "plain", "retry")]
 
 
 class Events:
@@ -35,14 +36,15 @@ class Events:
         fault = may_fail and not faults
         second_disk = may_fail and world.plan.nodes == 5 and faults == ["lost-disk"]
         return {
-            self.crash: 4 if faults or world.gone else 2, self.stop: 3 if faults else 1,
+            self.crash: 1.5 if faults or world.gone else 0.7, self.stop: 1,
+            self.swap: (not spare) * (10 if faults else 0.5),
             self.pause: 1, self.partition: 1.5, self.delay: 0.5, self.fill_disk: 0.5,
             self.move_clock: 0.5, self.absence: 6 * (spare > 0 and not faults),
             self.recover: 12 if spare < 0 else 1, self.backup: 2 if faults else 0.5,
             self.lead: 0.7, self.upgrade: bool(world.old()),
             # Beside older releases, a copy of a wrong ledger still counts as a second opinion.
-            self.stale_ledger: (fault and spare >= 0 and not world.old()) * (1 if spare else 8),
-            self.drop_writes: (fault and spare >= 0) * 3, self.corrupt_ledger: fault * 0.7,
+            self.stale_ledger: (fault and spare >= 0 and not world.old()) * (1 if spare else 12),
+            self.drop_writes: (fault and spare >= 0) * 2, self.corrupt_ledger: fault * 0.7,
             self.corrupt_log: fault * 0.7, self.lose_disk: fault + 4 * second_disk}
 
     async def step(self) -> None:
@@ -61,6 +63,9 @@ class Events:
         self.payer.quiet = False
         world.end([one for one in world.disturbances if one.until <= world.step])
         await asyncio.sleep(gap_s)
+        # Otherwise most events would hit a cluster that has not even elected a leader.
+        if self.rng.random() < 0.5 and len(world.present()) >= world.plan.quorum:
+            await world.until(self.payer.pay, TRY_S)
         world.step += 1
 
     def _steps(self) -> int:
@@ -124,6 +129,15 @@ class Events:
         self.world.note(f"{node} is stopped")
         node.stop()
 
+    async def swap(self) -> None:
+        """A sound node goes just before another node returns, so that the quorum changes."""
+        world = self.world
+        sound = [node for node in world.present() if not world.has_bad_ledger(node)]
+        held = await world.halt(self._node(sound), self.rng.random() < 0.7)
+        await self.recover()
+        await world.until(self.payer.pay, TRY_S)
+        held.until = world.step + self.rng.randrange(2)
+
     async def pause(self) -> None:
         self.world.disturb("paused", self._node(), self._steps())
 
@@ -148,10 +162,12 @@ class Events:
                            amount=self.rng.choice((-1, 1)) * self.rng.choice((300, 9000, 3600_000)))
 
     async def absence(self) -> None:
-        """Keeps a node away until the others have discarded the entries that it needs."""
+        """Keeps nodes away until the others have discarded the entries that they need."""
         world = self.world
-        held = await world.halt(self.rng.choice(world.present()), self.rng.random() < 0.5)
-        held.until = world.step + self.rng.choice((2, 2, 3, 4))
+        count = self.rng.randint(1, len(world.present()) - world.plan.quorum)
+        for node in self.rng.sample(world.present(), count):
+            held = await world.halt(node, self.rng.random() < 0.5)
+            held.until = world.step + self.rng.choice((2, 3, 4))
         for _ in range(world.plan.trailing + 2):
             if not await world.until(self.payer.pay, TRY_S):
                 return
@@ -192,7 +208,10 @@ class Events:
 
     async def stale_ledger(self) -> None:
         node = self.rng.choice(self.world.present())
-        table, writes, depends = self.rng.choice(TABLES)
+        table, prepares, writes, depends = self.rng.choice(TABLES)
+        if not await self.world.until(self.payer.pay, TRY_S):
+            return
+        await self.payer.pay(prepares)
         before = await self._written_ledger(node, "plain")
         if not before or not await self._written_ledger(node, writes):
             return

@@ -20,6 +20,7 @@ class Payer:
         self.rng = random.Random(f"payments {world.plan.seed}")
         self.acks: list[Ack] = []
         self.posted: dict[str, Json] = {}  # the last acknowledged request of each kind
+        self.open_hold: Json = {}  # is resent until its outcome is known, so it can be released
         self.quiet = False  # while an event sends its own payments
 
     async def open_accounts(self) -> None:
@@ -46,14 +47,16 @@ class Payer:
             return fresh | {"release": self.posted["hold"]["id"]}
         fresh |= {"debit": "bank", "credit": "shop", "amount": "1"}
         if kind == "hold":
-            return fresh | {"debit": LIMITED, "hold_seconds": HOLD_S}
+            return self.open_hold or fresh | {"debit": LIMITED, "hold_seconds": HOLD_S}
         return fresh | ({"reference": f"order {fresh['id'][:13]}"} if kind == "order" else {})
 
     async def _send(self, kind: str, params: Json, node: Machine) -> Ack | None:
         reply = await node.call("payment.create", params, PAY_S)
         result = reply.get("result")
-        outcome = f"seq {result['seq']} term {result['term']}" if result else \
-            reply.get("error", {}).get("data", {}).get("code", "no response")
+        error = reply.get("error", {}).get("data", {"code": "no response"})
+        outcome = f"seq {result['seq']} term {result['term']}" if result else error["code"]
+        if kind == "hold":
+            self.open_hold = {} if result or error.get("recorded") else params
         self.world.note(f"    pay {kind} {params['id']} at {node}: {outcome}")
         if not result:
             return None
@@ -65,8 +68,6 @@ class Payer:
     async def pay(self, kind: str = "plain", node: Machine | None = None) -> Ack | None:
         """One attempt, by default at the leader."""
         world = self.world
-        if kind == "hold-or-release":
-            return await self.pay("release") or await self.pay("hold")
         node = node or (world.leader() if world.leader() in world.present() else
                         self.rng.choice(world.present() or world.nodes))
         return await self._send(kind, self._request(kind), node)

@@ -3,7 +3,7 @@
 import dataclasses
 import random
 
-STEPS = 16
+STEPS = 14
 SHORT_WAIT_S = 3
 ENDLESS_WAIT = 0  # so that a needless wait is a failure
 
