@@ -9,7 +9,10 @@ if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
     list(APPEND PAYLEDGER_WARNINGS -Wlogical-op -Wduplicated-cond -Wduplicated-branches)
 endif()
 # A newer compiler's warnings must not stop a user's build.
-if(NOT PAYLEDGER_WERROR AND NOT "$ENV{PAYLEDGER_WERROR}")
+if(NOT "$ENV{PAYLEDGER_WERROR}" STREQUAL "")
+    set(PAYLEDGER_WERROR "$ENV{PAYLEDGER_WERROR}")
+endif()
+if(NOT PAYLEDGER_WERROR)
     list(REMOVE_ITEM PAYLEDGER_WARNINGS -Werror)
 endif()
 
