@@ -41,7 +41,7 @@ class Safety(unittest.TestCase):
 
     def test_a_double_payment_is_found(self):
         self.assertEqual(verdict([event(FIRST, 1), event(FIRST, 2)]), "paid-twice")
-        for same in ({"reference": "order"}, {"release": THIRD}):
+        for same in ({"reference": "order"}, {"original": THIRD}):
             self.assertEqual(verdict([event(FIRST, 1, **same), event(SECOND, 2, **same)]),
                              "paid-twice")
 

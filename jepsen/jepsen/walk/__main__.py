@@ -31,7 +31,8 @@ async def walk(world: World) -> None:
         for _ in range(plan.STEPS):
             await events.step()
         await Ending(world, payer, backups).run()
-    jobs = (world.watch(), world.watch_repairs(), payer.keep_paying(), backups.serve(), steps())
+    jobs = (world.watch(), world.watch_repairs(), world.join_new_disks(), payer.keep_paying(),
+            backups.serve(), steps())
     done, _ = await asyncio.wait([asyncio.create_task(job) for job in jobs],
                                  return_when=asyncio.FIRST_COMPLETED)
     for task in done:

@@ -57,7 +57,7 @@ def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bo
 def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
            leaders: dict[int, int], confirmed: bool) -> list[str]:
     """Compares the posted payments with the responses. Returns the excused losses."""
-    for field in ("id", "reference", "release"):
+    for field in ("id", "reference", "original"):
         counts = collections.Counter(event[field] for event in events if event.get(field))
         for value, count in counts.items():
             if count > 1:

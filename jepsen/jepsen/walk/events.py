@@ -26,6 +26,7 @@ class Events:
     def __init__(self, world: World, payer: Payer, backups: Backups) -> None:
         self.world, self.payer, self.backups = world, payer, backups
         self.rng = random.Random()
+        self.swapped_at = 0.0
 
     def _weights(self) -> dict[Callable[[], Awaitable[None]], float]:
         """Faults are likelier while no node is spare, and crashes while a node is faulty."""
@@ -35,9 +36,10 @@ class Events:
         may_fail = len(world.faults) < FAULTS_MAX and not world.abandoned()
         fault = may_fail and not faults
         second_disk = may_fail and world.plan.nodes == 5 and faults == ["lost-disk"]
+        fresh_fault = faults and world.faults[-1].begin > self.swapped_at
         return {
             self.crash: 1.5 if faults or world.gone else 0.7, self.stop: 1,
-            self.swap: (not spare) * (10 if faults else 0.5),
+            self.swap: (not spare) * (10 if fresh_fault else 0.5),
             self.pause: 1, self.partition: 1.5, self.delay: 0.5, self.fill_disk: 0.5,
             self.move_clock: 0.5, self.absence: 6 * (spare > 0 and not faults),
             self.recover: 12 if spare < 0 else 1, self.backup: 2 if faults else 0.5,
@@ -132,6 +134,7 @@ class Events:
     async def swap(self) -> None:
         """A sound node goes just before another node returns, so that the quorum changes."""
         world = self.world
+        self.swapped_at = world.now()
         sound = [node for node in world.present() if not world.has_bad_ledger(node)]
         held = await world.halt(self._node(sound), self.rng.random() < 0.7)
         await self.recover()

@@ -82,7 +82,7 @@ class Machine:
             environment.update(variables, LD_PRELOAD=preload)
         return subprocess.Popen([self.program, *map(str, arguments), "--node", str(self.number)],
                                 stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
-                                env=environment, preexec_fn=self._enter)
+                                env=environment, preexec_fn=self._enter, start_new_session=True)
 
     def start(self) -> None:
         self.process = self._spawn(self.log, "start", "--config", self.config)

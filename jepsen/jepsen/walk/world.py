@@ -54,6 +54,7 @@ class World:
         self.faults: list[Fault] = []
         self.leaders: dict[int, int] = {}  # by term
         self.gone: Machine | None = None
+        self.unjoined: list[Machine] = []
         self.stranded: list[Machine] = []  # exited with entries that an expired wait gave up
         self.counts: collections.Counter[str] = collections.Counter()
         self.network = net.Network(plan.nodes, plan.seed, plan.round_trip_ms)
@@ -184,13 +185,27 @@ class World:
 
     async def replace(self, node: Machine) -> None:
         """Gives the node a new, empty disk, as the runbook says."""
+        if node in self.unjoined:
+            return
         held = await self.halt(node, clean=False)
         self.end([one for one in self.disturbances if one.node is node and one.kind == "full"])
         self.add_fault(node, "lost-disk", "replaced with join")
         shutil.move(node.data, node.disk / f"lost-{len(self.faults)}")
         node.reboot()
-        await node.require("join")
+        self.unjoined.append(node)
         self.end([held])
+
+    async def join_new_disks(self) -> None:
+        """`join` needs a peer and disk space, so it may take several attempts."""
+        while True:
+            await asyncio.sleep(ASK_S)
+            for node in [node for node in self.unjoined if not self.has(node, *ABSENCES)]:
+                status, output = await node.command("join")
+                self.note(f"join on {node}: status {status}")
+                if status == 0:
+                    self.unjoined.remove(node)
+                elif status not in RESTARTED_STATUSES:
+                    raise Failure("join-failed", f"on {node}, with status {status}: {output}")
 
     def supervise(self) -> None:
         """Reads the logs, judges each exit, and starts the nodes that should run."""
@@ -205,7 +220,7 @@ class World:
                 node.reap()
                 self._exited(node, status)
             if not node.process and not self.has(node, "down", "off", "paused") \
-                    and node not in self.stranded and self.now() >= node.start_at:
+                    and node not in self.stranded + self.unjoined and self.now() >= node.start_at:
                 self.note(f"{node} starts")
                 node.start()
 
