@@ -62,7 +62,6 @@ class Proxy:
 
     async def close(self):
         self.server.close()
-        await self.server.wait_closed()
         for task in list(self.tasks):
             task.cancel()
         await asyncio.gather(*self.tasks, return_exceptions=True)

@@ -58,7 +58,7 @@ async def a_proxys_own_reply_leaves_the_outcome_unknown(run):
         async def proxy(socket, *_, reply=reply):
             async for text in socket:
                 request = json.loads(text)
-                assert socket.path == "/ledger/v1"
+                assert getattr(socket, "request", socket).path == "/ledger/v1"  # websockets 10, 15
                 await client.call(request["method"], request["params"])
                 await socket.send(json.dumps({"jsonrpc": "2.0", "id": request["id"], **reply}))
         params = payment(book.bank, shop, 5)

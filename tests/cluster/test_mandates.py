@@ -4,6 +4,8 @@ import json
 import pathlib
 import time
 
+import websockets
+
 from api_keys import close, new_user
 from client import new_id, payment
 from cluster import wait_until
@@ -29,7 +31,9 @@ def give(cluster, *words):
 
 
 async def client_as(run, cluster, key, node=1):
-    return await run.client(cluster, node, extra_headers={"Authorization": f"Bearer {key}"})
+    is_old = int(websockets.__version__.split(".")[0]) < 14
+    option = "extra_headers" if is_old else "additional_headers"
+    return await run.client(cluster, node, **{option: {"Authorization": f"Bearer {key}"}})
 
 
 async def ids(client, kind, **params):
