@@ -66,7 +66,7 @@ class Link:
 
     @property
     def usable(self):
-        return self.socket.open
+        return self.socket.state.name == "OPEN"
 
     async def call(self, method, params, timeout_s):
         """The reply object. Raises Lost."""
