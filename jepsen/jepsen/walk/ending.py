@@ -44,7 +44,7 @@ class Ending:
         world.counts["payment"] = len(acks)
         await self.backups.verify(witness)
         world.note("END: check --full")
-        await asyncio.gather(*map(self._check, world.nodes))
+        await asyncio.gather(*(self._check(node, node in sound) for node in world.nodes))
 
     async def _statuses(self) -> dict[Machine, Json]:
         nodes = self.world.running()
@@ -72,12 +72,16 @@ class Ending:
         if world.now() < self.proceed_at:
             return False
         self.proceed_at = world.now() + 1
-        old_nodes = sum(node is not gone for node in world.old())
+        old = [node for node in world.old() if node is not gone]
+        if old and faults:  # the previous release may need every peer to repair a node
+            world.counts["upgrade to end a wait"] += 1
+            await world.upgrade(old[0])
+            return False
         for node, status in (await self._statuses()).items():
             if node not in world.old() and any(
                     not problem.get("over") and f"--without {gone.number}" in problem["text"] and
                     problem["node"] in (0, node.number) and
-                    checks.may_wait(problem["code"], world.plan.nodes, faults, old_nodes)
+                    checks.may_wait(problem["code"], world.plan.nodes, faults, len(old))
                     for problem in status.get("problems", ())):
                 world.counts["proceed"] += 1
                 outcome = await node.command("proceed", "--without", gone.number)
@@ -112,10 +116,10 @@ class Ending:
             params["cursor"] = page["cursor"]
         raise await self._stuck("no-healing", f"of asking {node} for its events")
 
-    async def _check(self, node: Machine) -> None:
+    async def _check(self, node: Machine, sound: bool) -> None:
         await self.world.halt(node, clean=True)
         status, output = await node.command("check", "--full")
         self.world.note(f"check on {node}: status {status}: {output}")
         # Only this check finds a stale row that no decision has used yet.
-        if status != 0 and not self.world.has_bad_ledger(node):
+        if status != 0 and sound:
             raise Failure("check-failed", f"on {node}, with status {status}: {output}")

@@ -46,7 +46,7 @@ class Events:
             self.lead: 0.7, self.upgrade: bool(world.old()),
             # Beside older releases, a copy of a wrong ledger still counts as a second opinion.
             self.stale_ledger: (fault and spare >= 0 and not world.old()) * (1 if spare else 12),
-            self.drop_writes: (fault and spare >= 0) * 2, self.corrupt_ledger: fault * 0.7,
+            self.drop_writes: (fault and spare >= 0) * 3, self.corrupt_ledger: fault * 0.7,
             self.corrupt_log: fault * 0.7, self.lose_disk: fault + 4 * second_disk}
 
     async def step(self) -> None:
@@ -89,7 +89,9 @@ class Events:
         world, rng = self.world, self.rng
         others = [other for other in world.running() if other is not node]
         rng.shuffle(others)
-        others = others[:rng.choice((0, rng.randint(0, len(others)), len(others), len(others)))]
+        # A peer that keeps running remembers the dropped writes, which is the easy case.
+        if rng.random() < (0.25 if dropped_writes else 0.6):
+            others = others[:rng.randint(0, len(others))]
         power, together = rng.random() < 0.7, rng.random() < 0.6
         spare = max(0, len(world.present()) - world.plan.quorum) if rng.random() < 0.8 else 0
         early = [other for other in others if other is not world.leader()][:spare]
@@ -194,10 +196,7 @@ class Events:
         await self._node(self.world.present()).call("cluster.lead", {"node": target.number}, 0.5)
 
     async def upgrade(self) -> None:
-        node = self._node(self.world.old())
-        held = await self.world.halt(node, clean=True)
-        node.program, node.config = self.world.release
-        self.world.end([held])
+        await self.world.upgrade(self._node(self.world.old()))
 
     async def _written_ledger(self, node: Machine, kind: str) -> bytes:
         """Pays, and returns the node's ledger file once it has that payment; else nothing."""

@@ -7,6 +7,7 @@ import json
 import os
 import signal
 import subprocess
+import time
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
@@ -21,6 +22,7 @@ DISK_BYTES = 512 << 20
 CALL_S = 2.0
 COMMAND_S = 120
 POLL_S = 0.05
+FREEZE_POLL_S = 0.002
 CLONE_NEWNS, MS_REMOUNT, MS_BIND = 0x20000, 32, 4096
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -130,8 +132,10 @@ class Machine:
         """Keeps the node from writing for a moment."""
         was_paused = self.paused
         self.pause(True)
-        if self.process and self.process.returncode is None:
-            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        while self.process and self.process.poll() is None and not os.waitid(
+                os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT | os.WNOHANG):
+            time.sleep(FREEZE_POLL_S)
+            self.process.send_signal(signal.SIGSTOP)  # a node's own restart can cancel a stop
         try:
             yield
         finally:

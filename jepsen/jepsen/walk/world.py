@@ -21,6 +21,7 @@ from .plan import Plan
 
 WATCH_S = 0.1
 STARVED_S = 0.05  # a timer that is later than this shows that the machine is overloaded
+STRETCH_MAX = 4  # how many times longer an overloaded machine may take
 ASK_S = 0.3
 RESTART_S = 1.0
 RECONNECT_S = 2.0  # a node that was disturbed still counts as unreachable for so long
@@ -92,8 +93,8 @@ class World:
     async def until(self, ask: Callable[[], Awaitable[T]], seconds: float = PATIENCE_S,
                     pause_s: float = ASK_S) -> T:
         """Asks until the answer is true or the time is over. Returns the last answer."""
-        deadline = self.unstarved_s + seconds
-        while not (answer := await ask()) and self.unstarved_s < deadline:
+        deadline, latest = self.unstarved_s + seconds, self.now() + STRETCH_MAX * seconds
+        while not (answer := await ask()) and self.unstarved_s < deadline and self.now() < latest:
             await asyncio.sleep(pause_s)
         return answer
 
@@ -183,6 +184,11 @@ class World:
             raise Failure("hung-stop", f"{node} still runs {PATIENCE_S} s after SIGTERM")
         return held
 
+    async def upgrade(self, node: Machine) -> None:
+        held = await self.halt(node, clean=True)
+        node.program, node.config = self.release
+        self.end([held])
+
     async def replace(self, node: Machine) -> None:
         """Gives the node a new, empty disk, as the runbook says."""
         if node in self.unjoined:
@@ -211,7 +217,7 @@ class World:
         """Reads the logs, judges each exit, and starts the nodes that should run."""
         for node in self.nodes:
             if not node.process or self.has(node, *ABSENCES, "slow"):
-                self.disturbed_at[node.number] = self.now()
+                self.disturbed_at[node.number] = self.unstarved_s
         for node in self.nodes:
             status = node.process.poll() if node.process else None
             for line in node.new_lines():
@@ -237,13 +243,13 @@ class World:
                 raise Failure("sound-node-outvoted", f"{node}: {line}")
         elif "the transferred ledger is intact" in line:
             self.counts["state transfer"] += 1
-        elif "rejoin" in line:
+        elif "rejoin" in line or "log once reached" in line:
             for fault in own:
                 fault.lost_vote |= not fault.in_ledger
         elif found := re.search(r"going on without node (\d+)", line):
             self.counts["ended wait"] += 1
             absent = {number for number, at in self.disturbed_at.items()
-                      if self.now() - at < RECONNECT_S and number != node.number}
+                      if self.unstarved_s - at < RECONNECT_S and number != node.number}
             if self.has(node, "cut", "slow"):
                 absent.add(int(found[1]))
             self.note(f"{node} goes on without n{found[1]}; unreachable: {sorted(absent)}")
