@@ -136,7 +136,7 @@ async def a_killed_server_of_a_transfer_is_replaced(run):
         down = next(number for number in cluster.nodes if number != leader)
         await weight.add(client, 1)
         cluster.kill(down)
-        await weight.add(client, 15)
+        await weight.add(client, run.rounds(15, 45))  # the transfer resumes in each round
         others = {number: proxy for number, proxy in proxies.items() if number != down}
         for proxy in others.values():
             proxy.bytes_per_s = 6_000_000
