@@ -124,7 +124,8 @@ class Stream:
                 self.tasks.append(asyncio.ensure_future(self._lane(payer)))
 
     async def _lane(self, payer):
-        while not self.stopping:
+        # asyncio.wait_for may swallow a cancellation, and a failed test would then never end.
+        while not self.stopping and not asyncio.current_task().cancelling():
             debit, credit = random.sample(self.accounts, 2)
             params = payment(debit, credit, random.randint(1, 10_000))
             begin = time.monotonic()
