@@ -19,6 +19,8 @@ import subprocess
 import tempfile
 import time
 
+from exit_statuses import DATA_STATUS
+
 # Limits of time are multiplied by this: for sanitizer builds and loaded machines.
 SLOW = float(os.environ.get("PAYLEDGER_TEST_SLOW", "1"))
 LOG_TAIL_LINES = 30
@@ -29,10 +31,10 @@ if "PAYLEDGER_TEST_JOB" in os.environ:
     PORT_MIN += 1500 * int(os.environ["PAYLEDGER_TEST_JOB"])
     PORT_MAX = PORT_MIN + 1499
 
-# What must never stand in a node's log.
+# After a test, a larger ledger is checked but not rebuilt, which would take too long.
 REBUILT_BYTES_MAX = 16 << 20
-DATA_STATUS = 65
-SURPLUS_ROWS = "other rows than the records"
+CHECK_S = 120
+# What must never stand in a node's log.
 BAD_LINE = re.compile(r"^.*(assertion|sanitizer|runtime error:).*$", re.MULTILINE | re.IGNORECASE)
 
 _clusters = []
@@ -92,6 +94,7 @@ class Node:
         self.process = None
         self.expected_end = False
         self.paused = False
+        self.damage = []  # see Cluster.declare_damage
 
     def alive(self):
         return self.process is not None and self.process.poll() is None
@@ -265,30 +268,29 @@ class Cluster:
                 if bad:
                     raise AssertionError(f"node {node.number}: {bad.group(0)}")
 
-    def check_records(self):
-        """What a test leaves behind can be made anew from its records. A ledger that a test has
-        damaged, or that is too long to wait for, says nothing."""
-        for node in self.nodes.values():
-            file = os.path.join(self.data_dir(node.number), "ledger", "data.mdb")
-            if not os.path.exists(file) or os.stat(file).st_blocks * 512 > REBUILT_BYTES_MAX:
-                continue
-            if node.alive():
-                self.kill(node.number)
-            which = ("--config", self.config, "--node", str(node.number))
-            done = self.daemon("check", "--full", *which)
-            if done.returncode == 0:
-                return
-            # --full adds only the rebuild, so the rebuild is at fault if a plain check passes.
-            if done.returncode == DATA_STATUS and (
-                    self.daemon("check", *which).returncode == 0 or
-                    self.has_surplus_rows(done.stderr)):
-                raise AssertionError(f"node {node.number}: {done.stderr}")
+    def declare_damage(self, number, pattern, status=DATA_STATUS):
+        """The test leaves this node in a state that `payledgerd check` may refuse, with this exit
+        status and a message that matches the pattern."""
+        self.nodes[number].damage.append((status, pattern))
 
-    def has_surplus_rows(self, report):
-        """The scrub finds these before the rebuild can. Fails if the message is reworded."""
-        with open(os.path.join(self.build, "payledgerd"), "rb") as program:
-            assert SURPLUS_ROWS.encode() in program.read(), "update SURPLUS_ROWS"
-        return SURPLUS_ROWS in report
+    def check_records(self):
+        """Kills the nodes. Each one's data must pass `payledgerd check`, or fail as declared."""
+        self.kill(*self.nodes)
+        failures = [failure for failure in map(self.check_failure, self.nodes) if failure]
+        assert not failures, "\n".join(failures)
+
+    def check_failure(self, number):
+        """Checks a stopped node that has a ledger. Returns the undeclared failure, or None."""
+        file = os.path.join(self.data_dir(number), "ledger", "data.mdb")
+        if not os.path.exists(file):
+            return None
+        full = ["--full"] if os.stat(file).st_blocks * 512 <= REBUILT_BYTES_MAX else []
+        done = self.daemon("check", *full, "--config", self.config, "--node", str(number),
+                           timeout_s=CHECK_S)
+        if done.returncode == 0 or any(done.returncode == status and re.search(pattern, done.stderr)
+                                       for status, pattern in self.nodes[number].damage):
+            return None
+        return f"check of node {number}: undeclared status {done.returncode}: {done.stderr.strip()}"
 
     def log_text(self, number):
         with open(self.nodes[number].log_path, encoding="utf-8", errors="replace") as log:

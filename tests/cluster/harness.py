@@ -9,8 +9,10 @@ import glob
 import importlib
 import json
 import os
+import random
 import shutil
 import signal
+import subprocess
 import sys
 import time
 import traceback
@@ -18,12 +20,16 @@ import traceback
 from client import Client
 from cluster import Cluster, slow, stop_everything
 from jobs import ALONE, run_jobs
+from sanitizers import is_sanitized, report_directory, take_reports
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.dirname(os.path.dirname(HERE))
 # How long each test takes, as --record measured it. Tests above SLOW_S are left out by --quick.
 SECONDS_FILE = os.path.join(HERE, "seconds.json")
 SLOW_S = 5
+# --long multiplies the time limit of each test by this, as it does the rounds.
+LONG_FACTOR = 10
+SEED = os.environ.get("PAYLEDGER_SEED", "1")
 
 CASES = []
 
@@ -33,11 +39,12 @@ class Skip(Exception):
 
 
 class Case:
-    def __init__(self, topic, function, limit_s, long_only, is_slow):
+    def __init__(self, topic, function, limit_s, long_only, is_slow, sanitized):
         self.topic = topic
         self.function = function
         self.limit_s = limit_s
         self.long_only = long_only
+        self.sanitized = sanitized
         self.is_slow = is_slow or topic in ALONE
         self.seconds = 1
 
@@ -46,11 +53,12 @@ class Case:
         return f"{self.topic}/{self.function.__name__}"
 
 
-def case(limit_s=30, long_only=False, slow=False):
-    """Marks a test. limit_s: after so many seconds it has failed. slow: --quick leaves it out."""
+def case(limit_s=30, long_only=False, slow=False, sanitized=True):
+    """Marks a test. limit_s: after so many seconds it has failed. slow: --quick leaves it out.
+    sanitized=False: a sanitizer build leaves it out; say why in a comment."""
     def mark(function):
         topic = function.__module__.removeprefix("test_")
-        CASES.append(Case(topic, function, limit_s, long_only, slow))
+        CASES.append(Case(topic, function, limit_s, long_only, slow, sanitized))
         return function
     return mark
 
@@ -60,6 +68,16 @@ class Shared:
 
     def __init__(self):
         self.clusters = {}
+
+    def check(self):
+        """Stops and checks the clusters. Returns the text of a failure, or an empty string."""
+        try:
+            for cluster in self.clusters.values():
+                cluster.check_no_crash()
+                cluster.check_records()
+        except (AssertionError, subprocess.TimeoutExpired) as error:
+            return f"a cluster that the topic's tests share: {error}\n"
+        return ""
 
     def close(self):
         for cluster in self.clusters.values():
@@ -72,6 +90,7 @@ class Run:
 
     def __init__(self, options, shared):
         self.build = options.build
+        self.is_sanitized = is_sanitized(options.build)
         self.long = options.long
         self.nodes = options.nodes
         self.notes = []
@@ -152,6 +171,7 @@ async def execute(case_, run):
         await asyncio.wait_for(run.finish(), slow(20))
     for cluster in run.used:
         cluster.check_no_crash()
+    signal.alarm(0)  # the checks have their own time limit
     for cluster in run.clusters:
         cluster.check_records()
 
@@ -172,6 +192,7 @@ def judge(case_, run):
     def alarm(_number, _frame):
         raise TimeoutError(f"blocked for more than {slow(case_.limit_s):.0f} s")
 
+    random.seed(f"{SEED} {case_.name}")
     begin = time.monotonic()
     signal.signal(signal.SIGALRM, alarm)
     # Behind asyncio's own limit: for tests that block the loop itself.
@@ -198,6 +219,7 @@ def report(case_, verdict, text, run, seconds):
     if verdict == "skipped":
         print(f"    {text}")
     if verdict == "FAILED":
+        print(f"    PAYLEDGER_SEED={SEED}")
         print("\n".join("    " + line for line in text.rstrip().split("\n")))
         for cluster in run.used:
             print(cluster.tails())
@@ -259,26 +281,32 @@ def parse(arguments):
     return options
 
 
+def run_one(case_, run, ends_topic, reports):
+    """Runs and reports one test, and returns its verdict."""
+    begin = time.monotonic()
+    verdict, text = judge(case_, run)
+    findings = (run.shared.check() if ends_topic else "") + take_reports(reports)
+    if findings:
+        verdict, text = "FAILED", findings + text
+    report(case_, verdict, text, run, time.monotonic() - begin)
+    run.close()
+    # The next test shall not suffer from what a failed one left behind.
+    if ends_topic or verdict == "FAILED":
+        run.shared.close()
+    return verdict
+
+
 def run_all(chosen, options):
     counts = {"ok": 0, "FAILED": 0, "skipped": 0}
     failed = []
     shared = Shared()
-    topic = None
-    for case_ in chosen:
-        if case_.topic != topic:
-            shared.close()
-            topic = case_.topic
-        run = Run(options, shared)
-        begin = time.monotonic()
-        verdict, text = judge(case_, run)
-        report(case_, verdict, text, run, time.monotonic() - begin)
-        run.close()
-        if verdict == "FAILED":
-            # The next test shall not suffer from what this one left behind.
-            shared.close()
-            failed.append(case_.name)
-        counts[verdict] += 1
-    shared.close()
+    with report_directory() as reports:
+        for case_, following in zip(chosen, [*chosen[1:], None]):
+            ends_topic = following is None or following.topic != case_.topic
+            verdict = run_one(case_, Run(options, shared), ends_topic, reports)
+            if verdict == "FAILED":
+                failed.append(case_.name)
+            counts[verdict] += 1
     print(f"{counts['ok']} passed, {counts['FAILED']} failed, {counts['skipped']} skipped")
     if failed:
         print("failed: " + " ".join(failed))
@@ -292,8 +320,11 @@ def main(arguments):
         record(options.record)
         return 0
     chosen = [one for one in choose(options.names) if not (options.quick and one.is_slow)]
-    if not options.long and not options.names:
-        chosen = [one for one in chosen if not one.long_only]
+    if options.long:
+        for one in chosen:
+            one.limit_s *= LONG_FACTOR
+    else:
+        chosen = [one for one in chosen if not one.long_only or one.name in options.names]
     if options.list:
         for case_ in chosen:
             print(case_.name)
@@ -303,6 +334,7 @@ def main(arguments):
             print(f"tests/cluster/run: there is no {name} in {options.build}; "
                   "build it, or name its folder with --build", file=sys.stderr)
             return 2
+    chosen = [one for one in chosen if one.sanitized or not is_sanitized(options.build)]
 
     def stop(_number, _frame):
         raise KeyboardInterrupt

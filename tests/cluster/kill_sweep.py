@@ -222,6 +222,9 @@ class Trial:
         assert len(replies) == len(self.ids), replies[:1]
         lost = [reply for reply in replies if "result" not in reply]
         assert not lost, f"{len(lost)} of {len(replies)} payments are lost: {lost[0]}"
+        cluster.kill(*cluster.nodes)
+        failure = await asyncio.to_thread(cluster.check_failure, VICTIM)
+        assert not failure, failure
 
     @contextlib.asynccontextmanager
     async def running(self):

@@ -2,15 +2,12 @@
 import os
 import subprocess
 
-from harness import TREE, Skip, require_program
+from harness import TREE, require_program
 
 
 def preloaded(run, cluster, source):
     """Builds this C file of the tree; returns the path for LD_PRELOAD."""
     compiler = require_program("gcc", "gcc")
-    with open(run.binary("payledgerd"), "rb") as file:
-        if b"__asan_init" in (image := file.read()) or b"__tsan_init" in image:
-            raise Skip("a sanitizer build takes no preloaded library before its own")
     library = os.path.join(cluster.dir, os.path.basename(source) + ".so")
     subprocess.run([compiler, "-shared", "-fPIC", "-O1", "-o", library, os.path.join(TREE, source),
                     "-ldl"], check=True)

@@ -214,6 +214,5 @@ async def bugs_ring(run):
     rings(run, "PayledgerContradiction",
           [well, await above(cluster, "payledger_contradictions", 0)])
     rings(run, "PayledgerMemoryGrows", [lean, lean, await above(cluster, unowned, 2e8)], hold=520)
-    cluster.kill(*cluster.nodes)
     for number in cluster.nodes:
-        shutil.rmtree(cluster.data_dir(number))  # no records make these rows
+        cluster.declare_damage(number, "table=currenc")

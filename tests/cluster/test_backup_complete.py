@@ -118,6 +118,7 @@ async def a_backup_needs_only_the_data_directory(run):
                                           os.path.join(cluster.dir, "copy.conf"))
     done = execute(cluster, command(cluster, "of-copy"))
     assert done.returncode == AGAIN_STATUS and "not running" in done.stderr, done
+    cluster.write_config()  # the final check needs the original paths
 
 
 @case(90, slow=True)
@@ -287,8 +288,7 @@ async def a_full_check_maps_only_what_it_needs(run):
     backup = Backup(cluster)
     end = backup.add(1)
     check = [os.path.join(cluster.build, "payledgerd"), "check", "--from", backup.dir, "--full"]
-    if b"__asan_init" not in pathlib.Path(check[0]).read_bytes() and \
-            b"__tsan_init" not in pathlib.Path(check[0]).read_bytes():  # sanitizers map terabytes
+    if not run.is_sanitized:  # sanitizers map terabytes
         done = execute(cluster, ["prlimit", f"--as={1 << 30}", *check])
         assert done.returncode == 0 and where(done.stdout) == end, done
         done = execute(cluster, ["prlimit", f"--as={60 << 20}", *check])

@@ -160,6 +160,7 @@ async def alone_a_damaged_node_stops(run):
     told = cluster.daemon("check", "--config", cluster.config, "--node", "1")
     assert told.returncode == DATA_STATUS and "table=account" in told.stderr, told
     assert read(ledger_file(cluster, 1))[2 * PAGE_BYTES:] == before[2 * PAGE_BYTES:]
+    cluster.declare_damage(1, "table=account")
 
 
 @case(90)

@@ -24,6 +24,7 @@ async def followers_without_files_acknowledge_nothing(run):
         assert GONE in cluster.log_text(number)
     reply = cluster.post(leader, "payment.create", payment(ledger.book.bank, ledger.account, 1), 30)
     assert "error" in reply, reply
+    cluster.declare_damage(two, "the log lost its tail")
 
 
 @case(120, slow=True)

@@ -2,6 +2,7 @@
 import asyncio
 import contextlib
 import os
+import random
 import re
 import shutil
 import subprocess
@@ -83,7 +84,7 @@ async def not_leading(cluster, victim):
 
 async def heavy(client, book, account, count=200):
     """A batch of payments with much metadata; its results."""
-    items = [payment(book.bank, account, 1, metadata={"pad": os.urandom(1900).hex()})
+    items = [payment(book.bank, account, 1, metadata={"pad": random.randbytes(1900).hex()})
              for _ in range(count)]
     return await client.reply("payment.batch", {"mode": "independent", "items": items}, 20)
 

@@ -114,6 +114,7 @@ async def a_cluster_of_one_goes_on_with_a_warning(run):
     cluster.start(1)
     assert await cluster.wait_exit(1, 10) == DATA_STATUS
     assert "the cluster has no other node" in cluster.log_text(1)
+    cluster.declare_damage(1, "term and vote are lost")
 
 
 @case(60)

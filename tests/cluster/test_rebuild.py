@@ -201,6 +201,7 @@ async def a_foreign_or_corrupt_rebuild_is_never_used(run):
     flip_text(node.data / "ledger/data.mdb", node.account.encode())
     assert "cannot rebuild the ledger" in await node.rebuild(status=DATA)
     assert not node.next.exists()
+    node.cluster.declare_damage(1, "table=account")
 
 
 @case(60)

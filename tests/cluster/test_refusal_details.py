@@ -1,7 +1,7 @@
 """A refusal names its true cause, as far as the user may know it."""
 import base64
 import hashlib
-import os
+import random
 
 from book import Book, fresh
 from client import leg, legs_payment, new_id, payment
@@ -18,7 +18,8 @@ async def ledger(run):
 
 
 async def user(run, cluster, admin, *accounts):
-    name, key = fresh("user"), "plk1_" + base64.urlsafe_b64encode(os.urandom(32)).decode()[:43]
+    name = fresh("user")
+    key = "plk1_" + base64.urlsafe_b64encode(random.randbytes(32)).decode()[:43]
     await admin.call("user.create", {"id": name, "role": "pay", "accounts": accounts,
                                      "fingerprint": hashlib.sha256(key.encode()).hexdigest()})
     client = await run.client(cluster, await cluster.follower())

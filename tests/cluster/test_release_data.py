@@ -200,6 +200,7 @@ async def a_directory_of_the_second_release_is_checked_before_its_first_start(ru
     file.write_bytes(before.replace(b"invoice A", b"invoice a"))
     assert "cannot rebuild the ledger" in daemon(cluster, "check", status=DATA)
     assert "ledger.check" not in os.listdir(cluster.data_dir(1))
+    cluster.declare_damage(1, "cannot rebuild the ledger")
 
 
 @case(60)
@@ -294,6 +295,7 @@ async def every_command_says_how_to_take_over_the_first_release(run):
         assert "Move the data directories" in take_over(cluster, data, status=DATA)
         assert files_of(data) == before
     assert ends[0] < ends[1]
+    cluster.declare_damage(1, "has store format 3")
 
 
 @case()

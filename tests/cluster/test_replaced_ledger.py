@@ -93,6 +93,7 @@ async def a_ledger_that_fails_the_audit_is_preserved(run):
     cluster.start(DOWN, VICTIM)
     kept = pathlib.Path((await logged(cluster, r"it is preserved in (\S+)")).group(1))
     assert (kept / "data.mdb").stat().st_ino == inode
+    await logged(cluster, "the transferred ledger is intact")
 
 
 async def upgraded_and_behind(run):

@@ -1,6 +1,6 @@
 """What a rolling restart relies on: an honest status, and a leader that stops without a gap."""
 import asyncio
-import os
+import random
 import re
 import signal
 
@@ -26,7 +26,7 @@ async def readyz(cluster, number):
 
 
 async def pay_heavily(client, book, account):
-    items = [payment(book.bank, account, 1, metadata={"pad": os.urandom(1500).hex()})
+    items = [payment(book.bank, account, 1, metadata={"pad": random.randbytes(1500).hex()})
              for _ in range(100)]
     return await client.reply("payment.batch", {"mode": "independent", "items": items}, 30)
 

@@ -118,3 +118,4 @@ async def check_and_restore_refuse_a_damaged_survivor(run):
     other.daemon(*restore, folder + ".whole", check=True)
     other.start()
     assert await posted(await run.client(other, await other.wait_leader()), account) == 13
+    cluster.declare_damage(1, "the file was truncated", DISK_STATUS)

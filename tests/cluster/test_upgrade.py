@@ -153,6 +153,7 @@ async def a_state_is_copied_between_store_formats(run):
         log = cluster.log_text(3)[begin:]
         assert "the journal after seq 0" in log and "has store format" not in log, log
         assert await cluster.wait_equal() == end
+    cluster.build = new  # for the final check: only it reads both store formats
 
 
 @case(90, slow=True)
@@ -171,3 +172,4 @@ async def a_ledger_that_can_not_be_made_anew_is_fetched(run):
     assert DAMAGED in log and "cannot rebuild the ledger" in log, log
     assert os.path.exists(os.path.join(cluster.data_dir(victim), "log-index"))
     assert await cluster.wait_equal() == end
+    cluster.build = new  # for the final check: only it reads both store formats

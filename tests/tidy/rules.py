@@ -325,6 +325,15 @@ def no_test_imports(tree):
                 yield path, number, f"move what this needs of {found.group(1)} to a support module"
 
 
+def seeded_randomness(tree):
+    """The cluster harness seeds `random`. A test must not get around that seed."""
+    for path, text in tree.texts().items():
+        if re.fullmatch(r"tests/cluster/test_\w+\.py", path):
+            for number, line in enumerate(text.splitlines(), 1):
+                if re.search(r"\b(Random\(\)|SystemRandom|random\.seed|os\.urandom)", line):
+                    yield path, number, "use the functions of `random`, which PAYLEDGER_SEED seeds"
+
+
 def no_tabs(tree):
     for path, text in tree.texts().items():
         for number, line in enumerate(text.splitlines(), 1):
@@ -358,4 +367,4 @@ def no_struct_typedef(tree):
 
 RULES = (include_order, directories, doors, banned_calls, ledger_is_deterministic, file_length,
          function_length, has_test, no_test_imports, no_tabs, line_length, nothing_unfinished,
-         no_struct_typedef)
+         seeded_randomness, no_struct_typedef)

@@ -41,6 +41,7 @@ BREAKS = (
     (rules.has_test, "ledger/rules/fine.c", "", 1),  # its test is in the parent directory
     (rules.no_test_imports, "tests/cluster/test_x.py", "from test_cli import tool\n", 1),
     (rules.no_test_imports, "sdk/x.py", "def f():\n    import test_cli as cli\n", 2),
+    (rules.seeded_randomness, "tests/cluster/test_x.py", "draw = random.Random()\n", 1),
     (rules.no_tabs, "base/x.c", "int a;\n\tint b;\n", 2),
     (rules.no_tabs, "base/x.c", "int a; \n", 1),
     (rules.line_length, "base/x.h", "/* " + "x" * 100 + " */\n", 1),

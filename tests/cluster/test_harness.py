@@ -1,0 +1,77 @@
+"""The harness fails a test that leaves undeclared damage or causes a sanitizer report."""
+import os
+import pathlib
+import signal
+import subprocess
+from unittest import mock
+
+from corruption import filled, flip_text, ledger_file, rest
+from exit_statuses import AGAIN_STATUS, DATA_STATUS
+from harness import HERE, case, require_program
+
+# It breaks a rule of each sanitizer, depending on its first argument.
+FAULTY_PROGRAM = """
+#include <stdlib.h>
+int main(int count, char **arguments)
+{
+    volatile char *freed = malloc(1);
+    free((void *)freed);
+    return arguments[1][0] == 'a' ? *freed : 1 << (16 * count);
+}
+"""
+CARELESS_TEST = """
+import subprocess, sys, harness
+@harness.case()
+async def careless(run):
+    subprocess.run(sys.argv[2:], capture_output=True)
+sys.exit(harness.main(["--build", sys.argv[1], "__main__"]))
+"""
+
+
+def verdict(cluster):
+    try:
+        cluster.check_records()
+    except AssertionError as error:
+        return str(error)
+    return "passed"
+
+
+@case(60)
+async def only_declared_damage_passes(run):
+    cluster, _, account = await filled(run, nodes=3)
+    await rest(cluster, 3)
+    assert verdict(cluster) == "passed"
+    flip_text(ledger_file(cluster, 3), account.encode())
+    refused = f"check of node 3: undeclared status {DATA_STATUS}"
+    assert refused in verdict(cluster)
+    cluster.declare_damage(2, "table=")
+    cluster.declare_damage(3, "another message")
+    cluster.declare_damage(3, "table=", AGAIN_STATUS)
+    assert refused in verdict(cluster)
+    cluster.declare_damage(3, "table=")
+    assert verdict(cluster) == "passed", verdict(cluster)
+
+
+@case()
+async def a_crash_of_the_check_fails_despite_declared_damage(run):
+    cluster = await run.started(nodes=1)
+    cluster.declare_damage(1, "table=")
+    program = pathlib.Path(cluster.dir, "payledgerd")
+    program.write_text("#!/bin/sh\necho table= >&2\nkill -KILL $$\n", encoding="utf-8")
+    program.chmod(0o755)
+    with mock.patch.object(cluster, "build", cluster.dir):
+        assert f"undeclared status {-signal.SIGKILL}" in verdict(cluster)
+
+
+@case(60)
+async def a_sanitizer_report_fails_a_test_that_ignores_it(run):
+    program = os.path.join(run.cluster().dir, "faulty")
+    subprocess.run([require_program("gcc", "gcc"), "-w", "-fsanitize=address,undefined",
+                    "-static-libasan", "-static-libubsan", "-o", program, "-xc", "-"],
+                   input=FAULTY_PROGRAM, text=True, check=True)
+    for fault, report in (("address", "heap-use-after-free"), ("undefined", "shift exponent")):
+        done = subprocess.run(["/usr/bin/python3", "-Bc", CARELESS_TEST, run.build, program, fault],
+                              cwd=HERE, env={**os.environ, "PAYLEDGER_SEED": "77"},
+                              capture_output=True, text=True, check=False)
+        assert done.returncode == 1 and report in done.stdout, done
+        assert "PAYLEDGER_SEED=77" in done.stdout, done
