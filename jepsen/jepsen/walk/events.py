@@ -11,7 +11,6 @@ from .machine import Machine
 from .payer import Payer
 from .world import WATCH_S, World
 
-FAULTS_MAX = 3  # a node preserves three ledgers, and then needs an operator
 TRY_S = 2.5  # how long an event tries to get a payment through
 GAPS_S = (0.05, 0.2, 0.5, 1.2)
 # A table, and three payments: one prepares, one writes to the table, one depends on that write.
@@ -33,7 +32,7 @@ class Events:
         world = self.world
         spare = len(world.present()) - world.plan.quorum
         faults = [fault.kind for fault in world.unrepaired()]
-        may_fail = len(world.faults) < FAULTS_MAX and not world.abandoned()
+        may_fail = not world.abandoned()
         fault = may_fail and not faults
         second_disk = may_fail and world.plan.nodes == 5 and faults == ["lost-disk"]
         fresh_fault = faults and world.faults[-1].begin > self.swapped_at
