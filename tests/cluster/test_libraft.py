@@ -9,7 +9,7 @@ from harness import Skip, case, require_program
 from subprocesses import output
 
 
-@case()
+@case(sanitized=False)  # such a build links libraft dynamically
 async def the_log_is_written_with_the_fast_checksum(run):
     """See cmake/static_raft.cmake."""
     listing = output(require_program("objdump", "binutils"), "--private-headers",

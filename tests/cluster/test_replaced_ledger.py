@@ -7,6 +7,7 @@ import subprocess
 
 from book import check_cluster, posted
 from cluster import wait_until
+from exit_statuses import AGAIN_STATUS
 from harness import Skip, case
 from kill_procedures import PAD, episode, folder, lagging, pay, plain, stop
 from kill_sweep import DOWN, PEER, VICTIM
@@ -93,7 +94,7 @@ async def a_ledger_that_fails_the_audit_is_preserved(run):
     cluster.start(DOWN, VICTIM)
     kept = pathlib.Path((await logged(cluster, r"it is preserved in (\S+)")).group(1))
     assert (kept / "data.mdb").stat().st_ino == inode
-    await logged(cluster, "the transferred ledger is intact")
+    cluster.declare_damage(VICTIM, "a state transfer has not finished", AGAIN_STATUS)
 
 
 async def upgraded_and_behind(run):
