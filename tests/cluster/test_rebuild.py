@@ -260,7 +260,7 @@ def on_terminal(cluster, *words):
         while piece := os.read(ours, 4096):
             drawn += piece
     os.close(ours)
-    return done.stdout, drawn
+    return done.stdout, re.sub(rb".* is in memory .*\n", b"", drawn)  # where /tmp is a tmpfs
 
 
 @case(60)
