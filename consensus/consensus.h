@@ -80,6 +80,7 @@ struct consensus_callbacks {
      * raft wants to take a snapshot that covers everything up to index (all handed to on_apply
      * before). The owner makes its state durable there and calls consensus_snapshot_ready(), inside
      * this call or later; raft trims its log only then. May be called inside consensus_propose.
+     * A leader's offer cancels a snapshot that still waits, and the next call then replaces it.
      */
     void (*on_snapshot)(void *data, uint64_t index);
     /*
@@ -115,6 +116,11 @@ struct consensus_callbacks {
      * owner notes it durably. May be NULL.
      */
     void (*on_cut)(void *data, const struct consensus_end *end);
+    /*
+     * An entry that was loaded at the start, and is not applied, is about to leave the log. Called
+     * for the last RAFT_LOADED_TAIL_BYTES of such entries. May be NULL.
+     */
+    void (*on_discard)(void *data, uint64_t index, const uint8_t *bytes, size_t size);
     /*
      * The owner's numbering of commands: the first number of an entry, and the first of the entry
      * after it. False: this entry does not say. May be NULL.
@@ -221,6 +227,11 @@ void consensus_heed_committed(struct consensus *consensus, uint32_t peer, struct
  * {0} lifts the restriction.
  */
 void consensus_restrict_vote(struct consensus *consensus, struct consensus_end end);
+/*
+ * A node without a leader durably enters this term at the peer's request, and votes for no one.
+ * True if its term has changed. From the loop and from on_message.
+ */
+bool consensus_raise_term(struct consensus *consensus, uint32_t peer, uint64_t term);
 bool consensus_end_before(const struct consensus_end *a, const struct consensus_end *b);
 
 /* The term of the entry at index, if this node's log still has it or its snapshot ends there; 0. */

@@ -16,7 +16,7 @@
 
 struct gateway;
 
-enum { PROBLEMS_MAX = 112, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 320 };
+enum { PROBLEMS_MAX = 119, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 320 };
 
 /* One node as cluster.status shows it. */
 struct cluster_node {

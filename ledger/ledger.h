@@ -243,7 +243,7 @@ enum status MUST_CHECK ledger_scan(struct ledger *ledger, const struct query *qu
 bool ledger_has_oversized(struct ledger *ledger, const struct command *command);
 
 /* This node's digest after the entry that ends at seq, applied but perhaps not committed. Ledger
- * thread. STATUS_NOT_FOUND where it is not kept (any more, or yet). */
+ * thread. STATUS_NOT_FOUND where no applied entry ends there. */
 enum status MUST_CHECK ledger_digest_at(struct ledger *ledger, uint64_t seq, struct digest *digest);
 
 /* A compact copy of the committed state to a descriptor. Any thread; blocks. */

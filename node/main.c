@@ -16,6 +16,7 @@
 #include "node/tools/join.h"
 #include "node/tools/missing/missing.h"
 #include "node/tools/preflight.h"
+#include "node/tools/proceed.h"
 #include "node/tools/rebuild.h"
 #include "node/tools/survivor.h"
 #include "node/transfer/copy_check.h"
@@ -61,6 +62,9 @@ static const char *const USAGE =
     "      start; an interrupted run continues, and --fresh starts over\n"
     "\n"
     "recover (see docs/operations/recovery.md):\n"
+    "  payledgerd proceed --config FILE --node N --without K\n"
+    "      stop waiting for the absent node K, which may have the only copy of the last\n"
+    "      payments; run it beside the node N that `payledger status` names\n"
     "  payledgerd restore --config FILE --node N --from DIR [--until TIME | --until-seq N]\n"
     "      create a node of a new cluster from a backup; TIME is like 2026-12-22T10:15:30Z.\n"
     "      Until the node first starts, repeating the command adds newer records\n"
@@ -85,6 +89,7 @@ struct invocation {
     struct args args;
     char **argv;               /* of the process; a node restarts itself with them */
     uint32_t node;             /* --node N, or 0 */
+    uint32_t without;          /* --without K */
     struct backup_until until; /* --until and --until-seq */
     struct config config;      /* loaded for the commands that take --config */
 };
@@ -136,27 +141,22 @@ static enum exit_status check(struct invocation *invocation)
     }
     char text[DATADIR_ERROR_BYTES];
     struct position position;
-    const enum exit_status status = check_run(config, full, &position, text, sizeof(text));
+    struct consensus_end end = {0};
+    const enum exit_status status = check_run(config, full, &position, &end, text, sizeof(text));
     if (status != EXIT_DONE) {
         (void)fprintf(stderr, "payledgerd: %s\n", text);
-        return status;
+    } else {
+        (void)printf("%s is whole: seq %llu, raft index %llu, %llu accounts, %llu payments\n",
+                     config->data, (unsigned long long)position.seq,
+                     (unsigned long long)position.index,
+                     (unsigned long long)position.accounts_count,
+                     (unsigned long long)position.payments_count);
     }
-    struct consensus_end end;
-    const enum status found = survivor_end(config->data, &position, &end, text, sizeof(text));
-    if (found != STATUS_OK) {
-        (void)fprintf(
-            stderr,
-            "payledgerd: %s: its log cannot be used: %s. Its ledger is intact, at seq %llu\n",
-            config->data, text, (unsigned long long)position.seq);
-        return datadir_exit(found);
+    if (status == EXIT_DONE || end.term != 0) {
+        (void)printf("log end: term %llu index %llu\n", (unsigned long long)end.term,
+                     (unsigned long long)end.index);
     }
-    (void)printf("%s is whole: seq %llu, raft index %llu, %llu accounts, %llu payments\n",
-                 config->data, (unsigned long long)position.seq, (unsigned long long)position.index,
-                 (unsigned long long)position.accounts_count,
-                 (unsigned long long)position.payments_count);
-    (void)printf("log end: term %llu index %llu\n", (unsigned long long)end.term,
-                 (unsigned long long)end.index);
-    return EXIT_DONE;
+    return status;
 }
 
 /* Where standard error is closed, the next file would get its number, and with it the log. */
@@ -217,6 +217,11 @@ static enum exit_status backup(struct invocation *invocation)
 {
     fault_watch();
     return backup_run(&invocation->config, args_last(&invocation->args, "--to"));
+}
+
+static enum exit_status proceed(struct invocation *invocation)
+{
+    return proceed_run(&invocation->config, invocation->without);
 }
 
 static enum exit_status rebuild(struct invocation *invocation)
@@ -286,6 +291,7 @@ static const struct verb {
      OPTIONS(NODE_OPTIONS, OPTION("--full", NULL), OPTION("--from", "DIR")),
      {NULL}},
     {"backup", backup, true, OPTIONS(NODE_OPTIONS, OPTION("--to", "DIR")), {"--to"}},
+    {"proceed", proceed, true, OPTIONS(NODE_OPTIONS, OPTION("--without", "K")), {"--without"}},
     {"rebuild", rebuild, true, OPTIONS(NODE_OPTIONS, OPTION("--fresh", NULL)), {NULL}},
     {"restore",
      restore,
@@ -336,10 +342,11 @@ static bool value_take(struct invocation *invocation, const char *name, const ch
     if (strcmp(name, "--until-seq") == 0) {
         return number_parse(value, SEQ_MAX, &invocation->until.seq) && invocation->until.seq > 0;
     }
-    if (strcmp(name, "--node") == 0) {
+    const bool is_node = strcmp(name, "--node") == 0;
+    if (is_node || strcmp(name, "--without") == 0) {
         uint64_t number = 0;
         const bool valid = number_parse(value, NODE_ID_MAX, &number) && number > 0;
-        invocation->node = (uint32_t)number;
+        *(is_node ? &invocation->node : &invocation->without) = (uint32_t)number;
         return valid;
     }
     return true;

@@ -363,6 +363,8 @@ static void close_handle(uv_handle_t *handle, void *argument)
 static void node_finish(struct node *node)
 {
     ledger_thread_stop(node->ledger_thread);
+    agreed_close(node);
+    short_log_close(node);
     leftovers_end(node);
     confirm_tick(node, UINT64_MAX);
     /* Its workers ask the ledger thread for its position to the end: /readyz, cluster.status. */

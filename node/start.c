@@ -7,7 +7,9 @@
 #include "node/await.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/fault.h"
+#include "node/datadir/log_repair.h"
 #include "node/datadir/replay_marker.h"
+#include "node/datadir/run_marker.h"
 #include "node/recovery/recovery.h"
 #include "node/transfer/copy_question.h"
 #include "node/transfer/transfer.h"
@@ -25,6 +27,7 @@ struct start {
     struct consensus_manifest wanted; /* index 0: any state, because the own ledger is corrupt */
     bool is_offered;                  /* it is only an offer, which may be dropped */
     bool must_rejoin;                 /* the Raft log may have lost writes */
+    bool can_resume;                  /* but nothing suggests that its term or vote is lost */
 };
 
 enum exit_status start_exit(enum status status)
@@ -70,6 +73,7 @@ static enum exit_status ledger_start(struct start *start)
     fault_log_index(damage_opened_index(node));
     damage_check(node, start->is_offered, opening_ms);
     fault_suspect(false);
+    agreed_begin(node);
     struct ledger_thread_options thread_options = {.ledger = node->ledger,
                                                    .metrics = &node->metrics,
                                                    .clock = node->clock,
@@ -140,7 +144,7 @@ static void waiting_tell(const struct node *node, bool runs_twice)
 }
 
 /* Asks those that cluster.conf names now: it may have been reloaded. True: this node runs twice. */
-static bool leader_seek(struct node *node)
+static bool leader_seek(struct node *node, uint64_t resume_term)
 {
     bool runs_twice = false;
     for (uint32_t i = 0; i < node->config->nodes_count && node->stop == STOP_NO; i++) {
@@ -153,10 +157,15 @@ static bool leader_seek(struct node *node)
         struct copy_question question = {.size = COPY_ASK_BYTES};
         put_u32(question.bytes, COPY_MAGIC_LEADS);
         put_u64(question.bytes + 4, node->opened_index);
+        put_u64(question.bytes + 12, resume_term);
         copy_question_ask(node, &options, peer, &question);
         runs_twice = runs_twice || (question.answered && question.answer[0] == COPY_RUNS_TWICE);
         if (question.answered && question.answer[0] == COPY_LEADS && node->stop == STOP_NO) {
             doubt_new_life(node, peer);
+        }
+        if (question.answered && question.answer[0] == COPY_RESUME && resume_term != 0 &&
+            node->stop == STOP_NO) {
+            resume_run(node);
         }
     }
     return runs_twice;
@@ -172,10 +181,15 @@ static enum exit_status rejoin_await(struct start *start)
                   "`payledgerd backup` and `restore` (docs/operations/recovery.md)");
         return EXIT_DATA;
     }
+    const struct position position = ledger_thread_position(node->ledger_thread);
+    const uint64_t term =
+        start->can_resume ? log_abandon_term(datadir_raft_path(node->dir), &position) : 0;
+    const uint64_t resume_at_ms = clock_monotonic_ms(node->clock) + RESUME_AFTER_MS;
     uint64_t tell_at_ms = 0;
     waiting_show(node, false);
     while (node->stop == STOP_NO) {
-        const bool runs_twice = leader_seek(node);
+        const bool runs_twice =
+            leader_seek(node, clock_monotonic_ms(node->clock) >= resume_at_ms ? term : 0);
         waiting_show(node, runs_twice);
         if (clock_monotonic_ms(node->clock) >= tell_at_ms) {
             tell_at_ms = clock_monotonic_ms(node->clock) + LEADERLESS_LOG_MS;
@@ -214,12 +228,14 @@ static enum exit_status raft_start(struct start *start)
     const enum status status =
         consensus_open(&node->consensus, start->options, error, sizeof(error));
     if (status != STATUS_OK) {
+        start->can_resume = true; /* the audit has checked the term and the vote */
         return log_failed(start, status, error);
     }
     if (!node_log_is_whole(node)) {
         consensus_close(node->consensus, NULL, NULL); /* before the loop lets it hear anybody */
         node->consensus = NULL;
         start->must_rejoin = true;
+        start->can_resume = run_marker_read(datadir_fd(node->dir)) != LAST_STOP_CLEAN;
         return EXIT_DONE;
     }
     const bool seemed_alone = node->peers_count == 0;
@@ -379,7 +395,7 @@ static const struct start_state {
     {"cleanup", has_state, transfer_remove},
     {"ledger", always, ledger_start},
     {"audit", always, log_audit},     /* doubt, identity, log-cut */
-    {"raft", trusts_log, raft_start}, /* copy-index, log-index, log-cut, peers */
+    {"raft", trusts_log, raft_start}, /* copy-index, log-index, log-cut, peers, run */
     {"rejoin", doubts_log, rejoin_await},
 };
 

@@ -20,6 +20,7 @@ static const char *const PART = "node";
 static void modules_open(struct node *node)
 {
     list_init(&node->states);
+    agreed_open(node);
     clocks_open(node);
     contradiction_open(node);
     core_open(node);
@@ -28,6 +29,7 @@ static void modules_open(struct node *node)
     handover_open(node);
     membership_open(node);
     overload_open(node);
+    proceed_open(node);
     submit_open(node);
     told_open(node);
     transfer_open(node);
@@ -90,6 +92,7 @@ void node_tick(struct node *node, uint64_t now_ns)
 {
     handover_tick(node, now_ns);
     node_work(node);
+    agreed_tick(node, now_ns);
     core_tick(node, now_ns);
     forward_tick(node, now_ns);
     confirm_tick(node, now_ns);
@@ -98,6 +101,7 @@ void node_tick(struct node *node, uint64_t now_ns)
     gossip_tick(node, now_ns);
     diverge_tick(node, now_ns);
     contradiction_tick(node, now_ns);
+    proceed_tick(node, now_ns);
     copy_tick(node, now_ns);
 }
 
@@ -128,6 +132,7 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
                 consensus_leader_gone(node->consensus, peer);
             }
             confirm_on_status(node, peer, &item.status);
+            agreed_on_status(node, peer, &item.status);
             diverge_on_status(node, peer, &item.status);
             break;
         case LINK_APPLIED:
@@ -154,6 +159,11 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
         case LINK_MEMBERS:
             if (is_member) {
                 membership_heed(node, &item.members);
+            }
+            break;
+        case LINK_PROCEED:
+            if (is_member) {
+                proceed_heed(node);
             }
             break;
         case LINK_UNKNOWN:
@@ -223,6 +233,7 @@ struct consensus_callbacks node_consensus_callbacks(void)
                                         .may_hear = told_may_hear,
                                         .on_offer = offer_look,
                                         .on_cut = told_on_cut,
+                                        .on_discard = discarded_log,
                                         .entry_span = node_entry_span,
                                         .on_conflict = doubt_on_conflict};
 }

@@ -121,7 +121,7 @@
     METRIC(WRONG_RESULT_TIME, "payledger_wrong_result_timestamp_seconds", GAUGE,                   \
            "When a quorum with this node last overruled a leader's result; 0 if never")            \
     METRIC(AWAITED_NODE, "payledger_awaited_node", GAUGE,                                          \
-           "Node that must return before this node votes again after a torn log write, or 0")      \
+           "Node that must return before this node votes again after an unclean stop, or 0")       \
     METRIC(RECORDS_READ, "payledger_records_read_total", COUNTER,                                  \
            "Journal records read for lists and subscriptions")                                     \
     METRIC(INDEX_BYTES, "payledger_index_bytes", GAUGE,                                            \
@@ -131,7 +131,11 @@
     METRIC(SCRUB_AGE, "payledger_scrub_age_seconds", GAUGE,                                        \
            "Time since the last complete scrub pass ended, or since the first one began")          \
     METRIC(TRANSFER_RECORDS, "payledger_transfer_records_total", COUNTER,                          \
-           "Journal records replayed by state transfers")
+           "Journal records replayed by state transfers")                                          \
+    METRIC(DECIDING_NODE, "payledger_deciding_node", GAUGE,                                        \
+           "Absent node that is needed to confirm or outvote this node's ledger, or 0")            \
+    METRIC(SNAPSHOT_WAIT, "payledger_snapshot_wait_seconds", GAUGE,                                \
+           "How long the next snapshot has waited for a quorum to report the same digest")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

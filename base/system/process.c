@@ -5,6 +5,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +29,13 @@ uint64_t process_cpu_us(void)
     assert(result == 0);
     return (uint64_t)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * 1000000 +
            (uint64_t)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec);
+}
+
+bool process_boot_id(uint8_t id[BOOT_ID_BYTES])
+{
+    const int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    const bool is_read = fd >= 0 && read(fd, id, BOOT_ID_BYTES) == BOOT_ID_BYTES;
+    return fd >= 0 && close(fd) == 0 && is_read;
 }
 
 /* The first numbers of a file, as many as asked for. */

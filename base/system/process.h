@@ -26,6 +26,11 @@ uint64_t process_memory_limit(void);
 uint32_t process_open_files(void);
 uint32_t process_open_files_max(void);
 
+enum { BOOT_ID_BYTES = 36 };
+
+/* Reads the text that the kernel draws at each boot. False if /proc cannot be read. */
+bool process_boot_id(uint8_t id[BOOT_ID_BYTES]);
+
 /* Appends CPU time and resident memory as Prometheus text. */
 void process_render(struct buffer *out);
 

@@ -67,6 +67,12 @@ static bool metadata_read(int dir_fd, uint8_t newest[METADATA_BYTES])
     return true;
 }
 
+uint64_t log_owner_term(int dir_fd)
+{
+    uint8_t metadata[METADATA_BYTES];
+    return metadata_read(dir_fd, metadata) ? get_u64(metadata + METADATA_TERM_AT) : 0;
+}
+
 enum status log_owner_check(int dir_fd, const struct consensus_identity *identity,
                             uint64_t last_term, char *error, size_t error_size)
 {

@@ -33,4 +33,7 @@ enum status MUST_CHECK log_owner_open(struct log_owner *owner, const char *dir,
 bool log_owner_vote(const struct log_owner *owner, uint64_t term, uint64_t vote);
 void log_owner_close(struct log_owner *owner);
 
+/* Raft's stored term, or 0 if it cannot be read. */
+uint64_t log_owner_term(int dir_fd);
+
 #endif

@@ -99,6 +99,30 @@ void consensus_restrict_vote(struct consensus *consensus, struct consensus_end e
     consensus->vote_floor = end;
 }
 
+/* libraft takes the term of a vote request, and rejects the request for its empty log. */
+bool consensus_raise_term(struct consensus *consensus, uint32_t peer, uint64_t term)
+{
+    struct raft *raft = consensus->raft;
+    if (consensus->closing || term <= raft_current_term(raft) || consensus_leader(consensus) != 0 ||
+        raft_last_index(raft) == 0) {
+        return false;
+    }
+    const uint64_t raft_id = endpoint_raft_id(&consensus->endpoint, peer);
+    char address[RAFT_ADDRESS_BYTES];
+    consensus_address(raft_id, address);
+    struct raft_message message = {
+        .type = RAFT_REQUEST_VOTE,
+        .server_id = raft_id,
+        .server_address = address,
+        .request_vote = {.term = term, .candidate_id = raft_id, .disrupt_leader = true}};
+    if (message_objection(&message, raft, 0, 0) != NULL) {
+        return false;
+    }
+    consensus->guard.recv(raft->io, &message);
+    assert(raft_current_term(raft) != term || raft_voted_for(raft) == 0);
+    return true;
+}
+
 /* Without the results of its pre-vote, this node neither raises its term nor wins. */
 bool vote_is_restricted(const struct consensus *consensus, const struct raft_message *message)
 {

@@ -330,6 +330,10 @@ void guard_recv(struct raft_io *io, struct raft_message *message)
         return;
     }
     if (message->type == RAFT_INSTALL_SNAPSHOT &&
+        message->install_snapshot.term >= raft_current_term(raft)) {
+        snapshots_cancel(&consensus_of(io)->snapshots); /* the owner may never become ready */
+    }
+    if (message->type == RAFT_INSTALL_SNAPSHOT &&
         (raft->legacy.snapshot_taking || raft->snapshot.installing)) {
         log_debug("raft", "deferring the snapshot from node %llu: another snapshot is being stored",
                   message->server_id);

@@ -10,13 +10,15 @@
 #include "consensus/raft/internal.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum { PRINT_BYTES = 128 }; /* an entry's header, with its unique id, lies within them */
 
 struct guard_print {
     uint64_t hash;
-    uint64_t next;    /* the number of the first command after this entry, */
-    raft_index proof; /* as the entry at this index says; 0: none does */
+    uint64_t next;           /* the number of the first command after this entry, */
+    raft_index proof;        /* as the entry at this index says; 0: none does */
+    struct raft_buffer copy; /* for on_discard; empty unless the entry is in the unapplied tail */
 };
 
 /* Each node encodes the first members by itself: only the type of raft's own entries counts. */
@@ -41,6 +43,22 @@ static bool span_of(const struct guard *guard, const struct raft_entry *entry, u
            callbacks->entry_span(entry->buf.base, entry->buf.len, first, next);
 }
 
+/* libraft frees truncated entries before it tells its disk. */
+static void tail_copy(struct guard *guard, const struct loaded *loaded)
+{
+    size_t bytes = 0;
+    for (size_t i = loaded->count;
+         i-- > 0 && loaded->start + i > guard->applied && bytes < RAFT_LOADED_TAIL_BYTES;) {
+        const struct raft_buffer *entry = &loaded->entries[i].buf;
+        void *copy = loaded->entries[i].type == RAFT_COMMAND ? malloc(entry->len) : NULL;
+        if (copy != NULL) {
+            guard->loaded.prints[i].copy =
+                (struct raft_buffer){memcpy(copy, entry->base, entry->len), entry->len};
+            bytes += entry->len;
+        }
+    }
+}
+
 void guard_loaded_take(struct guard *guard, const struct loaded *loaded)
 {
     guard_loaded_forget(guard);
@@ -61,10 +79,14 @@ void guard_loaded_take(struct guard *guard, const struct loaded *loaded)
         prints[i] = print;
     }
     guard->loaded = (struct guard_loaded){prints, loaded->start, loaded->count};
+    tail_copy(guard, loaded);
 }
 
 void guard_loaded_forget(struct guard *guard)
 {
+    for (size_t i = 0; i < guard->loaded.count; i++) {
+        free(guard->loaded.prints[i].copy.base);
+    }
     free(guard->loaded.prints);
     guard->loaded = (struct guard_loaded){0};
 }
@@ -72,6 +94,17 @@ void guard_loaded_forget(struct guard *guard)
 void guard_loaded_cut(struct guard *guard, raft_index index)
 {
     struct guard_loaded *loaded = &guard->loaded;
+    const struct consensus *consensus = consensus_of(guard->io);
+    for (size_t i = index > loaded->start ? index - loaded->start : 0; i < loaded->count; i++) {
+        struct raft_buffer *copy = &loaded->prints[i].copy;
+        if (copy->base != NULL && consensus->callbacks.on_discard != NULL &&
+            loaded->start + i > raft_last_applied(guard->raft)) {
+            consensus->callbacks.on_discard(consensus->data, loaded->start + i, copy->base,
+                                            copy->len);
+        }
+        free(copy->base);
+        copy->base = NULL;
+    }
     if (index <= loaded->start) {
         guard_loaded_forget(guard);
     } else if (index - loaded->start < loaded->count) {

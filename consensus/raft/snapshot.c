@@ -208,7 +208,7 @@ void snapshots_ready(struct snapshots *snapshots, const struct consensus_manifes
 {
     assert(manifest != NULL);
     if (snapshots->state != SNAPSHOT_ASKED && snapshots->state != SNAPSHOT_WAITING) {
-        return; /* it was overtaken: the node closes */
+        return; /* it was cancelled */
     }
     snapshots->manifest = *manifest;
     snapshots->ready = true;

@@ -70,7 +70,7 @@ void snapshots_end(struct snapshots *snapshots, struct raft_buffer *buffers[],
 void snapshots_ready(struct snapshots *snapshots, const struct consensus_manifest *manifest);
 /* raft was handed another state: counting begins anew. */
 void snapshots_restored(struct snapshots *snapshots);
-/* After raft_close: answers a held request, which nobody will be ready for. */
+/* Gives up a snapshot that waits for the owner: after raft_close, or for a leader's offer. */
 void snapshots_cancel(struct snapshots *snapshots);
 
 #endif

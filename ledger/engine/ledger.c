@@ -285,7 +285,8 @@ enum status ledger_scan(struct ledger *ledger, const struct query *query, struct
 enum status ledger_digest_at(struct ledger *ledger, uint64_t seq, struct digest *digest)
 {
     const enum status status = ledger_begin(ledger);
-    return status == STATUS_OK ? store_digest(ledger->txn, seq, digest) : status;
+    return status == STATUS_OK ? read_digest_at(ledger->txn, ledger->position.seq, seq, digest)
+                               : status;
 }
 
 enum status ledger_copy(struct ledger *ledger, int fd)

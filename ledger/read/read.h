@@ -68,4 +68,8 @@ void account_shown_of(const struct account *account, const struct currency *curr
                       struct account_shown *view);
 void currency_shown_of(const struct currency *currency, struct currency_shown *view);
 
+/* The digest at `seq` of a journal that ends at `last`. STATUS_NOT_FOUND: no entry ends there. */
+enum status MUST_CHECK read_digest_at(struct store_txn *txn, uint64_t last, uint64_t seq,
+                                      struct digest *digest);
+
 #endif

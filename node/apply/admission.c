@@ -35,7 +35,8 @@ _Atomic uint32_t *admission_share(struct admission *admission, enum read_mode mo
 bool admission_has_room(const struct admission *admission, size_t bytes)
 {
     uint32_t jobs_max = atomic_load(&admission->slow) ? SLOW_REQUESTS_MAX : NODE_REQUESTS_MAX;
-    return !is_paused(admission) && atomic_load(&admission->jobs) < jobs_max &&
+    return !is_paused(admission) && !atomic_load(&admission->unagreed) &&
+           atomic_load(&admission->jobs) < jobs_max &&
            atomic_load(&admission->bytes) + bytes <= NODE_REQUEST_BYTES_MAX;
 }
 

@@ -17,8 +17,9 @@ struct admission {
     _Atomic uint32_t shares[USER_SHARES]; /* of reads[READ_MIN_SEQ]: admission_share */
     _Atomic uint64_t bytes;
     /* Reasons to reject requests. Only the named file sets and clears each. */
-    _Atomic bool closed;     /* node.c: the node is stopping */
-    _Atomic bool full;       /* core.c: the apply queue is over its mark */
+    _Atomic bool closed;   /* node.c: the node is stopping */
+    _Atomic bool full;     /* core.c: the apply queue is over its mark */
+    _Atomic bool unagreed; /* core.c: the log is at its limit, and no quorum agrees on a snapshot */
     _Atomic bool comparing;  /* diverge.c: the ledger may differ from the quorum's */
     _Atomic bool doubted;    /* contradiction.c: the ledger may be corrupt */
     _Atomic bool slow;       /* gossip.c: a peer copies the state, so few requests at a time */

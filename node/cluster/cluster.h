@@ -84,6 +84,13 @@ void overload_open(struct node *node);
 /* Each STATUS_PERIOD_MS. */
 void overload_look(struct node *node, uint64_t now_ns);
 
+/* ---- proceed.c */
+void proceed_open(struct node *node);
+/* Each TICK_MS. */
+void proceed_tick(struct node *node, uint64_t now_ns);
+/* A peer passes the operator's command on. It has no effect unless this node waits too. */
+void proceed_heed(struct node *node);
+
 /* ---- clocks.c */
 void clocks_open(struct node *node);
 /* The clock that gives ledger time. */

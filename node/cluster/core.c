@@ -33,6 +33,7 @@ struct core {
     uint64_t snapshot_index;      /* Raft waits until the ledger is durable there; 0: it does not */
     uint64_t
         snapshot_at_ns; /* when the last one was begun or requested; 0: before the first tick */
+    struct position snapshot_state; /* durable, and waiting for agreement; index 0: none is */
     bool had_leader;
 };
 
@@ -281,22 +282,44 @@ static void entries_pace(struct node *node)
 void core_on_snapshot(void *data, uint64_t index)
 {
     struct node *node = data;
-    assert(node->core->snapshot_index == 0);
+    node->core->snapshot_state.index = 0;
     node->core->snapshot_index = index;
     node->core->snapshot_at_ns = now_of(node);
     ledger_thread_make_durable(node->ledger_thread, index, 0);
 }
 
-static void snapshot_durable(struct node *node, const struct position *position)
+/* Until a quorum has the snapshot's digest, the log must keep the entries that are in doubt. */
+static void snapshot_look(struct node *node, uint64_t now_ns)
 {
-    if (node->core->snapshot_index == 0) {
+    struct core *core = node->core;
+    const struct position state = core->snapshot_state;
+    if (state.index == 0) {
         return;
     }
-    struct consensus_manifest manifest = {
-        .index = node->core->snapshot_index, .seq = position->seq, .digest = position->digest};
-    node->core->snapshot_index = 0;
+    const bool waits = !agreed_covers(node, state.seq) && !MUTANT("snapshot-unagreed");
+    const uint64_t waited_ns = now_ns > core->snapshot_at_ns ? now_ns - core->snapshot_at_ns : 0;
+    metric_set(&node->metrics, METRIC_SNAPSHOT_WAIT, waits ? waited_ns / 1000000000 : 0);
+    atomic_store(&node->admission.unagreed,
+                 waits && consensus_log_bytes(node->consensus) >= node->config->copy_hold_bytes);
+    if (waits) {
+        return;
+    }
+    assert(state.index >= core->snapshot_index);
+    const struct consensus_manifest manifest = {
+        .index = core->snapshot_index, .seq = state.seq, .digest = state.digest};
+    agreed_store(node, &state);
+    core->snapshot_index = core->snapshot_state.index = 0;
     metric_add(&node->metrics, METRIC_SNAPSHOTS_TAKEN, 1);
     consensus_snapshot_ready(node->consensus, &manifest);
+}
+
+/* An earlier position belongs to a snapshot that was cancelled. */
+static void snapshot_durable(struct node *node, const struct position *position)
+{
+    if (node->core->snapshot_index != 0 && position->index >= node->core->snapshot_index) {
+        node->core->snapshot_state = *position;
+        snapshot_look(node, now_of(node));
+    }
 }
 
 static void event_handle(struct node *node, struct list *item)
@@ -339,6 +362,10 @@ static void event_handle(struct node *node, struct list *item)
         diverge_begin(node, event->seq, &event->ours);
         break;
     case LEDGER_EVENT_DIGEST:
+        if (event->ticket >= AGREED_TICKET) {
+            agreed_on_digest(node, event);
+            break;
+        }
         diverge_on_digest(node, (uint32_t)event->ticket, event->seq, event->known, &event->ours,
                           &event->theirs);
         break;
@@ -392,7 +419,8 @@ static void snapshot_time(struct node *node, uint64_t now_ns)
     struct core *core = node->core;
     const uint64_t interval_ns = node->config->snapshot_seconds * UINT64_C(1000000000);
     core->snapshot_at_ns = core->snapshot_at_ns != 0 ? core->snapshot_at_ns : now_ns;
-    if (interval_ns == 0 || now_ns < core->snapshot_at_ns + interval_ns) {
+    if (interval_ns == 0 || core->snapshot_index != 0 ||
+        now_ns < core->snapshot_at_ns + interval_ns) {
         return;
     }
     core->snapshot_at_ns = now_ns;
@@ -415,6 +443,7 @@ void core_tick(struct node *node, uint64_t now_ns)
     }
     epoch_jobs_deadlines(node, now_ns);
     apply_mark(node);
+    snapshot_look(node, now_ns);
     snapshot_time(node, now_ns);
     node_barrier_issue(node);
 }

@@ -271,7 +271,8 @@ static uint32_t leader_heard(const struct node *node, uint64_t now_ns)
 /* What this node sees of it: a leader that is cut off may still think that it leads. */
 static bool payments_accepted(struct node *node, uint64_t now_ns)
 {
-    if (diverge_status(node).rounds > 1 && atomic_load(&node->admission.comparing)) {
+    if ((diverge_status(node).rounds > 1 && atomic_load(&node->admission.comparing)) ||
+        (node->leader == node->id && atomic_load(&node->admission.unagreed))) {
         return false; /* no quorum agrees on a digest */
     }
     if (node->leader == node->id) {

@@ -30,6 +30,8 @@ static void reason_write(const struct node *node, char *text, size_t size)
         (void)snprintf(text, size, "this node is behind in applying the log");
     } else if (atomic_load(&admission->comparing)) {
         (void)snprintf(text, size, "this node is comparing its ledger with its peers");
+    } else if (atomic_load(&admission->unagreed)) {
+        (void)snprintf(text, size, "the Raft log is full of results that no quorum has confirmed");
     } else if (atomic_load(&admission->slow)) {
         (void)snprintf(text, size, "a node is catching up after a state transfer");
     } else if (admission_storage_paced(admission)) {

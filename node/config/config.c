@@ -378,6 +378,7 @@ static enum status raft_read(struct judge *judge)
     config->heartbeat_ms = value_number(judge, SECTION_RAFT, "heartbeat_ms");
     config->election_timeout_ms = value_number(judge, SECTION_RAFT, "election_timeout_ms");
     config->snapshot_bytes = (uint64_t)value_number(judge, SECTION_RAFT, "snapshot_mb") * MEBIBYTE;
+    config->peer_wait_seconds = value_number(judge, SECTION_RAFT, "peer_wait_seconds");
     config->snapshot_seconds = value_number(judge, SECTION_RAFT, "snapshot_seconds");
     config->snapshot_trailing = value_number(judge, SECTION_RAFT, "snapshot_trailing");
     config->copy_hold_bytes =

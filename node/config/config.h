@@ -62,7 +62,8 @@ struct config {
     uint32_t heartbeat_ms;
     uint32_t election_timeout_ms;
     uint64_t snapshot_bytes;
-    uint32_t snapshot_seconds; /* 0, in tests only: no timed snapshots */
+    uint32_t peer_wait_seconds; /* 0: no end */
+    uint32_t snapshot_seconds;  /* 0, in tests only: no timed snapshots */
     uint32_t snapshot_trailing;
     uint64_t copy_hold_bytes; /* log that is kept while a peer fetches the state */
 

@@ -82,6 +82,7 @@ void config_pending(const struct config *now, const struct config *fresh,
     add(text, "raft.heartbeat_ms", now->heartbeat_ms == fresh->heartbeat_ms);
     add(text, "raft.election_timeout_ms", now->election_timeout_ms == fresh->election_timeout_ms);
     add(text, "raft.snapshot_mb", now->snapshot_bytes == fresh->snapshot_bytes);
+    add(text, "raft.peer_wait_seconds", now->peer_wait_seconds == fresh->peer_wait_seconds);
     add(text, "raft.snapshot_seconds", now->snapshot_seconds == fresh->snapshot_seconds);
     add(text, "raft.snapshot_trailing", now->snapshot_trailing == fresh->snapshot_trailing);
     add(text, "raft.copy_hold_mb", now->copy_hold_bytes == fresh->copy_hold_bytes);

@@ -47,6 +47,7 @@
 #define CONFIG_RAFT_KEYS(NUMBER)                                                                   \
     NUMBER(heartbeat_ms, RAFT_HEARTBEAT_MS, 5, 10000)                                              \
     NUMBER(election_timeout_ms, RAFT_ELECTION_TIMEOUT_MS, 50, 600000)                              \
+    NUMBER(peer_wait_seconds, RAFT_PEER_WAIT_SECONDS, 0, 31 * 86400)                               \
     NUMBER(snapshot_mb, RAFT_SNAPSHOT_BYTES / MEBIBYTE, 1, 1024)                                   \
     NUMBER(snapshot_seconds, RAFT_SNAPSHOT_SECONDS, 1, 31 * 86400)                                 \
     NUMBER(snapshot_trailing, RAFT_SNAPSHOT_TRAILING, 1, 1048576)                                  \

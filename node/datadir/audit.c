@@ -12,6 +12,7 @@
 #include "consensus/raft/offline.h"
 #include "ledger/archive/chain.h"
 #include "ledger/scrub/scrub.h"
+#include "node/datadir/log_repair.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -380,9 +381,9 @@ static enum status leftovers_handle(const struct audit *audit, enum audit_mode m
     return leftovers_delete(&audit->leftovers, audit->dir_fd);
 }
 
-static enum status audit_path(const char *data, const struct consensus_identity *identity,
-                              struct ledger *ledger, bool is_applied, enum audit_mode mode,
-                              char *error, size_t error_size)
+static enum status audit_path(const char *data, const char *copy,
+                              const struct consensus_identity *identity, struct ledger *ledger,
+                              bool is_applied, enum audit_mode mode, char *error, size_t error_size)
 {
     char path[PATH_BYTES_MAX + sizeof("/raft")];
     (void)snprintf(path, sizeof(path), "%s/raft", data);
@@ -390,7 +391,7 @@ static enum status audit_path(const char *data, const struct consensus_identity 
     if (ledger != NULL) {
         audit.position = ledger_written(ledger);
     }
-    enum status status = files_open(&audit, data, path);
+    enum status status = files_open(&audit, data, copy != NULL ? copy : path);
     buffer_init(&audit.firsts, (audit.list.count + 1) * DIGEST_BYTES);
     status = status == STATUS_OK ? log_walk(&audit, identity) : status;
     status = status == STATUS_OK ? stale_handle(&audit, mode) : status;
@@ -407,7 +408,7 @@ static enum status audit_path(const char *data, const struct consensus_identity 
     return status;
 }
 
-bool audit_prepare_copy(const char *data, const char *copy)
+static bool leftovers_remove(const char *data, const char *copy)
 {
     struct audit audit = {0};
     const bool done = files_open(&audit, data, copy) == STATUS_OK &&
@@ -422,15 +423,25 @@ enum status audit_run(const struct datadir *dir, struct ledger *ledger, enum aud
     uint64_t copied = 0;
     const bool is_applied = ledger != NULL && datadir_copy_index_read(dir, &copied) == STATUS_OK &&
                             ledger_written(ledger).index > copied;
-    return audit_path(datadir_path(dir), datadir_identity(dir), ledger, is_applied, mode, error,
-                      error_size);
+    return audit_path(datadir_path(dir), NULL, datadir_identity(dir), ledger, is_applied, mode,
+                      error, error_size);
 }
 
-enum status audit_survivor(const char *data, struct ledger *ledger, char *error, size_t error_size)
+enum status audit_copy(struct audit_source *source, const char *copy, char *error,
+                       size_t error_size)
 {
-    const uint64_t index = ledger != NULL ? ledger_written(ledger).index : 0;
-    uint64_t due = 0;
-    const bool is_applied =
-        index != 0 && datadir_log_due(data, index, &due) == STATUS_OK && due == index;
-    return audit_path(data, NULL, ledger, is_applied, AUDIT_REPORT, error, error_size);
+    const uint64_t index = source->position.index;
+    const bool is_applied = index > datadir_copy_index_peek(source->data);
+    bool done =
+        source->is_legacy || log_repair(copy, &source->position, is_applied, &source->is_repaired);
+    enum status status = STATUS_OK;
+    if (done && !source->is_legacy) {
+        status = audit_path(source->data, copy, source->identity, source->ledger,
+                            is_applied && source->ledger != NULL, AUDIT_REPAIR, error, error_size);
+    }
+    if (status == STATUS_OK && !(done && leftovers_remove(source->data, copy))) {
+        (void)snprintf(error, error_size, "%s: %s", copy, strerror(errno));
+        return STATUS_IO;
+    }
+    return status == STATUS_DIVERGED ? STATUS_CORRUPT : status;
 }

@@ -31,12 +31,21 @@ enum audit_mode {
 enum status MUST_CHECK audit_run(const struct datadir *dir, struct ledger *ledger,
                                  enum audit_mode mode, char *error, size_t error_size);
 
-/* AUDIT_REPORT for any node's data directory, without the checks of its owner and its vote. */
-enum status MUST_CHECK audit_survivor(const char *data, struct ledger *ledger, char *error,
-                                      size_t error_size);
+/* The data directory of a stopped node, which an offline tool reads. */
+struct audit_source {
+    const char *data;
+    struct position position;                  /* of its ledger */
+    struct ledger *ledger;                     /* NULL: the log is audited alone */
+    const struct consensus_identity *identity; /* NULL: its owner and its vote are not checked */
+    bool is_legacy;   /* it has store format 3, whose log is neither repaired nor audited */
+    bool is_repaired; /* a result: log_repair has changed the copy */
+};
 
-/* Deletes those leftover segments from `copy`, a scratch copy of the log of the data directory
- * `data`, so that libraft can load it. False with errno. */
-bool audit_prepare_copy(const char *data, const char *copy);
+/*
+ * Repairs and audits `copy`, a scratch copy of the source's log, as a start does with the log
+ * itself. libraft can then load the copy. STATUS_CORRUPT, STATUS_IO, STATUS_NO_MEMORY.
+ */
+enum status MUST_CHECK audit_copy(struct audit_source *source, const char *copy, char *error,
+                                  size_t error_size);
 
 #endif

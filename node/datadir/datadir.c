@@ -391,6 +391,17 @@ enum status datadir_copy_index_read(const struct datadir *dir, uint64_t *index)
     return index_read(dir->fd, &note_copy_index, index);
 }
 
+uint64_t datadir_copy_index_peek(const char *path)
+{
+    uint64_t index = UINT64_MAX;
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)index_read(fd, &note_copy_index, &index);
+        (void)close(fd);
+    }
+    return index;
+}
+
 enum status datadir_log_index_write(struct datadir *dir, uint64_t index)
 {
     return index_write(dir, &note_log_index, index);

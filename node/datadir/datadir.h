@@ -9,6 +9,8 @@
  *     log-cut       the furthest end of the log that a leader had cut off
  *     damaged       there between a crash over the ledger's file and the next start
  *     doubt         there until a node whose disk forgot has begun a new life
+ *     agreed        positions that a quorum has confirmed (agreed_marker.h)
+ *     run           how the last process ended (run_marker.h)
  *     standby       there from a restore until the first start
  *     lock          held by the running process, names it
  *     raft/         raft's log (consensus_format)
@@ -153,6 +155,8 @@ enum status MUST_CHECK datadir_offered_take(struct datadir *dir, struct consensu
  */
 enum status MUST_CHECK datadir_copy_index_write(struct datadir *dir, uint64_t index);
 enum status MUST_CHECK datadir_copy_index_read(const struct datadir *dir, uint64_t *index);
+/* The same for a directory that need not be open. UINT64_MAX if it cannot be read. */
+uint64_t datadir_copy_index_peek(const char *path);
 
 /*
  * Up to this raft index the own log must reach, whatever the ledger says: a ledger that was given

@@ -5,6 +5,7 @@
 #include "node/datadir/log_repair.h"
 
 #include "base/system/log.h"
+#include "consensus/log/owner.h"
 #include "consensus/log/segment.h"
 #include "consensus/raft/snapshot_file.h"
 #include "ledger/model/entry.h"
@@ -26,11 +27,14 @@ struct survey {
     int dir_fd;
     struct segment_list list;
     const struct position *position;
+    bool is_applied;
     uint64_t covered; /* the ledger or the snapshot has the entries up to here */
     struct snapshot_meta members;
     bool may_lack_members; /* a lost entry may have changed them */
     bool is_torn;          /* the log's tail may be lost */
     bool fails;
+    bool is_repaired;
+    uint64_t abandon_term;
     /* The segment that is being read. */
     bool is_open;
     struct run run;
@@ -226,6 +230,7 @@ static bool segments_repair(struct survey *survey, struct run *runs, bool has_me
             run_store(survey->dir_fd, &list->names[damaged], &runs[damaged])) &&
            segment_list_delete(list, survey->dir_fd, lost);
     if (done) {
+        survey->is_repaired = true;
         log_warn("raft",
                  "repaired the log: applied entries were corrupt or missing, and a snapshot "
                  "replaces the log up to index %llu. Check the disk",
@@ -234,7 +239,7 @@ static bool segments_repair(struct survey *survey, struct run *runs, bool has_me
     return done;
 }
 
-static bool files_repair(struct survey *survey, bool is_applied)
+static bool files_repair(struct survey *survey)
 {
     const struct consensus_end snapshot = survey->list.snapshot;
     const char *name = survey->list.snapshot_name;
@@ -242,7 +247,7 @@ static bool files_repair(struct survey *survey, bool is_applied)
     if (index < snapshot.index) {
         return true; /* the node fetches the state first */
     }
-    survey->covered = is_applied ? index : snapshot.index;
+    survey->covered = survey->is_applied ? index : snapshot.index;
     const bool has_members = snapshot_meta_read(survey->dir_fd, MEMBERS_FILE, "", &survey->members);
     if (snapshot.index != 0) {
         (void)snapshot_meta_read(survey->dir_fd, name, ".meta", &survey->members);
@@ -254,6 +259,7 @@ static bool files_repair(struct survey *survey, bool is_applied)
         if (!snapshot_store(survey, snapshot.index, snapshot.term)) {
             return false;
         }
+        survey->is_repaired = true;
         log_warn("raft", "repaired the corrupt snapshot %s. Check the disk", name);
     }
     struct run *runs = calloc(survey->list.count + 1, sizeof(*runs));
@@ -262,16 +268,80 @@ static bool files_repair(struct survey *survey, bool is_applied)
     return done;
 }
 
-bool log_repair(const char *raft_path, const struct position *position, bool is_applied)
+static bool snapshot_rewrite(struct survey *survey)
 {
-    struct survey survey = {.position = position,
-                            .dir_fd = open(raft_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    if (survey.dir_fd < 0) {
+    const struct consensus_end snapshot = survey->list.snapshot;
+    return snapshot.index == 0 || snapshot.index > survey->position->index ||
+           !snapshot_meta_read(survey->dir_fd, survey->list.snapshot_name, ".meta",
+                               &survey->members) ||
+           snapshot_store(survey, snapshot.index, snapshot.term);
+}
+
+static bool abandon_survey(struct survey *survey)
+{
+    const uint64_t term = log_owner_term(survey->dir_fd);
+    const uint64_t snapshot_index = survey->list.snapshot.index;
+    const bool is_possible =
+        survey->position->index > snapshot_index
+            ? survey->position->term != 0 &&
+                  snapshot_meta_read(survey->dir_fd, MEMBERS_FILE, "", &survey->members)
+            : snapshot_index != 0 && survey->list.count > 0;
+    survey->abandon_term = is_possible && term >= survey->position->term ? term : 0;
+    return true;
+}
+
+/* The newest segment goes first, so an interruption leaves the beginning of the same log. */
+static bool segments_abandon(struct survey *survey)
+{
+    const struct position *position = survey->position;
+    bool done =
+        abandon_survey(survey) && survey->abandon_term != 0 && segment_torn_mark(survey->dir_fd);
+    for (size_t i = survey->list.count; done && i-- > 0;) {
+        const char *name = survey->list.names[i].text;
+        char aside[SEGMENT_NAME_BYTES + sizeof("lost-")];
+        (void)snprintf(aside, sizeof(aside), "lost-%s", name);
+        done = renameat(survey->dir_fd, name, survey->dir_fd, aside) == 0 &&
+               fsync(survey->dir_fd) == 0;
+    }
+    return done && (position->index <= survey->list.snapshot.index ||
+                    snapshot_store(survey, position->index, position->term));
+}
+
+static bool survey_run(const char *raft_path, struct survey *survey,
+                       bool (*run)(struct survey *survey))
+{
+    survey->dir_fd = open(raft_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (survey->dir_fd < 0) {
         return true;
     }
-    const bool done = segment_list_open(&survey.list, survey.dir_fd) != STATUS_OK ||
-                      files_repair(&survey, is_applied);
-    segment_list_close(&survey.list);
-    (void)close(survey.dir_fd);
+    const bool done = segment_list_open(&survey->list, survey->dir_fd) != STATUS_OK || run(survey);
+    segment_list_close(&survey->list);
+    (void)close(survey->dir_fd);
     return done;
+}
+
+bool log_repair(const char *raft_path, const struct position *position, bool is_applied,
+                bool *is_repaired)
+{
+    struct survey survey = {.position = position, .is_applied = is_applied};
+    const bool done = survey_run(raft_path, &survey, files_repair);
+    *is_repaired = survey.is_repaired;
+    return done;
+}
+
+bool log_snapshot_rewrite(const char *raft_path, const struct position *position)
+{
+    return survey_run(raft_path, &(struct survey){.position = position}, snapshot_rewrite);
+}
+
+uint64_t log_abandon_term(const char *raft_path, const struct position *position)
+{
+    struct survey survey = {.position = position};
+    (void)survey_run(raft_path, &survey, abandon_survey);
+    return survey.abandon_term;
+}
+
+bool log_abandon(const char *raft_path, const struct position *position)
+{
+    return survey_run(raft_path, &(struct survey){.position = position}, segments_abandon);
 }

@@ -10,6 +10,22 @@
  * other damage leaves the directory unchanged, for the audit and libraft to report. A repair that
  * is interrupted can be repeated. False with errno if a write fails.
  */
-bool log_repair(const char *raft_path, const struct position *position, bool is_applied);
+bool log_repair(const char *raft_path, const struct position *position, bool is_applied,
+                bool *is_repaired);
+
+/*
+ * Makes the snapshot describe a transferred ledger at `position`, if that has reached it. A repair
+ * may have written the snapshot from a wrong ledger. False with errno if a write fails.
+ */
+bool log_snapshot_rewrite(const char *raft_path, const struct position *position);
+
+/* The stored term if log_abandon would leave a usable log, or else 0. */
+uint64_t log_abandon_term(const char *raft_path, const struct position *position);
+
+/*
+ * Renames every segment to lost-NAME, marks the log as torn, and lets it begin at the ledger's
+ * position. The term and the vote stay. False with errno if a write fails.
+ */
+bool log_abandon(const char *raft_path, const struct position *position);
 
 #endif

@@ -209,26 +209,16 @@ static int64_t runs_twice(const struct seen *seen, const struct cluster_node *no
     return node->runs_twice ? 1 : 0;
 }
 
-static uint32_t awaited_by(const struct cluster_node *node)
-{
-    const bool tells = node->reachable && node->counters_count > METRIC_AWAITED_NODE;
-    return tells ? (uint32_t)node->counters[METRIC_AWAITED_NODE] : 0;
-}
-
-static void awaited_append(char *text, size_t size, const struct cluster_node *node)
-{
-    append(text, size,
-           "%u has a torn log and cannot vote until node %u returns: start node %u, or delete "
-           "raft/torn-tail on node %u and risk losing the last payments",
-           node->id, awaited_by(node), awaited_by(node), node->id);
-}
-
 static int64_t vote_withheld(const struct seen *seen, const struct cluster_node *node, char *text)
 {
     (void)seen;
-    append(text, PROBLEM_TEXT_BYTES, "node ");
-    awaited_append(text, PROBLEM_TEXT_BYTES, node);
-    return awaited_by(node) != 0 ? 1 : 0;
+    return problems_vote_wait(node, text) ? 1 : 0;
+}
+
+static int64_t no_agreement(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    return problems_agreement_wait(node, text) ? 1 : 0;
 }
 
 static int64_t not_closed(const struct seen *seen, const struct cluster_node *node, char *text)
@@ -246,7 +236,8 @@ static int64_t not_closed(const struct seen *seen, const struct cluster_node *no
 #define HELP_PROBLEMS "docs/operations/troubleshooting.md#health-problems"
 #define HELP_OUTVOTED "docs/operations/recovery.md#a-node-was-outvoted"
 #define HELP_CLOCKS   "docs/operations/deploy.md#clocks"
-#define HELP_TORN     "docs/operations/recovery.md#torn-log"
+#define HELP_UNCLEAN  "docs/operations/recovery.md#unclean-stop"
+#define HELP_TIED     "docs/operations/recovery.md#tied-ledgers"
 #define HELP_RENEW    "docs/operations/certificates.md#renew-certificates"
 
 enum about { ABOUT_CLUSTER, ABOUT_HEARD, ABOUT_ANY }; /* nodes that are heard, or any */
@@ -275,8 +266,9 @@ static const struct problem_row {
     {"wrong_result", HELP_OUTVOTED, ABOUT_CLUSTER, 0, NEVER, 1, wrong_result},
     {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},
     {"not_closed", HELP_PROBLEMS, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
-    {"vote_withheld", HELP_TORN, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, vote_withheld},
+    {"vote_withheld", HELP_UNCLEAN, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, vote_withheld},
     {"index_exceeds_memory", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, NEVER, index_large},
+    {"no_agreement", HELP_TIED, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, no_agreement},
 };
 
 /* ---- the sentence -------------------------------------------------------------------------- */
@@ -368,19 +360,6 @@ static void missing_write(const struct seen *seen, char *text)
     }
 }
 
-static void election_write(const struct cluster_status *status, char *text)
-{
-    for (uint32_t i = 0; i < status->nodes_count; i++) {
-        if (awaited_by(&status->nodes[i]) != 0) {
-            append(text, SUMMARY_BYTES, "Node ");
-            awaited_append(text, SUMMARY_BYTES, &status->nodes[i]);
-            append(text, SUMMARY_BYTES, ".");
-            return;
-        }
-    }
-    append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
-}
-
 static void stopped_write(const struct seen *seen, char *text)
 {
     const struct cluster_status *status = seen->status;
@@ -399,7 +378,7 @@ static void stopped_write(const struct seen *seen, char *text)
                    " Or node %u is cut off and the others still run: query them.", status->node);
         }
     } else if (leader == NULL || !leader->reachable || !leader->refuses) {
-        election_write(status, text);
+        append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
     } else {
         append(text, SUMMARY_BYTES, "Storage is full; reads still work.");
         missing_write(seen, text);
@@ -556,7 +535,9 @@ void problems_look(struct problems *problems, const struct problems_now *now,
     nodes_count_up(problems, now, status);
     recent_errors_look(&problems->errors, now->now_ns, status);
     summary_write(&seen, status->summary);
-    if (problems_differ_show(status) || now->now_ns >= problems->look_at_ns) {
+    const bool differs = problems_differ_show(status);
+    problems_wait_show(status);
+    if (differs || now->now_ns >= problems->look_at_ns) {
         problems->look_at_ns = now->now_ns + (uint64_t)PROBLEM_PERIOD_MS * NS_PER_MS;
         judge_all(problems, &seen);
     }

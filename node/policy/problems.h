@@ -10,7 +10,7 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 16, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 17, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     MAP_LOW_PERCENT = 80,
     PROBLEM_BEGIN_MS = 2000,
@@ -70,6 +70,13 @@ bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes);
 bool problems_ledger_differs(const struct cluster_status *status, const struct cluster_node *node);
 /* Takes back what the status says of health where ledgers differ. True: some do. */
 bool problems_differ_show(struct cluster_status *status);
+
+/* problems_wait.c: does this node wait for another's log, or for a quorum to confirm its ledger?
+ * If so, `text` says for which node, and how to go on. */
+bool problems_vote_wait(const struct cluster_node *node, char text[PROBLEM_TEXT_BYTES]);
+bool problems_agreement_wait(const struct cluster_node *node, char text[PROBLEM_TEXT_BYTES]);
+/* Makes such a wait the summary, if payments have stopped. */
+void problems_wait_show(struct cluster_status *status);
 
 /* payledger_problem for each code and node, as Prometheus text. */
 void problems_render(const struct cluster_status *status, struct buffer *out);

@@ -23,7 +23,7 @@ enum {
     ASK_MS = 500,        /* then those are asked again that have said nothing, or could not tell */
     PEER_REST_MS = 1000, /* a peer that asks more often gets no answer */
     ROUNDS_FINE = 4,     /* one peer's rows are fine, and the others are not heard */
-    ROUNDS_UNCLEAR = 20, /* all are heard, and none can tell: there are too many rows */
+    ROUNDS_UNCLEAR = 20, /* a quorum is heard, and none can tell: it lags, or has too many rows */
     ROUNDS_LOG = 20      /* between two lines of the log */
 };
 
@@ -121,10 +121,12 @@ static void decide(struct node *node)
         pass_over(node, poll_count(node, poll, POLL_SAME));
         return;
     }
-    const bool all = poll_count(node, poll, POLL_SILENT) == 0;
+    const uint32_t silent = poll_count(node, poll, POLL_SILENT);
+    const bool has_quorum = 2 * silent < node_voters(node);
     const uint32_t fine = poll_count(node, poll, POLL_OTHER);
     const uint32_t rounds_max = fine > 0 ? ROUNDS_FINE : ROUNDS_UNCLEAR;
-    if ((all && fine > 0) || ((all || fine > 0) && contradiction->rounds >= rounds_max)) {
+    if ((silent == 0 && fine > 0) ||
+        ((has_quorum || fine > 0) && contradiction->rounds >= rounds_max)) {
         node_damaged(node, ledger_damage(node->ledger));
     }
 }

@@ -47,14 +47,9 @@ static bool too_soon(uint64_t last_ns, uint64_t now_ns, uint32_t rest_ms)
     return last_ns != 0 && now_ns - last_ns < (uint64_t)rest_ms * 1000000;
 }
 
-/* The ledger thread commits only what Raft has flushed, and `missing` needs every record. */
-static void repair_try(struct node *node, bool last)
+void diverge_give_up(struct node *node)
 {
-    const uint64_t stored = consensus_last_stored(node->consensus);
-    if (!last && stored < consensus_last_applied(node->consensus)) {
-        return;
-    }
-    ledger_thread_stored(node->ledger_thread, stored);
+    ledger_thread_stored(node->ledger_thread, consensus_last_stored(node->consensus));
     ledger_thread_stop(node->ledger_thread);
     node_give_up(node);
     struct position position = ledger_thread_position(node->ledger_thread);
@@ -68,7 +63,15 @@ static void repair_try(struct node *node, bool last)
     if (datadir_needs_state_write(node->dir, &manifest) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot write the marker file `needs-state`: check the disk");
     }
-    node_restart(node);
+}
+
+/* The ledger thread commits only what Raft has flushed, and `missing` needs every record. */
+static void repair_try(struct node *node, bool last)
+{
+    if (last || consensus_last_stored(node->consensus) >= consensus_last_applied(node->consensus)) {
+        diverge_give_up(node);
+        node_restart(node);
+    }
 }
 
 void diverge_outvoted(struct node *node, const char *what)
@@ -200,7 +203,8 @@ void diverge_on_tell(struct node *node, uint32_t peer, const struct link_item *i
 {
     struct divergence *divergence = node->diverge;
     if (!divergence->status.asking || divergence->status.outvoted ||
-        item->seq != divergence->poll.question.seq || !item->known) {
+        node_peer(node, peer)->is_guest || item->seq != divergence->poll.question.seq ||
+        !item->known) {
         return;
     }
     const bool same = digest_equal(&item->digest, &divergence->poll.question.digest);
@@ -222,7 +226,8 @@ void diverge_on_tell(struct node *node, uint32_t peer, const struct link_item *i
 /* A node that lacks entries must not ask about its own position: others may lack them too. */
 static void no_majority(struct node *node)
 {
-    const struct divergence *divergence = node->diverge;
+    struct divergence *divergence = node->diverge;
+    divergence->status.is_tied = poll_count(node, &divergence->poll, POLL_OTHER) > 0;
     if (divergence->poll.question.seq > 0 &&
         digest_equal(&divergence->poll.question.digest, &(struct digest){0})) {
         fail_stop(EXIT_DIVERGED, PART,

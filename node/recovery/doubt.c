@@ -56,7 +56,8 @@ enum status doubt_audit(struct node *node, char *error, size_t error_size)
 {
     const struct position position = ledger_written(node->ledger);
     if (!datadir_is_doubted(node->dir) &&
-        !log_repair(datadir_raft_path(node->dir), &position, damage_opened_index(node) != 0)) {
+        !log_repair(datadir_raft_path(node->dir), &position, damage_opened_index(node) != 0,
+                    &(bool){false})) {
         fail_stop(EXIT_DISK, PART, "cannot repair the Raft log: %s", strerror(errno));
     }
     const enum status status = audit_run(node->dir, node->ledger, AUDIT_REPAIR, error, error_size);
@@ -96,6 +97,9 @@ enum copy_verdict doubt_answer(struct node *node, uint32_t id, uint64_t index)
     if (asker != NULL && peer_reachable(asker, now_ns)) {
         asker->log.twice_at_ns = now_ns;
         return COPY_RUNS_TWICE;
+    }
+    if (asker != NULL) {
+        asker->log.stands_aside = true;
     }
     /* A leader that counted on the asker does not know yet that it is none. */
     uint32_t up = 1;

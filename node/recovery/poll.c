@@ -33,9 +33,9 @@ bool poll_vote(struct node *node, struct peer_poll *poll, uint32_t peer, enum po
 
 uint32_t poll_count(const struct node *node, const struct peer_poll *poll, enum poll_vote vote)
 {
-    uint32_t count = vote == POLL_SAME ? 1 : 0;
+    uint32_t count = vote == POLL_SAME && (node->votes || node->voters == 0) ? 1 : 0;
     for (uint32_t i = 0; i < node->peers_count; i++) {
-        count += poll->votes[i] == vote ? 1 : 0;
+        count += poll->votes[i] == vote && !node->peers[i].is_guest ? 1 : 0;
     }
     return count;
 }

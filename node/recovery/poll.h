@@ -23,7 +23,7 @@ void poll_begin(struct node *node, struct peer_poll *poll, const struct link_ite
 void poll_repeat(struct node *node, struct peer_poll *poll);
 /* Records a vote. False: the peer's earlier clear answer stands. */
 bool poll_vote(struct node *node, struct peer_poll *poll, uint32_t peer, enum poll_vote vote);
-/* The number of nodes with this vote. This node counts as POLL_SAME. */
+/* The number of voters with this vote. This node counts as POLL_SAME. */
 uint32_t poll_count(const struct node *node, const struct peer_poll *poll, enum poll_vote vote);
 bool poll_has_quorum(const struct node *node, const struct peer_poll *poll, enum poll_vote vote);
 

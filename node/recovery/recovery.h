@@ -22,23 +22,78 @@ void told_on_cut(void *data, const struct consensus_end *end);
 /* Raft's streams are read unless one of the reasons against it holds. */
 void node_pause_peers(struct node *node);
 
-/* ---- torn.c: called by told.c */
-void torn_open(struct node *node);
-/* The last term that this process led, and its last index in that term. */
-struct consensus_end torn_led(const struct node *node);
-void torn_begin(struct node *node);
-void torn_tick(struct node *node);
+/* ---- short_log.c */
+void short_log_open(struct node *node);
+/* Once Raft has loaded its log, before it hears a peer. */
+void short_log_begin(struct node *node);
+void short_log_tick(struct node *node);
+/* Fills in the fields that the peers' restrictions need. */
+void short_log_report(const struct node *node, struct link_log *log);
+/* The last term that this process led, or 0. */
+uint64_t short_log_led_term(const struct node *node);
+/* A peer remembers a longer log, which ended in this term. True if an unclean stop explains that.
+ * The log then counts as torn. */
+bool short_log_explains(struct node *node, uint64_t term);
+/* The absent voter that this node waits for, or 0. */
+uint32_t short_log_awaited(const struct node *node);
+/* Ends that wait, if there is one. */
+void short_log_proceed(struct node *node);
+/* After Raft has closed its log: records a clean stop, unless the vote is still restricted. */
+void short_log_close(struct node *node);
+
+/* ---- resume.c */
+/* If the reachable voters are a quorum only with the node `faulty`: an absent voter. Otherwise 0.
+ */
+uint32_t resume_absent(const struct node *node, uint32_t faulty);
+/* May a peer with an unusable log and this stored term keep its vote? Term 0: it cannot. */
+bool resume_is_allowed(struct node *node, struct peer_state *asker, uint64_t term);
+/* The absent voter for whose sake a peer is not allowed to, or 0. */
+uint32_t resume_awaited(const struct node *node);
+void resume_proceed(struct node *node);
+/* Once a peer has allowed it, with the ledger open and Raft not. */
+void resume_run(struct node *node) __attribute__((noreturn));
+
+/* ---- discarded.c */
+/* on_discard of consensus; its data is the node. */
+void discarded_log(void *data, uint64_t index, const uint8_t *bytes, size_t size);
 
 /* ---- files.c */
 void files_open(struct node *node);
 /* Does not return if a file of the data directory is gone or replaced. */
 void files_tick(struct node *node, uint64_t now_ns);
 
+/* ---- agreed.c */
+/* Digest requests to the ledger thread with this ticket or a higher one are agreed.c's. */
+#define AGREED_TICKET (UINT64_C(1) << 32)
+void agreed_open(struct node *node);
+/* Once the ledger is open, before its thread starts. */
+void agreed_begin(struct node *node);
+void agreed_on_status(struct node *node, uint32_t id, const struct link_status *status);
+void agreed_on_digest(struct node *node, const struct ledger_event *event);
+void agreed_tick(struct node *node, uint64_t now_ns);
+void agreed_close(struct node *node);
+/* Has a quorum of voters reported this ledger's history up to `seq`, which is applied here? */
+bool agreed_covers(const struct node *node, uint64_t seq);
+uint64_t agreed_index(const struct node *node);
+/* Durably records a position of this ledger as agreed, and as the one that the log continues. */
+void agreed_store(struct node *node, const struct position *position);
+/*
+ * Finds the newest agreed position up to `durable`, which is committed in the ledger. `theirs` is
+ * NULL, or a position that a peer knows to be agreed. False: the data comes from an earlier
+ * release, and no agreement is known yet.
+ */
+bool agreed_position(struct node *node, const struct position *durable,
+                     const struct position *theirs, struct position *position);
+/* Is the position in this ledger's history up to `durable`? Does not return if that is corrupt. */
+bool agreed_is_in_ledger(struct node *node, const struct position *durable,
+                         const struct position *position);
+
 /* ---- diverge.c */
 struct diverge_status {
     bool asking;     /* the node is comparing its digest with its peers' */
     bool outvoted;   /* it restarts as soon as its ledger is flushed */
     uint32_t rounds; /* questions of this comparison so far */
+    bool is_tied;    /* a reachable peer has another digest, and no digest has a quorum */
 };
 void diverge_open(struct node *node);
 struct diverge_status diverge_status(const struct node *node);
@@ -46,6 +101,8 @@ struct diverge_status diverge_status(const struct node *node);
 void diverge_begin(struct node *node, uint64_t seq, const struct digest *ours);
 /* A quorum contradicts `what`. The process restarts to fetch the state, now or at a later tick. */
 void diverge_outvoted(struct node *node, const char *what);
+/* Stops the ledger thread, and marks the ledger as one to replace. The process must restart. */
+void diverge_give_up(struct node *node);
 void diverge_on_status(struct node *node, uint32_t peer, const struct link_status *status);
 void diverge_on_digest(struct node *node, uint32_t peer, uint64_t seq, bool known,
                        const struct digest *ours, const struct digest *theirs);

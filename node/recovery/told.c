@@ -33,12 +33,14 @@ struct told {
     uint32_t unheard_ticks;
     bool accused; /* they are paused because one peer reports that this disk lost writes */
     uint32_t accused_ticks;
+    bool is_explained;     /* by an unclean stop: the term and the vote are taken to be intact */
+    uint32_t needed_ticks; /* for which the others have had no quorum without this node */
 };
 
 void told_open(struct node *node)
 {
     node->told = node_state_new(node, sizeof(*node->told));
-    torn_open(node);
+    short_log_open(node);
 }
 
 /* Where `format` or `restore` left the logs of this cluster. */
@@ -114,7 +116,7 @@ void told_begin(struct node *node)
 {
     membership_learn(node);
     peers_noted_read(node);
-    torn_begin(node);
+    short_log_begin(node);
     node->told->loaded = consensus_stored_end(node->consensus);
     node->told->unheard = node->peers_count > 0 && !MUTANT("votes-unheard");
     node->told->unheard_ticks = 0;
@@ -176,6 +178,24 @@ static bool is_followed(const struct node *node, uint32_t leader, uint64_t now_n
     return followed;
 }
 
+/* The others have a leader, and none of them could ever confirm or dismiss the accuser's report. */
+static bool is_undecidable(const struct node *node, const struct peer_state *accuser,
+                           uint64_t now_ns)
+{
+    bool has_leader = false;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer == accuser || !peer_reachable(peer, now_ns)) {
+            continue;
+        }
+        if (!peer->log.judged || peer->log.attests) {
+            return false;
+        }
+        has_leader = has_leader || peer->status.role == ROLE_LEADER;
+    }
+    return has_leader;
+}
+
 static void accusation_tell(const struct node *node, const struct peer_state *accuser)
 {
     const struct consensus_end end = own_end(node);
@@ -220,12 +240,15 @@ static void accusers_look(struct node *node)
     if (second != NULL) {
         condemn(node, &second->log.accuses, second->id);
     }
-    if (first != NULL && is_followed(node, first->id, now_ns)) {
+    if (first != NULL &&
+        (is_followed(node, first->id, now_ns) || is_undecidable(node, first, now_ns))) {
         condemn(node, &first->log.accuses, first->id);
     }
     if (first != NULL && !node->told->accused) {
         node->told->accused = true;
-        node->told->accused_ticks = 0;
+        node->told->accused_ticks = node->told->needed_ticks = 0;
+        node->told->is_explained = node->told->loaded.index > first_index(node) &&
+                                   short_log_explains(node, first->log.accuses.term);
         node_pause_peers(node);
         accusation_tell(node, first);
     }
@@ -251,8 +274,13 @@ static void accused_tick(struct node *node)
         }
     }
     node->told->accused_ticks += others ? 1 : 0;
-    if ((uint64_t)node->told->accused_ticks * TICK_MS <
-        (uint64_t)RAFT_HEED_TIMEOUTS * node->config->election_timeout_ms) {
+    const bool is_needed = node->told->is_explained &&
+                           peer_reachable(node_peer(node, accuser), now_ns) &&
+                           resume_absent(node, node->id) != 0;
+    node->told->needed_ticks = is_needed ? node->told->needed_ticks + 1 : 0;
+    const bool resumes = node->told->needed_ticks * TICK_MS >= RESUME_AFTER_MS;
+    if (!resumes && (uint64_t)node->told->accused_ticks * TICK_MS <
+                        (uint64_t)RAFT_HEED_TIMEOUTS * node->config->election_timeout_ms) {
         return;
     }
     for (uint32_t i = 0; i < node->peers_count; i++) {
@@ -260,6 +288,10 @@ static void accused_tick(struct node *node)
     }
     node->told->accused = false;
     node_pause_peers(node);
+    if (resumes) {
+        log_warn(PART, "the other nodes have no quorum: resuming with a log that counts as torn");
+        return;
+    }
     log_error(PART,
               "no other node confirms what node %u reported about this node's log: continuing. "
               "Check that node, and whether its certificate is used elsewhere",
@@ -293,7 +325,7 @@ void told_tick(struct node *node)
         farther(&log->present, consensus_acknowledged_end(node->consensus, log->raft_id));
     }
     heed(node);
-    torn_tick(node);
+    short_log_tick(node);
     if (node->told->accused) {
         accused_tick(node);
     }
@@ -315,7 +347,7 @@ void told_send(struct node *node, const struct peer_state *peer)
 {
     struct consensus_members members;
     consensus_members(node->consensus, &members);
-    const struct link_item item = {
+    struct link_item item = {
         .kind = LINK_LOG,
         .log = {.raft_id = datadir_identity(node->dir)->raft_id,
                 .run = node->run,
@@ -325,7 +357,8 @@ void told_send(struct node *node, const struct peer_state *peer)
                 .committed = consensus_committed_end(node->consensus),
                 .members_index = members.settled ? members.index : 0,
                 .is_member = consensus_is_member(&members, peer->log.raft_id),
-                .led = torn_led(node)}};
+                .stands_aside = !node->votes || node->told->accused || contradiction_holds(node)}};
+    short_log_report(node, &item.log);
     peer_item(node, peer->id, &item);
 }
 
@@ -391,6 +424,13 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     peer_note(node, log);
     log->committed = told->committed;
     log->led = told->led;
+    log->end = told->end;
+    log->term = told->term;
+    log->stands_aside = told->stands_aside;
+    log->resume_until_ms = 0;
+    if (told->wanted_term != 0 && consensus_raise_term(node->consensus, id, told->wanted_term)) {
+        node->gossip_at_ns = 0;
+    }
     /* Who has not heard this process speaks of another life, or of none. */
     log->members_index = told->heard_run == node->run ? told->members_index : 0;
     log->lists = told->is_member;

@@ -228,7 +228,8 @@ bool confirm_leader_disputed(const struct node *node)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; node->confirm != NULL && i < node->peers_count; i++) {
-        count += node->confirm->peers[i].newest.disputed_term == node->term ? 1 : 0;
+        count +=
+            !node->peers[i].is_guest && node->confirm->peers[i].newest.disputed_term == node->term;
     }
     return node->role == ROLE_LEADER && count > node_voters(node) / 2;
 }

@@ -3,10 +3,11 @@
  * "copy". A receiver asks for the journal records that it lacks:
  *
  *   receiver -> sender  u32 magic, and the fields of struct journal_request in their order
- *   sender -> receiver  u8 verdict as below; after 0 the sender's position (replay_marker.h), and
+ *   sender -> receiver  u8 verdict as below; after 0 or 8 a position (replay_marker.h), and
  *                       then u32 size and the bytes of each backup file up to that position
  *   receiver -> sender  its end of the connection, once it has replayed the records
  *
+ * Release 0.3.0 knows only the request's first COPY_JOURNAL_BYTES, under COPY_MAGIC_JOURNAL.
  * Releases up to 0.2.0 close the connection instead. They send and ask for a copy of LMDB:
  *
  *   fetcher -> server   u32 magic, u64 raft index that the copy must reach, u64 term of the
@@ -29,9 +30,10 @@
  *
  * Or, by a node that is in doubt of its disk (doubt.c):
  *
- *   asker -> server     u32 magic, u64 raft index of its ledger, 12 bytes zero
+ *   asker -> server     u32 magic, u64 raft index of its ledger, u64 stored term if it can
+ *                       resume (resume.c), u32 zero
  *   server -> asker     u8 verdict (2: this node leads without the asker, and has reached that
- *                       index; 3: it hears another process of the asker; 5: neither)
+ *                       index; 3: it hears another process of the asker; 9: resume; 5: none)
  *
  * What is copied is one LMDB file (compact), as of one committed transaction.
  */
@@ -44,7 +46,10 @@ enum {
     COPY_MAGIC_CONFIRM = 0x43594350,  /* "PCYC": is this state yours, too? */
     COPY_MAGIC_LEADS = 0x4c594350,    /* "PCYL": do you lead without me? */
     COPY_MAGIC_JOURNAL = 0x4a594350,  /* "PCYJ": the journal records after a seq */
+    COPY_MAGIC_AGREED = 0x41594350,   /* "PCYA": the same, up to an agreed position */
+    COPY_MAGIC_OBJECT = 0x4f594350,   /* "PCYO": does your agreed history contradict this state? */
     COPY_JOURNAL_BYTES = 77,
+    COPY_AGREED_BYTES = COPY_JOURNAL_BYTES + 8 + 68,
     /* A receiver that writes this store format, or a later one, can ask for the journal. */
     COPY_JOURNAL_FORMAT = 12,
     /* A journal file ends after the entry that brings it to this size. An interruption loses one.
@@ -73,8 +78,9 @@ enum {
     COPY_CHECK_MS_MAX = 30 * 60 * 1000,
     COPY_AFTER_MS = 30000, /* snapshots stay held for so long after it: the log must reach it */
     COPY_RETRY_MS = 500,
-    COPY_OFFER_MS = 10000, /* nobody gives a state that was offered: there is none */
-    COPY_STALL_MS = 10000, /* a copy that brings nothing for so long is begun anew */
+    RESUME_AFTER_MS = 5000, /* so long a node with a faulty log waits for a quorum without it */
+    COPY_OFFER_MS = 10000,  /* nobody gives a state that was offered: there is none */
+    COPY_STALL_MS = 10000,  /* a copy that brings nothing for so long is begun anew */
     /* Who gives less in that time is left for another one, once: all may be as slow. */
     COPY_STALL_BYTES = 4 * 1024 * 1024,
     COPY_SLOW_REST_MS = COPY_OFFER_MS / 2, /* the others are asked meanwhile */
@@ -96,7 +102,9 @@ enum copy_verdict {
     COPY_CONFIRMED = 4,
     COPY_DENIED = 5,
     COPY_AHEAD = 6,
-    COPY_HAS_JOURNAL = 7
+    COPY_HAS_JOURNAL = 7,
+    COPY_AGREED = 8, /* as COPY_FOLLOWS, and the position is agreed */
+    COPY_RESUME = 9
 };
 
 #endif

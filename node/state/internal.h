@@ -48,12 +48,17 @@ struct peer_log {
     struct consensus_end before;    /* and in all runs before */
     struct consensus_end committed; /* what it knows to be */
     struct consensus_end led;       /* the last term that it led, and its last index in it */
-    uint64_t members_index;         /* as it says: of the members that it goes by, */
-    bool lists;                     /* and this node is one of them */
-    bool begun;                     /* it has more than `format` makes: noted on this node's disk */
-    bool judged;                    /* it has said how far this node's log once reached, */
-    bool attests;                   /* and heard its former processes as far as it reaches now: */
-    struct consensus_end accuses;   /* farther than it does now; term 0: not so */
+    struct consensus_end end;       /* these three are from its last struct link_log */
+    uint64_t term;
+    bool stands_aside;            /* also set while it waits to rejoin */
+    uint64_t resume_until_ms;     /* until then it counts as asking to resume (resume.c) */
+    bool may_resume;              /* the operator has allowed that */
+    uint64_t members_index;       /* as it says: of the members that it goes by, */
+    bool lists;                   /* and this node is one of them */
+    bool begun;                   /* it has more than `format` makes: noted on this node's disk */
+    bool judged;                  /* it has said how far this node's log once reached, */
+    bool attests;                 /* and heard its former processes as far as it reaches now: */
+    struct consensus_end accuses; /* farther than it does now; term 0: not so */
 };
 
 /* What is known of another node, from its LINK_STATUS. */
@@ -132,6 +137,7 @@ struct node {
     uint64_t gossip_at_ns; /* the next status message; a module sets 0 to send it at once */
 
     /* The private state of each module, defined in the file of that name. */
+    struct agreement *agreed;
     struct backup_service *backup_service;
     struct clocks *clocks;
     struct confirm *confirm; /* NULL without confirm_results */
@@ -145,9 +151,10 @@ struct node {
     struct handover *handover;
     struct membership *membership;
     struct overload *overload;
+    struct proceed *proceed;
+    struct short_log *short_log;
     struct submit *submit;
     struct told *told;
-    struct torn_tail *torn;
     struct transfer_state *transfer; /* node/transfer/state.h */
     struct list states;              /* the allocations of node_state_new */
 };

@@ -160,6 +160,9 @@ static void log_write(struct buffer *out, const struct link_log *log)
     write_u64(out, log->members_index);
     write_u8(out, log->is_member ? 1 : 0);
     end_write(out, &log->led);
+    write_u64(out, log->term);
+    write_u64(out, log->wanted_term);
+    write_u8(out, log->stands_aside ? 1 : 0);
 }
 
 static void log_read(struct reader *reader, struct link_log *log)
@@ -174,6 +177,11 @@ static void log_read(struct reader *reader, struct link_log *log)
     log->is_member = read_u8(reader) == 1;
     if (reader_left(reader) > 0) {
         log->led = end_read(reader);
+    }
+    if (reader_left(reader) > 0) {
+        log->term = read_u64(reader);
+        log->wanted_term = read_u64(reader);
+        log->stands_aside = read_u8(reader) == 1;
     }
     if (log->run == 0) {
         reader->failed = true;
@@ -319,6 +327,8 @@ static void body_write(struct buffer *out, const struct link_item *item)
         write_u64(out, item->applied.disputed_index);
         write_u64(out, item->applied.disputed_term);
         break;
+    case LINK_PROCEED:
+        break;
     case LINK_UNKNOWN:
         assert(false); /* nobody makes one */
     }
@@ -381,6 +391,7 @@ static void body_read(struct reader *reader, struct link_item *item)
         item->applied.disputed_index = read_u64(reader);
         item->applied.disputed_term = read_u64(reader);
         break;
+    case LINK_PROCEED:
     case LINK_UNKNOWN:
         break;
     }
@@ -395,7 +406,7 @@ enum status link_item_read(struct reader *reader, struct link_item *item)
         return STATUS_PROTOCOL;
     }
     struct link_item read = {.kind =
-                                 kind <= LINK_APPLIED ? (enum link_item_kind)kind : LINK_UNKNOWN};
+                                 kind <= LINK_PROCEED ? (enum link_item_kind)kind : LINK_UNKNOWN};
     struct reader body = reader_of(bytes, size);
     body_read(&body, &read);
     if (body.failed) {

@@ -25,8 +25,9 @@ enum link_item_kind {
     LINK_LOG = 6, /* after each status: how far the sender's log reaches, and the receiver's did */
     LINK_FINDING_ASK = 7, /* my scrub found this: does it come out with you, too? */
     LINK_FINDING_TELL = 8,
-    LINK_MEMBERS = 9, /* to the leader: somebody wants other members, or another leader */
-    LINK_APPLIED = 10 /* after each entry, from a node with confirm_results */
+    LINK_MEMBERS = 9,  /* to the leader: somebody wants other members, or another leader */
+    LINK_APPLIED = 10, /* after each entry, from a node with confirm_results */
+    LINK_PROCEED = 11  /* the operator has ended the wait for absent nodes */
 };
 
 /* How far a node has applied the log (node/request/confirm.h). */
@@ -50,6 +51,10 @@ struct link_log {
     uint64_t members_index;   /* raft index of the members that it goes by; 0: they may change */
     bool is_member;           /* the receiver is one of them, in its life that the sender hears */
     struct consensus_end led; /* the last term that the sender's process led, and its last index */
+    /* Releases up to 0.3.0 send none of the following. */
+    uint64_t term;        /* the sender's, as its disk has it */
+    uint64_t wanted_term; /* a receiver without a leader is to enter this term; 0: none */
+    bool stands_aside;    /* the sender is no voter, or suspects its own disk */
 };
 
 /* Disk and map of a node. */

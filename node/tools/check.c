@@ -132,13 +132,30 @@ static enum exit_status rebuild_beside(const struct config *config, const struct
     return result;
 }
 
-static enum exit_status files_check(const struct datadir *dir, struct ledger *ledger,
-                                    enum audit_mode mode, char *error, size_t error_size)
+/* Judges a copy of the log as a start would. *end is set whenever the start could use the log. */
+static enum exit_status files_check(const struct datadir *dir, struct audit_source source,
+                                    enum audit_mode mode, struct consensus_end *end, char *error,
+                                    size_t error_size)
 {
     char what[DATADIR_ERROR_BYTES];
-    const enum status status = audit_run(dir, ledger, mode, what, sizeof(what));
+    char why[PATH_BYTES_MAX];
+    source.data = datadir_path(dir);
+    source.identity = datadir_identity(dir);
+    const enum status found = survivor_end(&source, source.data, end, why, sizeof(why));
+    if (found == STATUS_OK && source.is_repaired) {
+        (void)snprintf(error, error_size,
+                       "%s: its log is corrupt, but only where the ledger has applied it. Nothing "
+                       "was changed. The next start and `restore --accept-loss` repair it",
+                       source.data);
+        return mode == AUDIT_REPORT ? EXIT_DATA : EXIT_DONE;
+    }
+    const enum status status = audit_run(dir, source.ledger, mode, what, sizeof(what));
     if (status == STATUS_OK) {
-        return EXIT_DONE;
+        (void)snprintf(error, error_size,
+                       "%s: its log cannot be used: %s. Its ledger is %sat seq %llu", source.data,
+                       found == STATUS_OK ? "" : why, mode == AUDIT_REPORT ? "intact, " : "",
+                       (unsigned long long)source.position.seq);
+        return found == STATUS_OK ? EXIT_DONE : datadir_exit(found);
     }
     const bool is_disk = status == STATUS_IO || status == STATUS_NO_MEMORY;
     (void)snprintf(
@@ -152,8 +169,8 @@ static enum exit_status files_check(const struct datadir *dir, struct ledger *le
 }
 
 static enum exit_status ledger_check(const struct config *config, const struct datadir *dir,
-                                     bool full, struct position *position, char *error,
-                                     size_t error_size)
+                                     bool full, struct position *position,
+                                     struct consensus_end *end, char *error, size_t error_size)
 {
     static struct metrics metrics;
     const char *path = datadir_ledger_path(dir);
@@ -180,14 +197,15 @@ static enum exit_status ledger_check(const struct config *config, const struct d
         result = rebuild_beside(config, dir, ledger, position, error, error_size);
     }
     if (result == EXIT_DONE) {
-        result = files_check(dir, ledger, AUDIT_REPORT, error, error_size);
+        result = files_check(dir, (struct audit_source){.position = *position, .ledger = ledger},
+                             AUDIT_REPORT, end, error, error_size);
     }
     ledger_close(ledger);
     return result;
 }
 
 enum exit_status check_run(const struct config *config, bool full, struct position *position,
-                           char *error, size_t error_size)
+                           struct consensus_end *end, char *error, size_t error_size)
 {
     struct datadir *dir = NULL;
     const enum status status = datadir_open(&dir, config, error, error_size);
@@ -200,7 +218,8 @@ enum exit_status check_run(const struct config *config, bool full, struct positi
     }
     fault_watch();
     fault_suspect(true);
-    const enum exit_status result = ledger_check(config, dir, full, position, error, error_size);
+    const enum exit_status result =
+        ledger_check(config, dir, full, position, end, error, error_size);
     fault_suspect(false);
     datadir_close(dir);
     return result;
@@ -226,17 +245,10 @@ enum exit_status check_moved(const struct config *config, const struct datadir *
     if (ledger_open(&ledger, &options, what, sizeof(what)) == STATUS_OK) {
         position = ledger_written(ledger);
     }
-    const enum exit_status result = files_check(dir, ledger, AUDIT_REPAIR, error, error_size);
+    const enum exit_status result =
+        files_check(dir, (struct audit_source){.position = position, .ledger = ledger},
+                    AUDIT_REPAIR, &(struct consensus_end){0}, error, error_size);
     ledger_close(ledger);
     fault_suspect(false);
-    if (result != EXIT_DONE) {
-        return result;
-    }
-    struct consensus_end end;
-    const enum status status = survivor_end(config->data, &position, &end, what, sizeof(what));
-    if (status != STATUS_OK) {
-        (void)snprintf(error, error_size, "%s: its log cannot be used: %s", config->data, what);
-        return datadir_exit(status);
-    }
-    return EXIT_DONE;
+    return result;
 }

@@ -10,9 +10,10 @@
 #include "node/datadir/datadir.h"
 
 /* EXIT_DONE with the position that was found whole; else a sentence: EXIT_DATA (damaged, in use or
- * foreign), EXIT_DISK. */
+ * foreign), EXIT_DISK. *end is where the log ends, and is set whenever a start could use the log.
+ */
 enum exit_status check_run(const struct config *config, bool full, struct position *position,
-                           char *error, size_t error_size);
+                           struct consensus_end *end, char *error, size_t error_size);
 
 /* Before `payledgerd moved` accepts a directory: is its log usable, and do its files belong
  * together? Sets stale segments aside. Results as above. */

@@ -88,32 +88,34 @@ static enum status log_end_check(const char *path, uint64_t ledger_index, uint64
 }
 
 /* raft changes what it loads, and this may be the last log there is: it gets a copy, in `room`. */
-static enum status log_read(const char *path, const char *room, uint64_t ledger_index,
+static enum status log_read(struct audit_source *source, const char *room,
                             struct log_reading *reading, char *error, size_t error_size)
 {
     char log[PART_PATH_BYTES];
     char copy[PART_PATH_BYTES];
-    (void)snprintf(log, sizeof(log), "%s/raft", path);
+    (void)snprintf(log, sizeof(log), "%s/raft", source->data);
     (void)snprintf(copy, sizeof(copy), "%s/raft.check", room);
     directory_remove(copy); /* of a run that was killed */
     enum status status = STATUS_IO;
-    if (files_copy(log, copy) && audit_prepare_copy(path, copy)) {
-        status = consensus_log_read(copy, reading, error, error_size);
+    if (files_copy(log, copy)) {
+        status = audit_copy(source, copy, error, error_size);
+        status =
+            status == STATUS_OK ? consensus_log_read(copy, reading, error, error_size) : status;
     } else {
         (void)snprintf(error, error_size, "cannot copy %s to %s: %s", log, copy, strerror(errno));
     }
     directory_remove(copy);
-    return status == STATUS_OK
-               ? log_end_check(path, ledger_index, reading->end.index, error, error_size)
-               : status;
+    return status == STATUS_OK ? log_end_check(source->data, source->position.index,
+                                               reading->end.index, error, error_size)
+                               : status;
 }
 
-static enum status end_find(const char *path, const char *room, const struct position *ledger,
-                            struct consensus_end *end, char *error, size_t error_size)
+enum status survivor_end(struct audit_source *source, const char *room, struct consensus_end *end,
+                         char *error, size_t error_size)
 {
     struct log_reading reading = {.on_entry = NULL};
-    const struct consensus_end applied = {ledger->term, ledger->index};
-    const enum status status = log_read(path, room, ledger->index, &reading, error, error_size);
+    const struct consensus_end applied = {source->position.term, source->position.index};
+    const enum status status = log_read(source, room, &reading, error, error_size);
     if (status == STATUS_OK) {
         *end = consensus_end_before(&reading.end, &applied) ? applied : reading.end;
     }
@@ -138,17 +140,12 @@ enum status survivor_log_ahead(const char *path, const char *room, const struct 
 {
     uint64_t index = ledger->index;
     struct log_reading reading = {.on_entry = entry_skip, .data = &index};
-    const enum status status = log_read(path, room, ledger->index, &reading, error, error_size);
+    struct audit_source source = {.data = path, .position = *ledger};
+    const enum status status = log_read(&source, room, &reading, error, error_size);
     if (status == STATUS_OK) {
         *ahead = index < reading.end.index;
     }
     return status;
-}
-
-enum status survivor_end(const char *path, const struct position *ledger, struct consensus_end *end,
-                         char *error, size_t error_size)
-{
-    return end_find(path, path, ledger, end, error, error_size);
 }
 
 /* ---- a directory of the first release ------------------------------------------------------ */
@@ -171,7 +168,9 @@ static enum status legacy_end(const struct config *config, struct consensus_end 
     if (status == STATUS_OK && !directory_make_temporary(room, error, error_size)) {
         status = STATUS_IO;
     } else if (status == STATUS_OK) {
-        status = end_find(config->data, room, &position, end, error, error_size);
+        struct audit_source source = {
+            .data = config->data, .position = position, .is_legacy = true};
+        status = survivor_end(&source, room, end, error, error_size);
         directory_remove(room);
     }
     (void)close(lock_fd);
@@ -273,13 +272,12 @@ static void entry_apply(void *data, struct consensus_end at, struct text bytes)
     tail->at = at;
 }
 
-static enum status tail_apply(const struct survivor *survivor, struct log_tail *tail, char *error,
-                              size_t error_size)
+static enum status tail_apply(const struct survivor *survivor, struct audit_source *source,
+                              struct log_tail *tail, char *error, size_t error_size)
 {
     char why[PATH_BYTES_MAX];
     struct log_reading reading = {.on_entry = entry_apply, .data = tail};
-    enum status status = log_read(survivor->path, survivor->config->data, tail->at.index, &reading,
-                                  why, sizeof(why));
+    enum status status = log_read(source, survivor->config->data, &reading, why, sizeof(why));
     if (status == STATUS_OK && (tail->status != STATUS_OK || tail_lacks(tail, reading.end))) {
         status = tail->status != STATUS_OK ? tail->status : STATUS_NOT_FOUND;
         (void)snprintf(why, sizeof(why), "at index %llu: %s", (unsigned long long)tail->at.index,
@@ -295,18 +293,18 @@ static enum status tail_apply(const struct survivor *survivor, struct log_tail *
                        "old release until all nodes have the same seq, stop it, and try again",
                        survivor->path, why);
     } else if (status != STATUS_OK) {
-        (void)snprintf(
-            error, error_size,
-            "%s: its log does not continue its ledger (%s). Try another copy or surviving node. To "
-            "use the ledger alone, run payledgerd backup on that node and restore from the backup",
-            survivor->path, why);
+        (void)snprintf(error, error_size,
+                       "%s: its log does not continue its ledger (%s). Copy the stopped node again "
+                       "into an empty "
+                       "directory, or choose another survivor. If there is none, see "
+                       "docs/operations/disk-faults.md#discard-a-corrupt-log-tail",
+                       survivor->path, why);
     }
     return status;
 }
 
 /* A ledger in an earlier format does not open here; its log is then audited alone. */
-static enum status files_audit(const struct survivor *survivor, const char *ledger_path,
-                               char *error, size_t error_size)
+static struct ledger *source_open(const struct survivor *survivor, const char *ledger_path)
 {
     static struct metrics metrics;
     const struct ledger_options options = {.path = ledger_path,
@@ -315,16 +313,7 @@ static enum status files_audit(const struct survivor *survivor, const char *ledg
                                            .read_only = true};
     char what[PATH_BYTES_MAX];
     struct ledger *ledger = NULL;
-    const bool is_open = ledger_open(&ledger, &options, what, sizeof(what)) == STATUS_OK;
-    const enum status status =
-        audit_survivor(survivor->path, is_open ? ledger : NULL, what, sizeof(what));
-    ledger_close(ledger);
-    (void)snprintf(error, error_size, "%s. %s", what,
-                   status == STATUS_EXISTS
-                       ? "Move that file out of the directory, and try again"
-                       : "Copy the stopped node again into an empty directory, or choose another "
-                         "survivor");
-    return status == STATUS_EXISTS || status == STATUS_DIVERGED ? STATUS_CORRUPT : status;
+    return ledger_open(&ledger, &options, what, sizeof(what)) == STATUS_OK ? ledger : NULL;
 }
 
 static enum status ledger_make(struct survivor *survivor, bool is_legacy, const char *path,
@@ -342,14 +331,18 @@ static enum status ledger_make(struct survivor *survivor, bool is_legacy, const 
         fault_suspect(false);
         return status;
     }
-    status = is_legacy ? STATUS_OK : files_audit(survivor, from, error, error_size);
-    fault_suspect(false);
+    struct audit_source source = {.data = survivor->path,
+                                  .position = remade.source,
+                                  .ledger = is_legacy ? NULL : source_open(survivor, from),
+                                  .is_legacy = is_legacy};
     struct log_tail tail = {.ledger = remade.ledger,
                             .is_legacy = is_legacy,
                             .source_time_ns = remade.source.time_ns,
                             .at = {remade.source.term, remade.source.index},
                             .record_term = ledger_position(remade.ledger).term};
-    status = status == STATUS_OK ? tail_apply(survivor, &tail, error, error_size) : status;
+    status = tail_apply(survivor, &source, &tail, error, error_size);
+    ledger_close(source.ledger);
+    fault_suspect(false);
     if (status == STATUS_OK && tail.record_term == 0) {
         (void)snprintf(error, error_size, "%s: its ledger is empty", survivor->path);
         status = STATUS_NOT_FOUND;

@@ -8,18 +8,20 @@
 #include "consensus/consensus.h"
 #include "ledger/ledger.h"
 #include "node/config/config.h"
+#include "node/datadir/audit.h"
 
 /*
  * How far the node in this directory had come: the end of its log, or that of its ledger where a
  * copy brought that further. Of several survivors the furthest has all that the others
- * acknowledged. STATUS_CORRUPT: the log is damaged, or has lost its tail; STATUS_IO.
+ * acknowledged. The log is copied into the directory `room` while it is read. STATUS_CORRUPT: the
+ * log cannot be repaired, or has lost its tail; STATUS_IO.
  */
-enum status MUST_CHECK survivor_end(const char *path, const struct position *ledger,
+enum status MUST_CHECK survivor_end(struct audit_source *source, const char *room,
                                     struct consensus_end *end, char *error, size_t error_size);
 
 /*
- * Does the log of the stopped node have commands beyond this position of its ledger? The log is
- * copied into the directory `room` while it is read. Errors as above.
+ * Does the log of the stopped node have commands beyond this position of its ledger? Otherwise as
+ * above.
  */
 enum status MUST_CHECK survivor_log_ahead(const char *path, const char *room,
                                           const struct position *ledger, bool *ahead, char *error,

@@ -71,7 +71,7 @@ enum exit_status copy_check(const char *dir, uint64_t map_bytes, const struct po
     return found;
 }
 
-static enum exit_status open_try(const char *dir, uint64_t map_bytes)
+static enum exit_status open_try(const char *dir, uint64_t map_bytes, bool reads)
 {
     static struct metrics metrics;
     char error[512];
@@ -85,6 +85,10 @@ static enum exit_status open_try(const char *dir, uint64_t map_bytes)
     (void)signal(SIGSEGV, SIG_DFL);
     (void)signal(SIGBUS, SIG_DFL);
     if (ledger_open(&ledger, &options, error, sizeof(error)) == STATUS_OK) {
+        bool is_whole = false;
+        if (reads && ledger_continues(ledger, 0, &(struct digest){0}, &is_whole) != STATUS_OK) {
+            log_warn(PART, "the local journal is corrupt: %s", ledger_damage(ledger));
+        }
         ledger_close(ledger);
     }
     return EXIT_DONE;
@@ -120,7 +124,9 @@ int copy_check_main(int argc, char **argv)
     (void)setrlimit(RLIMIT_CORE, &none);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)signal(SIGHUP, SIG_IGN); /* a reload of the node does not restart the check */
-    return (int)(has_own ? copy_check(argv[2], map_bytes, &own) : open_try(argv[2], map_bytes));
+    return (int)(has_own && own.seq != COPY_CHECK_READ_ONLY
+                     ? copy_check(argv[2], map_bytes, &own)
+                     : open_try(argv[2], map_bytes, has_own));
 }
 
 static void on_closed(uv_handle_t *handle)

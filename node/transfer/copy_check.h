@@ -11,6 +11,9 @@
 
 #include <uv.h>
 
+/* As the seq of `own`: the process only shows whether reading the journal crashes. */
+#define COPY_CHECK_READ_ONLY UINT64_MAX
+
 /* payledgerd's word for the process that looks; it is started by a node, not by people. */
 #define COPY_CHECK_VERB "check-copy"
 

@@ -8,8 +8,9 @@
  * which has nothing else to do: TCP slows the sender down.
  *
  * If no peer sends anything, all may be waiting. A node whose ledger counts as corrupt then checks
- * it in full, because a crash or a flipped bit in memory may have left it intact. Only if that
- * check fails does the node accept a state that is older than its own.
+ * it in full, because a crash or a flipped bit in memory may have left it intact. Failing that, it
+ * rebuilds the ledger from its own journal (redecide.c). Only then does it accept a state that is
+ * older than its own.
  */
 #include "node/transfer/transfer.h"
 
@@ -116,10 +117,11 @@ static void fetch_verdict(struct fetch *fetch, uint8_t verdict)
         fetch_give_up(fetch, 0);
         return;
     }
-    if (verdict != COPY_FOLLOWS) {
+    if (verdict != COPY_FOLLOWS && verdict != COPY_AGREED) {
         fetch_fail(fetch, verdict == COPY_HAS_JOURNAL
                               ? "that node can send its journal after all"
-                              : "that node has not reached the required index");
+                              : "that node has not reached the required index, or no quorum has "
+                                "confirmed it there");
         return;
     }
     fetch->came_bytes = 0;
@@ -133,6 +135,7 @@ static void fetch_verdict(struct fetch *fetch, uint8_t verdict)
     }
     log_info(PART, "starting a state transfer from node %u: the journal after seq %llu",
              fetch->peer, (unsigned long long)fetch->download.end.seq);
+    fetch->download.is_agreed = verdict == COPY_AGREED;
     fetch->state = FETCH_JOURNAL;
 }
 
@@ -191,11 +194,11 @@ static void fetch_on_close(struct stream *stream, void *data, enum status status
     struct fetch *fetch = data;
     fetch->stream = NULL;
     if (fetch->state == FETCH_VERDICT && !fetch->wants_copy) {
+        const bool was_newest = fetch->download.request.wants_agreed;
         log_info(PART,
-                 "node %u closed the connection, as earlier releases do: asking it for a whole "
-                 "copy next",
-                 fetch->peer);
-        transfer_peer(fetch->node, fetch->peer)->is_earlier = true;
+                 "node %u closed the connection, as earlier releases do: asking it for %s next",
+                 fetch->peer, was_newest ? "its journal" : "a whole copy");
+        transfer_peer(fetch->node, fetch->peer)->form = was_newest ? FORM_JOURNAL : FORM_COPY;
         fetch->met_earlier = true;
         fetch->tries--; /* this does not count as asking a follower */
         fetch_give_up(fetch, 0);
@@ -205,17 +208,17 @@ static void fetch_on_close(struct stream *stream, void *data, enum status status
 }
 
 /* Returns the request's size. Each peer is asked once as a follower; then the leader may send. */
-static size_t request_make(struct fetch *fetch, uint8_t ask[COPY_JOURNAL_BYTES])
+static size_t request_make(struct fetch *fetch, uint8_t ask[COPY_AGREED_BYTES])
 {
     const bool wants_follower = fetch->tries < fetch->options->peers_count;
-    const struct journal_request request =
-        download_request(&fetch->download, wants_follower && !fetch->met_earlier);
     struct transfer_peer *peer = transfer_peer(fetch->node, fetch->peer);
-    fetch->wants_copy = peer->is_earlier;
-    peer->is_earlier = false; /* it may be upgraded at any time */
+    const struct journal_request request = download_request(
+        &fetch->download, wants_follower && (!fetch->met_earlier || peer->form == FORM_JOURNAL),
+        peer->form != FORM_AGREED);
+    fetch->wants_copy = peer->form == FORM_COPY;
+    peer->form = FORM_AGREED; /* it may be upgraded at any time */
     if (!fetch->wants_copy) {
-        journal_request_put(ask, &request);
-        return COPY_JOURNAL_BYTES;
+        return journal_request_put(ask, &request);
     }
     put_u32(ask, wants_follower ? COPY_MAGIC_FOLLOWER : COPY_MAGIC);
     put_u64(ask + 4, request.index);
@@ -236,7 +239,7 @@ static void fetch_on_open(void *data, struct stream *stream, enum status status)
     fetch->stream = stream;
     stream_set_callbacks(stream, &callbacks, fetch);
     fetch->head_size = 0;
-    uint8_t ask[COPY_JOURNAL_BYTES];
+    uint8_t ask[COPY_AGREED_BYTES];
     const size_t size = request_make(fetch, ask);
     fetch->state = FETCH_VERDICT;
     fetch->heard_at_ms = clock_monotonic_ms(fetch->node->clock);
@@ -315,7 +318,9 @@ static void fetch_show(const struct fetch *fetch)
     } else if (fetch->needed_bytes != 0) {
         fetch_space_show(fetch->node, fetch->needed_bytes);
     } else {
-        client_port_waits(port, "waiting for a peer to copy the ledger from: %u attempts so far",
+        client_port_waits(port,
+                          "waiting for a peer to copy the ledger from: %u attempts so far. Start "
+                          "all nodes, or see docs/operations/recovery.md#corrupt-ledger",
                           fetch->tries);
     }
 }
@@ -367,6 +372,9 @@ static bool copy_install(struct fetch *fetch)
     uint64_t index = 0;
     const enum status status = copy_judge(node, &copy, &index);
     if (status == STATUS_OK) {
+        if (agreed_marker_remove(datadir_fd(node->dir)) != STATUS_OK) {
+            fail_stop(EXIT_DISK, PART, "cannot remove the marker file `agreed`: check the disk");
+        }
         copy_exchange(node, fetch->dir, index, fetch->own_is_readable);
     }
     copy_receive_remove(fetch);
@@ -395,7 +403,7 @@ static bool journal_install(struct fetch *fetch)
     const bool confirmed =
         MUTANT("replay-before-confirmation") ||
         copy_confirm(node, &copy, &download->target, download_continues_own(download));
-    if (confirmed && !journal_replay_begin(node, &download->target, download->base.seq == 0)) {
+    if (confirmed && !download_accept(download)) {
         fetch_no_room(fetch, TRANSFER_FILE_BYTES);
         return false;
     }
@@ -426,17 +434,31 @@ static bool fetch_in_vain(const struct fetch *fetch)
            clock_monotonic_ms(fetch->node->clock) - fetch->given_at_ms > COPY_OFFER_MS;
 }
 
-/* Once: it does not change. */
-static bool own_is_whole(struct fetch *fetch)
+/* Tries once whether the ledger that was given up is intact after all, or can be rebuilt. */
+static bool own_is_enough(struct fetch *fetch)
 {
-    if (fetch->own_looked || !fetch_in_vain(fetch)) {
+    struct node *node = fetch->node;
+    struct download *download = &fetch->download;
+    if (fetch->own_looked || download->own_is_sound || !fetch_in_vain(fetch)) {
         return false;
     }
     fetch->own_looked = true;
-    fetch->download.options.wanted.index = 0; /* from now on, an older copy is better than none */
+    download_ask_less(download);
     /* A ledger that failed the audit may be intact and yet belong to another history. */
-    return !fetch->own_is_partial && !datadir_is_doubted(fetch->node->dir) &&
-           copy_own_is_whole(fetch->node);
+    if (download->own_is_corrupt && !fetch->own_is_partial && !datadir_is_doubted(node->dir) &&
+        copy_own_is_whole(node)) {
+        copy_receive_remove(fetch);
+        return true;
+    }
+    if (!fetch->own_is_readable || !copy_own_journal_reads(node) ||
+        !transfer_from_journal(download)) {
+        return false;
+    }
+    const enum status status = transfer_replay(node);
+    if (status == STATUS_CORRUPT) {
+        download_discard(download);
+    }
+    return status == STATUS_OK;
 }
 
 /* False: the node is to stop. */
@@ -454,11 +476,7 @@ static bool fetch_open(struct fetch *fetch, struct download_options *options)
         (void)copy_position(node, datadir_ledger_path(node->dir), &own);
     }
     fetch->own_is_partial = own.index == 0 && own.seq > 0;
-    /* A corrupt ledger only says how recent the state should be, not what it must contain. */
-    options->own = options->wanted.index == 0 ? (struct position){0} : own;
-    if (options->wanted.index == 0 || (options->offered && options->wanted.index < own.index)) {
-        options->wanted = (struct consensus_manifest){.index = own.index};
-    }
+    options->own = own;
     download_open(&fetch->download, node, options);
     fetch->given_at_ms = clock_monotonic_ms(node->clock);
     return true;
@@ -485,7 +503,6 @@ static enum status round_run(struct node *node, const struct consensus_options *
                              struct download_options options, uint64_t *long_records)
 {
     struct fetch fetch = {.node = node, .options = consensus};
-    const bool is_corrupt = options.wanted.index == 0;
     *long_records = 0;
     if (!fetch_open(&fetch, &options)) {
         return STATUS_CLOSED;
@@ -504,8 +521,7 @@ static enum status round_run(struct node *node, const struct consensus_options *
                      "ledger",
                      (unsigned long long)options.wanted.index);
             status = STATUS_NOT_FOUND;
-        } else if (is_corrupt && own_is_whole(&fetch)) {
-            copy_receive_remove(&fetch);
+        } else if (own_is_enough(&fetch)) {
             status = STATUS_OK;
         }
     }

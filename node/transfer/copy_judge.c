@@ -1,14 +1,11 @@
 /*
- * A copy of the state has come: is it to be believed? Whoever gave it may have a bad disk, or be
- * somebody who stole a node's key. So it must be whole (copy_check.h), and a majority of all nodes
- * must have its digest in their history: those are asked that did not give it.
+ * Decides whether to accept a transferred state. A state that its sender calls agreed needs no
+ * second opinion. The other nodes are still asked once, because the sender's key may be stolen, but
+ * only their own agreed results count against it.
  *
- * Too few may be up for that, or all others may have lost what it has and wait for it, too. Then
- * nothing goes on without this node. So it takes a state that continues its own ledger, if nobody
- * says otherwise, nor works under another leader without ever reaching it.
- *
- * A state that does not continue the own ledger is taken from a majority only: this node is then
- * the one that is wrong, and what only it has is kept (kept.c).
+ * Earlier releases do not know what is agreed. A quorum of all nodes must have their state's
+ * digest. If too few are up for that, the state must continue this node's history, and no node may
+ * contradict it.
  */
 #include "node/transfer/transfer.h"
 
@@ -26,6 +23,11 @@ static const char *const PART = "fetch";
 static bool goes_on(const struct node *node)
 {
     return node->stop == STOP_NO;
+}
+
+static bool is_agreed(const struct copy_come *copy)
+{
+    return copy->download != NULL && copy->download->is_agreed;
 }
 
 /* ---- one peer is asked --------------------------------------------------------------------- */
@@ -64,7 +66,7 @@ static enum voice peer_ask(struct node *node, const struct copy_come *copy, uint
                            const struct position *state)
 {
     struct copy_question question = {.size = COPY_CONFIRM_BYTES};
-    put_u32(question.bytes, COPY_MAGIC_CONFIRM);
+    put_u32(question.bytes, is_agreed(copy) ? COPY_MAGIC_OBJECT : COPY_MAGIC_CONFIRM);
     put_u64(question.bytes + 4, state->index);
     put_u64(question.bytes + 12, state->seq);
     put_u64(question.bytes + 20, (uint64_t)state->time_ns);
@@ -101,9 +103,11 @@ static struct voices voices_hear(struct node *node, const struct copy_come *copy
 }
 
 /* May another answer change it? Who starts just now can soon be asked. */
-static bool voices_may_change(const struct voices *voices, uint32_t rounds, uint64_t waited_ms)
+static bool voices_may_change(const struct voices *voices, bool suffices, uint32_t rounds,
+                              uint64_t waited_ms)
 {
     return voices->ahead > 0    ? waited_ms < COPY_AGREE_MS
+           : suffices           ? false
            : voices->behind > 0 ? waited_ms < COPY_BEHIND_MS
                                 : rounds < COPY_ROUNDS;
 }
@@ -113,26 +117,17 @@ bool copy_is_believed(uint32_t nodes, uint32_t same, uint32_t other, bool contin
     return same >= nodes / 2 + 1 || (other == 0 && continues);
 }
 
-bool copy_confirm(struct node *node, const struct copy_come *copy, const struct position *state,
-                  bool continues)
+enum status copy_confirm_round(struct node *node, const struct copy_come *copy,
+                               const struct position *state, bool continues, uint32_t round,
+                               uint64_t waited_ms)
 {
-    client_port_waits(
-        &node->port,
-        "copying the ledger from node %u: waiting for the other nodes to confirm it at seq %llu",
-        copy->giver, (unsigned long long)state->seq);
     const uint32_t nodes = node->peers_count + 1;
     const uint32_t majority = nodes / 2 + 1;
-    const uint64_t begin_ms = clock_monotonic_ms(node->clock);
-    struct voices voices = voices_hear(node, copy, state);
-    for (uint32_t rounds = 1;
-         goes_on(node) && voices.same < majority && nodes - 1 - voices.other >= majority &&
-         voices_may_change(&voices, rounds, clock_monotonic_ms(node->clock) - begin_ms);
-         rounds++) {
-        copy_question_pause(node, COPY_RETRY_MS);
-        voices = voices_hear(node, copy, state);
-    }
-    if (!goes_on(node)) {
-        return false;
+    const struct voices voices = voices_hear(node, copy, state);
+    const bool suffices = is_agreed(copy) && continues && voices.other == 0;
+    if (!goes_on(node) || (voices.same < majority && nodes - 1 - voices.other >= majority &&
+                           voices_may_change(&voices, suffices, round, waited_ms))) {
+        return STATUS_AGAIN;
     }
     const uint32_t other = voices.other + voices.ahead;
     const bool believed = copy_is_believed(nodes, voices.same, other, continues);
@@ -142,7 +137,7 @@ bool copy_confirm(struct node *node, const struct copy_come *copy, const struct 
                   "in their history and %u do not%s. Keeping the local ledger",
                   copy->giver, (unsigned long long)state->seq, nodes, voices.same, other,
                   continues ? "" : ", and it does not contain this node's history");
-    } else if (voices.same < majority) {
+    } else if (voices.same < majority && !is_agreed(copy)) {
         log_warn(PART,
                  "no quorum can confirm the ledger from node %u, but no node contradicts it: "
                  "accepting it",
@@ -152,7 +147,24 @@ bool copy_confirm(struct node *node, const struct copy_come *copy, const struct 
             PART,
             "a quorum has a different history than the local ledger: replacing the local ledger");
     }
-    return believed;
+    return believed ? STATUS_OK : STATUS_DIVERGED;
+}
+
+bool copy_confirm(struct node *node, const struct copy_come *copy, const struct position *state,
+                  bool continues)
+{
+    client_port_waits(
+        &node->port,
+        "copying the ledger from node %u: waiting for the other nodes to confirm it at seq %llu",
+        copy->giver, (unsigned long long)state->seq);
+    const uint64_t begin_ms = clock_monotonic_ms(node->clock);
+    enum status status = STATUS_AGAIN;
+    for (uint32_t round = 1; status == STATUS_AGAIN && goes_on(node); round++) {
+        copy_question_pause(node, round > 1 ? COPY_RETRY_MS : 0);
+        status = copy_confirm_round(node, copy, state, continues, round,
+                                    clock_monotonic_ms(node->clock) - begin_ms);
+    }
+    return status == STATUS_OK;
 }
 
 /* ---- the copy itself ----------------------------------------------------------------------- */
@@ -183,6 +195,13 @@ enum exit_status copy_own_opens(struct node *node)
     return check_apart(node, &own);
 }
 
+bool copy_own_journal_reads(struct node *node)
+{
+    const struct copy_come own = {.dir = datadir_ledger_path(node->dir),
+                                  .own = &(struct position){.seq = COPY_CHECK_READ_ONLY}};
+    return check_apart(node, &own) == EXIT_DONE;
+}
+
 bool copy_own_is_whole(struct node *node)
 {
     const struct position none = {0};
@@ -194,7 +213,7 @@ bool copy_own_is_whole(struct node *node)
         return false;
     }
     if (found != EXIT_DONE) {
-        log_error(PART, "the local ledger %s: waiting for a peer that can send its ledger",
+        log_error(PART, "the local ledger %s",
                   found == EXIT_DATA ? "is corrupt" : "cannot be checked");
         return false;
     }

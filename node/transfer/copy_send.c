@@ -8,7 +8,6 @@
 #include "base/crypto/crypto.h"
 #include "base/limits.h"
 #include "base/system/log.h"
-#include "ledger/archive/chain.h"
 #include "node/state/copy_form.h"
 
 #include <errno.h>
@@ -103,35 +102,9 @@ static enum status records_send(struct copy_send *send)
                                           .file_bytes = TRANSFER_FILE_BYTES,
                                           .send = bytes_send,
                                           .data = send};
-    const uint8_t verdict = COPY_FOLLOWS;
+    const uint8_t verdict = (uint8_t)options->verdict;
     const enum status status = channel_send(options->channel, &verdict, 1);
     return status == STATUS_OK ? journal_send(&source, &options->request) : status;
-}
-
-/* ---- another node's copy ------------------------------------------------------------------- */
-
-static void answer_send(struct copy_send *send)
-{
-    const struct copy_send_options *options = &send->options;
-    bool continues = false;
-    enum status status =
-        ledger_continues(options->ledger, options->seq, &options->digest, &continues);
-    if (status == STATUS_CORRUPT) {
-        options->damaged(options->data, ledger_damage(options->ledger));
-    }
-    if (status == STATUS_OK) {
-        const uint8_t verdict = continues ? COPY_CONFIRMED : COPY_DENIED;
-        log_info(PART, "node %u requests confirmation of the state at seq %llu: it is %s",
-                 options->peer, (unsigned long long)options->seq,
-                 continues ? "in this ledger's history" : "different from this ledger's");
-        status = channel_send(options->channel, &verdict, 1);
-    }
-    if (status == STATUS_OK) {
-        channel_finish(options->channel, COPY_LINGER_MS);
-    } else {
-        log_warn(PART, "cannot respond to node %u: %s", options->peer, status_text(status));
-        channel_cut(options->channel);
-    }
 }
 
 /* ---- the thread ---------------------------------------------------------------------------- */
@@ -160,11 +133,7 @@ static void *copy_send_run(void *argument)
 {
     struct copy_send *send = argument;
     priority_lower();
-    if (send->options.confirms) {
-        answer_send(send);
-    } else {
-        copy_send_all(send);
-    }
+    copy_send_all(send);
     atomic_store(&send->done, true);
     return NULL;
 }

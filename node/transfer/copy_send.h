@@ -23,12 +23,9 @@ struct copy_send_options {
     /* LMDB found its file damaged; on a thread of the copy, need not return. */
     void (*damaged)(void *data, const char *what);
     void *data;
-    /* Only an answer is sent: is this digest at `seq` in the ledger's history? */
-    bool confirms;
-    uint64_t seq;
-    struct digest digest;
     /* Journal records are sent instead of a copy, up to this committed position. */
     bool sends_journal;
+    enum copy_verdict verdict; /* COPY_FOLLOWS or COPY_AGREED */
     struct journal_request request;
     struct position position;
     struct digest cluster_id;

@@ -37,13 +37,10 @@ struct copy_job {
     bool ready;     /* to be sent, as soon as the stream has drained */
     struct copy_send *send;
     bool confirms; /* it asks about a copy that another node gave */
-    uint64_t seq;
-    int64_t time_ns;
-    struct digest digest;
-    uint32_t giver;
     bool wants_journal;
     struct journal_request request;
     struct position position; /* durable, once it is ready */
+    enum copy_verdict verdict;
 };
 
 static void copy_give_up(struct copy_job *copy, const char *why)
@@ -54,13 +51,17 @@ static void copy_give_up(struct copy_job *copy, const char *why)
     }
 }
 
-static void copy_refuse(struct copy_job *copy, enum copy_verdict verdict)
+static void copy_answer(struct copy_job *copy, const uint8_t *bytes, size_t size)
 {
-    const uint8_t byte = (uint8_t)verdict;
-    if (stream_write(copy->stream, &byte, 1) != STATUS_OK) {
-        log_debug(PART, "cannot send the confirmation");
+    if (stream_write(copy->stream, bytes, size) != STATUS_OK) {
+        log_debug(PART, "cannot send the response");
     }
     stream_close(copy->stream, STATUS_OK, COPY_LINGER_MS);
+}
+
+static void copy_refuse(struct copy_job *copy, enum copy_verdict verdict)
+{
+    copy_answer(copy, &(uint8_t){(uint8_t)verdict}, 1);
 }
 
 /* Takes the connection off the loop; later, where the kernel has not yet got what was written. */
@@ -88,9 +89,7 @@ static void copy_begin(struct copy_job *copy)
                                               .metrics = &node->metrics,
                                               .damaged = node_damaged,
                                               .data = node,
-                                              .confirms = copy->confirms,
-                                              .seq = copy->seq,
-                                              .digest = copy->digest,
+                                              .verdict = copy->verdict,
                                               .sends_journal = copy->wants_journal,
                                               .request = copy->request,
                                               .position = copy->position,
@@ -105,16 +104,6 @@ static void copy_begin(struct copy_job *copy)
 
 /* ---- the stream ---------------------------------------------------------------------------- */
 
-static void confirm_asked(struct copy_job *copy)
-{
-    copy->confirms = true;
-    copy->seq = get_u64(copy->ask.data + 12);
-    copy->time_ns = (int64_t)get_u64(copy->ask.data + 20);
-    memcpy(copy->digest.bytes, copy->ask.data + 28, DIGEST_BYTES);
-    copy->giver = get_u32(copy->ask.data + 60);
-    node_copy_asked(copy->owner, copy->peer, copy->wanted_index, 0, copy->ticket);
-}
-
 static void copy_asked(struct copy_job *copy)
 {
     struct node *node = copy->owner;
@@ -122,14 +111,19 @@ static void copy_asked(struct copy_job *copy)
     copy->wanted_index = get_u64(copy->ask.data + 4);
     copy->asked = true;
     if (magic == COPY_MAGIC_LEADS) {
-        copy_refuse(copy, doubt_answer(node, copy->peer, copy->wanted_index));
+        const enum copy_verdict verdict = doubt_answer(node, copy->peer, copy->wanted_index);
+        struct peer_state *asker = node_peer(node, copy->peer);
+        const bool resumes = verdict == COPY_DENIED && asker != NULL &&
+                             resume_is_allowed(node, asker, get_u64(copy->ask.data + 12));
+        copy_refuse(copy, resumes ? COPY_RESUME : verdict);
         return;
     }
-    if (magic == COPY_MAGIC_CONFIRM) {
-        confirm_asked(copy);
+    if (magic == COPY_MAGIC_CONFIRM || magic == COPY_MAGIC_OBJECT) {
+        copy->confirms = true;
+        node_copy_asked(node, copy->peer, copy->wanted_index, 0, copy->ticket);
         return;
     }
-    copy->wants_journal = magic == COPY_MAGIC_JOURNAL;
+    copy->wants_journal = magic == COPY_MAGIC_JOURNAL || magic == COPY_MAGIC_AGREED;
     if (copy->wants_journal) {
         copy->request = journal_request_get(copy->ask.data);
     } else if (magic != COPY_MAGIC && magic != COPY_MAGIC_FOLLOWER) {
@@ -156,9 +150,10 @@ static void copy_asked(struct copy_job *copy)
 static size_t question_bytes(const struct buffer *ask)
 {
     const uint32_t magic = ask->size >= 4 ? get_u32(ask->data) : 0;
-    return magic == COPY_MAGIC_CONFIRM   ? COPY_CONFIRM_BYTES
-           : magic == COPY_MAGIC_JOURNAL ? COPY_JOURNAL_BYTES
-                                         : COPY_ASK_BYTES;
+    return magic == COPY_MAGIC_CONFIRM || magic == COPY_MAGIC_OBJECT ? COPY_CONFIRM_BYTES
+           : magic == COPY_MAGIC_AGREED                              ? COPY_AGREED_BYTES
+           : magic == COPY_MAGIC_JOURNAL                             ? COPY_JOURNAL_BYTES
+                                                                     : COPY_ASK_BYTES;
 }
 
 static void copy_on_data(struct stream *stream, void *data, const uint8_t *bytes, size_t size)
@@ -253,26 +248,32 @@ void copy_on_stream(void *data, uint32_t peer, struct stream *stream)
     copy->stream = stream;
     copy->ticket = ++node->transfer->tickets;
     copy->since_ns = clock_monotonic_ns(node->clock);
-    buffer_init(&copy->ask, COPY_JOURNAL_BYTES);
+    buffer_init(&copy->ask, COPY_AGREED_BYTES);
     list_push(&node->transfer->copies, &copy->node);
     stream_set_callbacks(stream, &callbacks, copy);
 }
 
-static void not_reached(struct copy_job *copy, const struct position *position)
+static void copy_respond(struct copy_job *copy, const struct position *durable)
 {
-    if (!copy->confirms) {
-        copy_refuse(copy, COPY_NOT_REACHED);
+    if (copy->confirms) {
+        uint8_t answer[COPY_BEHIND_BYTES];
+        copy_answer(copy, answer, copy_opinion(copy->owner, copy->ask.data, durable, answer));
         return;
     }
-    const uint32_t leader = copy->owner->leader;
-    uint8_t answer[COPY_BEHIND_BYTES];
-    answer[0] = leader != 0 && leader != copy->giver ? COPY_AHEAD : COPY_NOT_REACHED;
-    put_u64(answer + 1, position->seq);
-    memcpy(answer + 9, position->digest.bytes, DIGEST_BYTES);
-    if (stream_write(copy->stream, answer, sizeof(answer)) != STATUS_OK) {
-        log_debug(PART, "cannot send the response");
+    if (copy->wants_journal) {
+        copy->verdict =
+            copy_target(copy->owner, copy->peer, &copy->request, durable, &copy->position);
+    } else {
+        copy->verdict = durable->index < copy->wanted_index ? COPY_NOT_REACHED : COPY_FOLLOWS;
     }
-    stream_close(copy->stream, STATUS_OK, COPY_LINGER_MS);
+    if (copy->verdict != COPY_FOLLOWS && copy->verdict != COPY_AGREED) {
+        copy_refuse(copy, copy->verdict);
+        return;
+    }
+    copy->ready = true;
+    copy->needs_log =
+        !copy->wants_journal || journal_round_is_last(&copy->request, copy->position.seq);
+    copy_begin(copy);
 }
 
 void copy_durable(struct node *node, uint64_t ticket, const struct position *position)
@@ -283,18 +284,7 @@ void copy_durable(struct node *node, uint64_t ticket, const struct position *pos
         if (copy->ticket != ticket || copy->stream == NULL || stream_closing(copy->stream)) {
             continue;
         }
-        if (position->index < copy->wanted_index) {
-            not_reached(copy, position);
-        } else if (copy->confirms && copy->time_ns > position->time_ns) {
-            copy_refuse(copy, COPY_DENIED); /* log time never goes back: it was never so late */
-        } else {
-            copy->ready = true;
-            copy->position = *position;
-            copy->needs_log = copy->wants_journal
-                                  ? journal_round_is_last(&copy->request, position->seq)
-                                  : !copy->confirms;
-            copy_begin(copy);
-        }
+        copy_respond(copy, position);
         return;
     }
 }

@@ -23,7 +23,7 @@ struct fetch {
     const struct consensus_options *options;
     struct download download; /* its options say what is wanted */
     bool wants_copy;          /* the latest request was for a copy of LMDB */
-    bool met_earlier; /* a peer can only send a copy, so even the leader's journal is better */
+    bool met_earlier; /* a peer runs an earlier release, so even the leader's journal is better */
     enum fetch_state state;
     uint32_t next_peer; /* index into node->peers */
     uint32_t peer;

@@ -4,7 +4,12 @@
 #include "base/system/log.h"
 #include "node/datadir/replay_marker.h"
 #include "node/transfer/journal_files.h"
+#include "node/transfer/journal_replay.h"
+#include "node/transfer/state.h"
 #include "node/transfer/transfer.h"
+
+#include <errno.h>
+#include <string.h>
 
 static const char *const PART = "fetch";
 
@@ -62,8 +67,18 @@ void download_open(struct download *download, struct node *node,
      * even if its digest is right. */
     const struct consensus_manifest *wanted = &options->wanted;
     const bool is_behind = wanted->seq != 0 && options->own.index < wanted->index;
-    *download = (struct download){
-        .node = node, .options = *options, .own_is_sound = options->offered || is_behind};
+    *download = (struct download){.node = node,
+                                  .options = *options,
+                                  .own_is_sound = options->offered || is_behind,
+                                  .own_is_corrupt = wanted->index == 0};
+    (void)agreed_marker_read(datadir_fd(node->dir), &download->agreed);
+    /* A corrupt ledger only says how recent the state should be, not what it must contain. */
+    if (download->own_is_corrupt || (options->offered && wanted->index < options->own.index)) {
+        download->options.wanted = (struct consensus_manifest){.index = options->own.index};
+    }
+    if (download->own_is_corrupt) {
+        download->options.own = (struct position){0};
+    }
     buffer_init(&download->bytes, ARCHIVE_PIECE_BYTES_MAX);
     struct archive_piece first;
     const bool exists = stored_read(download, 1, &first);
@@ -101,7 +116,15 @@ static enum download_result expect(struct download *download, enum download_part
     return DOWNLOAD_MORE;
 }
 
-struct journal_request download_request(struct download *download, bool wants_follower)
+void download_ask_less(struct download *download)
+{
+    if (!download->own_is_sound) {
+        download->options.wanted = (struct consensus_manifest){0};
+    }
+}
+
+struct journal_request download_request(struct download *download, bool wants_follower,
+                                        bool is_earlier)
 {
     const struct download_options *options = &download->options;
     const uint64_t base_seq = download->base.seq;
@@ -114,7 +137,18 @@ struct journal_request download_request(struct download *download, bool wants_fo
         .long_seq =
             options->previous_records == 0 ? UINT64_MAX : base_seq + options->previous_records,
         /* Every peer, the leader included, is heard before the ledger counts as diverged. */
-        .wants_follower = wants_follower && download->differing == 0 && download->suspected == 0};
+        .wants_follower = wants_follower && download->differing == 0 && download->suspected == 0,
+        .wants_agreed = !is_earlier,
+        /* A replaced ledger catches up from the node's own log. If that log begins later, the next
+         * start asks for the records between. */
+        .floor = download->own_is_sound || is_earlier ? options->wanted.index : 0,
+        .agreed = download->agreed.base};
+    if (is_earlier) { /* `long_seq` is taken, so a second round is the last */
+        download->request.long_seq = JOURNAL_KNOWS_AGREED;
+        download->request.short_seq =
+            options->previous_records != 0 ? UINT64_MAX : download->request.short_seq;
+    }
+    download->is_agreed = false;
     download->target = (struct position){0};
     (void)expect(download, DOWNLOAD_TARGET, REPLAY_TARGET_BYTES);
     return download->request;
@@ -215,7 +249,7 @@ static enum download_result target_take(struct download *download, uint32_t peer
     if (status == STATUS_NEWER) {
         return DOWNLOAD_NEWER;
     }
-    if (status != STATUS_OK || download->target.index < download->request.index) {
+    if (status != STATUS_OK || download->target.index < download->request.floor) {
         return reject(download, peer, "its position is invalid or not recent enough");
     }
     if (download->files > 0 && download->target.seq < download->end.seq) {
@@ -308,6 +342,11 @@ bool download_contains(struct download *download, uint64_t seq, const struct dig
 bool download_continues_own(struct download *download)
 {
     const struct position *own = &download->options.own;
+    if (download->is_agreed || !download->own_is_sound) {
+        own = download->agreed.newest.seq <= download->target.seq ? &download->agreed.newest
+              : download->agreed.base.seq <= download->target.seq ? &download->agreed.base
+                                                                  : &download->target;
+    }
     return download->base.seq > 0 || download_contains(download, own->seq, &own->digest);
 }
 
@@ -316,4 +355,35 @@ uint64_t download_long_round(const struct download *download)
     return journal_round_is_last(&download->request, download->target.seq)
                ? 0
                : download->target.seq - download->base.seq;
+}
+
+/* A start takes a replay for stale if `needs-state` asks for more than it brings. */
+static enum status need_lower(struct datadir *dir, const struct position *target)
+{
+    struct consensus_manifest needed;
+    const struct consensus_manifest lower = {.index = target->index};
+    return datadir_needs_state_read(dir, &needed) == STATUS_OK && needed.index > target->index
+               ? datadir_needs_state_write(dir, &lower)
+               : STATUS_OK;
+}
+
+bool download_accept(struct download *download)
+{
+    struct node *node = download->node;
+    const struct position *target = &download->target;
+    assert(is_at(&download->end, target->seq, &target->digest));
+    assert(target->index >= download->request.floor);
+    assert(download->own_is_sound || download->base.seq == 0);
+    enum status status = need_lower(node->dir, target);
+    if (status == STATUS_OK && target->index >= download->agreed.base.index) {
+        const struct agreed_marker marker = {.base = *target, .newest = *target};
+        status = download->is_agreed ? agreed_marker_write(datadir_fd(node->dir), &marker)
+                                     : agreed_marker_remove(datadir_fd(node->dir));
+    }
+    if (status != STATUS_OK && errno != ENOSPC) {
+        fail_stop(EXIT_DISK, PART, "%s: cannot update the marker files of the state transfer: %s",
+                  datadir_path(node->dir), strerror(errno));
+    }
+    node->transfer->sender_has_all = download->own_is_corrupt && download->request.index != 0;
+    return status == STATUS_OK && journal_replay_begin(node, target, download->base.seq == 0);
 }

@@ -7,6 +7,7 @@
 #define NODE_JOURNAL_DOWNLOAD_H
 
 #include "ledger/archive/uncovered.h"
+#include "node/datadir/agreed_marker.h"
 #include "node/state/internal.h"
 #include "node/transfer/journal_send.h"
 
@@ -24,6 +25,8 @@ enum download_part { DOWNLOAD_TARGET, DOWNLOAD_SIZE, DOWNLOAD_FILE };
 struct download {
     struct node *node;
     struct download_options options;
+    struct agreed_marker agreed;
+    bool own_is_corrupt;
     bool own_is_sound;    /* the ledger may be extended */
     struct position base; /* that the files continue: the ledger's, or zeroed for a new ledger */
     uint64_t files;       /* how many are stored */
@@ -42,6 +45,7 @@ struct download {
 
     /* The current response. */
     struct journal_request request;
+    bool is_agreed; /* the verdict was COPY_AGREED; the caller sets it */
     struct position target;
     enum download_part part;
     size_t part_size;
@@ -64,8 +68,12 @@ void download_open(struct download *download, struct node *node,
 /* The files stay. */
 void download_close(struct download *download);
 
-/* The request for the missing records. It starts a new response. */
-struct journal_request download_request(struct download *download, bool wants_follower);
+/* The request for the missing records. It starts a new response. is_earlier: for release 0.3.0. */
+struct journal_request download_request(struct download *download, bool wants_follower,
+                                        bool is_earlier);
+
+/* No peer has applied as much as the ledger that is to be replaced: accept any older state. */
+void download_ask_less(struct download *download);
 
 /* Takes bytes of the response that follow the verdict. Only DOWNLOAD_MORE allows more of them. */
 enum download_result download_feed(struct download *download, uint32_t peer, struct reader *from);
@@ -75,9 +83,13 @@ void download_discard(struct download *download);
 
 /* Of a complete download: is this seq and digest in its history? */
 bool download_contains(struct download *download, uint64_t seq, const struct digest *digest);
-/* Likewise for the ledger's history. True for a corrupt ledger, which proves nothing. */
+/* Likewise for this node's history, as far as that is evidence against the download. */
 bool download_continues_own(struct download *download);
 /* Of a complete download: its records if another round must follow, or 0 if this is the last. */
 uint64_t download_long_round(const struct download *download);
+
+/* Commits the node to replaying a confirmed download (journal_replay.h). False: the disk is full.
+ */
+bool download_accept(struct download *download);
 
 #endif

@@ -12,6 +12,7 @@
 #include "node/datadir/convert.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
+#include "node/datadir/log_repair.h"
 #include "node/datadir/replay_marker.h"
 #include "node/recovery/recovery.h"
 #include "node/transfer/transfer.h"
@@ -248,6 +249,7 @@ void journal_replay_install(struct journal_replay *replay, bool own_is_readable)
         marker_check(node, datadir_needs_state_clear(node->dir) == STATUS_OK);
         metric_add(&node->metrics, METRIC_SNAPSHOTS_INSTALLED, 1);
     }
+    marker_check(node, log_snapshot_rewrite(datadir_raft_path(node->dir), target));
     replay_end(node);
 }
 

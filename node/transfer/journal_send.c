@@ -6,9 +6,11 @@
 
 #include <string.h>
 
-void journal_request_put(uint8_t at[COPY_JOURNAL_BYTES], const struct journal_request *request)
+static_assert(COPY_AGREED_BYTES == COPY_JOURNAL_BYTES + 8 + REPLAY_TARGET_BYTES, "floor, agreed");
+
+size_t journal_request_put(uint8_t at[COPY_AGREED_BYTES], const struct journal_request *request)
 {
-    put_u32(at, COPY_MAGIC_JOURNAL);
+    put_u32(at, request->wants_agreed ? COPY_MAGIC_AGREED : COPY_MAGIC_JOURNAL);
     put_u64(at + 4, request->index);
     put_u64(at + 12, request->term);
     put_u64(at + 20, request->seq);
@@ -16,9 +18,12 @@ void journal_request_put(uint8_t at[COPY_JOURNAL_BYTES], const struct journal_re
     put_u64(at + 60, request->short_seq);
     put_u64(at + 68, request->long_seq);
     at[76] = request->wants_follower;
+    put_u64(at + 77, request->floor);
+    replay_target_put(at + 85, &request->agreed);
+    return request->wants_agreed ? COPY_AGREED_BYTES : COPY_JOURNAL_BYTES;
 }
 
-struct journal_request journal_request_get(const uint8_t at[COPY_JOURNAL_BYTES])
+struct journal_request journal_request_get(const uint8_t *at)
 {
     struct journal_request request = {.index = get_u64(at + 4),
                                       .term = get_u64(at + 12),
@@ -27,6 +32,11 @@ struct journal_request journal_request_get(const uint8_t at[COPY_JOURNAL_BYTES])
                                       .long_seq = get_u64(at + 68),
                                       .wants_follower = at[76] != 0};
     memcpy(request.digest.bytes, at + 28, DIGEST_BYTES);
+    request.wants_agreed = get_u32(at) == COPY_MAGIC_AGREED;
+    request.floor = request.wants_agreed ? get_u64(at + 77) : request.index;
+    if (request.wants_agreed && replay_target_get(at + 85, &request.agreed) != STATUS_OK) {
+        request.agreed = (struct position){0};
+    }
     return request;
 }
 

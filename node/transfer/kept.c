@@ -9,6 +9,7 @@
 #include "ledger/archive/chain.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
+#include "node/transfer/state.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -68,18 +69,14 @@ static uint32_t kept_count(const struct node *node)
     return count;
 }
 
-static void room_check(const struct node *node)
+/* What is lacking to preserve one more ledger, or NULL. */
+static const char *lack_of(const struct node *node)
 {
-    const char *path = datadir_path(node->dir);
     struct statvfs disk;
-    const bool is_short = statvfs(path, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize <
-                                                           node->config->disk_reserve_bytes;
-    if (is_short || kept_count(node) >= KEPT_LEDGERS_MAX) {
-        fail_stop(EXIT_DIVERGED, PART,
-                  "this ledger has payments that the other nodes lack, and there is no %s to "
-                  "preserve it: move %s/" KEPT_PREFIX "* to another disk, then start again",
-                  is_short ? "space" : "place", path);
-    }
+    const bool is_short =
+        statvfs(datadir_path(node->dir), &disk) == 0 &&
+        (uint64_t)disk.f_bavail * disk.f_frsize < node->config->disk_reserve_bytes;
+    return is_short ? "space" : kept_count(node) >= KEPT_LEDGERS_MAX ? "place" : NULL;
 }
 
 static bool difference_log(void *data, uint64_t seq, const struct uuid *id)
@@ -92,18 +89,71 @@ static bool difference_log(void *data, uint64_t seq, const struct uuid *id)
     return *count < LOGGED_IDS_MAX;
 }
 
-static void differences_log(struct node *node, const char *dir)
+/* What the old ledger has beyond the new one. */
+enum surplus {
+    SURPLUS_TAIL,    /* later records of the same history */
+    SURPLUS_RESULTS, /* other results of the same log entries */
+    SURPLUS_ENTRIES  /* records of log entries that the cluster lacks, or it is unknown */
+};
+
+/* Also logs the payments that differ. */
+static enum surplus surplus_find(struct node *node, const char *dir)
 {
-    uint32_t count = 0;
+    enum surplus surplus = SURPLUS_ENTRIES;
     fault_suspect(true);
     struct ledger *own = copy_open(node, datadir_ledger_path(node->dir));
     struct ledger *copy = copy_open(node, dir);
     if (own != NULL && copy != NULL) {
-        ledger_differences(own, copy, COMPARED_RECORDS_MAX, difference_log, &count);
+        const struct position end = ledger_written(copy);
+        bool continues = false;
+        uint32_t count = 0;
+        if (ledger_continues(own, end.seq, &end.digest, &continues) == STATUS_OK && continues) {
+            surplus = SURPLUS_TAIL;
+        } else {
+            surplus = ledger_logs_differ(own, copy) ? SURPLUS_ENTRIES : SURPLUS_RESULTS;
+            ledger_differences(own, copy, COMPARED_RECORDS_MAX, difference_log, &count);
+        }
     }
     ledger_close(copy);
     ledger_close(own);
     fault_suspect(false);
+    return surplus;
+}
+
+/* Only the last copy of a log entry is worth stopping the node for. */
+static void kept_judge(struct node *node, const char *kept, uint64_t seq, enum surplus surplus,
+                       const char *lack)
+{
+    const bool is_needless = surplus == SURPLUS_TAIL && node->transfer->sender_has_all;
+    if (is_needless || lack != NULL) {
+        directory_remove_ledger(kept);
+    }
+    if (is_needless) {
+        return;
+    }
+    if (lack != NULL && (surplus == SURPLUS_ENTRIES || datadir_is_doubted(node->dir))) {
+        fail_stop(EXIT_DIVERGED, PART,
+                  "this ledger has payments that the other nodes lack, and there is no %s to "
+                  "preserve it: move %s/" KEPT_PREFIX "* to another disk, then start again",
+                  lack, datadir_path(node->dir));
+    }
+    if (lack != NULL) {
+        log_warn(
+            PART,
+            "there is no %s to preserve the old ledger at seq %llu: discarding it, because the "
+            "cluster has its log entries",
+            lack, (unsigned long long)seq);
+    } else if (surplus == SURPLUS_TAIL) {
+        log_warn(PART,
+                 "the old ledger reached seq %llu, beyond the transferred one: this node applies "
+                 "those entries again. The old ledger stays in %s",
+                 (unsigned long long)seq, kept);
+    } else {
+        log_error(PART,
+                  "this ledger had payments up to seq %llu that the other nodes lack: it is "
+                  "preserved in %s (docs/operations/recovery.md)",
+                  (unsigned long long)seq, kept);
+    }
 }
 
 void kept_look(struct node *node, const char *dir)
@@ -129,20 +179,13 @@ void kept_look(struct node *node, const char *dir)
         (void)snprintf(to, sizeof(to), "%s/data.mdb", kept);
     }
     const bool is_new = access(kept, F_OK) != 0;
-    if (is_new) {
-        room_check(node);
-    }
+    const char *lack = is_new ? lack_of(node) : NULL;
     const bool made = directory_make(kept) && (link(from, to) == 0 || errno == EEXIST);
     const int fd = made ? open(kept, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     if (fd < 0 || fsync(fd) != 0) {
         fail_stop(EXIT_DISK, PART, "%s: %s", kept, strerror(errno));
     }
     (void)close(fd);
-    log_error(PART,
-              "this ledger had payments up to seq %llu that the other nodes lack: it is preserved "
-              "in %s (docs/operations/recovery.md)",
-              (unsigned long long)seq, kept);
-    if (is_new) { /* once, because a corrupt page can crash its reader */
-        differences_log(node, dir);
-    }
+    /* Its records are read only once, because a corrupt page can crash the reader. */
+    kept_judge(node, kept, seq, is_new ? surplus_find(node, dir) : SURPLUS_ENTRIES, lack);
 }

@@ -4,11 +4,22 @@
 
 #include "node/state/internal.h"
 
+/* A peer that closes the connection on a request is next asked in the form of the release before.
+ */
+enum transfer_form { FORM_AGREED, FORM_JOURNAL, FORM_COPY };
+
+/* The last request that this node declined only because its position was not agreed. */
+struct unserved {
+    uint32_t peer;
+    uint64_t index; /* 0: there was none */
+    uint64_t at_ms;
+};
+
 /* What the receiver has learned about a peer as a sender. */
 struct transfer_peer {
     uint64_t rests_until_ms; /* monotonic: it is ignored, because it sent wrong data or was slow */
     bool is_newer;           /* its ledger needs a newer version */
-    bool is_earlier;         /* it closed the connection on a request for the journal */
+    enum transfer_form form; /* of the next request */
 };
 
 struct transfer_state {
@@ -17,11 +28,13 @@ struct transfer_state {
     uint64_t tickets;
     uint64_t retains_until_ns; /* all nodes are asked to retain their Raft logs until then */
     bool holds_snapshots;
+    struct unserved unserved;
 
     /* The receiver. */
-    uint64_t offered_at_ms;                /* since when a snapshot is offered; 0: none is */
-    uint64_t offered_position;             /* the ledger's Raft index then */
-    bool keeps_download;                   /* an interrupted download is on the disk */
+    uint64_t offered_at_ms;    /* since when a snapshot is offered; 0: none is */
+    uint64_t offered_position; /* the ledger's Raft index then */
+    bool sender_has_all;       /* the sender had applied every entry that the corrupt ledger has */
+    bool keeps_download;       /* an interrupted download is on the disk */
     struct transfer_peer peers[NODES_MAX]; /* in the order of node->peers */
 };
 

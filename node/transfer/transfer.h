@@ -5,6 +5,7 @@
 #include "node/state/internal.h"
 
 struct download;
+struct journal_request;
 
 /* ---- state.c */
 void transfer_open(struct node *node);
@@ -57,7 +58,15 @@ struct copy_come {
  * STATUS_MAP_FULL if this node lacks the space to check or convert it. Runs the loop.
  */
 enum status MUST_CHECK copy_judge(struct node *node, const struct copy_come *copy, uint64_t *index);
-/* Do the other nodes confirm this state? continues: as for copy_is_believed. Runs the loop. */
+/*
+ * Asks the other nodes about this state, for the `round`th time. continues: as for
+ * copy_is_believed. STATUS_OK: it is accepted. STATUS_DIVERGED: it is rejected. STATUS_AGAIN. Runs
+ * the loop.
+ */
+enum status MUST_CHECK copy_confirm_round(struct node *node, const struct copy_come *copy,
+                                          const struct position *state, bool continues,
+                                          uint32_t round, uint64_t waited_ms);
+/* Repeats that until it is decided. */
 bool copy_confirm(struct node *node, const struct copy_come *copy, const struct position *state,
                   bool continues);
 /* The peer's ledger needs a newer version. Exits once all peers' ledgers do. */
@@ -65,6 +74,8 @@ void copy_newer_found(struct node *node, uint32_t giver);
 /* Tries to open this node's ledger in another process. EXIT_DONE if that does not crash, EXIT_DATA
  * if it does, anything else if it is unknown. Runs the loop. */
 enum exit_status copy_own_opens(struct node *node);
+/* Likewise: can its journal be read to the end without a crash? */
+bool copy_own_journal_reads(struct node *node);
 /* Is this node's own ledger whole after all, which was given up for its damage? Then the note
  * needs-state is gone. Nobody has opened it. Runs the loop. */
 bool copy_own_is_whole(struct node *node);
@@ -114,5 +125,22 @@ enum status transfer_replay(struct node *node);
  */
 void node_copy_asked(struct node *node, uint32_t peer, uint64_t index, uint64_t term,
                      uint64_t ticket);
+
+/* Chooses the position up to which the journal is sent. It is set for COPY_AGREED and COPY_FOLLOWS.
+ */
+enum copy_verdict copy_target(struct node *node, uint32_t peer,
+                              const struct journal_request *request, const struct position *durable,
+                              struct position *target);
+/* Answers a peer's question about a state that another node sent. Returns the answer's size. */
+size_t copy_opinion(struct node *node, const uint8_t question[COPY_CONFIRM_BYTES],
+                    const struct position *durable, uint8_t answer[COPY_BEHIND_BYTES]);
+
+/* ---- redecide.c */
+/* Fills and accepts the download from the ledger that it is to replace. True: a replay must follow.
+ */
+bool transfer_from_journal(struct download *download);
+/* Restarts to rebuild the ledger up to the agreed position, and to apply the later entries again.
+ */
+void transfer_redecide(struct node *node) __attribute__((noreturn));
 
 #endif

@@ -87,16 +87,20 @@ async def mock_sender(cluster: Cluster, number: int, response: bytes) -> AsyncIt
         server.close()
 
 
-async def kill_in_transfer(run: Run, cluster: Cluster, operation: str) -> None:
-    """Starts all nodes, and kills the victim after this file operation."""
+def killed_after(run: Run, cluster: Cluster, number: int, operation: str) -> dict[str, str]:
+    """The environment in which a node is killed after this file operation."""
     trace = pathlib.Path(cluster.dir, "trace")
     trace.unlink(missing_ok=True)  # operations are counted in it
+    return {"LD_PRELOAD": preloaded(run, cluster, "tests/cluster/kill_after.c"),
+            "PAYLEDGER_TEST_TRACE": str(trace),
+            "PAYLEDGER_TEST_UNDER": os.path.realpath(folder(cluster, number)),
+            "PAYLEDGER_TEST_KILL_AFTER": operation, "PAYLEDGER_TEST_KILL_COUNT": "1"}
+
+
+async def kill_in_transfer(run: Run, cluster: Cluster, operation: str) -> None:
+    """Starts all nodes, and kills the victim after this file operation."""
     cluster.start(PEER, DOWN)
-    cluster.start(VICTIM, env={
-        "LD_PRELOAD": preloaded(run, cluster, "tests/cluster/kill_after.c"),
-        "PAYLEDGER_TEST_TRACE": str(trace),
-        "PAYLEDGER_TEST_UNDER": os.path.realpath(folder(cluster)),
-        "PAYLEDGER_TEST_KILL_AFTER": operation, "PAYLEDGER_TEST_KILL_COUNT": "1"})
+    cluster.start(VICTIM, env=killed_after(run, cluster, VICTIM, operation))
     assert await cluster.wait_exit(VICTIM, 40) == -signal.SIGKILL
 
 

@@ -17,7 +17,7 @@ async def waits(cluster, asked, torn, awaited):
         return found and (status, found[0])
     status, problem = await wait_until("the problem vote_withheld", 20, reported)
     assert problem["node"] == torn and f"until node {awaited} " in problem["text"], problem
-    assert "raft/torn-tail" in status["summary"], status["summary"]
+    assert f"proceed --without {awaited}" in status["summary"], status["summary"]
 
 
 async def last_payment_torn(run):

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "ledger/engine/internal.h"
 #include "node/datadir/replay_marker.h"
+#include "node/recovery/recovery.h"
 #include "node/transfer/copy_check.h"
 #include "node/transfer/journal_download.h"
 #include "node/transfer/journal_replay.h"
@@ -21,11 +22,12 @@ enum {
     BYTES_PER_SECOND = 4 * 1024 * 1024,
     RESPONSE_BYTES_MAX = 64 * 1024 * 1024,
     POLL_MS = 50,
-    EARLIER_PERCENT = 10 /* of the attempts meet an earlier release */
+    EARLIER_PERCENT = 10 /* of the attempts meet an earlier release, if all ledgers are sound */
 };
 
 /* A sender's state, which the receiver must have after the replay. */
 struct expected {
+    bool is_known; /* the sender is sound, and sends all that it has */
     struct position position;
     struct digest tables;
 };
@@ -40,6 +42,8 @@ struct attempt {
     struct buffer bytes;
     size_t delivered, breaks_at;
     bool is_flipped;
+    bool is_suspect; /* the sender's ledger is faulty */
+    uint32_t rounds; /* of the confirmation */
     bool needs_log;
     struct expected expected;
     bool over;
@@ -168,20 +172,27 @@ static void copy_make(struct node *node, struct buffer *bytes)
 
 static void bytes_arrive(void *data);
 
-static void response_make(struct attempt *attempt)
+static void response_make(struct attempt *attempt, const struct position *target)
 {
     struct node *node = attempt->from->node;
     struct buffer *bytes = &attempt->bytes;
-    attempt->expected = state_read(node->ledger);
+    attempt->is_suspect = stale_was(attempt->from);
+    if (!attempt->is_suspect) {
+        attempt->expected = state_read(node->ledger);
+        attempt->expected.is_known = attempt->expected.position.index == target->index;
+    }
     const struct journal_source source = {.ledger = node->ledger,
                                           .cluster_id = datadir_identity(node->dir)->cluster_id,
-                                          .position = attempt->expected.position,
+                                          .position = *target,
                                           .file_bytes = (size_t)1 << dice_between(&dice, 7, 13),
                                           .send = bytes_add,
                                           .data = bytes};
     if (attempt->is_copy) {
         copy_make(node, bytes);
     } else if (journal_send(&source, &attempt->request) != STATUS_OK) {
+        if (attempt->is_suspect) {
+            node_damaged(node, ledger_damage(node->ledger));
+        }
         world_fail("node %u cannot send its journal", node->id);
     }
     attempt->needs_log =
@@ -206,12 +217,18 @@ void copy_durable(struct node *node, uint64_t ticket, const struct position *pos
         if (attempt == NULL || attempt->ticket != ticket || attempt->from->node != node) {
             continue;
         }
-        /* The real receiver would reject a wrong state by its peers' digests. */
-        if (position->index < attempt->request.index || stale_is(attempt->from)) {
+        struct position target = *position;
+        const enum copy_verdict verdict =
+            !attempt->is_copy
+                ? copy_target(node, attempt->to->id, &attempt->request, position, &target)
+            : position->index < attempt->request.index ? COPY_NOT_REACHED
+                                                       : COPY_FOLLOWS;
+        if (verdict != COPY_AGREED && verdict != COPY_FOLLOWS) {
             world_note("copy-not-reached", attempt->from->id, attempt->to->id);
             attempt_end(attempt);
         } else {
-            response_make(attempt);
+            attempt->to->fetching->download.is_agreed = verdict == COPY_AGREED;
+            response_make(attempt, &target);
         }
     }
 }
@@ -240,9 +257,7 @@ static void round_open(struct process *process, struct download_options options)
 {
     struct node *node = process->node;
     struct fetching *fetching = process->fetching;
-    if (options.wanted.index != 0) {
-        (void)copy_position(node, datadir_ledger_path(node->dir), &options.own);
-    }
+    (void)copy_position(node, datadir_ledger_path(node->dir), &options.own);
     options.short_records = UINT64_C(1) << dice_below(&dice, 8);
     fetching->given_ns = world.now_ns;
     fetching->retry_ns = 0;
@@ -300,9 +315,10 @@ static void replay_step(void *data)
         world_after(process_delay(process, us * MICROSECONDS), process, replay_step, process);
         return;
     }
-    if (replay->is_new || !stale_was(process)) {
+    if (expected[process->place].is_known && (replay->is_new || !stale_was(process))) {
         result_check(process, replay->path);
     }
+    expected[process->place].is_known = false;
     state_came(process, replay->is_new, replay->target.index);
     journal_replay_install(replay, true);
     const uint64_t records =
@@ -348,7 +364,8 @@ static void copy_take(struct attempt *attempt)
     const struct position any = {0};
     struct position position = {0};
     if (copy_check(dir, node->config->map_bytes, &any) != EXIT_DONE ||
-        !copy_position(node, dir, &position) || position.index < attempt->request.index) {
+        !copy_position(node, dir, &position) || position.index < attempt->request.index ||
+        agreed_marker_remove(datadir_fd(node->dir)) != STATUS_OK) {
         world_fail("node %u refuses the copy of node %u", process->id, attempt->from->id);
     }
     copy_exchange(node, dir, position.index, true);
@@ -356,27 +373,51 @@ static void copy_take(struct attempt *attempt)
     node_restart(node);
 }
 
+static void confirm_run(void *data)
+{
+    struct attempt *attempt = data;
+    if (attempt->over) {
+        return;
+    }
+    struct process *process = attempt->to;
+    struct download *download = &process->fetching->download;
+    const struct copy_come copy = {.download = download, .giver = attempt->from->id};
+    const uint64_t waited_ms = (uint64_t)attempt->rounds++ * COPY_RETRY_MS;
+    const enum status status =
+        copy_confirm_round(process->node, &copy, &download->target,
+                           download_continues_own(download), attempt->rounds, waited_ms);
+    if (status == STATUS_AGAIN) {
+        attempt->heard_ns = world.now_ns;
+        world_after(COPY_RETRY_MS * MILLISECONDS, process, confirm_run, attempt);
+        return;
+    }
+    if (status != STATUS_OK) {
+        world_fail("node %u rejects the journal of node %u", process->id, attempt->from->id);
+    }
+    expected[process->place] = attempt->expected;
+    const bool begun = download_accept(download);
+    assert(begun);
+    replay_start(process);
+}
+
 static void download_end(struct attempt *attempt, enum download_result result)
 {
     struct process *process = attempt->to;
     const struct download *download = &process->fetching->download;
     world_note("download", process->id, result);
-    if (attempt->is_flipped ? result == DOWNLOAD_COMPLETE
-                            : result != DOWNLOAD_COMPLETE && result != DOWNLOAD_AGAIN) {
+    if (attempt->is_flipped
+            ? result == DOWNLOAD_COMPLETE
+            : result != DOWNLOAD_COMPLETE && result != DOWNLOAD_AGAIN && !attempt->is_suspect) {
         world_fail("node %u misjudges the journal of node %u", process->id, attempt->from->id);
     }
-    if (download->differing != 0 && !stale_was(process)) {
+    if (download->differing != 0 && !stale_begun()) {
         world_fail("node %u has diverged without a fault", process->id);
     }
     if (result != DOWNLOAD_COMPLETE) {
         attempt_end(attempt);
         return;
     }
-    expected[process->place] = attempt->expected;
-    const bool begun =
-        journal_replay_begin(process->node, &download->target, download->base.seq == 0);
-    assert(begun);
-    replay_start(process);
+    confirm_run(attempt);
 }
 
 static void bytes_arrive(void *data)
@@ -428,8 +469,8 @@ static void attempt_begin(struct process *process)
     *attempt = (struct attempt){
         .from = from,
         .to = process,
-        .request = download_request(&fetching->download, fetching->tries < processes_count),
-        .is_copy = dice_chance(&dice, EARLIER_PERCENT),
+        .request = download_request(&fetching->download, fetching->tries < processes_count, false),
+        .is_copy = dice_chance(&dice, EARLIER_PERCENT) && !stale_begun(),
         .heard_ns = world.now_ns};
     buffer_init(&attempt->bytes, RESPONSE_BYTES_MAX);
     fetching->attempt = attempt;
@@ -454,6 +495,12 @@ static void fetch_poll(void *data)
         world_note("nobody-has", process->id, fetching->download.options.wanted.index);
         node_restart(process->node);
     } else if (world.now_ns >= fetching->retry_ns) {
+        if (world.now_ns - fetching->given_ns > COPY_OFFER_MS * MILLISECONDS) {
+            download_ask_less(&fetching->download);
+            if (transfer_from_journal(&fetching->download)) {
+                node_restart(process->node);
+            }
+        }
         attempt_begin(process);
     }
 }

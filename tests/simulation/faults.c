@@ -5,8 +5,8 @@
 #include "tests/simulation/copies.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/stale.h"
+#include "tests/simulation/tails.h"
 #include "tests/simulation/times.h"
-#include "tests/simulation/torn.h"
 #include "tests/simulation/wire.h"
 
 #include <stdio.h>
@@ -176,10 +176,14 @@ static void split(struct dice *dice)
 
 static void end(struct process *process, struct dice *dice, enum death death, uint64_t down_ms)
 {
-    if (death == DEATH_POWER && process->up && !list_empty(&process->disk.operations)) {
-        torn_mark(process);
+    const bool is_cut = process->up && (death == DEATH_POWER || tails_begun());
+    if (is_cut && !list_empty(&process->disk.operations)) {
+        tails_tear(process);
     }
-    process_end(process, death);
+    process_end(process, is_cut ? DEATH_POWER : death);
+    if (is_cut) {
+        tails_drop(process, dice);
+    }
     process_start_after(process, (down_ms + dice_below(dice, 1000)) * MILLISECONDS);
 }
 
@@ -194,20 +198,20 @@ static void power_all(struct dice *dice)
 static void rot(struct dice *dice)
 {
     struct process *process = any(dice);
-    if (!joins_are_done() || stale_begun()) {
+    if (!joins_are_done() || stale_begun() || tails_begun()) {
         return;
     }
     uint32_t rotten = 0;
     for (uint32_t i = 0; i < processes_count; i++) {
         rotten += processes[i].rotten;
     }
-    if (rotten >= (processes_count - 1) / 2 || !process_serves(process) || process->copied) {
+    if (rotten >= (processes_count - 1) / 2 || !process_serves(process) || process->rotten) {
         return;
     }
     struct disk *disk = &process->disk;
     uint64_t index = ledger_written(process->node->ledger).index;
     process_end(process, DEATH_KILL);
-    if (dice_chance(dice, 50)) {
+    if (dice_chance(dice, 50) || process->copied) {
         disk->damaged = true;
         process->rotten = true;
     } else if (index > disk->snapshot.index + 1 && index > disk->first) {
@@ -488,6 +492,7 @@ void faults_plan(uint64_t duration_ns, const char *without)
         takes_part[kind] = dice_chance(&dice, 50);
     }
     takes_part[dice_chance(&dice, 50) ? FAULT_FLAP : FAULT_STRIKE] = true; /* never none */
+    takes_part[FAULT_POWER_ALL] = takes_part[FAULT_POWER_ALL] || tails_begun();
     uint64_t pause_ms = dice_between(&dice, 150, 1500);
     uint64_t at_ns = dice_between(&dice, 500, 2500) * MILLISECONDS;
     size_t known = without == NULL ? 0 : strlen(without);

@@ -117,6 +117,9 @@ static void print_command(const struct run_options *run)
     if (run->mandates) {
         (void)printf(" --mandates");
     }
+    if (run->lost_tails) {
+        (void)printf(" --lost-tails");
+    }
     if (run->stale_rows) {
         (void)printf(" --stale-rows");
     }
@@ -214,6 +217,7 @@ static const char *const HELP =
     "  --joins          disks are lost as well, and their nodes join anew\n"
     "  --mandates       an agent pays as well, while mandates and rules come and go\n"
     "  --erasures       metadata is written and erased as well; not with --stale-rows\n"
+    "  --lost-tails     one node at a time loses acknowledged log writes in a power cut\n"
     "  --stale-rows     one node at a time gets back an older version of a row\n"
     "  --trace          each event\n"
     "  --quiet          no line for seeds that hold\n"
@@ -241,18 +245,27 @@ static uint64_t number_of(const char *text)
     return number;
 }
 
+static const struct option KNOWN[] = {{"seed", required_argument, NULL, 's'},
+                                      {"seeds", required_argument, NULL, 'c'},
+                                      {"nodes", required_argument, NULL, 'n'},
+                                      {"steps", required_argument, NULL, 'x'},
+                                      {"trace", no_argument, NULL, 't'},
+                                      {"shrink", no_argument, NULL, 'k'},
+                                      {"joins", no_argument, NULL, 'j'},
+                                      {"mandates", no_argument, NULL, 'M'},
+                                      {"erasures", no_argument, NULL, 'e'},
+                                      {"scenario", required_argument, NULL, 'o'},
+                                      {"without", required_argument, NULL, 'w'},
+                                      {"quiet", no_argument, NULL, 'q'},
+                                      {"stop", no_argument, NULL, 'f'},
+                                      {"stale-rows", no_argument, NULL, 'r'},
+                                      {"lost-tails", no_argument, NULL, 'L'},
+                                      {"help", no_argument, NULL, 'h'},
+                                      {NULL, 0, NULL, 0}};
+
 static void parse(int argc, char **argv, struct options *options)
 {
-    static const struct option known[] = {
-        {"seed", required_argument, NULL, 's'},    {"seeds", required_argument, NULL, 'c'},
-        {"nodes", required_argument, NULL, 'n'},   {"steps", required_argument, NULL, 'x'},
-        {"trace", no_argument, NULL, 't'},         {"shrink", no_argument, NULL, 'k'},
-        {"joins", no_argument, NULL, 'j'},         {"mandates", no_argument, NULL, 'M'},
-        {"erasures", no_argument, NULL, 'e'},      {"scenario", required_argument, NULL, 'o'},
-        {"without", required_argument, NULL, 'w'}, {"quiet", no_argument, NULL, 'q'},
-        {"stop", no_argument, NULL, 'f'},          {"stale-rows", no_argument, NULL, 'r'},
-        {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0}};
-    for (int option; (option = getopt_long(argc, argv, "", known, NULL)) != -1;) {
+    for (int option; (option = getopt_long(argc, argv, "", KNOWN, NULL)) != -1;) {
         switch (option) {
         case 's':
             options->seed = number_of(optarg);
@@ -271,6 +284,9 @@ static void parse(int argc, char **argv, struct options *options)
             break;
         case 'M':
             options->run.mandates = true;
+            break;
+        case 'L':
+            options->run.lost_tails = true;
             break;
         case 'r':
             options->run.stale_rows = true;

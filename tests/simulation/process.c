@@ -284,6 +284,7 @@ static void bury(struct process *process)
     }
     disk_crash(&process->disk, &world.dice);
     if (process->death == DEATH_POWER) {
+        process->boots++;
         pages_lose(&process->pages, &world.dice);
     }
     copies_process_down(process);
@@ -409,6 +410,7 @@ static void ledger_begin_life(struct process *process)
     if (damage != NULL) {
         damaged(node, damage);
     }
+    agreed_begin(node);
     struct ledger_thread_options thread = {.ledger = node->ledger,
                                            .metrics = &node->metrics,
                                            .clock = &process->clock,
@@ -553,6 +555,7 @@ static void config_make(struct process *process, const char *root, uint32_t coun
     process->config.map_bytes = MAP_BYTES;
     process->config.heartbeat_ms = 50;
     process->config.election_timeout_ms = 400;
+    process->config.peer_wait_seconds = 3;
     process->config.request_timeout_ms = 2000;
     process->config.disk_reserve_bytes = 4096;
     process->config.copy_hold_bytes = 256 * 1024;

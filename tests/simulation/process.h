@@ -70,6 +70,7 @@ struct process {
     int exit_status;
     char reason[256];
     uint64_t deaths;
+    uint64_t boots;      /* of its machine */
     bool copied;         /* its ledger came from a peer at least once */
     uint64_t copies;     /* how often a transfer replaced it, */
     uint64_t extensions; /* and how often one added records to it */

@@ -8,12 +8,13 @@
 #include "tests/simulation/erasures.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/joins.h"
+#include "tests/simulation/operator.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/periods.h"
 #include "tests/simulation/scenarios.h"
 #include "tests/simulation/stale.h"
+#include "tests/simulation/tails.h"
 #include "tests/simulation/times.h"
-#include "tests/simulation/torn.h"
 #include "tests/simulation/wire.h"
 
 #include <stdio.h>
@@ -105,7 +106,7 @@ static void run_until_settled(const char *phase, uint32_t group, uint64_t limit_
             continue;
         }
         looked_ns = world.now_ns;
-        torn_relieve();
+        operator_look();
         const bool all = group == (1U << processes_count) - 1;
         if (settled(group) && (!all || (times_settled() && joins_are_done()))) {
             return;
@@ -137,8 +138,8 @@ void run_heal(struct dice *dice)
     stale_end();
     clients_finish();
     const uint32_t all = (1U << processes_count) - 1;
-    /* Who does not vote yet counts for nothing. */
-    const uint32_t group = joins_are_done() ? choose_majority(dice) : all;
+    /* A node that has no vote yet, or must rejoin, is no part of a quorum. */
+    const uint32_t group = joins_are_done() && !tails_are_lost() ? choose_majority(dice) : all;
     for (uint32_t i = 0; i < processes_count; i++) {
         if ((group >> i & 1) == 0) {
             process_end(&processes[i], DEATH_KILL);
@@ -166,7 +167,7 @@ static void run_faults(const struct run_options *options, struct dice *dice)
 {
     uint64_t duration_ns = dice_between(dice, 6, 20) * SECONDS;
     /* Other faults often restart a node, and so scrub it, before a stale row is read. */
-    faults_plan(stale_begun() && dice_chance(dice, 70) ? 0 : duration_ns, options->without);
+    faults_plan(stale_begun() && dice_chance(dice, 50) ? 0 : duration_ns, options->without);
     if (options->explain) {
         faults_print();
     }
@@ -219,6 +220,8 @@ void run_seed(const struct run_options *options, const char *root)
     }
     if (options->stale_rows) {
         stale_begin(root);
+    } else if (options->lost_tails) {
+        tails_begin();
     } else if (options->erasures) {
         erasures_begin(root);
     }

@@ -17,6 +17,7 @@ struct run_options {
     bool joins;      /* disks are lost, too */
     bool mandates;   /* an agent pays, too */
     bool stale_rows; /* ledgers lose writes */
+    bool lost_tails; /* logs do */
     bool erasures;   /* metadata is written and erased */
     bool trace;
     bool quiet;   /* only failures */

@@ -8,8 +8,8 @@
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
+#include "tests/simulation/tails.h"
 #include "tests/simulation/times.h"
-#include "tests/simulation/torn.h"
 #include "tests/simulation/wire.h"
 
 #include <string.h>
@@ -455,7 +455,7 @@ static void torn_tail(struct dice *dice)
     const uint64_t written = ledger_written(torn->node->ledger).index;
     set_group(ALL, false);
     disk_cut(&torn->disk, written);
-    torn_mark(torn);
+    tails_tear(torn);
     for (uint32_t round = 0; round < 3; round++) {
         set_group(away | bit(torn), true);
         pass(dice_between(dice, 3, 6) * SECONDS);
@@ -470,7 +470,7 @@ static void torn_tail(struct dice *dice)
         (void)clients_pay(&processes[i]);
         pass(dice_below(dice, 2000) * MICROSECONDS);
         kill_one(&processes[i]);
-        torn_mark(&processes[i]);
+        tails_tear(&processes[i]);
     }
     set_group(ALL, true);
     pay_for(leader_of(ALL), 2);

@@ -6,12 +6,13 @@
 #include "ledger/rules/void.h"
 #include "ledger/scrub/scrub.h"
 #include "ledger/storage/store_internal.h"
+#include "tests/simulation/operator.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
-enum { ROWS_MAX = 1 << 16, REPAIR_S = 60, REFERENCE_MAP_BYTES = 64 * 1024 * 1024 };
+enum { ROWS_MAX = 1 << 16, REPAIR_S = 60, TIE_S = 12, REFERENCE_MAP_BYTES = 64 * 1024 * 1024 };
 
 enum phase { PHASE_REMEMBER, PHASE_INJECT, PHASE_STALE };
 
@@ -57,6 +58,17 @@ bool stale_excuses(const struct process *process, bool to_write)
 {
     return to_write ? stale.phase == PHASE_STALE && !process->config.confirm_results
                     : stale_is(process);
+}
+
+bool stale_has_diverged(void)
+{
+    if (stale.phase != PHASE_STALE || !process_serves(stale.victim)) {
+        return false;
+    }
+    const struct position position = ledger_position(stale.victim->node->ledger);
+    struct digest digest;
+    return ledger_digest_at(stale.sound, position.seq, &digest) == STATUS_OK &&
+           !digest_equal(&digest, &position.digest);
 }
 
 static void phase_enter(enum phase phase, uint64_t least_ms, uint64_t most_ms)
@@ -225,6 +237,19 @@ static void inject(struct process *process, struct ledger *ledger)
     store_write_abort(store); /* empties the caches, as time would */
 }
 
+/* Half of the faults meet a bare quorum, and a node that later needs a state transfer. */
+static void absence_run(void *data)
+{
+    (void)data;
+    const bool happens = !stale.ended && dice_chance(&stale.dice, 50);
+    const uint64_t first = dice_below(&stale.dice, processes_count / 2 + 1);
+    for (uint32_t i = 0; happens && i < processes_count / 2; i++) {
+        struct process *away = &processes[(stale.victim->place + 1 + first + i) % processes_count];
+        process_end(away, DEATH_KILL);
+        process_start_after(away, dice_between(&stale.dice, 1000, 5000) * MILLISECONDS);
+    }
+}
+
 void stale_step(struct process *process)
 {
     struct ledger *ledger = process->node->ledger;
@@ -239,6 +264,7 @@ void stale_step(struct process *process)
             stale.old_count = 0;
             rows_visit(ledger->store, row_remember);
             phase_enter(PHASE_INJECT, 100, 1500);
+            world_after(0, NULL, absence_run, NULL);
         }
     } else if (process == stale.victim && ledger_begin(ledger) == STATUS_OK) {
         inject(process, ledger);
@@ -294,9 +320,28 @@ static bool is_repaired(void)
     return repaired || !stale.begun;
 }
 
+/* The nodes that could break a tie stay away, so that the operator has to. */
+static void tie_prolong(void)
+{
+    if (!stale_has_diverged()) {
+        return;
+    }
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].held = !processes[i].up;
+    }
+    const uint64_t end_ns = world.now_ns + TIE_S * SECONDS;
+    while (stale.phase == PHASE_STALE && world.now_ns < end_ns && world_step()) {
+        operator_look();
+    }
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].held = false;
+    }
+}
+
 void stale_end(void)
 {
     stale.ended = true;
+    tie_prolong();
     for (uint32_t i = 0; stale.begun && i < processes_count; i++) {
         process_start_after(&processes[i], 0);
     }

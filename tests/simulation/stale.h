@@ -18,6 +18,8 @@ void stale_end(void);
 bool stale_is(const struct process *process);
 /* Whether it may still have a stale row that neither a scrub nor a result has shown. */
 bool stale_was(const struct process *process);
+/* Whether a running node has decided an entry wrongly. */
+bool stale_has_diverged(void);
 /* Whether a response of this node may be wrong now. */
 bool stale_excuses(const struct process *process, bool to_write);
 

@@ -98,7 +98,7 @@ static struct repaired repair(const struct image *closed, const struct image *op
     file_put(dir_fd, MEMBERS_FILE, members.bytes, members.size);
     file_put(dir_fd, CLOSED, closed->bytes, closed->size);
     file_put(dir_fd, "open-1", opened->bytes, OPEN_BYTES);
-    assert_true(log_repair(dir, &POSITION, is_applied));
+    assert_true(log_repair(dir, &POSITION, is_applied, &(bool){false}));
     struct segment_list list;
     check_ok(segment_list_open(&list, dir_fd));
     struct repaired outcome = {.is_torn = faccessat(dir_fd, SEGMENT_TORN_MARKER, F_OK, 0) == 0};

@@ -28,7 +28,8 @@ static enum exit_status check(struct node_rig *rig, struct position *position, c
     char path[512];
     (void)snprintf(path, sizeof(path), "%s", datadir_path(rig->node.dir));
     datadir_close(rig->node.dir);
-    const enum exit_status status = check_run(&rig->config, true, position, error, 512);
+    const enum exit_status status =
+        check_run(&rig->config, true, position, &(struct consensus_end){0}, error, 512);
     check_ok(datadir_open(&rig->node.dir, &rig->config, path, sizeof(path)));
     return status;
 }
@@ -48,7 +49,9 @@ static void a_running_node_is_left_alone(void **state)
     struct node_rig *rig = *state;
     struct position position;
     char error[512] = "";
-    assert_int_equal(check_run(&rig->config, false, &position, error, sizeof(error)), EXIT_DATA);
+    assert_int_equal(
+        check_run(&rig->config, false, &position, &(struct consensus_end){0}, error, sizeof(error)),
+        EXIT_DATA);
     assert_string_not_equal(error, "");
 }
 

@@ -218,42 +218,6 @@ static void damage_that_the_copy_meets_is_told(void **state)
     assert_string_equal(damage, "damaged: ");
 }
 
-/* What another node gave: is it this ledger's history? */
-static void answer_is(void **state, bool changed, enum copy_verdict verdict)
-{
-    const struct position position = ledger_written(driver.ledger);
-    struct copy_send_options options = {.ledger = driver.ledger,
-                                        .channel = *state,
-                                        .peer = 3,
-                                        .metrics = &driver.metrics,
-                                        .damaged = on_damaged,
-                                        .data = &driver,
-                                        .confirms = true,
-                                        .seq = position.seq,
-                                        .digest = position.digest};
-    options.digest.bytes[5] ^= changed ? 1 : 0;
-    const struct command paid = make_payment(7, "bank", "alice", 5);
-    assert_int_equal(driver_do(&driver, &paid, NULL), CODE_OK);
-    check_ok(ledger_flush(driver.ledger));
-    check_ok(copy_send_open(&sending, &options));
-    receive_all();
-    assert_int_equal(received_size, 1);
-    assert_int_equal(received[0], verdict);
-    copy_send_close(sending);
-    sending = NULL;
-    assert_true(metric_get(&driver.metrics, METRIC_COPIES_SERVED) == 0);
-}
-
-static void an_earlier_state_of_this_ledger_is_confirmed(void **state)
-{
-    answer_is(state, false, COPY_CONFIRMED);
-}
-
-static void another_state_is_denied(void **state)
-{
-    answer_is(state, true, COPY_DENIED);
-}
-
 static void a_cut_copy_ends(void **state)
 {
     begin(state);
@@ -332,8 +296,6 @@ int main(void)
         TEST(it_lasts_until_the_peer_has_checked_it),
         TEST(a_copy_that_fails_is_not_told_as_whole),
         TEST(damage_that_the_copy_meets_is_told),
-        TEST(an_earlier_state_of_this_ledger_is_confirmed),
-        TEST(another_state_is_denied),
         TEST(a_cut_copy_ends),
         TEST(a_peer_that_leaves_ends_the_copy),
         TEST(its_threads_come_after_the_others),

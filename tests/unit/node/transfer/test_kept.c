@@ -96,6 +96,18 @@ static void what_the_copy_lacks_is_kept(void **state)
     look(rig);                                        /* after a crash, once more */
 }
 
+static void a_full_disk_does_not_stop_a_node_whose_log_has_the_entries(void **state)
+{
+    struct node_rig *rig = *state;
+    copy_now(rig);
+    create(rig, "USD", 5);
+    rig->config.disk_reserve_bytes = UINT64_MAX;
+    look(rig);
+    char kept[FILE_BYTES];
+    path_of(rig, "ledger.kept-2", kept);
+    assert_int_equal(access(kept, F_OK), -1);
+}
+
 static void another_ledger_with_the_same_seq_is_not_mistaken_for_it(void **state)
 {
     struct node_rig *rig = *state;
@@ -130,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(what_the_copy_has_is_not_kept),
         TEST(what_the_copy_lacks_is_kept),
+        TEST(a_full_disk_does_not_stop_a_node_whose_log_has_the_entries),
         TEST(another_ledger_with_the_same_seq_is_not_mistaken_for_it),
         TEST(a_ledger_that_cannot_be_compared_is_kept),
     };

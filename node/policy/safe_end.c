@@ -1,0 +1,86 @@
+/* This node's own log is left out throughout: Raft never votes for a shorter one. */
+#include "node/policy/safe_end.h"
+
+#include "base/check.h"
+#include "base/mutant.h"
+
+static struct consensus_end later(struct consensus_end a, struct consensus_end b)
+{
+    return consensus_end_before(&a, &b) ? b : a;
+}
+
+static struct consensus_end earlier(struct consensus_end a, struct consensus_end b)
+{
+    return consensus_end_before(&a, &b) ? a : b;
+}
+
+/* A committed entry is on a quorum of disks, and this node's may have lost it. */
+static uint32_t others_needed(const struct log_reports *reports, uint32_t others)
+{
+    const uint32_t quorum = reports->voters / 2 + 1;
+    const uint32_t needed = reports->voters - quorum + (MUTANT("quorum-is-enough") ? 0 : 1);
+    return needed < others ? needed : others;
+}
+
+/*
+ * Counts the reports that end at or before `end`. A sender that is still in this node's term could
+ * yet store an entry, which its leader would commit with this node's lost acknowledgment.
+ */
+static uint32_t reports_within(const struct log_reports *reports, struct consensus_end end,
+                               bool have_all_reported)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < reports->others_count; i++) {
+        const struct log_report *report = &reports->others[i];
+        const bool is_final = report->term > reports->term || MUTANT("old-term-reports") ||
+                              (report->is_earlier && have_all_reported);
+        count += !report->is_replaced && report->end.term != 0 && is_final &&
+                 !consensus_end_before(&end, &report->end);
+    }
+    return count;
+}
+
+struct safe_end safe_end_find(const struct log_reports *reports)
+{
+    assert(reports->others_count + reports->votes <= reports->voters);
+    struct safe_end safe = {.end = {.term = reports->term + 1}, .longest_up = {.term = 1}};
+    struct consensus_end absent_end = {0};
+    uint32_t others = 0;
+    uint32_t reported = 0;
+    uint32_t up = reports->votes;
+    for (uint32_t i = 0; i < reports->others_count; i++) {
+        const struct log_report *report = &reports->others[i];
+        if (report->led.term != 0 && report->led.term >= reports->term) {
+            safe.end = earlier(safe.end, later(report->led, report->end));
+        }
+        if (report->is_replaced) {
+            continue;
+        }
+        const bool has_reported = report->end.term != 0;
+        const struct consensus_end most =
+            has_reported ? report->end : (struct consensus_end){.term = UINT64_MAX};
+        others++;
+        reported += has_reported;
+        if (has_reported && report->is_reachable) {
+            up++;
+            safe.longest_up = later(safe.longest_up, report->end);
+        } else if (consensus_end_before(&absent_end, &most)) {
+            absent_end = most;
+            safe.absent = report->id;
+        }
+    }
+    if (reports->voters == 0) {
+        return safe; /* a joining node knows no members before it hears a leader */
+    }
+    const uint32_t needed = others_needed(reports, others);
+    for (uint32_t i = 0; i <= reports->others_count; i++) {
+        const struct consensus_end end =
+            i == 0 ? safe.longest_up : later(safe.longest_up, reports->others[i - 1].end);
+        if (reports_within(reports, end, reported == others) >= needed) {
+            safe.end = earlier(safe.end, end);
+        }
+    }
+    safe.has_quorum = up > reports->voters / 2;
+    safe.needs_term = reported >= needed && consensus_end_before(&safe.longest_up, &safe.end);
+    return safe;
+}

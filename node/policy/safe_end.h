@@ -1,0 +1,39 @@
+/*
+ * Finds a safe end for a node whose Raft log may be short: a position such that every log that
+ * reaches it has all committed entries. docs/internals/recovery.md has the argument.
+ */
+#ifndef NODE_SAFE_END_H
+#define NODE_SAFE_END_H
+
+#include "consensus/consensus.h"
+
+/* What another voter has last told this process. */
+struct log_report {
+    uint32_t id;
+    struct consensus_end end; /* of its log; {0}: it has not reported */
+    struct consensus_end led; /* the last term that its process led, and its last index in it */
+    uint64_t term;            /* stored when it reported */
+    bool is_reachable;
+    bool is_replaced; /* its disk is lost or faulty, so it is not awaited and does not count */
+    bool is_earlier;  /* its release does not raise its term on request */
+};
+
+struct log_reports {
+    uint64_t term; /* this node's when it started; no lost entry has a later one */
+    uint32_t voters;
+    bool votes; /* this node is one of them */
+    struct log_report others[MEMBERS_MAX];
+    uint32_t others_count;
+};
+
+struct safe_end {
+    struct consensus_end end;        /* the earliest that the reports prove; never {0} */
+    struct consensus_end longest_up; /* among the reachable voters; never {0} */
+    uint32_t absent;                 /* the unreachable voter that matters most, or 0 */
+    bool has_quorum;                 /* enough voters are reachable to elect a leader */
+    bool needs_term; /* the reports would be enough if their senders had a later term */
+};
+
+struct safe_end safe_end_find(const struct log_reports *reports);
+
+#endif

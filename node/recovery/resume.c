@@ -1,0 +1,81 @@
+/*
+ * A node with an unusable log normally rejoins, which needs a quorum without it. If a voter is
+ * absent, there may be none. A node whose term and vote are intact can then keep its vote, and
+ * resume with a log that counts as torn. A running peer allows that if it led the node's last term,
+ * and so has every lost entry. Otherwise the absent node may have the only copy, and the operator
+ * decides.
+ */
+#include "node/recovery/recovery.h"
+
+#include "base/system/log.h"
+#include "node/datadir/log_repair.h"
+
+#include <errno.h>
+#include <string.h>
+
+static const char *const PART = "doubt";
+
+/* The node asks each peer in turn, and an absent one takes PEER_CONNECT_MS. */
+enum { ASKS_AGAIN_MS = NODES_MAX * PEER_CONNECT_MS };
+
+uint32_t resume_absent(const struct node *node, uint32_t faulty)
+{
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    const uint32_t quorum = node_voters(node) / 2 + 1;
+    uint32_t others = node->votes && node->id != faulty;
+    uint32_t absent = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        const bool is_up = peer_reachable(peer, now_ns);
+        if (is_up && peer->status.role == ROLE_LEADER) {
+            return 0; /* a leader does not resend what the node once acknowledged */
+        }
+        if (!peer->is_guest && peer->id != faulty && !peer->log.stands_aside) {
+            others += is_up;
+            absent = is_up ? absent : peer->id;
+        }
+    }
+    return others + 1 == quorum && node->leader == 0 ? absent : 0;
+}
+
+bool resume_is_allowed(struct node *node, struct peer_state *asker, uint64_t term)
+{
+    if (term == 0 || asker->is_guest || resume_absent(node, asker->id) == 0) {
+        return false;
+    }
+    const bool is_allowed = short_log_led_term(node) >= term || asker->log.may_resume;
+    asker->log.resume_until_ms = is_allowed ? 0 : clock_monotonic_ms(node->clock) + ASKS_AGAIN_MS;
+    return is_allowed;
+}
+
+uint32_t resume_awaited(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_log *log = &node->peers[i].log;
+        if (!log->may_resume && clock_monotonic_ms(node->clock) < log->resume_until_ms) {
+            return resume_absent(node, node->peers[i].id);
+        }
+    }
+    return 0;
+}
+
+void resume_proceed(struct node *node)
+{
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        struct peer_log *log = &node->peers[i].log;
+        log->may_resume = log->may_resume || clock_monotonic_ms(node->clock) < log->resume_until_ms;
+    }
+}
+
+void resume_run(struct node *node)
+{
+    const struct position position = ledger_thread_position(node->ledger_thread);
+    node_give_up(node);
+    if (!log_abandon(datadir_raft_path(node->dir), &position) ||
+        datadir_log_index_write(node->dir, 0) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "cannot set the Raft log aside: %s", strerror(errno));
+    }
+    log_warn(PART, "the other nodes have no quorum: resuming with a log that begins at the ledger, "
+                   "and counts as torn. The old segments are in raft/lost-*");
+    node_restart(node);
+}

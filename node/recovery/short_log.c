@@ -1,0 +1,260 @@
+/*
+ * Restricts a node's vote after an unclean stop. Its disk may have dropped acknowledged entries
+ * without a trace, so the node votes only for a log that reaches a safe end (safe_end.h). If only
+ * an absent voter could supply one, the node waits for a time that depends on the kind of stop.
+ */
+#include "node/recovery/recovery.h"
+
+#include "base/mutant.h"
+#include "base/system/log.h"
+#include "consensus/log/segment.h"
+#include "node/datadir/directory.h"
+#include "node/datadir/run_marker.h"
+#include "node/policy/safe_end.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+static const char *const PART = "vote";
+static const char *const TORN_MARKER = "raft/" SEGMENT_TORN_MARKER;
+
+struct short_log {
+    struct consensus_end led;  /* the last term that this process led, and its last index in it */
+    struct consensus_end safe; /* the earliest safe end so far; {0}: the vote is not restricted */
+    uint64_t term;             /* no lost entry has a later one; 0 after a clean stop */
+    enum last_stop stop;
+    bool is_torn;
+    uint32_t awaited;
+    bool needs_term;    /* the peers are asked to enter a term above `term` */
+    bool may_proceed;   /* the operator has ended the wait */
+    bool proceeds;      /* the node goes by the reachable voters, and has logged that */
+    uint64_t waited_ms; /* with a reachable quorum and no leader */
+    uint64_t ticked_ms;
+};
+
+void short_log_open(struct node *node)
+{
+    node->short_log = node_state_new(node, sizeof(*node->short_log));
+}
+
+void short_log_report(const struct node *node, struct link_log *log)
+{
+    log->led = node->short_log->led;
+    log->term = consensus_term(node->consensus);
+    log->wanted_term = node->short_log->needs_term ? node->short_log->term + 1 : 0;
+}
+
+static bool is_marked_torn(const struct node *node)
+{
+    return faccessat(datadir_fd(node->dir), TORN_MARKER, F_OK, 0) == 0 || errno != ENOENT;
+}
+
+void short_log_begin(struct node *node)
+{
+    struct short_log *state = node->short_log;
+    state->stop = run_marker_read(datadir_fd(node->dir));
+    state->is_torn = is_marked_torn(node);
+    /* Any other marker stays, so that a further restart does not shorten the wait. */
+    if (state->stop == LAST_STOP_CLEAN &&
+        run_marker_write(datadir_fd(node->dir), LAST_STOP_PROCESS) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `run`: %s", strerror(errno));
+    }
+    const bool is_unclean = state->stop != LAST_STOP_CLEAN && !MUTANT("unclean-stop-trusted");
+    if ((!is_unclean && !state->is_torn) || MUTANT("torn-votes")) {
+        return;
+    }
+    state->term = consensus_term(node->consensus);
+    state->safe = (struct consensus_end){.term = state->term + 1};
+    consensus_restrict_vote(node->consensus, state->safe);
+    log_write(state->is_torn ? LOG_WARN : LOG_INFO, PART,
+              "%s: this node votes only for a leader that has every committed entry",
+              state->is_torn                     ? "the Raft log had a torn tail"
+              : state->stop == LAST_STOP_MACHINE ? "the machine restarted without a clean stop"
+                                                 : "the last process did not stop cleanly");
+}
+
+void short_log_close(struct node *node)
+{
+    if (node->short_log->safe.term == 0 &&
+        run_marker_write(datadir_fd(node->dir), LAST_STOP_CLEAN) != STATUS_OK) {
+        log_warn(PART, "cannot record the clean stop in the marker file `run`: %s",
+                 strerror(errno));
+    }
+}
+
+uint64_t short_log_led_term(const struct node *node)
+{
+    return node->short_log->led.term;
+}
+
+bool short_log_explains(struct node *node, uint64_t term)
+{
+    struct short_log *state = node->short_log;
+    if (term > state->term) {
+        return false;
+    }
+    if (state->safe.term != 0 && !state->is_torn) {
+        const int fd = open(datadir_raft_path(node->dir), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd < 0 || !segment_torn_mark(fd) || close(fd) != 0) {
+            fail_stop(EXIT_DISK, PART, "cannot write %s: %s", TORN_MARKER, strerror(errno));
+        }
+        state->is_torn = true;
+    }
+    return true;
+}
+
+uint32_t short_log_awaited(const struct node *node)
+{
+    return node->short_log->awaited;
+}
+
+void short_log_proceed(struct node *node)
+{
+    node->short_log->may_proceed = node->short_log->may_proceed || node->short_log->awaited != 0;
+}
+
+static struct log_report report_of(const struct peer_state *peer, uint64_t raft_id, uint64_t now_ns)
+{
+    const struct peer_log *log = &peer->log;
+    const struct link_status *status = &peer->status;
+    struct log_report report = {.id = peer->id,
+                                .end = log->end,
+                                .led = log->led,
+                                .term = log->term,
+                                .is_reachable = peer_reachable(peer, now_ns),
+                                .is_replaced = log->stands_aside,
+                                .is_earlier = log->run != 0 && log->term == 0};
+    if (!report.is_earlier) {
+        return report;
+    }
+    report.term = status->term;
+    report.is_replaced = report.is_replaced || log->raft_id != raft_id;
+    if (status->counters_count > METRIC_TAKES_PART && status->counters[METRIC_TAKES_PART] == 0) {
+        report.is_reachable = false; /* it does not say whether that will last */
+    }
+    if (status->role == ROLE_LEADER && log->led.term == 0 && log->end.term == status->term) {
+        report.led = log->end; /* releases before 0.3.0 do not report what they led */
+    }
+    return report;
+}
+
+static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    struct log_reports reports = {.term = node->short_log->term};
+    for (uint32_t i = 0; i < members.count; i++) {
+        const uint64_t raft_id = members.list[i].raft_id;
+        const uint32_t id = consensus_number(raft_id);
+        const struct peer_state *peer = node_peer(node, id);
+        if (members.list[i].role != MEMBER_VOTER) {
+            continue;
+        }
+        reports.voters++;
+        reports.votes = reports.votes || raft_id == datadir_identity(node->dir)->raft_id;
+        if (id != node->id) {
+            reports.others[reports.others_count++] =
+                peer != NULL ? report_of(peer, raft_id, now_ns) : (struct log_report){.id = id};
+        }
+    }
+    struct safe_end found = safe_end_find(&reports);
+    /* A standby's vote is needed if it was promoted and does not know it (changes.c). */
+    found.has_quorum = found.has_quorum || (!reports.votes && found.longest_up.index != 0);
+    return found;
+}
+
+static bool leader_is_known(const struct node *node, uint64_t now_ns)
+{
+    bool is_known = false;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        is_known = is_known ||
+                   (peer_reachable(peer, now_ns) && !peer->is_guest && peer->status.leader != 0);
+    }
+    return is_known;
+}
+
+static uint64_t wait_ms(const struct node *node)
+{
+    const struct short_log *state = node->short_log;
+    const uint64_t seconds = node->config->peer_wait_seconds;
+    if (state->is_torn || (state->stop == LAST_STOP_MACHINE && seconds == 0)) {
+        return UINT64_MAX;
+    }
+    return state->stop == LAST_STOP_MACHINE ? seconds * 1000
+                                            : 2 * (uint64_t)node->config->election_timeout_ms;
+}
+
+static void restriction_end(struct node *node)
+{
+    struct short_log *state = node->short_log;
+    const int dir_fd = datadir_fd(node->dir);
+    if (state->is_torn && ((unlinkat(dir_fd, TORN_MARKER, 0) != 0 && errno != ENOENT) ||
+                           !directory_sync(datadir_raft_path(node->dir)))) {
+        fail_stop(EXIT_DISK, PART, "cannot remove %s: %s", TORN_MARKER, strerror(errno));
+    }
+    if (state->stop == LAST_STOP_MACHINE &&
+        run_marker_write(dir_fd, LAST_STOP_PROCESS) != STATUS_OK) {
+        log_warn(PART, "cannot update the marker file `run`: %s", strerror(errno));
+    }
+    log_info(PART, "this node votes normally again");
+    *state = (struct short_log){.led = state->led, .term = state->term};
+    consensus_restrict_vote(node->consensus, state->safe);
+}
+
+/* Returns whether the wait is over. A process that was paused has heard no peer meanwhile. */
+static bool wait_tick(struct node *node, bool is_blocked, uint64_t now_ms)
+{
+    struct short_log *state = node->short_log;
+    const uint64_t gap_ms = now_ms - state->ticked_ms;
+    state->ticked_ms = now_ms;
+    state->waited_ms =
+        is_blocked ? state->waited_ms + (gap_ms < STATUS_PERIOD_MS ? gap_ms : TICK_MS) : 0;
+    /* Deleting the marker file is how operators of 0.3.0 end the wait. */
+    state->may_proceed = state->may_proceed || (state->is_torn && !is_marked_torn(node));
+    return is_blocked && (state->may_proceed || state->waited_ms >= wait_ms(node));
+}
+
+void short_log_tick(struct node *node)
+{
+    struct short_log *state = node->short_log;
+    const uint64_t term = consensus_term(node->consensus);
+    const bool leads = consensus_role(node->consensus) == ROLE_LEADER;
+    if (leads || state->led.term == term) {
+        state->led = (struct consensus_end){term, consensus_last_index(node->consensus)};
+    }
+    if (state->safe.term == 0) {
+        return;
+    }
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    const struct safe_end found = reports_judge(node, now_ns);
+    assert(found.end.term != 0 && found.end.term <= state->term + 1);
+    state->safe = consensus_end_before(&found.end, &state->safe) ? found.end : state->safe;
+    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    if (leads || !consensus_end_before(&stored, &state->safe)) {
+        restriction_end(node);
+        return;
+    }
+    const bool is_stuck =
+        consensus_end_before(&found.longest_up, &state->safe) && !leader_is_known(node, now_ns);
+    if (!state->needs_term && is_stuck && found.needs_term) {
+        node->gossip_at_ns = 0;
+    }
+    state->needs_term = is_stuck && found.needs_term;
+    const bool is_blocked = is_stuck && found.has_quorum && found.absent != 0;
+    const bool proceeds = wait_tick(node, is_blocked, now_ns / 1000000);
+    if (proceeds && !state->proceeds) {
+        log_warn(PART,
+                 "going on without node %u: payments may be lost if this node's disk dropped "
+                 "acknowledged writes",
+                 found.absent);
+    }
+    state->proceeds = proceeds;
+    const struct consensus_end floor = proceeds ? found.longest_up : state->safe;
+    const bool may_lead = !consensus_end_before(&stored, &floor);
+    assert(proceeds || !may_lead);
+    consensus_restrict_vote(node->consensus, may_lead ? (struct consensus_end){0} : floor);
+    state->awaited = is_blocked && !proceeds ? found.absent : 0;
+}

@@ -1,0 +1,69 @@
+#include "tests/simulation/operator.h"
+
+#include "base/check.h"
+#include "node/datadir/proceed_request.h"
+#include "tests/simulation/process.h"
+#include "tests/simulation/stale.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+enum { PATIENCE_S = 3 }; /* a shorter wait may be for reports that are on their way */
+
+static struct {
+    uint64_t since_ns; /* 0: no node waits */
+    uint32_t absent;   /* of the open request; 0: none is open */
+    int dir_fd, fd;
+} command;
+
+/* An absent node can hold the only copy of an entry if it and one faulty node may be a quorum. */
+static bool may_hold_the_only_copy(void)
+{
+    uint32_t missing = 0;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        missing += processes[i].held;
+    }
+    return missing + 1 > processes_count / 2;
+}
+
+/* Returns the node that this one rightly waits for, or 0. */
+static uint32_t absent_of(const struct process *process)
+{
+    const struct node *node = process->node;
+    const uint64_t awaited = metric_get(&node->metrics, METRIC_AWAITED_NODE);
+    const uint64_t deciding = metric_get(&node->metrics, METRIC_DECIDING_NODE);
+    const bool has_no_end = process->config.peer_wait_seconds == 0 ||
+                            faccessat(datadir_fd(node->dir), "raft/torn-tail", F_OK, 0) == 0;
+    const uint64_t id = awaited != 0 ? (has_no_end && may_hold_the_only_copy() ? awaited : 0)
+                        : deciding != 0 && stale_has_diverged() ? deciding
+                                                                : 0;
+    return id != 0 && processes[id - 1].held ? (uint32_t)id : 0;
+}
+
+void operator_look(void)
+{
+    if (command.absent != 0 &&
+        (proceed_request_is_taken(command.fd) ||
+         world.now_ns > command.since_ns + PROCEED_ANSWER_MS * MILLISECONDS)) {
+        (void)proceed_request_close(command.dir_fd, command.absent, command.fd);
+        (void)close(command.dir_fd);
+        command.since_ns = command.absent = 0;
+    }
+    for (uint32_t i = 0; i < processes_count && command.absent == 0; i++) {
+        const uint32_t absent = process_serves(&processes[i]) ? absent_of(&processes[i]) : 0;
+        if (absent == 0) {
+            continue;
+        }
+        command.since_ns = command.since_ns != 0 ? command.since_ns : world.now_ns;
+        if (world.now_ns > command.since_ns + PATIENCE_S * SECONDS) {
+            world_note("proceed", processes[i].id, absent);
+            command.since_ns = world.now_ns;
+            command.absent = absent;
+            command.dir_fd = dup(datadir_fd(processes[i].node->dir));
+            command.fd = proceed_request_open(command.dir_fd, absent);
+            assert(command.fd >= 0);
+        }
+        return;
+    }
+    command.since_ns = command.absent != 0 ? command.since_ns : 0;
+}

@@ -1,0 +1,87 @@
+#include "tests/simulation/tails.h"
+
+#include "base/check.h"
+#include "base/system/process.h"
+#include "consensus/log/segment.h"
+#include "node/recovery/recovery.h"
+#include "tests/simulation/joins.h"
+#include "tests/simulation/oracle.h"
+
+#include <stdio.h>
+
+enum { MARKER_PATH_BYTES = PATH_BYTES_MAX + 32 };
+
+static void marker_path(const struct process *process, char path[MARKER_PATH_BYTES])
+{
+    (void)snprintf(path, MARKER_PATH_BYTES, "%s/raft/" SEGMENT_TORN_MARKER, process->config.data);
+}
+
+void tails_tear(const struct process *process)
+{
+    char path[MARKER_PATH_BYTES];
+    marker_path(process, path);
+    FILE *file = fopen(path, "we");
+    assert(file != NULL);
+    (void)fclose(file);
+    world_note("torn", process->id, 0);
+}
+
+/* NOLINTNEXTLINE(bugprone-reserved-identifier): the linker requires this name */
+bool __wrap_process_boot_id(uint8_t id[BOOT_ID_BYTES]);
+
+bool __wrap_process_boot_id(uint8_t id[BOOT_ID_BYTES])
+{
+    memset(id, 1, BOOT_ID_BYTES);
+    put_u64(id, process_current->boots);
+    return true;
+}
+
+static bool begun;
+static struct process *faulty;
+
+void tails_begin(void)
+{
+    begun = true;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.peer_wait_seconds = 0; /* so that no loss is allowed */
+    }
+}
+
+bool tails_begun(void)
+{
+    return begun;
+}
+
+/* The node is repaired when it votes again, with a log that a leader has filled. */
+bool tails_are_lost(void)
+{
+    const struct process *leader = process_leader();
+    if (faulty != NULL && leader != NULL && process_serves(faulty) && joins_are_done() &&
+        told_takes_part(faulty->node) && faulty->consensus->vote_floor.term == 0 &&
+        ledger_position(faulty->node->ledger).seq == oracle_seq()) {
+        bool is_judged = true;
+        for (uint32_t i = 0; i < faulty->node->peers_count; i++) {
+            is_judged = is_judged && faulty->node->peers[i].log.judged;
+        }
+        faulty->rotten = !is_judged;
+        faulty = is_judged ? NULL : faulty;
+    }
+    return faulty != NULL;
+}
+
+void tails_drop(struct process *process, struct dice *dice)
+{
+    struct disk *disk = &process->disk;
+    if (!begun || (tails_are_lost() && faulty != process) || !dice_chance(dice, 60)) {
+        return;
+    }
+    const uint64_t kept = disk->snapshot.index > 1 ? disk->snapshot.index : 1;
+    const uint64_t count = dice_between(dice, 1, 4);
+    if (disk_last(disk) >= kept + count) {
+        disk_cut(disk, disk_last(disk) - count);
+        world_note("lost-tail", process->id, disk_last(disk));
+        process->rotten = true;
+        process->renewed = false;
+        faulty = process;
+    }
+}

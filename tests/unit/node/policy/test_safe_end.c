@@ -1,0 +1,116 @@
+/* Which reports are enough for a node whose log may be short. The node's term is 7. */
+#include "node/policy/safe_end.h"
+#include "tests/support/check.h"
+
+enum { TERM = 7, UNKNOWN = 0 };
+
+/* The other voters are nodes 2 and up. An index of 0 stands for one that has not reported. */
+static struct log_reports reports_of(uint32_t voters, const uint64_t *indexes)
+{
+    struct log_reports reports = {
+        .term = TERM, .voters = voters, .votes = true, .others_count = voters - 1};
+    for (uint32_t i = 0; i < reports.others_count; i++) {
+        reports.others[i] = (struct log_report){.id = i + 2,
+                                                .end = {indexes[i] != 0 ? TERM : 0, indexes[i]},
+                                                .term = TERM + 1,
+                                                .is_reachable = indexes[i] != 0};
+    }
+    return reports;
+}
+
+/* UNKNOWN: only an entry of a later term is safe. */
+static void end_is(const struct log_reports *reports, uint64_t index)
+{
+    const struct consensus_end end = safe_end_find(reports).end;
+    assert_int_equal(end.term, index == UNKNOWN ? TERM + 1 : TERM);
+    assert_int_equal(end.index, index);
+}
+
+static void three_of_three_and_four_of_five_are_enough(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(3, (uint64_t[]){10, 12});
+    end_is(&reports, 12);
+    reports = reports_of(5, (uint64_t[]){10, 0, 12, 11});
+    end_is(&reports, 12);
+}
+
+static void a_bare_quorum_waits_for_an_absent_voter(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(5, (uint64_t[]){10, 0, 12, 0});
+    end_is(&reports, UNKNOWN);
+    const struct safe_end safe = safe_end_find(&reports);
+    assert_true(safe.absent == 3 && safe.has_quorum && !safe.needs_term);
+    assert_int_equal(safe.longest_up.index, 12);
+    reports.others[0].is_reachable = false;
+    assert_false(safe_end_find(&reports).has_quorum);
+}
+
+static void a_report_of_the_old_term_does_not_count(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(3, (uint64_t[]){10, 12});
+    reports.others[0].term = TERM;
+    end_is(&reports, UNKNOWN);
+    assert_true(safe_end_find(&reports).needs_term);
+}
+
+static void an_earlier_release_counts_once_all_have_reported(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(5, (uint64_t[]){10, 11, 12, 0});
+    for (uint32_t i = 0; i < 2; i++) {
+        reports.others[i].term = TERM;
+        reports.others[i].is_earlier = true;
+    }
+    end_is(&reports, UNKNOWN);
+    reports.others[3] = reports.others[2];
+    end_is(&reports, 12);
+}
+
+static void a_replaced_disk_is_not_awaited_and_does_not_count(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(3, (uint64_t[]){10, 99});
+    reports.others[1].is_replaced = true;
+    end_is(&reports, 10);
+    reports = reports_of(5, (uint64_t[]){10, 99, 12, 0});
+    reports.others[1].is_replaced = true;
+    end_is(&reports, UNKNOWN);
+    assert_int_equal(safe_end_find(&reports).absent, 5);
+}
+
+static void a_voter_that_left_binds_only_if_its_report_is_needed(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(5, (uint64_t[]){10, 20, 12, 11});
+    reports.others[1].is_reachable = false;
+    end_is(&reports, 12);
+    reports.others[2].term = TERM;
+    end_is(&reports, 20);
+}
+
+static void a_leader_that_kept_running_is_enough(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(3, (uint64_t[]){10, 0});
+    reports.others[0].led = (struct consensus_end){TERM - 1, 5};
+    end_is(&reports, UNKNOWN);
+    reports.others[0].led = (struct consensus_end){TERM, 11};
+    end_is(&reports, 11);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(three_of_three_and_four_of_five_are_enough),
+        cmocka_unit_test(a_bare_quorum_waits_for_an_absent_voter),
+        cmocka_unit_test(a_report_of_the_old_term_does_not_count),
+        cmocka_unit_test(an_earlier_release_counts_once_all_have_reported),
+        cmocka_unit_test(a_replaced_disk_is_not_awaited_and_does_not_count),
+        cmocka_unit_test(a_voter_that_left_binds_only_if_its_report_is_needed),
+        cmocka_unit_test(a_leader_that_kept_running_is_enough),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
