@@ -1,8 +1,12 @@
-/* The barrier is that of a linearizable `ledger.digest`, submitted without a client. */
+/*
+ * The barrier is that of a linearizable `ledger.digest`, submitted without a client. It counts as
+ * passed once a quorum has this node's digest there.
+ */
 #include "node/backup_service.h"
 
 #include "gateway/methods/method.h"
 #include "node/datadir/barrier_lock.h"
+#include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
 struct backup_service {
@@ -10,7 +14,8 @@ struct backup_service {
     bool in_flight;
     _Atomic bool answered; /* any thread */
     struct barriers_passed passed;
-    uint64_t look_at_ns; /* 0: nothing is published yet */
+    bool awaits_agreement; /* `passed` is not published yet */
+    uint64_t look_at_ns;   /* 0: nothing is published yet */
 };
 
 void backup_service_open(struct node *node)
@@ -37,7 +42,7 @@ static void barrier_begin(struct node *node, struct backup_service *service, uin
     service->in_flight = node_submit(node, call) == STATUS_OK;
 }
 
-static void barrier_end(struct node *node, struct backup_service *service)
+static void barrier_end(struct backup_service *service)
 {
     struct call *call = &service->call;
     struct reader reader = reader_of(call->answer.data, call->answer.size);
@@ -45,7 +50,7 @@ static void barrier_end(struct node *node, struct backup_service *service)
     if (call->code == CODE_OK && answer_head_read(&reader, &head) == STATUS_OK &&
         head.code == CODE_OK) {
         service->passed = (struct barriers_passed){service->passed.count + 1, head.seq};
-        barrier_lock_publish(datadir_fd(node->dir), &service->passed);
+        service->awaits_agreement = true;
     }
     call_deinit(call);
     service->in_flight = false;
@@ -58,9 +63,13 @@ void backup_service_tick(struct node *node, uint64_t now_ns)
         barrier_lock_publish(datadir_fd(node->dir), &service->passed);
     }
     if (atomic_exchange(&service->answered, false)) {
-        barrier_end(node, service);
+        barrier_end(service);
     }
-    if (!service->in_flight && now_ns >= service->look_at_ns) {
+    if (service->awaits_agreement && agreed_covers(node, service->passed.seq)) {
+        service->awaits_agreement = false;
+        barrier_lock_publish(datadir_fd(node->dir), &service->passed);
+    }
+    if (!service->in_flight && !service->awaits_agreement && now_ns >= service->look_at_ns) {
         service->look_at_ns = now_ns + BACKUP_LOOK_MS * UINT64_C(1000000);
         if (barrier_lock_is_asked(datadir_fd(node->dir))) {
             barrier_begin(node, service, now_ns);

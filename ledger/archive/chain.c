@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "ledger/engine/internal.h"
 #include "ledger/model/record.h"
+#include "ledger/read/read.h"
 
 #include <string.h>
 
@@ -113,6 +114,34 @@ enum status ledger_continues(struct ledger *ledger, uint64_t seq, const struct d
     }
     hasher_close(chain.hasher);
     return status;
+}
+
+enum status ledger_has_digest(struct ledger *ledger, uint64_t seq, const struct digest *digest,
+                              bool *has)
+{
+    struct store_txn *txn = NULL;
+    struct position position = {0};
+    struct digest ours = {0};
+    enum status status = store_read_begin(ledger->store, &txn);
+    status = status == STATUS_OK ? store_position(txn, &position) : status;
+    status = status == STATUS_OK ? read_digest_at(txn, position.seq, seq, &ours) : status;
+    store_read_end(txn);
+    *has = status == STATUS_OK && digest_equal(&ours, digest);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+bool ledger_logs_differ(struct ledger *ledger, struct ledger *other)
+{
+    uint64_t seq =
+        ledger->written.seq < other->written.seq ? ledger->written.seq : other->written.seq;
+    struct store_txn *txn = NULL;
+    struct record record;
+    seq = store_read_begin(ledger->store, &txn) == STATUS_OK ? seq : 0;
+    while (seq > 0 && store_record(txn, seq, &record) != STATUS_OK) {
+        seq--;
+    }
+    store_read_end(txn);
+    return seq > 0 && !ledger_has_entry(other, seq, record.decision.term, record.decision.time_ns);
 }
 
 bool ledger_has_entry(struct ledger *ledger, uint64_t seq, uint64_t term, int64_t time_ns)

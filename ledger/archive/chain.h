@@ -27,6 +27,14 @@ void chain_end(struct chain *chain);
 enum status MUST_CHECK ledger_continues(struct ledger *ledger, uint64_t seq,
                                         const struct digest *digest, bool *continues);
 
+/* Did the committed state have this digest at `seq`? It reads few records, and needs this
+ * release's store format. Any thread. The errors of reads. */
+enum status MUST_CHECK ledger_has_digest(struct ledger *ledger, uint64_t seq,
+                                         const struct digest *digest, bool *has);
+
+/* Does the newest seq that both ledgers can read come from different log entries? */
+bool ledger_logs_differ(struct ledger *ledger, struct ledger *other);
+
 /* Was the record at `seq` made by a log entry with this term and time? False if it is unreadable.
  */
 bool ledger_has_entry(struct ledger *ledger, uint64_t seq, uint64_t term, int64_t time_ns);

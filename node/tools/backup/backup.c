@@ -12,9 +12,10 @@
 #include "base/system/clock.h"
 #include "base/system/progress.h"
 #include "ledger/archive/archive.h"
+#include "ledger/archive/chain.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/identity.h"
-#include "node/tools/backup/backup_files.h"
+#include "node/tools/backup/backup_correct.h"
 #include "node/tools/backup_process.h"
 #include "node/tools/live_ledger.h"
 #include "node/tools/survivor.h"
@@ -31,6 +32,7 @@ struct backup {
     struct identity identity;
     struct backup_files files;
     int lock_fd;
+    bool differs; /* the ledger does not continue the backup */
 };
 
 static enum exit_status tell(enum exit_status status, const char *path, const char *what)
@@ -129,22 +131,31 @@ static enum exit_status end_find(struct backup *backup, struct archive_piece *en
 }
 
 /* The last digest is the ledger's own: all records before it are those that made the ledger. */
-static enum exit_status digest_check(const struct backup *backup, const struct archive_piece *end)
+static enum exit_status digest_check(struct backup *backup, const struct archive_piece *end)
 {
-    return end->last < backup->source.position.seq ||
-                   digest_equal(&end->digest, &backup->source.position.digest)
-               ? EXIT_DONE
-               : tell(EXIT_DATA, backup->config->data,
-                      "the ledger's journal and the backup together do not match the ledger's "
-                      "digest: run `payledgerd check` on both to find the corrupt one");
+    backup->differs = end->last == backup->source.position.seq &&
+                      !digest_equal(&end->digest, &backup->source.position.digest);
+    return backup->differs ? EXIT_DATA : EXIT_DONE;
+}
+
+/* A ledger that no quorum has confirmed must add no file to a backup that it contradicts. */
+static enum exit_status start_check(struct backup *backup, const struct archive_piece *end)
+{
+    bool continues = true;
+    if (!backup->source.is_complete && end->last > 0) {
+        backup->differs = ledger_continues(backup->source.ledger, end->last, &end->digest,
+                                           &continues) == STATUS_OK &&
+                          !continues;
+    }
+    return backup->differs ? EXIT_DATA : digest_check(backup, end);
 }
 
 static enum exit_status pieces_write(struct backup *backup, struct archive_piece *end)
 {
-    enum exit_status status = digest_check(backup, end);
     struct buffer bytes;
     buffer_init(&bytes, BACKUP_PIECE_BYTES_MAX);
     backup_signals_defer(true);
+    enum exit_status status = start_check(backup, end);
     const uint64_t begin = end->last;
     struct progress progress =
         progress_begin("backing up", backup->source.position.seq - begin, "records");
@@ -176,6 +187,23 @@ static enum exit_status pieces_write(struct backup *backup, struct archive_piece
     backup_signals_defer(false);
     buffer_deinit(&bytes);
     return status;
+}
+
+static enum exit_status records_add(struct backup *backup, struct archive_piece *end)
+{
+    enum exit_status status = pieces_write(backup, end);
+    if (!backup->differs) {
+        return status;
+    }
+    backup->differs = false;
+    backup_signals_defer(true);
+    status = backup_correct(&backup->files, &backup->source);
+    backup_signals_defer(false);
+    status = status == EXIT_DONE ? end_find(backup, end) : tell(status, "", backup->files.error);
+    status = status == EXIT_DONE ? pieces_write(backup, end) : status;
+    return backup->differs ? tell(status, backup->config->data,
+                                  "its journal changed while it was read: run `payledgerd check`")
+                           : status;
 }
 
 static enum exit_status end_tell(const struct backup *backup, const char *to,
@@ -215,7 +243,7 @@ enum exit_status backup_run(const struct config *config, const char *to)
     live_ledger_yield();
     status = status == EXIT_DONE ? end_find(&backup, &end) : status;
     const uint64_t before = status == EXIT_DONE ? end.last : 0;
-    status = status == EXIT_DONE ? pieces_write(&backup, &end) : status;
+    status = status == EXIT_DONE ? records_add(&backup, &end) : status;
     status = status == EXIT_DONE ? end_tell(&backup, to, &end, end.last - before) : status;
     ledger_close(backup.source.ledger);
     backup_files_close(&backup.files);

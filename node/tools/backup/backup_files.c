@@ -327,17 +327,21 @@ static enum exit_status file_publish(struct backup_files *files, const char *unf
     return EXIT_DONE;
 }
 
+static void unfinished_name(const struct backup_files *files, char path[FILE_PATH_BYTES])
+{
+    unsigned long long run = 0;
+    random_bytes(&run, sizeof(run));
+    (void)snprintf(path, FILE_PATH_BYTES, "%s/" UNFINISHED_NAME ".%016llx", files->path, run);
+}
+
 enum exit_status backup_files_add(struct backup_files *files, const struct archive_piece *piece,
                                   struct text bytes)
 {
     const struct backup_file file = {piece->first, piece->last};
     char path[FILE_PATH_BYTES];
     char unfinished[FILE_PATH_BYTES];
-    unsigned long long run = 0;
-    random_bytes(&run, sizeof(run));
     path_of(files, &file, path);
-    (void)snprintf(unfinished, sizeof(unfinished), "%s/" UNFINISHED_NAME ".%016llx", files->path,
-                   run);
+    unfinished_name(files, unfinished);
     const enum exit_status status =
         directory_file_write(unfinished, bytes) ? file_publish(files, unfinished, path)
         : errno == ENOENT || errno == ESTALE    ? other_run(files)
@@ -355,5 +359,29 @@ enum exit_status backup_files_add(struct backup_files *files, const struct archi
     }
     write_bytes(&files->list, &file, sizeof(file));
     files->count++;
+    return EXIT_DONE;
+}
+
+enum exit_status backup_files_replace(struct backup_files *files, uint32_t index,
+                                      const struct archive_piece *piece, struct text bytes)
+{
+    const struct backup_file old = file_at(files, index);
+    const struct backup_file file = {piece->first, piece->last};
+    char old_path[FILE_PATH_BYTES];
+    char path[FILE_PATH_BYTES];
+    char aside[FILE_PATH_BYTES + sizeof(BACKUP_OUTVOTED)];
+    char unfinished[FILE_PATH_BYTES];
+    assert(file.last == old.last && file.first >= old.first);
+    path_of(files, &old, old_path);
+    path_of(files, &file, path);
+    (void)snprintf(aside, sizeof(aside), "%s" BACKUP_OUTVOTED, old_path);
+    unfinished_name(files, unfinished);
+    (void)unlink(aside); /* of an interrupted run */
+    if (!bytes_read(files, old_path) || !directory_file_write(aside, text_in(&files->bytes)) ||
+        !directory_file_write(unfinished, bytes) || rename(unfinished, path) != 0 ||
+        (file.first != old.first && unlink(old_path) != 0) || !directory_sync(files->path)) {
+        return disk_error(files, path);
+    }
+    memcpy(files->list.data + index * sizeof(file), &file, sizeof(file));
     return EXIT_DONE;
 }

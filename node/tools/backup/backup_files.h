@@ -19,6 +19,8 @@ enum {
     BACKUP_LIST_BYTES_MAX = 64 * 1024 * 1024 /* a file each minute for 8 years */
 };
 
+#define BACKUP_OUTVOTED ".outvoted"
+
 struct backup_files {
     char path[PATH_BYTES_MAX + 1];
     struct buffer list; /* struct backup_file, by seq */
@@ -65,5 +67,10 @@ enum exit_status backup_files_mark_empty(struct backup_files *files);
  * cluster. EXIT_DISK. */
 enum exit_status backup_files_add(struct backup_files *files, const struct archive_piece *piece,
                                   struct text bytes);
+
+/* Durably replaces a file with a piece that ends at the same seq. The old content stays under the
+ * file's name plus BACKUP_OUTVOTED. EXIT_DISK. */
+enum exit_status backup_files_replace(struct backup_files *files, uint32_t index,
+                                      const struct archive_piece *piece, struct text bytes);
 
 #endif
