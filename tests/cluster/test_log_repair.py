@@ -1,7 +1,10 @@
 """Damage to log entries that the ledger has applied costs neither vote nor service."""
 import contextlib
 import os
+import pathlib
 
+import backups
+from book import posted
 from client import payment
 from cluster import wait_until
 from harness import case
@@ -48,6 +51,34 @@ async def open_segments_are_repaired_after_a_crash(run):
     cluster.start()
     await ledger.check()
     assert all(REPAIRED in cluster.log_text(number) for number in cluster.nodes)
+
+
+@case(60)
+async def the_offline_tools_repair_what_a_start_repairs(run):
+    """The survivor's ledger has 30 payments, and its log has 15 more behind a corrupt entry."""
+    ledger = await Ledger.start(run, 30, nodes=1)
+    cluster = ledger.cluster
+    await ledger.stop()
+    file = pathlib.Path(cluster.data_dir(1), "ledger/data.mdb")
+    before = file.read_bytes()
+    cluster.start()
+    await ledger.pay(15)
+    cluster.kill(1)
+    file.write_bytes(before)
+    segment = closed_segments(cluster, 1)[1]
+    flip(segment, batches(segment)[4][1] + 20)
+    files = {path: path.read_bytes() for path in raft_dir(cluster, 1).iterdir()}
+    done = cluster.daemon("check", "--config", cluster.config, "--node", "1")
+    assert done.returncode == 65 and "log end" in done.stdout and "repair it" in done.stderr, done
+    cluster.vouch(1, check=True)
+    other = backups.prepared(run, nodes=1)
+    other.daemon("restore", "--config", other.config, "--node", "1", "--from", cluster.data_dir(1),
+                 "--accept-loss", check=True)
+    assert files == {path: path.read_bytes() for path in raft_dir(cluster, 1).iterdir()}
+    other.start()
+    assert await posted(await run.client(other, await other.wait_leader()), ledger.account) == 45
+    cluster.start()
+    await ledger.check()
 
 
 @case(60)

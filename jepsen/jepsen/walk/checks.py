@@ -88,5 +88,5 @@ def may_wait(problem: str, nodes: int, faults: list[Fault], old_nodes: int) -> b
         return sound < quorum and any(fault.in_ledger or fault.kind == "corrupt-log"
                                       for fault in faults)
     # An older release does not enter a new term on request, so its report may not count.
-    reports = nodes - 1 - sum(fault.lost_vote for fault in faults) - old_nodes
+    reports = nodes - 1 - sum(not fault.in_ledger for fault in faults) - old_nodes
     return problem == "vote_withheld" and reports < min(nodes, nodes - quorum + 2)

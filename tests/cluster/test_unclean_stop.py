@@ -1,0 +1,218 @@
+"""After an unclean stop any log may be short, whether or not it looks torn."""
+import pathlib
+import re
+import shutil
+import uuid
+
+from book import posted
+from client import payment
+from harness import case
+from journal_transfer import sealed
+from lmdb_pages import committed, ledger_path
+from raft_files import Ledger, batches, flip, open_segment, overwrite, raft_dir, tear
+from waits import proceed, reported_wait
+
+NO_END = "peer_wait_seconds = 0"
+GOES_ON = "going on without node"
+BOOT_ID_AT = 17
+
+
+def reboot(cluster, *numbers):
+    """Makes the last process of these stopped nodes one of another boot."""
+    for number in numbers:
+        marker = pathlib.Path(cluster.data_dir(number), "run")
+        if marker.exists():
+            marker.write_bytes(sealed(marker.read_bytes()[:BOOT_ID_AT] + 36 * b"0"))
+
+
+async def last_write_dropped(run, raft):
+    """All nodes have crashed, and only node 1's log has the last payment. Node 2 has lost it
+    without a trace, and node 3 never had it. Returns the ledger and that payment's id."""
+    ledger = await Ledger.start(run, raft=raft)
+    cluster = ledger.cluster
+    await ledger.stop()
+    files = {number: pathlib.Path(ledger_path(cluster, number)) for number in (1, 2)}
+    before = {number: file.read_bytes() for number, file in files.items()}
+    cluster.start()
+    await cluster.lead(1)
+    await ledger.pay()
+    await cluster.wait_equal()
+    cluster.kill(3)
+    last = payment(ledger.book.bank, ledger.account, 1)
+    await (await run.client(cluster, 1)).call("payment.create", last)
+    ledger.paid += 1
+    cluster.kill(1, 2)
+    for number, file in files.items():
+        file.write_bytes(before[number])  # the ledgers had not been flushed since
+    segment = open_segment(cluster, 2)
+    data, writes = segment.read_bytes(), batches(segment)
+    at = next(at for at, _, end in writes if uuid.UUID(last["id"]).bytes in data[at:end])
+    overwrite(segment, at, bytes(writes[-1][2] - at))
+    return ledger, last["id"]
+
+
+@case(90)
+async def a_connected_node_with_the_payment_is_not_passed_over(run):
+    ledger, _ = await last_write_dropped(run, "")
+    cluster = ledger.cluster
+    # Node 1 is slow to stand for election, so the other two get the first chance.
+    patient = cluster.write_config(
+        re.sub(r"election_timeout_ms = \d+", "election_timeout_ms = 3000", cluster.config_text()),
+        cluster.config + ".patient")
+    cluster.start(1, config=patient)
+    await ledger.logged(1, "serves clients", 3)
+    cluster.start(2, 3)
+    assert await cluster.wait_leader(40) == 1
+    await ledger.check()
+
+
+@case(120, slow=True)
+async def the_wait_after_a_power_cut_outlasts_restarts(run):
+    ledger, _ = await last_write_dropped(run, NO_END)
+    cluster = ledger.cluster
+    reboot(cluster, 2)
+    cluster.start(2, 3)
+    await ledger.logged(3, GOES_ON)  # its machine kept running
+    await ledger.stop(2)
+    pathlib.Path(cluster.data_dir(2), "proceed-without-1").touch()  # of a killed command
+    cluster.start(2)
+    assert await reported_wait(cluster, 2, "vote_withheld", 1) == 2
+    cluster.start(1)
+    await ledger.check()
+    assert GOES_ON not in cluster.log_text(2)
+
+
+@case(120, slow=True)
+async def one_command_goes_on_and_the_lost_payment_is_logged(run):
+    ledger, lost = await last_write_dropped(run, NO_END)
+    cluster = ledger.cluster
+    reboot(cluster, 2, 3)
+    cluster.start(2, 3)
+    await reported_wait(cluster, 3, "vote_withheld", 1)
+    wrong = proceed(cluster, 2, 3)
+    assert wrong.returncode == 75 and "not waiting for node 3" in wrong.stderr, wrong
+    assert await cluster.leader() is None
+    assert proceed(cluster, 2, 1).returncode == 0
+    ledger.paid -= 1
+    await ledger.check()
+    cluster.start(1)
+    await ledger.check()
+    await ledger.logged(1, f"payments={lost}")
+
+
+@case(90, slow=True)
+async def the_wait_after_a_power_cut_expires(run):
+    ledger = await Ledger.start(run, raft="peer_wait_seconds = 3")
+    cluster = ledger.cluster
+    cluster.kill(1, 2, 3)
+    reboot(cluster, 2, 3)
+    cluster.start(2, 3)
+    await ledger.check()
+    assert f"{GOES_ON} 1" in cluster.log_text(2)
+
+
+@case(60)
+async def a_clean_stop_needs_no_wait(run):
+    ledger = await Ledger.start(run, raft=NO_END)
+    await ledger.stop()
+    reboot(ledger.cluster, 2, 3)
+    ledger.cluster.start(2, 3)
+    await ledger.check()
+    assert GOES_ON not in ledger.cluster.log_text(2)
+
+
+@case(90)
+async def four_of_five_pay_with_two_torn_logs(run):
+    ledger = await Ledger.start(run, nodes=5, raft=NO_END)
+    cluster = ledger.cluster
+    cluster.kill(*cluster.nodes)
+    reboot(cluster, *cluster.nodes)
+    tear(cluster, 1)
+    tear(cluster, 2)
+    cluster.start(1, 2, 3, 4)
+    await ledger.check()
+
+
+async def pays_beside_a_lost_log(run, lose):
+    ledger = await Ledger.start(run, raft=NO_END)
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    await ledger.pay()
+    cluster.kill(3)
+    lose(cluster)
+    cluster.kill(1)
+    tear(cluster, 1)
+    cluster.start(1, 3)
+    await cluster.wait_leader(40)
+    await ledger.pay()
+    await cluster.wait_equal()
+
+
+@case(90, slow=True)
+async def a_torn_log_does_not_wait_for_a_replaced_disk(run):
+    def replace(cluster):
+        shutil.rmtree(cluster.data_dir(3))
+        cluster.daemon("join", "--config", cluster.config, "--node", "3", check=True)
+    await pays_beside_a_lost_log(run, replace)
+
+
+@case(90, slow=True)
+async def a_torn_log_does_not_wait_for_a_node_that_must_rejoin(run):
+    def empty(cluster):
+        for path in raft_dir(cluster, 3).iterdir():
+            path.unlink()
+    await pays_beside_a_lost_log(run, empty)
+
+
+async def log_damaged_beside_an_absent_node(run, damage):
+    """Node 1 leads, node 3 is gone, and node 2 has crashed with a fault in its last payment."""
+    ledger = await Ledger.start(run, raft=NO_END)
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    await ledger.stop(3, 2)
+    file = pathlib.Path(ledger_path(cluster, 2))
+    before = file.read_bytes()
+    cluster.start(2)
+    await cluster.lead(1)
+    await ledger.pay(3)
+    await cluster.wait_equal()
+    await committed(cluster, 2)
+    cluster.kill(2)
+    segment = open_segment(cluster, 2)
+    at, body, end = batches(segment)[-1]
+    if damage != "applied":
+        file.write_bytes(before)
+    if damage == "corrupt":
+        flip(segment, body + 4)
+    else:
+        overwrite(segment, at, bytes(end - at))
+    return ledger
+
+
+async def resumes(ledger):
+    cluster = ledger.cluster
+    await ledger.logged(2, "resuming with a log")
+    client = await ledger.run.client(cluster, await cluster.wait_leader(40))
+    await ledger.pay()
+    assert await posted(client, ledger.account) == ledger.paid
+    await cluster.wait_equal()
+
+
+@case(180, slow=True)
+async def a_leader_that_kept_running_refills_a_faulty_log_without_the_third_node(run):
+    for damage in ("dropped", "applied", "corrupt"):
+        ledger = await log_damaged_beside_an_absent_node(run, damage)
+        ledger.cluster.start(2)
+        await resumes(ledger)
+        await ledger.stop()
+
+
+@case(120, slow=True)
+async def a_corrupt_log_waits_for_the_operator_if_the_leader_restarted(run):
+    ledger = await log_damaged_beside_an_absent_node(run, "corrupt")
+    cluster = ledger.cluster
+    await ledger.stop(1)
+    cluster.start(1, 2)
+    assert await reported_wait(cluster, 1, "vote_withheld", 3) == 1
+    assert proceed(cluster, 1, 3).returncode == 0
+    await resumes(ledger)
