@@ -28,9 +28,9 @@ uint64_t history_jump_number(uint64_t number)
     return (number - 1) / stride * stride;
 }
 
-void history_append(struct account *account, uint64_t seq, struct entry_side *side)
+bool history_append(struct account *account, uint64_t seq, struct entry_side *side)
 {
-    assert(seq > 0 && seq >= account->history_seq[0]);
+    assert(seq > 0);
     assert(account->entries_count < UINT64_MAX);
     account->entries_count++;
     const uint64_t number = account->entries_count;
@@ -45,4 +45,5 @@ void history_append(struct account *account, uint64_t seq, struct entry_side *si
     for (uint32_t i = 0; i <= level; i++) {
         account->history_seq[i] = seq;
     }
+    return side->previous_seq <= seq;
 }

@@ -18,8 +18,8 @@ uint64_t history_jump_number(uint64_t number);
 
 /*
  * Adds the entry of payment `seq` to the account, whose counters already contain it, and describes
- * it in *side.
+ * it in *side. False: the account has a later entry, so the ledger is corrupt.
  */
-void history_append(struct account *account, uint64_t seq, struct entry_side *side);
+bool history_append(struct account *account, uint64_t seq, struct entry_side *side);
 
 #endif

@@ -89,8 +89,10 @@ void hold_add_up(struct view *view, const struct payment *payment, struct plan *
         credit->credits_posted = u192_plus(credit->credits_posted, change.posted);
         totals->debits_posted = u192_plus(totals->debits_posted, change.posted);
         totals->credits_posted = u192_plus(totals->credits_posted, change.posted);
-        history_append(debit, decision->seq, &decision->sides[2 * leg]);
-        history_append(credit, decision->seq, &decision->sides[2 * leg + 1]);
+        const bool follows = history_append(debit, decision->seq, &decision->sides[2 * leg]);
+        if (!history_append(credit, decision->seq, &decision->sides[2 * leg + 1]) || !follows) {
+            view_fail(view, STATUS_CORRUPT);
+        }
     }
     plan->posted = true;
 }

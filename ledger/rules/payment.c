@@ -234,7 +234,8 @@ static void load_currencies(struct view *view, const struct payment *payment, st
 }
 
 /* Posts all legs to the copies, which makes the sides. */
-static void add_up(const struct payment *payment, struct plan *plan, struct decision *decision)
+static void add_up(struct view *view, const struct payment *payment, struct plan *plan,
+                   struct decision *decision)
 {
     for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
         const u128 amount = payment->legs[leg].amount;
@@ -246,8 +247,10 @@ static void add_up(const struct payment *payment, struct plan *plan, struct deci
         credit->credits_posted = u192_plus(credit->credits_posted, amount);
         totals->debits_posted = u192_plus(totals->debits_posted, amount);
         totals->credits_posted = u192_plus(totals->credits_posted, amount);
-        history_append(debit, decision->seq, &decision->sides[2 * leg]);
-        history_append(credit, decision->seq, &decision->sides[2 * leg + 1]);
+        const bool follows = history_append(debit, decision->seq, &decision->sides[2 * leg]);
+        if (!history_append(credit, decision->seq, &decision->sides[2 * leg + 1]) || !follows) {
+            view_fail(view, STATUS_CORRUPT);
+        }
     }
     plan->posted = true;
 }
@@ -350,7 +353,7 @@ static bool add_up_recorded(struct view *view, const struct payment *payment, st
         (payment_holds(payment) || payment_waited(decision->wait.status))) {
         hold_add_up(view, payment, plan, decision);
     } else {
-        add_up(payment, plan, decision);
+        add_up(view, payment, plan, decision);
     }
     return view->error == STATUS_OK;
 }
@@ -465,7 +468,7 @@ enum code payment_create_decide(struct view *view, const struct command *command
     if (payment_holds(payment)) {
         return decide_held(view, command, plan, decision);
     }
-    add_up(payment, plan, decision);
+    add_up(view, payment, plan, decision);
     if (!balances_fit(payment, plan, decision) || !none_frozen(payment, plan, decision) ||
         !within_limits(payment, plan, decision)) {
         return decision->code;

@@ -506,6 +506,28 @@ static void books_that_do_not_balance_stop_the_node(void **state)
     assert_int_equal(rig.view->error, STATUS_CORRUPT);
 }
 
+/* A lost write of the ledger's position leaves accounts that are newer than the next seq. */
+static void an_account_with_a_later_entry_stops_the_node(void **state)
+{
+    (void)state;
+    const uint64_t numbers[] = {view_rig_account(&rig, "alice").number,
+                                view_rig_account(&rig, "shop").number};
+    for (uint32_t i = 0; i < 4; i++) {
+        const struct command command = {.kind = COMMAND_PAYMENT,
+                                        .payment = {.id = uuid_of(next_id++),
+                                                    .kind = i < 2 ? KIND_PLAIN : KIND_HOLD,
+                                                    .legs_count = 1,
+                                                    .legs = {{.debit.number = numbers[i % 2],
+                                                              .credit.number = numbers[1 - i % 2],
+                                                              .amount = 1}}}};
+        static struct plan plan;
+        struct decision decision = {.seq = rig.seq - 1};
+        rig.view->error = STATUS_OK;
+        (void)payment_create_decide(rig.view, &command, &decision, &plan);
+        assert_int_equal(rig.view->error, STATUS_CORRUPT);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -533,6 +555,7 @@ int main(void)
         TEST(an_aborted_payment_has_a_record_and_a_free_id),
         TEST(what_is_not_for_the_log_leaves_no_record),
         TEST(books_that_do_not_balance_stop_the_node),
+        TEST(an_account_with_a_later_entry_stops_the_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
