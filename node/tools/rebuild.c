@@ -82,9 +82,9 @@ static enum exit_status rounds_run(struct rebuild *rebuild)
 /* No node reads these again, and no node deletes them. */
 static void leftovers_print(const char *data)
 {
-    static const char *const patterns[] = {"*.swap.*",   "ledger.check", "ledger.kept-*",
-                                           "raft.check", "raft.old*",    "raft/stale-*",
-                                           "raft/torn"};
+    static const char *const patterns[] = {"*.swap.*",     "ledger.check", "ledger.kept-*",
+                                           "raft.check",   "raft.old*",    "raft/lost-*",
+                                           "raft/stale-*", "raft/torn"};
     glob_t found = {0};
     const bool is_inside = chdir(data) == 0;
     for (size_t i = 0; i < ARRAY_COUNT(patterns) && is_inside; i++) {
