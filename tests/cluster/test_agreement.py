@@ -22,6 +22,7 @@ SHORT_LOG = "snapshot_seconds = 1  snapshot_trailing = 1"
 OUTVOTED = "differs from the majority's"
 TRANSFERRED = "the transferred ledger is intact"
 SNAPSHOTS = "payledger_snapshots_taken_total"
+SCRUB_PASSES = "payledger_scrub_passes_total"
 
 
 async def node_3_left_behind(run, top="", raft=SHORT_LOG):
@@ -31,16 +32,16 @@ async def node_3_left_behind(run, top="", raft=SHORT_LOG):
     await ledger.stop(3)
     await ledger.pay(5)
     for number in (1, 2) if raft else ():
-        await snapshots_taken(cluster, number, 2)
+        await counted(cluster, number, SNAPSHOTS, 2)
     return ledger, await run.client(cluster, 1)
 
 
-async def snapshots_taken(cluster, number, count):
-    before = (await cluster.metrics(number))[SNAPSHOTS]
+async def counted(cluster, number, metric, count):
+    before = (await cluster.metrics(number))[metric]
 
-    async def taken():
-        return (await cluster.metrics(number))[SNAPSHOTS] >= before + count
-    await wait_until(f"snapshots of node {number}", 20, taken)
+    async def risen():
+        return (await cluster.metrics(number))[metric] >= before + count
+    await wait_until(f"{metric} of node {number} to rise", 20, risen)
 
 
 async def write_lost(ledger, client, number, table, params):
@@ -48,6 +49,7 @@ async def write_lost(ledger, client, number, table, params):
     before = await committed(ledger.cluster, number)
     await client.call("payment.create", params)
     await ledger.cluster.wait_equal()
+    await counted(ledger.cluster, number, SCRUB_PASSES, 1)  # as in a ledger too large to scrub soon
     await lose_write(ledger.cluster, number, table, before)
 
 

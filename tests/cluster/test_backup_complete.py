@@ -15,7 +15,8 @@ from cluster import slow, wait_until
 from exit_statuses import AGAIN_STATUS, DATA_STATUS
 from harness import Skip, case, require_program
 
-OWN_PIDS = ("unshare", "--pid", "--fork", "--kill-child")
+# The leak sanitizer needs a /proc that matches the process ids.
+OWN_PIDS = ("unshare", "--mount-proc", "--pid", "--fork", "--kill-child")
 
 
 async def paying(run, cluster):
@@ -212,7 +213,7 @@ async def two_hosts_share_a_directory(run):
     backup = Backup(cluster)
     backup.dir = os.path.join(cluster.dir, "shared")
     hosts = await asyncio.create_subprocess_exec(
-        "unshare", "--mount", "--pid", "--fork", "--kill-child", "bash", "-c", TWO_HOSTS, "hosts",
+        *OWN_PIDS, "bash", "-c", TWO_HOSTS, "hosts",
         os.path.join(cluster.build, "payledgerd"), cluster.config, cwd=cluster.dir,
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     try:

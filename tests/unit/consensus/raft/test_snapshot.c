@@ -207,6 +207,27 @@ static void follower_beyond_the_trimmed_log_is_told_that_it_is_behind(void **sta
     trio_close(trio);
 }
 
+static void an_offer_cancels_a_waiting_snapshot(void **state)
+{
+    (void)state;
+    struct trio *trio = open_small(3);
+    trio_start_all(trio);
+    struct trio_node *node = trio_node(trio, trio_elect(trio)->id == 3 ? 2 : 3);
+    node->snapshots_late = true;
+    trio_pay(trio, 1, 300, 256);
+    trio_run_until(trio, snapshot_is_waiting, node, 5000, "a snapshot waits");
+    struct consensus *paused = node->consensus;
+    consensus_pause(paused, true);
+    node->consensus = NULL; /* trio_pay must not wait for it */
+    trio_pay(trio, 301, 2100, 256);
+    node->consensus = paused;
+    node->restores = 0;
+    consensus_pause(paused, false);
+    trio_run_until(trio, node_was_restored, node, 20000, "the snapshot is installed");
+    assert_true(node->restored_behind);
+    trio_close(trio);
+}
+
 static void follower_away_for_a_moment_needs_no_snapshot(void **state)
 {
     (void)state;
@@ -236,6 +257,7 @@ int main(void)
         cmocka_unit_test(closing_while_a_snapshot_waits_leaves_the_log_whole),
         cmocka_unit_test(held_snapshots_come_when_released),
         cmocka_unit_test(follower_beyond_the_trimmed_log_is_told_that_it_is_behind),
+        cmocka_unit_test(an_offer_cancels_a_waiting_snapshot),
         cmocka_unit_test(follower_away_for_a_moment_needs_no_snapshot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,6 +3,7 @@
  */
 #include "consensus/raft/internal.h"
 #include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
 #include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
@@ -207,6 +208,35 @@ static void a_refused_proposal_ends_the_epoch(void **state)
     check_pays(stage, "USD");
 }
 
+static void digest_report(struct stage *stage, uint32_t peer, const struct position *position)
+{
+    struct node *node = &stage->rig->node;
+    agreed_on_status(node, peer,
+                     &(struct link_status){.seq = position->seq, .digest = position->digest});
+    agreed_tick(node, stage->rig->now_ns);
+    (void)epoch_runs(stage->trio, stage->rig);
+}
+
+static void writes_stop_when_the_log_is_full_of_unagreed_results(void **state)
+{
+    struct stage *stage = *state;
+    struct node *node = &stage->rig->node;
+    await_epoch(stage);
+    check_pays(stage, "EUR");
+    const struct position own = ledger_thread_position(node->ledger_thread);
+    const struct position other = {.seq = own.seq};
+    core_on_snapshot(node, own.index);
+    digest_report(stage, 2, &other);
+    assert_true(admission_has_room(&node->admission, 1));
+    stage->rig->config.copy_hold_bytes = consensus_log_bytes(node->consensus);
+    digest_report(stage, 2, &other);
+    assert_false(admission_has_room(&node->admission, 1));
+    assert_int_equal(metric_get(&node->metrics, METRIC_SNAPSHOTS_TAKEN), 0);
+    digest_report(stage, 3, &own);
+    assert_int_equal(metric_get(&node->metrics, METRIC_SNAPSHOTS_TAKEN), 1);
+    check_pays(stage, "USD");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -219,6 +249,7 @@ int main(void)
         TEST(an_outcome_that_differed_before_the_epoch_costs_one_barrier),
         TEST(a_follower_takes_no_notice_of_an_outcome),
         TEST(a_refused_proposal_ends_the_epoch),
+        TEST(writes_stop_when_the_log_is_full_of_unagreed_results),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
