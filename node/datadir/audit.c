@@ -437,11 +437,15 @@ enum status audit_copy(struct audit_source *source, const char *copy, char *erro
     enum status status = STATUS_OK;
     if (done && !source->is_legacy) {
         status = audit_path(source->data, copy, source->identity, source->ledger,
-                            is_applied && source->ledger != NULL, AUDIT_REPAIR, error, error_size);
+                            is_applied && source->ledger != NULL, source->mode, error, error_size);
+    }
+    if (status == STATUS_EXISTS) {
+        const size_t size = strlen(error);
+        (void)snprintf(error + size, error_size - size, "; to do without that file, move it away");
     }
     if (status == STATUS_OK && !(done && leftovers_remove(source->data, copy))) {
         (void)snprintf(error, error_size, "%s: %s", copy, strerror(errno));
         return STATUS_IO;
     }
-    return status == STATUS_DIVERGED ? STATUS_CORRUPT : status;
+    return status == STATUS_DIVERGED || status == STATUS_EXISTS ? STATUS_CORRUPT : status;
 }

@@ -37,8 +37,9 @@ struct audit_source {
     struct position position;                  /* of its ledger */
     struct ledger *ledger;                     /* NULL: the log is audited alone */
     const struct consensus_identity *identity; /* NULL: its owner and its vote are not checked */
-    bool is_legacy;   /* it has store format 3, whose log is neither repaired nor audited */
-    bool is_repaired; /* a result: log_repair has changed the copy */
+    enum audit_mode mode; /* a stale segment may have overwritten a survivor's last entries */
+    bool is_legacy;       /* it has store format 3, whose log is neither repaired nor audited */
+    bool is_repaired;     /* a result: log_repair has changed the copy */
 };
 
 /*

@@ -140,6 +140,7 @@ static enum exit_status files_check(const struct datadir *dir, struct audit_sour
     char what[DATADIR_ERROR_BYTES];
     char why[PATH_BYTES_MAX];
     source.data = datadir_path(dir);
+    source.mode = mode;
     source.identity = datadir_identity(dir);
     const enum status found = survivor_end(&source, source.data, end, why, sizeof(why));
     if (found == STATUS_OK && source.is_repaired) {

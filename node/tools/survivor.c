@@ -295,8 +295,7 @@ static enum status tail_apply(const struct survivor *survivor, struct audit_sour
     } else if (status != STATUS_OK) {
         (void)snprintf(error, error_size,
                        "%s: its log does not continue its ledger (%s). Copy the stopped node again "
-                       "into an empty "
-                       "directory, or choose another survivor. If there is none, see "
+                       "into an empty directory, or choose another survivor. If there is none, see "
                        "docs/operations/disk-faults.md#discard-a-corrupt-log-tail",
                        survivor->path, why);
     }
