@@ -143,7 +143,7 @@ static void kept_judge(struct node *node, const char *kept, uint64_t seq, enum s
             "there is no %s to preserve the old ledger at seq %llu: discarding it, because the "
             "cluster has its log entries",
             lack, (unsigned long long)seq);
-    } else if (surplus == SURPLUS_TAIL) {
+    } else if (surplus == SURPLUS_TAIL && !datadir_is_doubted(node->dir)) {
         log_warn(PART,
                  "the old ledger reached seq %llu, beyond the transferred one: this node applies "
                  "those entries again. The old ledger stays in %s",

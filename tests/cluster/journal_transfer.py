@@ -19,7 +19,8 @@ from kill_sweep import DOWN, PEER, VICTIM, Scene
 from peer_port import COPY, hello
 from preload import preloaded
 
-REQUEST_BYTES = 77
+REQUEST_BYTES = 153
+AGREED = b"\x08"
 LEFTOVERS = ("replay", "needs-state", "ledger.new", "ledger.download", "damaged")
 
 
@@ -43,7 +44,7 @@ class Journal:
     def response(self, file: bytes, level: int | None = None) -> bytes:
         seq, = struct.unpack_from("<Q", self.file, 56)
         position = struct.pack("<QQQqI", 10**6, 1, seq, 1, level or self.level) + self.file[-64:-32]
-        return b"\0" + position + struct.pack("<I", len(file)) + file
+        return AGREED + position + struct.pack("<I", len(file)) + file
 
 
 async def other_journal(run: Run) -> Journal:
@@ -71,7 +72,7 @@ async def mock_sender(cluster: Cluster, number: int, response: bytes) -> AsyncIt
         with contextlib.suppress(asyncio.IncompleteReadError, ConnectionError, ssl.SSLError):
             said = await reader.readexactly(64)
             writer.write(hello(cluster, number, struct.unpack_from("<Q", said, 40)[0], said[6]))
-            if said[6] == COPY and await reader.readexactly(4) == b"PCYJ":
+            if said[6] == COPY and await reader.readexactly(4) == b"PCYA":
                 requests.append(await reader.readexactly(REQUEST_BYTES - 4))
                 writer.write(response)
                 await reader.read()

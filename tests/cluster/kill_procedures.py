@@ -172,6 +172,7 @@ async def flipped_entry(run: Run) -> Scene:
     scene = await plain(run)
     path = max(folder(scene.cluster).glob("raft/0*")).rename(folder(scene.cluster) / "raft/open-1")
     flip(path, batches(path)[1][1])
+    scene.cluster.declare_damage(VICTIM, "its log is corrupt")  # the trials repair copies
     return scene
 
 
@@ -215,6 +216,7 @@ async def copied(run: Run) -> Scene:
     shutil.copy(max(own.glob("raft/0*")), own / "raft/open-1")
     (own / "raft.old").mkdir()
     (own / "raft.old/earlier").touch()
+    scene.cluster.declare_damage(VICTIM, "open-1 is stale")  # the trials repair copies
     return scene
 
 

@@ -156,5 +156,9 @@ async def a_leader_sends_a_snapshot_whose_file_is_corrupt(run):
                 overwrite(path, 40, b"corrupt")
         return not cluster.nodes[leader].alive() or "offers the state" in cluster.log_text(down)
     await wait_until("the follower to get the snapshot", 30, has_ended, 0.02)
+
+    async def is_repaired():
+        return b"corrupt" not in newest_snapshot(cluster, leader).with_suffix(".meta").read_bytes()
+    await wait_until("the leader to repair the file", 30, is_repaired)
     cluster.check_no_crash()
     await cluster.wait_equal(40)

@@ -85,10 +85,12 @@ async def torn_on_all_nodes_is_no_doubt_but_cut_short_is(run):
 async def check_and_restore_refuse_a_damaged_survivor(run):
     cluster, book, account = await filled(run, 1, nodes=1)
     await rest(cluster, 1)
+    folder = cluster.data_dir(1)
+    shutil.copy(os.path.join(folder, "ledger/data.mdb"), folder + ".mdb")
     cluster.start(1)
     await pay(await run.client(cluster, await cluster.wait_leader()), book, account, 12)
     cluster.kill(1)
-    folder = cluster.data_dir(1)
+    shutil.copy(folder + ".mdb", os.path.join(folder, "ledger/data.mdb"))  # not flushed since
     shutil.copytree(folder, folder + ".whole")
     other = prepared(run, nodes=1)
     node = ("--config", cluster.config, "--node", "1")
@@ -104,7 +106,6 @@ async def check_and_restore_refuse_a_damaged_survivor(run):
         assert not done.stdout, done
 
     for harm, words in ((flip, r"open-\d+ is corrupt"), (cut, r"open-\d+ is truncated"),
-                        (lambda path, _: os.truncate(max(path.parent.glob("0*")), 3), "3 bytes"),
                         (lose, "the log lost its tail")):
         harm(*written(folder))
         refused(("check", *node), DATA_STATUS, words)
@@ -115,6 +116,7 @@ async def check_and_restore_refuse_a_damaged_survivor(run):
                     ("missing", "--from", folder, "--node", "127.0.0.1:1")):
         refused(command, DISK_STATUS, "the file was truncated")
     shutil.rmtree(other.data_dir(1))  # as after any interruption
+    os.truncate(max(written(folder + ".whole")[0].parent.glob("0*")), 3)  # all of it is applied
     other.daemon(*restore, folder + ".whole", check=True)
     other.start()
     assert await posted(await run.client(other, await other.wait_leader()), account) == 13

@@ -95,7 +95,7 @@ async def a_ledger_that_no_peer_continues_is_replaced_and_preserved(run):
     log = cluster.log_text(VICTIM)
     for peer in (PEER, DOWN):
         assert f"the journal of node {peer} does not continue the local ledger" in log, log
-    assert "a quorum has a different history" in log and list(own.glob("ledger.kept-*/data.mdb"))
+    assert "it is preserved in" in log and list(own.glob("ledger.kept-*/data.mdb"))
 
 
 @case(90)
