@@ -116,6 +116,8 @@ struct consensus_callbacks {
      * owner notes it durably. May be NULL.
      */
     void (*on_cut)(void *data, const struct consensus_end *end);
+    /* The log is about to store a membership change at `at`. May be NULL. */
+    void (*on_change)(void *data, const struct consensus_end *at);
     /*
      * An entry that was loaded at the start, and is not applied, is about to leave the log. Called
      * for the last RAFT_LOADED_TAIL_BYTES of such entries. May be NULL.

@@ -9,7 +9,6 @@
 #include "node/datadir/fault.h"
 #include "node/datadir/log_repair.h"
 #include "node/datadir/replay_marker.h"
-#include "node/datadir/run_marker.h"
 #include "node/recovery/recovery.h"
 #include "node/transfer/copy_question.h"
 #include "node/transfer/transfer.h"
@@ -28,6 +27,7 @@ struct start {
     bool is_offered;                  /* it is only an offer, which may be dropped */
     bool must_rejoin;                 /* the Raft log may have lost writes */
     bool can_resume;                  /* but nothing suggests that its term or vote is lost */
+    bool log_loads;
 };
 
 enum exit_status start_exit(enum status status)
@@ -144,7 +144,7 @@ static void waiting_tell(const struct node *node, bool runs_twice)
 }
 
 /* Asks those that cluster.conf names now: it may have been reloaded. True: this node runs twice. */
-static bool leader_seek(struct node *node, uint64_t resume_term)
+static bool leader_seek(struct node *node, uint64_t resume_term, bool log_loads)
 {
     bool runs_twice = false;
     for (uint32_t i = 0; i < node->config->nodes_count && node->stop == STOP_NO; i++) {
@@ -165,7 +165,7 @@ static bool leader_seek(struct node *node, uint64_t resume_term)
         }
         if (question.answered && question.answer[0] == COPY_RESUME && resume_term != 0 &&
             node->stop == STOP_NO) {
-            resume_run(node);
+            resume_run(node, get_u64(question.answer + 1), log_loads);
         }
     }
     return runs_twice;
@@ -188,8 +188,8 @@ static enum exit_status rejoin_await(struct start *start)
     uint64_t tell_at_ms = 0;
     waiting_show(node, false);
     while (node->stop == STOP_NO) {
-        const bool runs_twice =
-            leader_seek(node, clock_monotonic_ms(node->clock) >= resume_at_ms ? term : 0);
+        const bool runs_twice = leader_seek(
+            node, clock_monotonic_ms(node->clock) >= resume_at_ms ? term : 0, start->log_loads);
         waiting_show(node, runs_twice);
         if (clock_monotonic_ms(node->clock) >= tell_at_ms) {
             tell_at_ms = clock_monotonic_ms(node->clock) + LEADERLESS_LOG_MS;
@@ -235,7 +235,8 @@ static enum exit_status raft_start(struct start *start)
         consensus_close(node->consensus, NULL, NULL); /* before the loop lets it hear anybody */
         node->consensus = NULL;
         start->must_rejoin = true;
-        start->can_resume = run_marker_read(datadir_fd(node->dir)) != LAST_STOP_CLEAN;
+        start->can_resume = short_log_is_expected(node);
+        start->log_loads = true;
         return EXIT_DONE;
     }
     const bool seemed_alone = node->peers_count == 0;
@@ -395,7 +396,7 @@ static const struct start_state {
     {"cleanup", has_state, transfer_remove},
     {"ledger", always, ledger_start},
     {"audit", always, log_audit},     /* doubt, identity, log-cut */
-    {"raft", trusts_log, raft_start}, /* copy-index, log-index, log-cut, peers, run */
+    {"raft", trusts_log, raft_start}, /* copy-index, log-index, log-cut, peers, run, change */
     {"rejoin", doubts_log, rejoin_await},
 };
 

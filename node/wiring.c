@@ -163,7 +163,7 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
             break;
         case LINK_PROCEED:
             if (is_member) {
-                proceed_heed(node);
+                proceed_heed(node, item.ticket);
             }
             break;
         case LINK_UNKNOWN:
@@ -233,6 +233,7 @@ struct consensus_callbacks node_consensus_callbacks(void)
                                         .may_hear = told_may_hear,
                                         .on_offer = offer_look,
                                         .on_cut = told_on_cut,
+                                        .on_change = short_log_on_change,
                                         .on_discard = discarded_log,
                                         .entry_span = node_entry_span,
                                         .on_conflict = doubt_on_conflict};

@@ -129,11 +129,25 @@ static void guard_count_append(struct guard *guard, const struct raft_entry entr
     }
 }
 
+static void guard_change_announce(const struct guard *guard, const struct raft_entry entries[],
+                                  unsigned count)
+{
+    const struct consensus *consensus = consensus_of(guard->io);
+    for (unsigned i = count; i-- > 0 && consensus->callbacks.on_change != NULL;) {
+        if (entries[i].type == RAFT_CHANGE) {
+            const struct consensus_end at = {entries[i].term, guard->append_next + i};
+            consensus->callbacks.on_change(consensus->data, &at);
+            return;
+        }
+    }
+}
+
 static int guard_append(struct raft_io *io, struct raft_io_append *request,
                         const struct raft_entry entries[], unsigned count, raft_io_append_cb done)
 {
     struct guard *guard = guard_of(io);
     guard_loaded_continue(guard, entries, count);
+    guard_change_announce(guard, entries, count);
     struct guard_append *append = calloc(1, sizeof *append);
     if (append == NULL) {
         return guard_check(guard, RAFT_NOMEM, "appending to the log");

@@ -88,8 +88,8 @@ void overload_look(struct node *node, uint64_t now_ns);
 void proceed_open(struct node *node);
 /* Each TICK_MS. */
 void proceed_tick(struct node *node, uint64_t now_ns);
-/* A peer passes the operator's command on. It has no effect unless this node waits too. */
-void proceed_heed(struct node *node);
+/* A peer passes the operator's command on. It ends only a wait of the same kind. */
+void proceed_heed(struct node *node, uint64_t kind);
 
 /* ---- clocks.c */
 void clocks_open(struct node *node);

@@ -17,9 +17,12 @@ static const char *const PART = "proceed";
 /* A lagging peer gives up after COPY_OFFER_MS, and asks again after the next offer. */
 enum { UNSERVED_MS = COPY_OFFER_MS };
 
+/* Their risks differ, so a command ends only one kind. LINK_PROCEED carries the number. */
+enum wait_kind { WAIT_NONE = 0, WAIT_LOG = 1, WAIT_TIE = 2, WAIT_SNAPSHOT = 3 };
+
 struct proceed {
     uint64_t look_at_ns;
-    bool is_wanted; /* it takes effect at the next look, when the peers have been told */
+    uint64_t wanted; /* this wait ends at the next look, when the peers have been told */
 };
 
 void proceed_open(struct node *node)
@@ -27,9 +30,9 @@ void proceed_open(struct node *node)
     node->proceed = node_state_new(node, sizeof(*node->proceed));
 }
 
-void proceed_heed(struct node *node)
+void proceed_heed(struct node *node, uint64_t kind)
 {
-    node->proceed->is_wanted = true;
+    node->proceed->wanted = kind;
 }
 
 static bool is_absent(const struct peer_state *peer, uint64_t now_ns)
@@ -53,14 +56,14 @@ static uint32_t deciding_find(const struct node *node, uint64_t now_ns)
     return 0;
 }
 
-static void waits_end(struct node *node, uint32_t awaited, uint32_t deciding)
+static void waits_end(struct node *node, enum wait_kind kind, uint32_t deciding)
 {
-    if (awaited != 0) {
+    if (kind == WAIT_LOG) {
         short_log_proceed(node);
         resume_proceed(node);
-    } else if (diverge_status(node).is_tied) {
+    } else if (kind == WAIT_TIE) {
         transfer_redecide(node);
-    } else if (deciding != 0) {
+    } else if (kind == WAIT_SNAPSHOT) {
         const struct position own = ledger_thread_position(node->ledger_thread);
         log_warn(PART,
                  "going on without node %u: this ledger counts as agreed up to seq %llu, although "
@@ -78,7 +81,8 @@ static void resumed_tell(struct node *node)
         peer->log.may_resume = peer->log.may_resume && node->leader == 0;
         if (peer->log.may_resume) {
             short_log_proceed(node);
-            peer_item(node, peer->id, &(struct link_item){.kind = LINK_PROCEED});
+            peer_item(node, peer->id,
+                      &(struct link_item){.kind = LINK_PROCEED, .ticket = WAIT_LOG});
         }
     }
 }
@@ -95,13 +99,19 @@ void proceed_tick(struct node *node, uint64_t now_ns)
     const uint32_t deciding = deciding_find(node, now_ns);
     metric_set(&node->metrics, METRIC_AWAITED_NODE, awaited);
     metric_set(&node->metrics, METRIC_DECIDING_NODE, deciding);
-    if (proceed->is_wanted && (awaited != 0 || deciding != 0)) {
-        waits_end(node, awaited, deciding);
+    const enum wait_kind kind = awaited != 0                   ? WAIT_LOG
+                                : deciding == 0                ? WAIT_NONE
+                                : diverge_status(node).is_tied ? WAIT_TIE
+                                                               : WAIT_SNAPSHOT;
+    if (proceed->wanted == kind) {
+        waits_end(node, kind, deciding);
     }
     resumed_tell(node);
     const uint32_t absent = awaited != 0 ? awaited : deciding;
-    proceed->is_wanted = absent != 0 && proceed_request_take(datadir_fd(node->dir), absent);
-    for (uint32_t i = 0; proceed->is_wanted && i < node->peers_count; i++) {
-        peer_item(node, node->peers[i].id, &(struct link_item){.kind = LINK_PROCEED});
+    const bool is_wanted = absent != 0 && proceed_request_take(datadir_fd(node->dir), absent);
+    proceed->wanted = is_wanted ? kind : WAIT_NONE;
+    for (uint32_t i = 0; is_wanted && i < node->peers_count; i++) {
+        peer_item(node, node->peers[i].id,
+                  &(struct link_item){.kind = LINK_PROCEED, .ticket = kind});
     }
 }

@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 /* The whole batches after the last damage in one segment. */
@@ -35,6 +36,7 @@ struct survey {
     bool fails;
     bool is_repaired;
     uint64_t abandon_term;
+    bool loads;
     /* The segment that is being read. */
     bool is_open;
     struct run run;
@@ -290,21 +292,78 @@ static bool abandon_survey(struct survey *survey)
     return true;
 }
 
+static void entry_count(void *data, const struct segment_entry *entry)
+{
+    (void)entry;
+    ((struct run *)data)->count++;
+}
+
+/*
+ * Returns how many segments come before the first damage. survey->run gets the whole batches of
+ * the next one, and survey->index the last entry of them all.
+ */
+static size_t intact_count(struct survey *survey)
+{
+    const struct segment_list *list = &survey->list;
+    const struct segment_visitor visitor = {.on_entry = entry_count, .data = &survey->run};
+    survey->index = list->snapshot.index;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct segment_name *name = &list->names[i];
+        struct segment_verdict verdict;
+        survey->run = (struct run){.from = SEGMENT_FORMAT_BYTES};
+        if ((!name->is_open && name->first > survey->index + 1) ||
+            segment_read(survey->dir_fd, name->text, &visitor, &verdict) != STATUS_OK) {
+            survey->run.count = 0;
+            return i;
+        }
+        survey->run.to = verdict.whole_size;
+        survey->index = (name->is_open ? survey->index : name->first - 1) + survey->run.count;
+        if (verdict.state != SEGMENT_WHOLE || (!name->is_open && survey->index != name->last)) {
+            return i;
+        }
+    }
+    return list->count;
+}
+
+/* Stores the whole batches of a segment that was renamed to `aside`. */
+static bool intact_store(const struct survey *survey, struct segment_name name, const char *aside)
+{
+    size_t size = 0;
+    uint8_t *bytes = segment_load(survey->dir_fd, aside, &size);
+    if (!name.is_open) {
+        closed_name(name.first, survey->index, name.text);
+    }
+    bool done = bytes != NULL && size >= survey->run.to;
+    if (done) {
+        memset(bytes + survey->run.to, 0, size - survey->run.to);
+        done =
+            segment_store(survey->dir_fd, name.text, bytes, name.is_open ? size : survey->run.to);
+    }
+    free(bytes);
+    return done;
+}
+
 /* The newest segment goes first, so an interruption leaves the beginning of the same log. */
 static bool segments_abandon(struct survey *survey)
 {
     const struct position *position = survey->position;
-    bool done =
-        abandon_survey(survey) && survey->abandon_term != 0 && segment_torn_mark(survey->dir_fd);
-    for (size_t i = survey->list.count; done && i-- > 0;) {
-        const char *name = survey->list.names[i].text;
-        char aside[SEGMENT_NAME_BYTES + sizeof("lost-")];
-        (void)snprintf(aside, sizeof(aside), "lost-%s", name);
-        done = renameat(survey->dir_fd, name, survey->dir_fd, aside) == 0 &&
+    const struct segment_list *list = &survey->list;
+    const size_t intact = intact_count(survey);
+    const bool keeps = survey->index >= position->index && (survey->loads || intact < list->count);
+    char aside[SEGMENT_NAME_BYTES + sizeof("lost-")];
+    bool done = abandon_survey(survey);
+    for (size_t i = list->count; done && i-- > (keeps ? intact : 0);) {
+        (void)snprintf(aside, sizeof(aside), "lost-%s", list->names[i].text);
+        done = renameat(survey->dir_fd, list->names[i].text, survey->dir_fd, aside) == 0 &&
                fsync(survey->dir_fd) == 0;
     }
-    return done && (position->index <= survey->list.snapshot.index ||
-                    snapshot_store(survey, position->index, position->term));
+    if (keeps) {
+        return done && (intact == list->count || survey->run.count == 0 ||
+                        intact_store(survey, list->names[intact], aside));
+    }
+    return done && (position->index <= list->snapshot.index ||
+                    (survey->members.index != 0 &&
+                     snapshot_store(survey, position->index, position->term)));
 }
 
 static bool survey_run(const char *raft_path, struct survey *survey,
@@ -341,7 +400,15 @@ uint64_t log_abandon_term(const char *raft_path, const struct position *position
     return survey.abandon_term;
 }
 
-bool log_abandon(const char *raft_path, const struct position *position)
+bool log_mark_torn(const char *raft_path)
 {
-    return survey_run(raft_path, &(struct survey){.position = position}, segments_abandon);
+    const int fd = open(raft_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool done = fd >= 0 && segment_torn_mark(fd);
+    return fd >= 0 && close(fd) == 0 && done;
+}
+
+bool log_abandon(const char *raft_path, const struct position *position, bool loads)
+{
+    return survey_run(raft_path, &(struct survey){.position = position, .loads = loads},
+                      segments_abandon);
 }

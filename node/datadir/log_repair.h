@@ -22,10 +22,15 @@ bool log_snapshot_rewrite(const char *raft_path, const struct position *position
 /* The stored term if log_abandon would leave a usable log, or else 0. */
 uint64_t log_abandon_term(const char *raft_path, const struct position *position);
 
+/* Creates SEGMENT_TORN_MARKER durably. False with errno. */
+bool log_mark_torn(const char *raft_path);
+
 /*
- * Renames every segment to lost-NAME, marks the log as torn, and lets it begin at the ledger's
- * position. The term and the vote stay. False with errno if a write fails.
+ * Cuts a log that is marked as torn at its first damage, and renames the segments from there on to
+ * lost-NAME. All segments go, and the log begins at the ledger's position, if the rest would end
+ * before it, or if libraft refuses a log without visible damage (`loads` is false). The term and
+ * the vote stay. False with errno if a write fails.
  */
-bool log_abandon(const char *raft_path, const struct position *position);
+bool log_abandon(const char *raft_path, const struct position *position, bool loads);
 
 #endif

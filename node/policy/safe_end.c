@@ -19,7 +19,7 @@ static uint32_t others_needed(const struct log_reports *reports, uint32_t others
 {
     const uint32_t quorum = reports->voters / 2 + 1;
     const uint32_t needed = reports->voters - quorum + (MUTANT("quorum-is-enough") ? 0 : 1);
-    return needed < others ? needed : others;
+    return needed < others && !reports->lacks_change ? needed : others;
 }
 
 /*
@@ -42,7 +42,7 @@ static uint32_t reports_within(const struct log_reports *reports, struct consens
 
 struct safe_end safe_end_find(const struct log_reports *reports)
 {
-    assert(reports->others_count + reports->votes <= reports->voters);
+    assert(reports->lacks_change || reports->others_count + reports->votes <= reports->voters);
     struct safe_end safe = {.end = {.term = reports->term + 1}, .longest_up = {.term = 1}};
     struct consensus_end absent_end = {0};
     uint32_t others = 0;

@@ -21,7 +21,8 @@ struct log_report {
 struct log_reports {
     uint64_t term; /* this node's when it started; no lost entry has a later one */
     uint32_t voters;
-    bool votes; /* this node is one of them */
+    bool votes;        /* this node is one of them */
+    bool lacks_change; /* the log lacks a membership change, so `others` has every peer */
     struct log_report others[MEMBERS_MAX];
     uint32_t others_count;
 };

@@ -27,6 +27,10 @@ void short_log_open(struct node *node);
 /* Once Raft has loaded its log, before it hears a peer. */
 void short_log_begin(struct node *node);
 void short_log_tick(struct node *node);
+/* on_change of consensus; its data is the node. */
+void short_log_on_change(void *data, const struct consensus_end *at);
+/* Do the marker files show an unclean stop, or a torn log? */
+bool short_log_is_expected(const struct node *node);
 /* Fills in the fields that the peers' restrictions need. */
 void short_log_report(const struct node *node, struct link_log *log);
 /* The last term that this process led, or 0. */
@@ -42,16 +46,23 @@ void short_log_proceed(struct node *node);
 void short_log_close(struct node *node);
 
 /* ---- resume.c */
-/* If the reachable voters are a quorum only with the node `faulty`: an absent voter. Otherwise 0.
- */
-uint32_t resume_absent(const struct node *node, uint32_t faulty);
+struct resume_need {
+    bool is_needed;   /* the other voters are a quorum only with the faulty node */
+    uint32_t absent;  /* a voter that may have had the only other copy of an entry, or 0 */
+    bool is_replaced; /* that voter's disk is replaced or suspect */
+};
+
+struct resume_need resume_need(const struct node *node, uint32_t faulty);
 /* May a peer with an unusable log and this stored term keep its vote? Term 0: it cannot. */
 bool resume_is_allowed(struct node *node, struct peer_state *asker, uint64_t term);
 /* The absent voter for whose sake a peer is not allowed to, or 0. */
 uint32_t resume_awaited(const struct node *node);
 void resume_proceed(struct node *node);
-/* Once a peer has allowed it, with the ledger open and Raft not. */
-void resume_run(struct node *node) __attribute__((noreturn));
+/*
+ * Once a peer has allowed it, with the ledger open and Raft not. `peer_term` is that of the peer's
+ * entry at the ledger's index, or 0. `loads`: libraft can load the log.
+ */
+void resume_run(struct node *node, uint64_t peer_term, bool loads) __attribute__((noreturn));
 
 /* ---- discarded.c */
 /* on_discard of consensus; its data is the node. */

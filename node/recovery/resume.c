@@ -18,32 +18,40 @@ static const char *const PART = "doubt";
 /* The node asks each peer in turn, and an absent one takes PEER_CONNECT_MS. */
 enum { ASKS_AGAIN_MS = NODES_MAX * PEER_CONNECT_MS };
 
-uint32_t resume_absent(const struct node *node, uint32_t faulty)
+struct resume_need resume_need(const struct node *node, uint32_t faulty)
 {
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
     const uint32_t quorum = node_voters(node) / 2 + 1;
     uint32_t others = node->votes && node->id != faulty;
-    uint32_t absent = 0;
+    struct resume_need need = {0};
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
         const bool is_up = peer_reachable(peer, now_ns);
         if (is_up && peer->status.role == ROLE_LEADER) {
-            return 0; /* a leader does not resend what the node once acknowledged */
+            return need; /* a leader does not resend what the node once acknowledged */
         }
-        if (!peer->is_guest && peer->id != faulty && !peer->log.stands_aside) {
-            others += is_up;
-            absent = is_up ? absent : peer->id;
+        if (peer->is_guest || peer->id == faulty) {
+            continue;
+        }
+        if (is_up && !peer->log.stands_aside) {
+            others++;
+        } else if (need.absent == 0 || !peer->log.stands_aside) {
+            need.absent = peer->id;
+            need.is_replaced = peer->log.stands_aside;
         }
     }
-    return others + 1 == quorum && node->leader == 0 ? absent : 0;
+    need.is_needed = others + 1 == quorum && node->leader == 0;
+    return need;
 }
 
 bool resume_is_allowed(struct node *node, struct peer_state *asker, uint64_t term)
 {
-    if (term == 0 || asker->is_guest || resume_absent(node, asker->id) == 0) {
+    const struct resume_need need = resume_need(node, asker->id);
+    if (term == 0 || asker->is_guest || !need.is_needed) {
         return false;
     }
-    const bool is_allowed = short_log_led_term(node) >= term || asker->log.may_resume;
+    const bool is_allowed =
+        need.absent == 0 || short_log_led_term(node) >= term || asker->log.may_resume;
     asker->log.resume_until_ms = is_allowed ? 0 : clock_monotonic_ms(node->clock) + ASKS_AGAIN_MS;
     return is_allowed;
 }
@@ -53,7 +61,8 @@ uint32_t resume_awaited(const struct node *node)
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_log *log = &node->peers[i].log;
         if (!log->may_resume && clock_monotonic_ms(node->clock) < log->resume_until_ms) {
-            return resume_absent(node, node->peers[i].id);
+            const struct resume_need need = resume_need(node, node->peers[i].id);
+            return need.is_needed ? need.absent : 0;
         }
     }
     return 0;
@@ -67,15 +76,20 @@ void resume_proceed(struct node *node)
     }
 }
 
-void resume_run(struct node *node)
+void resume_run(struct node *node, uint64_t peer_term, bool loads)
 {
-    const struct position position = ledger_thread_position(node->ledger_thread);
+    const char *path = datadir_raft_path(node->dir);
+    struct position position = ledger_thread_position(node->ledger_thread);
+    /* The ledger has the term of its last command, but its index may be at a later election. */
+    if (peer_term > position.term && peer_term <= log_abandon_term(path, &position)) {
+        position.term = peer_term;
+    }
     node_give_up(node);
-    if (!log_abandon(datadir_raft_path(node->dir), &position) ||
-        datadir_log_index_write(node->dir, 0) != STATUS_OK) {
+    if (!log_mark_torn(path) || datadir_log_index_write(node->dir, 0) != STATUS_OK ||
+        !log_abandon(path, &position, loads)) {
         fail_stop(EXIT_DISK, PART, "cannot set the Raft log aside: %s", strerror(errno));
     }
-    log_warn(PART, "the other nodes have no quorum: resuming with a log that begins at the ledger, "
-                   "and counts as torn. The old segments are in raft/lost-*");
+    log_warn(PART, "the other nodes have no quorum: resuming with a log that counts as torn. Any "
+                   "unusable segments are in raft/lost-*");
     node_restart(node);
 }

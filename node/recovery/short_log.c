@@ -9,6 +9,7 @@
 #include "base/system/log.h"
 #include "consensus/log/segment.h"
 #include "node/datadir/directory.h"
+#include "node/datadir/log_repair.h"
 #include "node/datadir/run_marker.h"
 #include "node/policy/safe_end.h"
 
@@ -26,6 +27,8 @@ struct short_log {
     uint64_t term;             /* no lost entry has a later one; 0 after a clean stop */
     enum last_stop stop;
     bool is_torn;
+    struct consensus_end change; /* a log that ends before it may not know the voters */
+    uint32_t cut_off_ms;         /* for which this node has heard no quorum, up to PEER_SILENT_MS */
     uint32_t awaited;
     bool needs_term;    /* the peers are asked to enter a term above `term` */
     bool may_proceed;   /* the operator has ended the wait */
@@ -44,11 +47,28 @@ void short_log_report(const struct node *node, struct link_log *log)
     log->led = node->short_log->led;
     log->term = consensus_term(node->consensus);
     log->wanted_term = node->short_log->needs_term ? node->short_log->term + 1 : 0;
+    log->is_cut_off = node->short_log->cut_off_ms >= PEER_SILENT_MS;
+}
+
+void short_log_on_change(void *data, const struct consensus_end *at)
+{
+    struct node *node = data;
+    struct consensus_end stored = {0};
+    if ((datadir_change_read(node->dir, &stored) != STATUS_OK ||
+         consensus_end_before(&stored, at)) &&
+        datadir_change_write(node->dir, at) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `change`: check the disk");
+    }
 }
 
 static bool is_marked_torn(const struct node *node)
 {
     return faccessat(datadir_fd(node->dir), TORN_MARKER, F_OK, 0) == 0 || errno != ENOENT;
+}
+
+bool short_log_is_expected(const struct node *node)
+{
+    return run_marker_read(datadir_fd(node->dir)) != LAST_STOP_CLEAN || is_marked_torn(node);
 }
 
 void short_log_begin(struct node *node)
@@ -67,6 +87,9 @@ void short_log_begin(struct node *node)
     }
     state->term = consensus_term(node->consensus);
     state->safe = (struct consensus_end){.term = state->term + 1};
+    if (datadir_change_read(node->dir, &state->change) != STATUS_OK) {
+        state->change = state->safe;
+    }
     consensus_restrict_vote(node->consensus, state->safe);
     log_write(state->is_torn ? LOG_WARN : LOG_INFO, PART,
               "%s: this node votes only for a leader that has every committed entry",
@@ -96,8 +119,7 @@ bool short_log_explains(struct node *node, uint64_t term)
         return false;
     }
     if (state->safe.term != 0 && !state->is_torn) {
-        const int fd = open(datadir_raft_path(node->dir), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (fd < 0 || !segment_torn_mark(fd) || close(fd) != 0) {
+        if (!log_mark_torn(datadir_raft_path(node->dir))) {
             fail_stop(EXIT_DISK, PART, "cannot write %s: %s", TORN_MARKER, strerror(errno));
         }
         state->is_torn = true;
@@ -123,7 +145,8 @@ static struct log_report report_of(const struct peer_state *peer, uint64_t raft_
                                 .end = log->end,
                                 .led = log->led,
                                 .term = log->term,
-                                .is_reachable = peer_reachable(peer, now_ns),
+                                .is_reachable = peer_reachable(peer, now_ns) &&
+                                                (!log->is_cut_off || MUTANT("cut-off-awaited")),
                                 .is_replaced = log->stands_aside,
                                 .is_earlier = log->run != 0 && log->term == 0};
     if (!report.is_earlier) {
@@ -157,6 +180,14 @@ static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
         if (id != node->id) {
             reports.others[reports.others_count++] =
                 peer != NULL ? report_of(peer, raft_id, now_ns) : (struct log_report){.id = id};
+        }
+    }
+    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    if (consensus_end_before(&stored, &node->short_log->change) && !MUTANT("lost-change-ignored")) {
+        reports.lacks_change = true;
+        reports.others_count = node->peers_count;
+        for (uint32_t i = 0; i < node->peers_count; i++) {
+            reports.others[i] = report_of(&node->peers[i], node->peers[i].log.raft_id, now_ns);
         }
     }
     struct safe_end found = safe_end_find(&reports);
@@ -217,6 +248,21 @@ static bool wait_tick(struct node *node, bool is_blocked, uint64_t now_ms)
     return is_blocked && (state->may_proceed || state->waited_ms >= wait_ms(node));
 }
 
+/* A node that hears no quorum cannot lead, so its peers must not count on its log. */
+static void cut_off_tick(struct node *node, uint64_t now_ns)
+{
+    struct short_log *state = node->short_log;
+    uint32_t heard = 1;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        heard += !node->peers[i].is_guest && peer_reachable(&node->peers[i], now_ns);
+    }
+    if (heard == 1 || heard > node_voters(node) / 2) {
+        state->cut_off_ms = 0; /* the time starts when there is a peer to tell */
+    } else if (state->cut_off_ms < PEER_SILENT_MS) {
+        state->cut_off_ms += TICK_MS;
+    }
+}
+
 void short_log_tick(struct node *node)
 {
     struct short_log *state = node->short_log;
@@ -225,10 +271,11 @@ void short_log_tick(struct node *node)
     if (leads || state->led.term == term) {
         state->led = (struct consensus_end){term, consensus_last_index(node->consensus)};
     }
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    cut_off_tick(node, now_ns);
     if (state->safe.term == 0) {
         return;
     }
-    const uint64_t now_ns = clock_monotonic_ns(node->clock);
     const struct safe_end found = reports_judge(node, now_ns);
     assert(found.end.term != 0 && found.end.term <= state->term + 1);
     state->safe = consensus_end_before(&found.end, &state->safe) ? found.end : state->safe;

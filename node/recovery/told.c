@@ -196,6 +196,16 @@ static bool is_undecidable(const struct node *node, const struct peer_state *acc
     return has_leader;
 }
 
+static bool others_have_quorum(const struct node *node, uint64_t now_ns)
+{
+    uint32_t led = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        led += !peer->is_guest && peer_reachable(peer, now_ns) && peer->status.leader != 0;
+    }
+    return led > node_voters(node) / 2;
+}
+
 static void accusation_tell(const struct node *node, const struct peer_state *accuser)
 {
     const struct consensus_end end = own_end(node);
@@ -237,18 +247,26 @@ static void accusers_look(struct node *node)
             second = peer;
         }
     }
-    if (second != NULL) {
+    if (first == NULL) {
+        return;
+    }
+    node->told->is_explained = node->told->loaded.index > first_index(node) &&
+                               short_log_explains(node, first->log.accuses.term);
+    /* A node that can resume keeps its vote for as long as the others may need it. */
+    const bool may_condemn = !node->told->is_explained || others_have_quorum(node, now_ns);
+    if (may_condemn && second != NULL) {
         condemn(node, &second->log.accuses, second->id);
     }
-    if (first != NULL &&
+    if (may_condemn &&
         (is_followed(node, first->id, now_ns) || is_undecidable(node, first, now_ns))) {
         condemn(node, &first->log.accuses, first->id);
     }
-    if (first != NULL && !node->told->accused) {
+    if (second != NULL) {
+        node->told->accused_ticks = 0; /* no third peer can dismiss two reports */
+    }
+    if (!node->told->accused) {
         node->told->accused = true;
         node->told->accused_ticks = node->told->needed_ticks = 0;
-        node->told->is_explained = node->told->loaded.index > first_index(node) &&
-                                   short_log_explains(node, first->log.accuses.term);
         node_pause_peers(node);
         accusation_tell(node, first);
     }
@@ -264,19 +282,22 @@ static void accused_tick(struct node *node)
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
     uint32_t accuser = 0;
     bool others = false;
+    bool hears_accuser = false;
     accusers_look(node);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
         if (peer->log.accuses.term != 0) {
             accuser = peer->id;
+            hears_accuser = hears_accuser || peer_reachable(peer, now_ns);
         } else {
             others = others || (peer_reachable(peer, now_ns) && peer->log.attests);
         }
     }
     node->told->accused_ticks += others ? 1 : 0;
-    const bool is_needed = node->told->is_explained &&
-                           peer_reachable(node_peer(node, accuser), now_ns) &&
-                           resume_absent(node, node->id) != 0;
+    /* Beside a replaced disk, these lost writes are a second fault. */
+    const struct resume_need need = resume_need(node, node->id);
+    const bool is_needed =
+        node->told->is_explained && hears_accuser && need.is_needed && !need.is_replaced;
     node->told->needed_ticks = is_needed ? node->told->needed_ticks + 1 : 0;
     const bool resumes = node->told->needed_ticks * TICK_MS >= RESUME_AFTER_MS;
     if (!resumes && (uint64_t)node->told->accused_ticks * TICK_MS <
@@ -426,6 +447,7 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     log->led = told->led;
     log->end = told->end;
     log->term = told->term;
+    log->is_cut_off = told->is_cut_off;
     log->stands_aside = told->stands_aside;
     log->resume_until_ms = 0;
     if (told->wanted_term != 0 && consensus_raise_term(node->consensus, id, told->wanted_term)) {

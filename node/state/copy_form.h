@@ -33,7 +33,8 @@
  *   asker -> server     u32 magic, u64 raft index of its ledger, u64 stored term if it can
  *                       resume (resume.c), u32 zero
  *   server -> asker     u8 verdict (2: this node leads without the asker, and has reached that
- *                       index; 3: it hears another process of the asker; 9: resume; 5: none)
+ *                       index; 3: it hears another process of the asker; 9: resume; 5: none);
+ *                       after 9 u64 term of its entry at that index, or 0
  *
  * What is copied is one LMDB file (compact), as of one committed transaction.
  */
@@ -63,6 +64,7 @@ enum {
     COPY_ASK_BYTES = 24,
     COPY_CONFIRM_BYTES = 64,
     COPY_BEHIND_BYTES = 1 + 8 + 32, /* the answer of a node that has not reached the state */
+    COPY_RESUME_BYTES = 1 + 8,
     COPY_CHUNK_BYTES_MAX = 64 * 1024,
     COPY_TRAILER_BYTES = 8 + 32,
     COPY_PIPE_BYTES = 1024 * 1024, /* from the thread that reads to the one that sends */

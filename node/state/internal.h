@@ -48,8 +48,9 @@ struct peer_log {
     struct consensus_end before;    /* and in all runs before */
     struct consensus_end committed; /* what it knows to be */
     struct consensus_end led;       /* the last term that it led, and its last index in it */
-    struct consensus_end end;       /* these three are from its last struct link_log */
+    struct consensus_end end;       /* these four are from its last struct link_log */
     uint64_t term;
+    bool is_cut_off;
     bool stands_aside;            /* also set while it waits to rejoin */
     uint64_t resume_until_ms;     /* until then it counts as asking to resume (resume.c) */
     bool may_resume;              /* the operator has allowed that */

@@ -163,6 +163,7 @@ static void log_write(struct buffer *out, const struct link_log *log)
     write_u64(out, log->term);
     write_u64(out, log->wanted_term);
     write_u8(out, log->stands_aside ? 1 : 0);
+    write_u8(out, log->is_cut_off ? 1 : 0);
 }
 
 static void log_read(struct reader *reader, struct link_log *log)
@@ -182,6 +183,7 @@ static void log_read(struct reader *reader, struct link_log *log)
         log->term = read_u64(reader);
         log->wanted_term = read_u64(reader);
         log->stands_aside = read_u8(reader) == 1;
+        log->is_cut_off = read_u8(reader) == 1;
     }
     if (log->run == 0) {
         reader->failed = true;
@@ -328,6 +330,7 @@ static void body_write(struct buffer *out, const struct link_item *item)
         write_u64(out, item->applied.disputed_term);
         break;
     case LINK_PROCEED:
+        write_u64(out, item->ticket);
         break;
     case LINK_UNKNOWN:
         assert(false); /* nobody makes one */
@@ -392,6 +395,8 @@ static void body_read(struct reader *reader, struct link_item *item)
         item->applied.disputed_term = read_u64(reader);
         break;
     case LINK_PROCEED:
+        item->ticket = read_u64(reader);
+        break;
     case LINK_UNKNOWN:
         break;
     }

@@ -27,7 +27,7 @@ enum link_item_kind {
     LINK_FINDING_TELL = 8,
     LINK_MEMBERS = 9,  /* to the leader: somebody wants other members, or another leader */
     LINK_APPLIED = 10, /* after each entry, from a node with confirm_results */
-    LINK_PROCEED = 11  /* the operator has ended the wait for absent nodes */
+    LINK_PROCEED = 11  /* the operator has ended a wait; the ticket says which kind */
 };
 
 /* How far a node has applied the log (node/request/confirm.h). */
@@ -55,6 +55,7 @@ struct link_log {
     uint64_t term;        /* the sender's, as its disk has it */
     uint64_t wanted_term; /* a receiver without a leader is to enter this term; 0: none */
     bool stands_aside;    /* the sender is no voter, or suspects its own disk */
+    bool is_cut_off;      /* the sender hears no quorum */
 };
 
 /* Disk and map of a node. */

@@ -3,7 +3,9 @@
 
 static size_t answer_bytes(uint8_t verdict)
 {
-    return verdict == COPY_NOT_REACHED || verdict == COPY_AHEAD ? COPY_BEHIND_BYTES : 1;
+    return verdict == COPY_NOT_REACHED || verdict == COPY_AHEAD ? COPY_BEHIND_BYTES
+           : verdict == COPY_RESUME                             ? COPY_RESUME_BYTES
+                                                                : 1;
 }
 
 static void on_data(struct stream *stream, void *data, const uint8_t *bytes, size_t size)

@@ -115,7 +115,9 @@ static void copy_asked(struct copy_job *copy)
         struct peer_state *asker = node_peer(node, copy->peer);
         const bool resumes = verdict == COPY_DENIED && asker != NULL &&
                              resume_is_allowed(node, asker, get_u64(copy->ask.data + 12));
-        copy_refuse(copy, resumes ? COPY_RESUME : verdict);
+        uint8_t answer[COPY_RESUME_BYTES] = {(uint8_t)(resumes ? COPY_RESUME : verdict)};
+        put_u64(answer + 1, consensus_term_at(node->consensus, copy->wanted_index));
+        copy_answer(copy, answer, resumes ? sizeof(answer) : 1);
         return;
     }
     if (magic == COPY_MAGIC_CONFIRM || magic == COPY_MAGIC_OBJECT) {

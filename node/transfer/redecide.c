@@ -62,8 +62,12 @@ bool transfer_from_journal(struct download *download)
         return false;
     }
     struct ledger *own = copy_open(node, datadir_ledger_path(node->dir));
-    const bool is_stored = own != NULL && ledger_written(own).seq >= agreed.base.seq &&
-                           journal_store(download, own, agreed.base);
+    /* A log repair may have removed the entries after the older position. */
+    const bool is_stored =
+        own != NULL &&
+        ((agreed.newest.index > agreed.base.index && ledger_written(own).seq >= agreed.newest.seq &&
+          journal_store(download, own, agreed.newest)) ||
+         (ledger_written(own).seq >= agreed.base.seq && journal_store(download, own, agreed.base)));
     ledger_close(own);
     return is_stored && download_accept(download);
 }

@@ -164,12 +164,12 @@ async def a_torn_log_does_not_wait_for_a_node_that_must_rejoin(run):
     await pays_beside_a_lost_log(run, empty)
 
 
-async def log_damaged_beside_an_absent_node(run, damage):
-    """Node 1 leads, node 3 is gone, and node 2 has crashed with a fault in its last payment."""
-    ledger = await Ledger.start(run, raft=NO_END)
+async def log_damaged_beside_an_absent_node(run, damage, nodes=3):
+    """Node 1 leads a bare quorum, and node 2 has crashed with a fault in its last payment."""
+    ledger = await Ledger.start(run, nodes=nodes, raft=NO_END)
     cluster = ledger.cluster
     await cluster.lead(1)
-    await ledger.stop(3, 2)
+    await ledger.stop(*range(3, 3 + nodes // 2), 2)
     file = pathlib.Path(ledger_path(cluster, 2))
     before = file.read_bytes()
     cluster.start(2)
@@ -199,9 +199,9 @@ async def resumes(ledger):
 
 
 @case(180, slow=True)
-async def a_leader_that_kept_running_refills_a_faulty_log_without_the_third_node(run):
-    for damage in ("dropped", "applied", "corrupt"):
-        ledger = await log_damaged_beside_an_absent_node(run, damage)
+async def a_leader_that_kept_running_refills_a_faulty_log_in_a_bare_quorum(run):
+    for damage, nodes in (("dropped", 3), ("applied", 3), ("dropped", 5), ("corrupt", 5)):
+        ledger = await log_damaged_beside_an_absent_node(run, damage, nodes)
         ledger.cluster.start(2)
         await resumes(ledger)
         await ledger.stop()

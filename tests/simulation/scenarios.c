@@ -8,81 +8,14 @@
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
-#include "tests/simulation/tails.h"
+#include "tests/simulation/short_logs.h"
+#include "tests/simulation/steps.h"
 #include "tests/simulation/times.h"
 #include "tests/simulation/wire.h"
 
 #include <string.h>
 
-enum { ROUNDS = 12, WAIT_S = 20, ALL = 0xff };
-
-static void pass(uint64_t duration_ns)
-{
-    uint64_t end_ns = world.now_ns + duration_ns;
-    while (world.now_ns < end_ns && world_step()) {
-    }
-}
-
-/* Only the links inside the group are open. */
-static void only_among(uint32_t group)
-{
-    for (uint32_t i = 0; i < processes_count; i++) {
-        for (uint32_t j = 0; j < processes_count; j++) {
-            wire_cut(i, j, (group >> i & 1) == 0 || (group >> j & 1) == 0);
-        }
-    }
-}
-
-static uint32_t bit(const struct process *process)
-{
-    return 1U << process->place;
-}
-
-/* A leader inside the group whose epoch runs. */
-static struct process *leader_of(uint32_t group)
-{
-    uint64_t end_ns = world.now_ns + WAIT_S * SECONDS;
-    while (world.now_ns < end_ns && world_step()) {
-        for (uint32_t i = 0; i < processes_count; i++) {
-            struct process *process = &processes[i];
-            if ((group >> i & 1) != 0 && process_serves(process) &&
-                raft_state(process->consensus->raft) == RAFT_LEADER) {
-                return process;
-            }
-        }
-    }
-    world_fail("scenario: nobody leads in group %x", group);
-}
-
-static void kill_one(struct process *process)
-{
-    process_end(process, DEATH_POWER);
-}
-
-static void revive(struct process *process)
-{
-    process->held = false;
-    process_start_after(process, 0);
-}
-
-static struct process *begin(void)
-{
-    const struct clients_options options = {.pause_us = 300000, .open_max = 4};
-    clients_begin(&options);
-    pass(3 * SECONDS);
-    return leader_of(ALL);
-}
-
-/* The first living process outside of the group. */
-static struct process *other_than(uint32_t group)
-{
-    for (uint32_t i = 0; i < processes_count; i++) {
-        if ((group >> i & 1) == 0) {
-            return &processes[i];
-        }
-    }
-    world_fail("scenario: no process is left");
-}
+enum { ROUNDS = 12 };
 
 /*
  * Raft paper, figure 8: an entry of an old term reaches a majority only under a later leader, which
@@ -232,14 +165,6 @@ static void gone_and_fetching(struct dice *dice)
     }
     revive(gone);
     pass(SECONDS);
-}
-
-static void pay_for(struct process *process, uint64_t seconds)
-{
-    for (uint64_t i = 0; i < 5 * seconds; i++) {
-        (void)clients_pay(process);
-        pass(200 * MILLISECONDS);
-    }
 }
 
 /*
@@ -418,64 +343,6 @@ static void new_disk(struct dice *dice)
     }
 }
 
-static void set_group(uint32_t group, bool up)
-{
-    for (uint32_t i = 0; i < processes_count; i++) {
-        if ((group >> i & 1) != 0 && up) {
-            revive(&processes[i]);
-        } else if ((group >> i & 1) != 0) {
-            process_end(&processes[i], DEATH_KILL);
-        }
-    }
-}
-
-/*
- * A bare quorum commits payments and crashes, and one of its nodes loses them to a torn tail. That
- * node and those that were away must elect nobody, however often it restarts. Then all logs are
- * torn.
- */
-static void torn_tail(struct dice *dice)
-{
-    for (uint32_t i = 0; i < processes_count; i++) {
-        processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
-    }
-    struct process *leader = begin();
-    struct process *torn = other_than(bit(leader));
-    uint32_t away = 0;
-    for (uint32_t i = 0; i < processes_count / 2; i++) {
-        away |= bit(other_than(away | bit(leader) | bit(torn)));
-    }
-    set_group(away, false);
-    pay_for(leader, 1);
-    const uint64_t before = oracle_seq();
-    while (oracle_seq() == before) {
-        (void)clients_pay(leader);
-        pass(5 * MILLISECONDS);
-    }
-    const uint64_t written = ledger_written(torn->node->ledger).index;
-    set_group(ALL, false);
-    disk_cut(&torn->disk, written);
-    tails_tear(torn);
-    for (uint32_t round = 0; round < 3; round++) {
-        set_group(away | bit(torn), true);
-        pass(dice_between(dice, 3, 6) * SECONDS);
-        if (process_leader() != NULL) {
-            world_fail("scenario: node %u helped to elect a leader after a torn tail", torn->id);
-        }
-        process_end(torn, DEATH_POWER);
-    }
-    set_group(ALL, true);
-    pay_for(leader_of(ALL), 2);
-    for (uint32_t i = 0; i < processes_count; i++) {
-        (void)clients_pay(&processes[i]);
-        pass(dice_below(dice, 2000) * MICROSECONDS);
-        kill_one(&processes[i]);
-        tails_tear(&processes[i]);
-    }
-    set_group(ALL, true);
-    pay_for(leader_of(ALL), 2);
-}
-
 static void approve_for(struct dice *dice, uint64_t duration_ms)
 {
     for (const uint64_t end_ns = world.now_ns + duration_ms * MILLISECONDS;
@@ -521,7 +388,9 @@ static const struct scenario {
                  {"old-copy", 3, old_copy},
                  {"old-machine", 3, old_machine},
                  {"old-and-away", 3, old_and_away},
-                 {"torn-tail", 3, torn_tail},
+                 {"torn-tail", 3, short_logs_torn_tail},
+                 {"lost-promotion", 3, short_logs_lost_promotion},
+                 {"cut-off-holder", 5, short_logs_cut_off_holder},
                  {"round-trips", 3, failovers_round_trips},
                  {"deep-pipeline", 3, failovers_deep_pipeline},
                  {"dead-leader", 3, failovers_dead_leader},

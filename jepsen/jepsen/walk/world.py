@@ -243,7 +243,7 @@ class World:
                 raise Failure("sound-node-outvoted", f"{node}: {line}")
         elif "the transferred ledger is intact" in line:
             self.counts["state transfer"] += 1
-        elif "rejoins as a new member" in line or "has lost writes that" in line:
+        elif "rejoins as a new member" in line:
             for fault in own:
                 fault.lost_vote |= not fault.in_ledger
         elif found := re.search(r"going on without node (\d+)", line):

@@ -175,6 +175,29 @@ static void a_ledger_from_a_peer_covers_no_entry(void **state)
     assert_int_equal(repair(&bad, &opened, false).last, 0);
 }
 
+static void an_abandoned_log_keeps_the_entries_before_the_damage(void **state)
+{
+    (void)state;
+    for (uint64_t damaged = APPLIED - 1; damaged <= LAST; damaged++) {
+        char *dir = test_dir_make();
+        const int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        struct snapshot_meta members = {0};
+        snapshot_meta_update(&members, 1, TEXT("members."));
+        file_put(dir_fd, MEMBERS_FILE, members.bytes, members.size);
+        struct image bad = image_make(1, LAST);
+        bad.bytes[bad.ends[damaged] - 1] ^= 1;
+        file_put(dir_fd, "0000000000000001-0000000000000017", bad.bytes, bad.size);
+        assert_true(log_abandon(dir, &POSITION, false));
+        struct segment_list list;
+        check_ok(segment_list_open(&list, dir_fd));
+        assert_int_equal(log_check(dir_fd, &list), damaged > APPLIED ? damaged - 1 : APPLIED);
+        assert_int_equal(faccessat(dir_fd, "lost-0000000000000001-0000000000000017", F_OK, 0), 0);
+        segment_list_close(&list);
+        (void)close(dir_fd);
+        test_dir_remove(dir);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +205,7 @@ int main(void)
         cmocka_unit_test(a_torn_tail_behind_a_lost_sector_is_marked),
         cmocka_unit_test(an_applied_tail_that_cannot_be_read_counts_as_torn),
         cmocka_unit_test(a_ledger_from_a_peer_covers_no_entry),
+        cmocka_unit_test(an_abandoned_log_keeps_the_entries_before_the_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

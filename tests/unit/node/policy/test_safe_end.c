@@ -101,6 +101,18 @@ static void a_leader_that_kept_running_is_enough(void **state)
     end_is(&reports, 11);
 }
 
+static void a_lost_membership_change_needs_every_report(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(3, (uint64_t[]){10, 0});
+    reports.voters = 2;
+    reports.lacks_change = true;
+    end_is(&reports, UNKNOWN);
+    assert_int_equal(safe_end_find(&reports).absent, 3);
+    reports.others[1].is_replaced = true; /* it was not promoted */
+    end_is(&reports, 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -111,6 +123,7 @@ int main(void)
         cmocka_unit_test(a_replaced_disk_is_not_awaited_and_does_not_count),
         cmocka_unit_test(a_voter_that_left_binds_only_if_its_report_is_needed),
         cmocka_unit_test(a_leader_that_kept_running_is_enough),
+        cmocka_unit_test(a_lost_membership_change_needs_every_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

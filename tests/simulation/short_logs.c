@@ -1,0 +1,136 @@
+#include "tests/simulation/short_logs.h"
+
+#include "tests/simulation/joins.h"
+#include "tests/simulation/oracle.h"
+#include "tests/simulation/steps.h"
+#include "tests/simulation/tails.h"
+
+static void set_group(uint32_t group, bool up)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        if ((group >> i & 1) != 0 && up) {
+            revive(&processes[i]);
+        } else if ((group >> i & 1) != 0) {
+            process_end(&processes[i], DEATH_KILL);
+        }
+    }
+}
+
+/*
+ * A bare quorum commits payments and crashes, and one of its nodes loses them to a torn tail. That
+ * node and those that were away must elect nobody, however often it restarts. Then all logs are
+ * torn.
+ */
+void short_logs_torn_tail(struct dice *dice)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
+    }
+    struct process *leader = begin();
+    struct process *torn = other_than(bit(leader));
+    uint32_t away = 0;
+    for (uint32_t i = 0; i < processes_count / 2; i++) {
+        away |= bit(other_than(away | bit(leader) | bit(torn)));
+    }
+    set_group(away, false);
+    pay_for(leader, 1);
+    const uint64_t before = oracle_seq();
+    while (oracle_seq() == before) {
+        (void)clients_pay(leader);
+        pass(5 * MILLISECONDS);
+    }
+    const uint64_t written = ledger_written(torn->node->ledger).index;
+    set_group(ALL, false);
+    disk_cut(&torn->disk, written);
+    tails_tear(torn);
+    for (uint32_t round = 0; round < 3; round++) {
+        set_group(away | bit(torn), true);
+        pass(dice_between(dice, 3, 6) * SECONDS);
+        if (process_leader() != NULL) {
+            world_fail("scenario: node %u helped to elect a leader after a torn tail", torn->id);
+        }
+        process_end(torn, DEATH_POWER);
+    }
+    set_group(ALL, true);
+    pay_for(leader_of(ALL), 2);
+    for (uint32_t i = 0; i < processes_count; i++) {
+        (void)clients_pay(&processes[i]);
+        pass(dice_below(dice, 2000) * MICROSECONDS);
+        kill_one(&processes[i]);
+        tails_tear(&processes[i]);
+    }
+    set_group(ALL, true);
+    pay_for(leader_of(ALL), 2);
+}
+
+/* Runs until the leader's log has the node's promotion, and returns its index. */
+static uint64_t promotion_await(const struct process *leader, const struct process *fresh)
+{
+    const uint64_t end_ns = world.now_ns + WAIT_S * SECONDS;
+    while (world.now_ns < end_ns && world_step()) {
+        struct consensus_members members;
+        consensus_members(leader->consensus, &members);
+        for (uint32_t i = 0; i < members.count; i++) {
+            if (members.list[i].raft_id == fresh->raft_id && members.list[i].role == MEMBER_VOTER) {
+                return consensus_last_index(leader->consensus);
+            }
+        }
+    }
+    world_fail("scenario: node %u is not promoted", fresh->id);
+}
+
+/*
+ * A leader commits a payment with a voter that it has just promoted, and its disk loses both
+ * entries. The two earlier voters must elect nobody, although they look like the whole cluster.
+ */
+void short_logs_lost_promotion(struct dice *dice)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
+    }
+    struct process *leader = begin();
+    struct process *fresh = other_than(bit(leader));
+    joins_replace(fresh);
+    const uint64_t promotion = promotion_await(leader, fresh);
+    set_group(ALL & ~(bit(leader) | bit(fresh)), false);
+    const uint64_t before = oracle_seq();
+    while (oracle_seq() == before) {
+        (void)clients_pay(leader);
+        pass(5 * MILLISECONDS);
+    }
+    const uint64_t written = ledger_written(leader->node->ledger).index;
+    kill_one(leader);
+    kill_one(fresh);
+    disk_cut(&leader->disk, written >= promotion ? written : promotion - 1);
+    leader->config.peer_wait_seconds = 0;
+    set_group(ALL & ~bit(fresh), true);
+    pass(dice_between(dice, 3, 6) * SECONDS);
+    if (process_leader() != NULL) {
+        world_fail("scenario: node %u helped to elect a leader after a lost promotion", leader->id);
+    }
+    set_group(ALL, true);
+    pay_for(leader_of(ALL), 2);
+}
+
+/* The longest log is on a node that reaches only one peer. The three others must not wait for it.
+ */
+void short_logs_cut_off_holder(struct dice *dice)
+{
+    struct process *holder = begin();
+    struct process *killed = other_than(bit(holder));
+    struct process *away = other_than(bit(holder) | bit(killed));
+    const uint32_t rest = ALL & ~(bit(holder) | bit(away));
+    only_among(0);
+    (void)clients_pay(holder);
+    set_group(bit(killed) | bit(away), false);
+    pass(dice_between(dice, 3, 6) * SECONDS);
+    only_among(bit(holder) | bit(killed));
+    revive(killed);
+    pass(2 * SECONDS);
+    only_among(rest);
+    wire_cut(holder->place, killed->place, false);
+    wire_cut(killed->place, holder->place, false);
+    pay_for(leader_of(rest), 2);
+    wire_heal();
+    revive(away);
+}
