@@ -7,7 +7,6 @@ import subprocess
 
 from book import check_cluster, posted
 from cluster import wait_until
-from exit_statuses import AGAIN_STATUS
 from harness import Skip, case
 from kill_procedures import PAD, episode, folder, lagging, pay, plain, stop
 from kill_sweep import DOWN, PEER, VICTIM
@@ -94,7 +93,8 @@ async def a_ledger_that_fails_the_audit_is_preserved(run):
     cluster.start(DOWN, VICTIM)
     kept = pathlib.Path((await logged(cluster, r"it is preserved in (\S+)")).group(1))
     assert (kept / "data.mdb").stat().st_ino == inode
-    cluster.declare_damage(VICTIM, "a state transfer has not finished", AGAIN_STATUS)
+    await logged(cluster, "cannot rejoin the cluster yet")
+    cluster.declare_damage(VICTIM, "does not continue the log")
 
 
 async def upgraded_and_behind(run):

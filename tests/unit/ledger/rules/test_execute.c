@@ -523,6 +523,7 @@ static void an_account_with_a_later_entry_stops_the_node(void **state)
         static struct plan plan;
         struct decision decision = {.seq = rig.seq - 1};
         rig.view->error = STATUS_OK;
+        memset(&plan, 0, sizeof(plan));
         (void)payment_create_decide(rig.view, &command, &decision, &plan);
         assert_int_equal(rig.view->error, STATUS_CORRUPT);
     }

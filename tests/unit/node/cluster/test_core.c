@@ -225,6 +225,8 @@ static void writes_stop_when_the_log_is_full_of_unagreed_results(void **state)
     check_pays(stage, "EUR");
     const struct position own = ledger_thread_position(node->ledger_thread);
     const struct position other = {.seq = own.seq};
+    node->voters = 3; /* the Raft instance has only this one */
+    node->peers[0].is_guest = node->peers[1].is_guest = false;
     core_on_snapshot(node, own.index);
     digest_report(stage, 2, &other);
     assert_true(admission_has_room(&node->admission, 1));

@@ -124,7 +124,8 @@ static void a_ledger_that_alone_has_it_is_damaged(void **state)
         {{.verdicts = {SCRUB_FINE, SCRUB_SAME}, .rounds = 1}, CHILD_RETURNED},
         {{.verdicts = {SCRUB_UNCLEAR, SCRUB_UNCLEAR}, .rounds = 15}, CHILD_RETURNED},
         {{.verdicts = {SCRUB_UNCLEAR, SCRUB_UNCLEAR}, .rounds = 25}, RESTARTED},
-        {{.verdicts = {SCRUB_UNCLEAR}, .only_one = true, .rounds = 100}, CHILD_RETURNED},
+        {{.verdicts = {SCRUB_UNCLEAR}, .only_one = true, .rounds = 15}, CHILD_RETURNED},
+        {{.verdicts = {SCRUB_UNCLEAR}, .only_one = true, .rounds = 25}, RESTARTED},
     };
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         char output[32 * 1024];

@@ -205,7 +205,7 @@ static void test_counters_of_a_later_version_are_passed_over(void **state)
 static void test_items_of_unknown_kinds_are_passed_over(void **state)
 {
     (void)state;
-    static const uint16_t kinds[] = {0, LINK_APPLIED + 1, UINT16_MAX};
+    static const uint16_t kinds[] = {0, LINK_PROCEED + 1, UINT16_MAX};
     struct buffer out = {0};
     buffer_init(&out, 1024);
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {

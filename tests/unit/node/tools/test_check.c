@@ -40,6 +40,9 @@ static void a_whole_ledger_tells_its_position(void **state)
     struct position position = {0};
     char error[512] = "";
     make_currency_durable(rig);
+    assert_int_equal(check(rig, &position, error), EXIT_DATA); /* the rig writes no log */
+    assert_non_null(strstr(error, "its log cannot be used"));
+    check_ok(datadir_copy_index_write(rig->node.dir, 4));
     assert_int_equal(check(rig, &position, error), EXIT_DONE);
     assert_true(position.index == 4 && position.seq == 1 && position.currencies_count == 1);
 }

@@ -288,8 +288,8 @@ static void rounds_end_when_they_are_short_or_stop_shrinking(void **state)
     transfer(sender, positions[1]);
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         download_discard(&download);
-        reopen_with(
-            (struct download_options){.offered = true, .previous_records = cases[i].previous});
+        reopen_with((struct download_options){
+            .wanted.index = 1, .offered = true, .previous_records = cases[i].previous});
         assert_int_equal(fetch(2, sender, positions[1 + cases[i].records]), DOWNLOAD_COMPLETE);
         assert_int_equal(download_long_round(&download), cases[i].next);
     }
