@@ -134,7 +134,7 @@ def licenses_in(path):
         return [archive.extractfile(one).read() for one in archive if one.name.endswith("/LICENSE")]
 
 
-@case(300, slow=True)
+@case(300, long_only=True)
 async def the_source_and_the_libraries_carry_the_license_text(_run):
     text = Path("/usr/share/common-licenses/Apache-2.0").read_bytes()
     version = json.loads(output("git", "-C", TREE, "show", "HEAD:package.json"))["version"]
