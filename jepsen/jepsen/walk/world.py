@@ -159,7 +159,9 @@ class World:
             node.clock.shift(amount or 0)
         elif changed.kind == "slow":
             for link in changed.links:
-                self.network.quality(*link, delay_ms=amount or 0)
+                self.network.quality(*link, delay_ms=max(
+                    (one.amount for one in self.disturbances
+                     if one.kind == "slow" and link in one.links), default=0))
         elif changed.kind in ("cut", "off"):
             off = {one.node.number for one in self.disturbances if one.kind == "off"}
             self.network.set_cuts(
