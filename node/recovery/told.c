@@ -26,6 +26,8 @@ static const char *const PART = "doubt";
 
 /* To what an old connection still had to say, and back, are two. */
 enum { RUNS_RETURNS = 4 };
+/* A leader without a quorum has stepped down after so many election timeouts. */
+enum { STEP_DOWN_TIMEOUTS = 3 };
 
 struct told {
     struct consensus_end loaded; /* the end of the log when this process started */
@@ -35,6 +37,7 @@ struct told {
     uint32_t accused_ticks;
     bool is_explained;     /* by an unclean stop: the term and the vote are taken to be intact */
     uint32_t needed_ticks; /* for which the others have had no quorum without this node */
+    uint32_t led_ticks;    /* for which one of them has led */
 };
 
 void told_open(struct node *node)
@@ -196,14 +199,11 @@ static bool is_undecidable(const struct node *node, const struct peer_state *acc
     return has_leader;
 }
 
-static bool others_have_quorum(const struct node *node, uint64_t now_ns)
+/* A short log may not know the voters, so they are not counted. */
+static bool others_have_quorum(const struct node *node)
 {
-    uint32_t led = 0;
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        const struct peer_state *peer = &node->peers[i];
-        led += !peer->is_guest && peer_reachable(peer, now_ns) && peer->status.leader != 0;
-    }
-    return led > node_voters(node) / 2;
+    return (uint64_t)node->told->led_ticks * TICK_MS >=
+           (uint64_t)STEP_DOWN_TIMEOUTS * node->config->election_timeout_ms;
 }
 
 static void accusation_tell(const struct node *node, const struct peer_state *accuser)
@@ -253,7 +253,7 @@ static void accusers_look(struct node *node)
     node->told->is_explained = node->told->loaded.index > first_index(node) &&
                                short_log_explains(node, first->log.accuses.term);
     /* A node that can resume keeps its vote for as long as the others may need it. */
-    const bool may_condemn = !node->told->is_explained || others_have_quorum(node, now_ns);
+    const bool may_condemn = !node->told->is_explained || others_have_quorum(node);
     if (may_condemn && second != NULL) {
         condemn(node, &second->log.accuses, second->id);
     }
@@ -283,9 +283,11 @@ static void accused_tick(struct node *node)
     uint32_t accuser = 0;
     bool others = false;
     bool hears_accuser = false;
+    bool is_led = false;
     accusers_look(node);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
+        is_led = is_led || (peer_reachable(peer, now_ns) && peer->status.role == ROLE_LEADER);
         if (peer->log.accuses.term != 0) {
             accuser = peer->id;
             hears_accuser = hears_accuser || peer_reachable(peer, now_ns);
@@ -294,6 +296,7 @@ static void accused_tick(struct node *node)
         }
     }
     node->told->accused_ticks += others ? 1 : 0;
+    node->told->led_ticks = is_led ? node->told->led_ticks + 1 : 0;
     /* Beside a replaced disk, these lost writes are a second fault. */
     const struct resume_need need = resume_need(node, node->id);
     const bool is_needed =
@@ -308,6 +311,7 @@ static void accused_tick(struct node *node)
         node->peers[i].log.accuses = (struct consensus_end){0};
     }
     node->told->accused = false;
+    node->told->led_ticks = 0;
     node_pause_peers(node);
     if (resumes) {
         log_warn(PART, "the other nodes have no quorum: resuming with a log that counts as torn");

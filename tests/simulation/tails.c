@@ -69,10 +69,22 @@ bool tails_are_lost(void)
     return faulty != NULL;
 }
 
+/* The model has one faulty node at a time. A replaced node is faulty until it votes. */
+static bool other_disk_is_lost(const struct process *process)
+{
+    bool is_lost = false;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        is_lost = is_lost || (&processes[i] != process && processes[i].joining &&
+                              !joins_removed(&processes[i]));
+    }
+    return is_lost;
+}
+
 void tails_drop(struct process *process, struct dice *dice)
 {
     struct disk *disk = &process->disk;
-    if (!begun || (tails_are_lost() && faulty != process) || !dice_chance(dice, 60)) {
+    if (!begun || (tails_are_lost() && faulty != process) || !dice_chance(dice, 60) ||
+        other_disk_is_lost(process)) {
         return;
     }
     const uint64_t kept = disk->snapshot.index > 1 ? disk->snapshot.index : 1;
