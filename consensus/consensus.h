@@ -311,6 +311,19 @@ bool consensus_is_member(const struct consensus_members *members, uint64_t raft_
 /* A node is reached there: it has said so itself. */
 void consensus_move(struct consensus *consensus, const struct consensus_peer *peer);
 
+/* The result of the last trial connection to a peer whose link is up: STATUS_OK, STATUS_TLS if one
+ * side rejects the other's certificate, or STATUS_NETWORK. */
+enum status consensus_reconnects(const struct consensus *consensus, uint32_t peer);
+
+/* Fingerprints of the loaded CAs and revoked keys, for comparison between nodes. */
+struct consensus_trust {
+    uint64_t cas, revoked;
+};
+struct consensus_trust consensus_trust(const struct consensus *consensus);
+
+/* Sets the longest round trip to a peer. Elections and connections then allow for it. */
+void consensus_set_trip(struct consensus *consensus, uint32_t trip_ms);
+
 enum member_change {
     MEMBER_ADD,    /* as a spare */
     MEMBER_FOLLOW, /* a spare is to get the log */

@@ -16,7 +16,36 @@
 
 struct gateway;
 
-enum { PROBLEMS_MAX = 119, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 320 };
+enum { PROBLEMS_MAX = 168, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 320 };
+
+/* Why a node cannot rely on its link to a peer. The values are sent between nodes. */
+enum link_fault { LINK_SOUND, LINK_DOWN, LINK_NO_RECONNECT, LINK_NO_TRUST };
+
+/* What must be equal on all nodes. The order is sent between nodes, so add only at the end. */
+enum shared_setting {
+    SHARED_CONFIRM_RESULTS,
+    SHARED_HEARTBEAT,
+    SHARED_ELECTION_TIMEOUT,
+    SHARED_PEER_WAIT,
+    SHARED_PREFERRED_LEADER,
+    SHARED_TLS_CLIENTS,
+    SHARED_NODES,
+    SHARED_CAS,
+    SHARED_REVOKED,
+    SHARED_COUNT
+};
+
+/* What a node reports about its links and settings. Releases up to 0.3.0 send none of it. */
+struct node_report {
+    uint64_t ledger_ms; /* ledger time of the last entry that it applied */
+    uint32_t faults_count;
+    struct {
+        uint32_t peer;
+        enum link_fault fault;
+    } faults[NODES_MAX];
+    uint32_t settings_count; /* the later ones are not known */
+    uint64_t settings[SHARED_COUNT];
+};
 
 /* One node as cluster.status shows it. */
 struct cluster_node {
@@ -44,6 +73,7 @@ struct cluster_node {
     uint32_t
         counters_count; /* the first so many of base/system/metrics.h; the others are not known */
     uint64_t counters[METRIC_COUNT];
+    struct node_report report;
 };
 
 /* One of node/policy/problems.c. */
@@ -86,6 +116,7 @@ struct cluster_status {
     uint32_t nodes_count;
     struct cluster_node nodes[NODES_MAX];
     int64_t wall_ns;             /* when this was made */
+    uint32_t trip_ms;            /* the longest round trip to a peer */
     bool payments_accepted;      /* as far as this node knows */
     bool closed;                 /* to all without a key */
     uint32_t members;            /* nodes that vote */

@@ -4,7 +4,9 @@
  */
 #include "node/backup_service.h"
 
+#include "base/system/log.h"
 #include "gateway/methods/method.h"
+#include "node/datadir/backup_record.h"
 #include "node/datadir/barrier_lock.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
@@ -16,6 +18,7 @@ struct backup_service {
     struct barriers_passed passed;
     bool awaits_agreement; /* `passed` is not published yet */
     uint64_t look_at_ns;   /* 0: nothing is published yet */
+    uint64_t record_at_ns; /* the next read of the record of backups */
 };
 
 void backup_service_open(struct node *node)
@@ -56,9 +59,42 @@ static void barrier_end(struct backup_service *service)
     service->in_flight = false;
 }
 
+/* The metrics carry the record to the other nodes, and to status. */
+static void record_publish(struct node *node)
+{
+    struct backup_record record;
+    backup_record_read(datadir_fd(node->dir), &record);
+    const uint64_t now_s = (uint64_t)clock_wall_ns(node->clock) / 1000000000;
+    const struct backup_place *newest = NULL;
+    const char *vanished = NULL;
+    uint64_t vanished_count = 0;
+    for (uint32_t i = 0; i < record.count; i++) {
+        const struct backup_place *place = &record.places[i];
+        if (now_s < place->lost_until_s && vanished_count++ == 0) {
+            vanished = place->path;
+        }
+        /* A backup that has left its volume must not silence the alert. */
+        if (place->lost_until_s != UINT64_MAX &&
+            (newest == NULL || place->complete_s > newest->complete_s)) {
+            newest = place;
+        }
+    }
+    if (vanished != NULL && vanished_count > metric_get(&node->metrics, METRIC_BACKUPS_VANISHED)) {
+        log_warn("backup", "a backup has vanished from %s: check that its volume is mounted",
+                 vanished);
+    }
+    metric_set(&node->metrics, METRIC_BACKUPS_VANISHED, vanished_count);
+    metric_set(&node->metrics, METRIC_BACKUP_SEQ, newest != NULL ? newest->complete_seq : 0);
+    metric_set(&node->metrics, METRIC_BACKUP_TIME, newest != NULL ? newest->complete_s : 0);
+}
+
 void backup_service_tick(struct node *node, uint64_t now_ns)
 {
     struct backup_service *service = node->backup_service;
+    if (now_ns >= service->record_at_ns) {
+        service->record_at_ns = now_ns + BACKUP_RECORD_MS * UINT64_C(1000000);
+        record_publish(node);
+    }
     if (service->look_at_ns == 0) {
         barrier_lock_publish(datadir_fd(node->dir), &service->passed);
     }

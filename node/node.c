@@ -151,7 +151,7 @@ static void stop_tick(struct node *node, uint64_t now_ns)
         return;
     }
     if (node->stop == STOP_TRANSFER &&
-        (node->config->dev != NULL || waited_ms >= SHUTDOWN_TRANSFER_MS ||
+        (node->config->dev != NULL || waited_ms >= SHUTDOWN_TRANSFER_MS + 3 * node_trip_ms(node) ||
          handover_before_stop(node, now_ns))) {
         stop_enter(node, STOP_CLOSE);
     }

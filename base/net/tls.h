@@ -39,6 +39,8 @@ void tls_context_close(struct tls_context *context);
 uint32_t tls_context_node(const struct tls_context *context);
 /* SHA-256 of the public key in the own certificate, which it must have. */
 struct digest tls_context_key(const struct tls_context *context);
+/* A number that is equal for contexts that trust the same CA keys, in any order. */
+uint64_t tls_context_trust(const struct tls_context *context);
 /* Does the own certificate, which it must have, name this DNS name or IP address? */
 bool tls_context_names(const struct tls_context *context, const char *host);
 /* Why who trusts the same CA would refuse the own certificate; NULL: he would not. */

@@ -253,6 +253,18 @@ struct digest tls_context_key(const struct tls_context *context)
     return tls_certificate_key(SSL_CTX_get0_certificate(context->ssl));
 }
 
+uint64_t tls_context_trust(const struct tls_context *context)
+{
+    uint64_t sum = 0;
+    STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context->ssl));
+    for (int i = 0; i < sk_X509_num(trusted); i++) {
+        const struct digest key = tls_certificate_key(sk_X509_value(trusted, i));
+        sum += get_u64(key.bytes);
+    }
+    sk_X509_pop_free(trusted, X509_free);
+    return sum;
+}
+
 const char *tls_context_objection(const struct tls_context *context)
 {
     STACK_OF(X509) *chain = NULL;

@@ -135,7 +135,12 @@
     METRIC(DECIDING_NODE, "payledger_deciding_node", GAUGE,                                        \
            "Absent node that is needed to confirm or outvote this node's ledger, or 0")            \
     METRIC(SNAPSHOT_WAIT, "payledger_snapshot_wait_seconds", GAUGE,                                \
-           "How long the next snapshot has waited for a quorum to report the same digest")
+           "How long the next snapshot has waited for a quorum to report the same digest")         \
+    METRIC(BACKUP_TIME, "payledger_backup_timestamp_seconds", GAUGE,                               \
+           "When the newest complete backup run beside this node began; 0 if none is recorded")    \
+    METRIC(BACKUP_SEQ, "payledger_backup_seq", GAUGE, "The seq that this backup run reached")      \
+    METRIC(BACKUPS_VANISHED, "payledger_backups_vanished", GAUGE,                                  \
+           "Backup directories of this node that have lost files")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { READ_TIMEOUT_MS = 1000 };
+enum { READ_TIMEOUT_MS = CLIENT_CONNECT_MS };
 
 /* The figure behind "NAME " at the beginning of a line; false where there is none. */
 static bool figure_find(const char *body, const char *name, double *figure)

@@ -8,7 +8,7 @@
 
 enum {
     MEMBERS_PAUSE_MS = 200,
-    LEAD_TRIES = 10, /* then another node can not take the lead */
+    LEAD_TRIES = 25, /* then another node can not take the lead */
     MEMBERS_TELL_MS = 10000
 };
 

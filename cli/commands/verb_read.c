@@ -216,6 +216,23 @@ static void status_level(const struct console *console, const struct value *stat
     }
 }
 
+static void status_backup(const struct console *console, const struct value *status)
+{
+    const struct value *backup = member(status, "backup");
+    if (backup == NULL) {
+        (void)fprintf(console->out, "newest backup: none recorded\n");
+        return;
+    }
+    const int64_t age_s = member_integer(backup, "age_seconds");
+    char age[SPAN_TEXT_BYTES] = "0 s";
+    if (age_s > 0 && age_s < INT64_MAX / 1000000000) {
+        span_format(age_s * 1000000000, age);
+    }
+    (void)fprintf(console->out, "newest backup: %s old, up to seq %lld, of node %lld\n", age,
+                  (long long)member_integer(backup, "seq"),
+                  (long long)member_integer(backup, "node"));
+}
+
 static void status_problem(const struct console *console, const struct value *problem)
 {
     const bool is_error = text_equal(member_text(problem, "severity"), TEXT("error"));
@@ -269,7 +286,7 @@ static void status_head(const struct console *console, const struct value *statu
                   reason.data);
 }
 
-enum { STATUS_OTHER_MS = 1000 };
+enum { STATUS_OTHER_MS = CLIENT_CONNECT_MS }; /* five round trips to a distant node */
 
 /* The node that answered may be cut off: one that sees payments go on knows better. Its reply then
  * replaces this one, and its caller the console's. */
@@ -319,6 +336,7 @@ enum client_exit status_run(struct console *console)
         }
         table_print(&table, console->out);
         table_deinit(&table);
+        status_backup(console, reply.result);
         status_level(console, reply.result);
     }
     return status_problems(console, reply.result, false) ? CLIENT_REFUSED : CLIENT_DONE;

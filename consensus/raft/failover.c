@@ -32,8 +32,10 @@ static void stand_after(struct consensus *consensus, raft_time from, unsigned tu
         const struct raft_server *server = &raft->configuration.servers[i];
         turns += is_other_follower(consensus, server) && server->id < raft->id ? 1 : 0;
     }
-    consensus->failover.stand_at =
-        from + (raft_time)turns * FAILOVER_TURN_HEARTBEATS * raft->heartbeat_timeout;
+    /* A turn outlasts a round trip, or a candidate would start again before its votes arrive. */
+    const raft_time near_ms = (raft_time)FAILOVER_TURN_HEARTBEATS * raft->heartbeat_timeout;
+    const raft_time far_ms = (raft_time)consensus->endpoint.trip_ms + raft->heartbeat_timeout;
+    consensus->failover.stand_at = from + turns * (far_ms > near_ms ? far_ms : near_ms);
 }
 
 void consensus_leader_gone(struct consensus *consensus, uint32_t peer)

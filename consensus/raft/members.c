@@ -50,6 +50,24 @@ void consensus_move(struct consensus *consensus, const struct consensus_peer *pe
     endpoint_move(&consensus->endpoint, peer);
 }
 
+enum status consensus_reconnects(const struct consensus *consensus, uint32_t peer)
+{
+    const struct endpoint *endpoint = &consensus->endpoint;
+    return endpoint_peer(endpoint, peer) == NULL
+               ? STATUS_OK
+               : consensus->links.links[endpoint_peer_place(endpoint, peer)].check.result;
+}
+
+struct consensus_trust consensus_trust(const struct consensus *consensus)
+{
+    return consensus->endpoint.trust;
+}
+
+void consensus_set_trip(struct consensus *consensus, uint32_t trip_ms)
+{
+    consensus->endpoint.trip_ms = trip_ms;
+}
+
 static int change_submit(struct consensus *consensus, enum member_change change, uint64_t raft_id)
 {
     struct raft *raft = consensus->raft;

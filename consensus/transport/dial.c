@@ -83,6 +83,13 @@ static void dial_on_open(struct stream *stream, void *data)
     if (dial->finished) {
         return;
     }
+    if (dial->kind == CONNECTION_TRIAL) {
+        const bool is_peer = stream_peer_node(stream) == dial->peer->id;
+        const enum status trusted =
+            endpoint_revokes(dial->endpoint, stream) ? STATUS_TLS : STATUS_OK;
+        dial_finish(dial, is_peer ? trusted : STATUS_FOREIGN);
+        return;
+    }
     dial->greeted = true;
     struct handshake hello = endpoint_handshake(dial->endpoint, dial->kind, dial->to);
     uint8_t frame[HANDSHAKE_BYTES];
@@ -282,7 +289,8 @@ void dial_hurry(struct dial *dial)
     const uint64_t age_ms = uv_now(dial->endpoint->loop) - dial->connect_ms;
     /* A greeting hurries the peer's dial. If that could end a dial that has greeted, two slow dials
      * would end each other for ever. */
-    if (dial->stream != NULL && !dial->greeted && age_ms >= DIAL_STALE_MS) {
+    if (dial->stream != NULL && !dial->greeted &&
+        age_ms >= DIAL_STALE_MS + 2 * dial->endpoint->trip_ms) {
         stream_close(dial->stream, STATUS_TIMEOUT, 0);
     }
 }

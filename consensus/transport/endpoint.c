@@ -53,6 +53,14 @@ static enum status peer_contexts(const struct consensus_options *options,
     return STATUS_OK;
 }
 
+static void trust_note(struct endpoint *endpoint)
+{
+    endpoint->trust = (struct consensus_trust){.cas = tls_context_trust(endpoint->client_tls)};
+    for (uint32_t i = 0; i < endpoint->revoked.count; i++) {
+        endpoint->trust.revoked += get_u64(endpoint->revoked.keys[i].bytes);
+    }
+}
+
 bool endpoint_revokes(const struct endpoint *endpoint, const struct stream *stream)
 {
     if (stream == NULL) {
@@ -86,6 +94,7 @@ enum status endpoint_renew(struct endpoint *endpoint, const struct consensus_opt
     endpoint->revoked = revoked;
     tls_context_renew(endpoint->client_tls, client);
     tls_context_renew(endpoint->server_tls, server);
+    trust_note(endpoint);
     for (uint32_t i = 0; i < options->peers_count; i++) {
         endpoint_move(endpoint, &options->peers[i]);
     }
@@ -103,12 +112,16 @@ enum status endpoint_open(struct endpoint *endpoint, const struct consensus_opti
         .metrics = options->metrics,
     };
     memcpy(endpoint->peers, options->peers, options->peers_count * sizeof options->peers[0]);
-    const enum status status =
-        revoked_read(options->tls_ca_path, &endpoint->revoked, error, error_size);
+    enum status status = revoked_read(options->tls_ca_path, &endpoint->revoked, error, error_size);
     if (status != STATUS_OK) {
         return status;
     }
-    return peer_contexts(options, &endpoint->client_tls, &endpoint->server_tls, error, error_size);
+    status =
+        peer_contexts(options, &endpoint->client_tls, &endpoint->server_tls, error, error_size);
+    if (status == STATUS_OK) {
+        trust_note(endpoint);
+    }
+    return status;
 }
 
 void endpoint_close(struct endpoint *endpoint)

@@ -16,6 +16,8 @@ struct endpoint {
     struct tls_context *client_tls;
     struct tls_context *server_tls;
     struct revoked revoked;
+    struct consensus_trust trust;
+    uint32_t trip_ms; /* the longest round trip to a peer; 0: short or unknown */
     struct consensus_identity identity;
     struct consensus_peer peers[NODES_MAX];
     struct name names[NODES_MAX]; /* of the peers, in their places */

@@ -21,7 +21,12 @@ enum {
     REFUSAL_TEXT_BYTES = 160
 };
 
-enum connection_kind { CONNECTION_RAFT = 1, CONNECTION_LINK = 2, CONNECTION_COPY = 3 };
+enum connection_kind {
+    CONNECTION_TRIAL = 0, /* ends after TLS, so no frame has this kind */
+    CONNECTION_RAFT = 1,
+    CONNECTION_LINK = 2,
+    CONNECTION_COPY = 3
+};
 
 /* REFUSAL(NAME, "sentence") ; the order is the wire's. What a later program adds stands before the
  * last one, as which this one reads it. */

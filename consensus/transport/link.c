@@ -63,6 +63,7 @@ static void link_stream_closed(struct stream *stream, void *data, enum status st
         (void)snprintf(why, sizeof why, "%s", refusal_text(REFUSAL_REVOKED));
     }
     link->stream = NULL;
+    link_check_cancel(&link->check, 0);
     if (!links->closing) {
         /* The next attempt tells a dead peer from a reset connection, so it begins at once. */
         const bool lasted = uv_now(links->endpoint->loop) - link->opened_ms >= PEER_RETRY_MS;
@@ -103,6 +104,8 @@ static void link_dialed(void *data, struct stream *stream, enum status status)
     link->stream = stream;
     link->opened_ms = uv_now(links->endpoint->loop);
     link->receipt = (struct receipt){0};
+    link->check =
+        (struct link_check){.endpoint = links->endpoint, .due_ms = link->opened_ms + PEER_CHECK_MS};
     link_tell(link, true, "");
 }
 
@@ -123,6 +126,7 @@ static void link_watch(struct link *link)
         }
         return;
     }
+    link_check_watch(&link->check, link->peer);
     if (receipt_is_missing(&link->receipt) && !stream_closing(link->stream)) {
         log_warn("peer", "data sent to node %u does not arrive: reconnecting the link",
                  link->peer->id);
@@ -379,6 +383,10 @@ void links_revoke(struct links *links)
         if (link->receiver != NULL && endpoint_revokes(links->endpoint, link->receiver->stream)) {
             receiver_drop(link->receiver, refusal_text(REFUSAL_REVOKED));
         }
+        if (link->stream != NULL && !stream_closing(link->stream)) {
+            link_check_cancel(&link->check, 0);
+            link_check_watch(&link->check, link->peer);
+        }
     }
 }
 
@@ -398,6 +406,7 @@ void links_close(struct links *links)
         if (link->links == NULL) {
             continue;
         }
+        link_check_cancel(&link->check, 0);
         if (link->dial != NULL) {
             dial_cancel(link->dial);
             link->dial = NULL;

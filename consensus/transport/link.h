@@ -10,6 +10,7 @@
 #define CONSENSUS_LINK_H
 
 #include "consensus/transport/dial.h"
+#include "consensus/transport/link_check.h"
 #include "consensus/transport/receipt.h"
 
 struct link;
@@ -29,6 +30,7 @@ struct link {
     struct stream *stream; /* to send on; NULL while down */
     struct link_receiver *receiver;
     struct receipt receipt;
+    struct link_check check;
     uint64_t opened_ms; /* of the stream */
     bool up;            /* as the owner was told */
 };
@@ -49,7 +51,8 @@ struct links {
 void links_open(struct links *links, struct endpoint *endpoint,
                 bool (*on_message)(void *data, uint32_t peer, const uint8_t *bytes, size_t size),
                 void (*on_link)(void *data, uint32_t peer, bool up), void *data);
-/* Closes those with keys that are revoked by now. */
+/* Closes those with keys that are revoked by now, and checks that the others would connect again.
+ */
 void links_revoke(struct links *links);
 void links_close(struct links *links);
 

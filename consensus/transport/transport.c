@@ -140,6 +140,7 @@ static void incoming_hand_over(struct incoming *incoming, const struct handshake
     case CONNECTION_COPY:
         transport->on_copy(transport->data, peer, stream);
         break;
+    case CONNECTION_TRIAL:
     default:
         assert(false); /* handshake_decode refuses other kinds */
     }

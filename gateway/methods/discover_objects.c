@@ -60,6 +60,7 @@ const struct named_schema named_schemas[] = {
     {"Key", key_schema},
     {"Problem", problem_schema},
     {"RecentErrors", recent_errors_schema},
+    {"NewestBackup", newest_backup_schema},
     {"NodeStatus", node_status_schema},
     {"NodeClock", node_clock_schema},
     {"RpcError", error_schema},

@@ -121,13 +121,17 @@ export const hiddenCluster = () => note('Your API key may not see the totals, ch
 export async function clusterView({ signal }) {
   if (samples.length === 0) return [heading('Cluster'), hiddenCluster()]
   const [nodes, errors] = [make('div', { id: 'nodes' }), make('div', { id: 'errors' })]
+  const backup = make('div', { id: 'backup' })
   watch(signal, (status) => {
     const { all, overloaded, unknown } = status.errors_last_minute
     update(nodes, table('Node|Role|>Behind|Digest at seq|>Disk free|>Memory|>Clock offset|'
       + '>Certificate|Version|>Uptime', status.nodes.map((node) => nodeRow(node, status))))
+    update(backup, status.backup ? facts('figures', {
+      Age: duration(1000 * status.backup.age_seconds), 'Up to seq': grouped(status.backup.seq),
+      Node: String(status.backup.node) }) : note('No backup is recorded.'))
     update(errors, facts('figures', { Overloaded: grouped(overloaded), Unknown: grouped(unknown),
       Other: grouped(Math.max(all - overloaded - unknown, 0)) }))
   })
   return [heading('Cluster'), charts(signal), section('Nodes', nodes),
-    section('Errors in the last minute', errors)]
+    section('Errors in the last minute', errors), section('Newest backup', backup)]
 }

@@ -121,6 +121,27 @@ static const struct cluster_node *responding_node(const struct cluster_status *s
     return &unknown;
 }
 
+/* The node with the newest complete backup, or NULL. An absent node counts as it last reported. */
+static const struct cluster_node *backup_node(const struct cluster_status *status)
+{
+    const struct cluster_node *newest = NULL;
+    uint64_t newest_s = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        const uint64_t time_s = status->nodes[i].counters[METRIC_BACKUP_TIME];
+        if (time_s > newest_s && time_s <= TIME_NS_MAX / NS_PER_SECOND) {
+            newest = &status->nodes[i];
+            newest_s = time_s;
+        }
+    }
+    return newest;
+}
+
+static uint64_t seconds_since(uint64_t time_s, int64_t wall_ns)
+{
+    const uint64_t now_s = (uint64_t)(wall_ns / NS_PER_SECOND);
+    return now_s > time_s ? now_s - time_s : 0;
+}
+
 /* "payledger_io_errors_total" -> "io_errors": the name without what only Prometheus needs. */
 static void counter_name(enum metric metric, char name[COUNTER_NAME_BYTES])
 {

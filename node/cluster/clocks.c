@@ -47,6 +47,12 @@ static int64_t own_offset(const struct node *node)
     return offset_of(node, clock_wall_ns(node->clock));
 }
 
+/* A peer's clock has run on while its status was on the way. */
+static int64_t travel_ns(const struct peer_state *peer)
+{
+    return peer->trip_ms * NS_PER_MS / 2;
+}
+
 static bool is_allowed(const struct node *node, uint64_t now_ns)
 {
     const uint64_t allowed_ns = atomic_load(&node->clocks->allowed_ns);
@@ -76,7 +82,7 @@ void clocks_hear(struct node *node, struct peer_state *peer, const struct link_s
     }
     const bool leads = peer->id == node->leader && status->clock_term == node->term;
     log_clock_hear(&node->clocks->log, status->clock_term, leads, status->clock_state,
-                   offset_of(node, status->clock_ns));
+                   offset_of(node, status->clock_ns) + travel_ns(peer));
 }
 
 /* ---- looking -------------------------------------------------------------------------------- */
@@ -115,7 +121,7 @@ void clocks_look(struct node *node, uint64_t now_ns)
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
         if (peer_reachable(peer, now_ns) && !peer->is_guest) {
-            offsets_ns[count++] = clock_readings_best(&peer->clock);
+            offsets_ns[count++] = clock_readings_best(&peer->clock) + travel_ns(peer);
             allowed = allowed || peer->status.clock_allowed;
         }
     }
@@ -153,7 +159,7 @@ int64_t clocks_peer_offset(const struct node *node, const struct peer_state *pee
     if (peer->clock.count == 0) {
         return 0;
     }
-    return clock_readings_best(&peer->clock) -
+    return clock_readings_best(&peer->clock) + travel_ns(peer) -
            (clock->state == LOG_CLOCK_NONE ? own_offset(node) : clock->offset_ns);
 }
 

@@ -34,6 +34,14 @@ void node_status(void *data, struct cluster_status *status);
 /* Appends payledger_problem; its data is the node. Any thread. */
 void node_metrics(void *data, struct buffer *out);
 
+/* ---- gossip_report.c */
+/* This node's report, and that of the sender of a status. */
+struct node_report gossip_report(const struct node *node, int64_t ledger_ns, uint64_t now_ns);
+struct node_report gossip_report_of(const struct link_status *status);
+/* Measure peer->trip_ms with the status messages to and from that peer. */
+void gossip_trip_tell(const struct peer_state *peer, uint64_t now_ns, struct link_status *status);
+void gossip_trip_hear(struct peer_state *peer, const struct link_status *status);
+
 /* ---- footprint.c */
 void footprint_open(struct node *node);
 void footprint_tick(struct node *node, uint64_t now_ns);
@@ -46,6 +54,8 @@ void handover_tick(struct node *node, uint64_t now_ns);
 bool handover_is_stalled(const struct node *node);
 /* Each STATUS_PERIOD_MS. */
 void handover_look(struct node *node, uint64_t now_ns);
+/* Each STATUS_PERIOD_MS: returns leadership to the preferred leader when that is due. */
+void handover_prefer(struct node *node, const struct cluster_status *status, uint64_t now_ns);
 /* The reachable peer with room whose ledger is furthest, and not far behind; 0: none. */
 uint32_t handover_heir(const struct node *node, uint64_t now_ns);
 /* Is the peer's disk or map below its reserve? */

@@ -77,12 +77,14 @@ static void status_send(struct node *node, uint64_t now_ns)
     status->level_oldest = LEVEL_OLDEST;
     status->level_known = LEVEL_NEWEST;
     status->version = TEXT(PAYLEDGER_VERSION);
+    status->report = gossip_report(node, position.time_ns, now_ns);
     status->counters_count = METRIC_COUNT;
     for (uint32_t i = 0; i < METRIC_COUNT; i++) {
         status->counters[i] = metric_get(&node->metrics, (enum metric)i);
     }
     for (uint32_t i = 0; i < node->peers_count; i++) {
         clocks_tell(node, now_ns, status);
+        gossip_trip_tell(&node->peers[i], clock_monotonic_ns(node->clock), status);
         peer_item(node, node->peers[i].id, &item);
         told_send(node, &node->peers[i]);
     }
@@ -172,7 +174,12 @@ void gossip_on_status(struct node *node, uint32_t id, const struct link_status *
 {
     struct peer_state *peer = node_peer(node, id);
     assert(peer != NULL);
-    peer->heard_at_ns = clock_monotonic_ns(node->clock);
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    if (peer->link_up && !peer_reachable(peer, now_ns)) {
+        node->gossip_at_ns = 0; /* the others still take this link to be down */
+    }
+    peer->heard_at_ns = now_ns;
+    gossip_trip_hear(peer, status);
     peer->answers = peer->link_up;
     clocks_hear(node, peer, status);
     peer->status = *status;
@@ -194,7 +201,7 @@ void gossip_on_status(struct node *node, uint32_t id, const struct link_status *
 
 /* ---- cluster.status ------------------------------------------------------------------------ */
 
-static void node_fill_self(struct node *node, struct cluster_node *out)
+static void node_fill_self(struct node *node, uint64_t now_ns, struct cluster_node *out)
 {
     struct position position = ledger_thread_position(node->ledger_thread);
     *out = (struct cluster_node){.id = node->id,
@@ -216,6 +223,7 @@ static void node_fill_self(struct node *node, struct cluster_node *out)
                 : node->role == ROLE_CANDIDATE ? "candidate"
                                                : "follower";
     own_client_address(node, out->client_address);
+    out->report = gossip_report(node, position.time_ns, now_ns);
     out->counters_count = METRIC_COUNT;
     for (uint32_t i = 0; i < METRIC_COUNT; i++) {
         out->counters[i] = metric_get(&node->metrics, (enum metric)i);
@@ -252,6 +260,7 @@ static void node_fill_peer(const struct node *node, const struct peer_state *pee
                                                       : "follower";
     memcpy(out->client_address, peer->client_address, sizeof(out->client_address));
     memcpy(out->version, peer->version, sizeof(out->version));
+    out->report = gossip_report_of(&peer->status);
     out->counters_count = peer->status.counters_count;
     memcpy(out->counters, peer->status.counters, sizeof(out->counters));
 }
@@ -379,12 +388,13 @@ void gossip_refresh(struct node *node)
                                     .members_pending = !members.settled,
                                     .members_stale = members_are_stale(node),
                                     .level = position.level,
+                                    .trip_ms = node_trip_ms(node),
                                     .leader = node->leader,
                                     .term = node->term,
                                     .cluster_id = datadir_identity(node->dir)->cluster_id};
     memcpy(status.cluster, node->config->cluster, sizeof(status.cluster));
     status.ready = node_ready(node, now_ns, status.ready_reason, sizeof(status.ready_reason));
-    node_fill_self(node, &status.nodes[status.nodes_count++]);
+    node_fill_self(node, now_ns, &status.nodes[status.nodes_count++]);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         struct cluster_node shown;
         node_fill_peer(node, &node->peers[i], now_ns, &shown);
@@ -456,6 +466,11 @@ void node_metrics(void *data, struct buffer *out)
     struct cluster_status status;
     node_status(data, &status);
     problems_render(&status, out);
+    write_format(out,
+                 "# HELP payledger_round_trip_seconds Round trip to the farthest peer; 0 if near\n"
+                 "# TYPE payledger_round_trip_seconds gauge\n"
+                 "payledger_round_trip_seconds %u.%03u\n",
+                 status.trip_ms / 1000, status.trip_ms % 1000);
 }
 
 /* ---- leaders, snapshots -------------------------------------------------------------------- */
@@ -530,4 +545,6 @@ void gossip_tick(struct node *node, uint64_t now_ns)
     overload_look(node, now_ns);
     transfer_tick(node, now_ns);
     gossip_refresh(node);
+    consensus_set_trip(node->consensus, node_trip_ms(node));
+    handover_prefer(node, &node->gossip->status, now_ns); /* only this thread writes the status */
 }

@@ -9,6 +9,7 @@
 #include "base/system/log.h"
 #include "node/datadir/fault.h"
 #include "node/policy/pace.h"
+#include "node/policy/preferred.h"
 
 #include <sys/statvfs.h>
 
@@ -31,6 +32,7 @@ struct handover {
     uint64_t handed_over_ns; /* the last attempt to transfer leadership; 0: none */
     uint32_t stop_transfers; /* attempts since the node began to stop */
     struct pace pace;
+    struct preferred preferred;
     bool slow;                /* the log has reported a lack of CPU time */
     uint64_t stuck_index;     /* the ledger stays at this index although work waits, */
     uint64_t stuck_ns;        /* and has done so for this long */
@@ -302,6 +304,18 @@ static void stuck_look(struct node *node, uint64_t now_ns)
     if (node->handover->stuck_ns >= (uint64_t)STUCK_MS * 1000000 && handover_is_due(node, now_ns)) {
         hand_over(node, now_ns, handover_heir(node, now_ns),
                   "nothing was applied for 3 s although entries are waiting");
+    }
+}
+
+void handover_prefer(struct node *node, const struct cluster_status *status, uint64_t now_ns)
+{
+    const uint32_t id = node->config->preferred_leader;
+    const struct peer_state *peer = node_peer(node, id);
+    const bool is_willing = peer != NULL && peer->status.room == ROOM_ENOUGH &&
+                            !peer->log.stands_aside && node->stop == STOP_NO;
+    if (preferred_look(&node->handover->preferred, id, is_willing, status, now_ns) &&
+        consensus_transfer(node->consensus, id) == STATUS_OK) {
+        log_info(PART, "transferring leadership to node %u, the preferred leader", id);
     }
 }
 

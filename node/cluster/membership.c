@@ -1,7 +1,7 @@
 /*
  * The leader takes nodes in and lets them go: looks at the members and the nodes (members.h), and
  * makes the next change. For a node to get its vote it must have the whole log: what is verified
- * meanwhile waits here, for MEMBERS_HOLD_MS at most.
+ * meanwhile waits here, for MEMBERS_HOLD_MS and a round trip. The wait grows if that is not enough.
  */
 #include "node/cluster/cluster.h"
 #include "node/request/request.h"
@@ -15,6 +15,7 @@ enum { REMOVED_LOOKS = 100 }; /* 10 s */
 
 struct membership {
     uint64_t hold_next_ns;    /* entries are not held again before this time */
+    uint64_t hold_ms;         /* of the last hold, if it brought no vote; otherwise 0 */
     uint64_t members_at_ns;   /* the leader's next look at the members */
     bool was_member;          /* this incarnation was a member while this process ran */
     bool removed;             /* it no longer is, so the process stops */
@@ -139,7 +140,10 @@ static void change_log(const struct members_step *step)
 static void hold_begin(struct node *node, uint64_t now_ns)
 {
     if (core_held_until(node) == 0 && now_ns >= node->membership->hold_next_ns) {
-        core_hold(node, now_ns + (uint64_t)MEMBERS_HOLD_MS * 1000000);
+        const uint64_t last_ms = node->membership->hold_ms;
+        const uint64_t hold_ms = last_ms != 0 ? 2 * last_ms : MEMBERS_HOLD_MS + node_trip_ms(node);
+        node->membership->hold_ms = hold_ms < MEMBERS_HOLD_MS_MAX ? hold_ms : MEMBERS_HOLD_MS_MAX;
+        core_hold(node, now_ns + node->membership->hold_ms * 1000000);
         node->membership->hold_next_ns =
             core_held_until(node) + (uint64_t)MEMBERS_RETRY_MS * 1000000;
     }
@@ -163,6 +167,7 @@ static void members_look(struct node *node, uint64_t now_ns)
     const enum status status = consensus_change(node->consensus, step.change, step.raft_id);
     if (status == STATUS_OK) {
         change_log(&step);
+        node->membership->hold_ms = 0;
         core_hold(node, 0);
     } else if (status == STATUS_AGAIN && step.change == MEMBER_VOTE) {
         hold_begin(node, now_ns);

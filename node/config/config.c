@@ -392,6 +392,20 @@ static enum status raft_read(struct judge *judge)
     return STATUS_OK;
 }
 
+static enum status preferred_read(struct judge *judge)
+{
+    struct config *config = judge->config;
+    config->preferred_leader = value_number(judge, SECTION_TOP, "preferred_leader");
+    bool is_valid = config->preferred_leader == 0;
+    for (uint32_t i = 0; i < config->nodes_count; i++) {
+        is_valid = is_valid || config->nodes[i].id == config->preferred_leader;
+    }
+    return is_valid ? STATUS_OK
+                    : judge_fail(judge, judge_line(judge, SECTION_TOP, 0, "preferred_leader"),
+                                 "preferred_leader = %u: the file has no such node",
+                                 config->preferred_leader);
+}
+
 static enum status config_judge(struct judge *judge, uint32_t node_id)
 {
     enum status status = top_read(judge);
@@ -410,7 +424,7 @@ static enum status config_judge(struct judge *judge, uint32_t node_id)
     if (status == STATUS_OK) {
         status = raft_read(judge);
     }
-    return status;
+    return status == STATUS_OK ? preferred_read(judge) : status;
 }
 
 enum status config_parse(struct config *config, struct text text, const char *path,

@@ -51,6 +51,7 @@ struct config {
     uint32_t origins_count;
     bool insecure_open;
     bool confirm_results;
+    uint32_t preferred_leader; /* 0: none */
     bool has_admin;
     struct digest admin; /* fingerprint of a key whose owner may do everything at this node */
 

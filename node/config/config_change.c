@@ -22,6 +22,7 @@ void config_adopt(struct config *now, const struct config *fresh)
     now->log_format = fresh->log_format;
     now->log_requests = fresh->log_requests;
     now->disk_reserve_bytes = fresh->disk_reserve_bytes;
+    now->preferred_leader = fresh->preferred_leader;
     now->has_admin = fresh->has_admin;
     now->admin = fresh->admin;
     memcpy(now->tls_ca, fresh->tls_ca, sizeof(now->tls_ca));

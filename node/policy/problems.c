@@ -1,57 +1,20 @@
 /*
  * The table of problems: what is measured, from where on it is a notice or an error, the sentence,
- * and where to read on. Above them stands one sentence: do payments go on, and how many nodes may
- * fail?
+ * and where to read on.
  */
-#include "node/policy/problems.h"
+#include "node/policy/problems_summary.h"
 
 #include "base/check.h"
 #include "base/system/log.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 static const char *const PART = "problem";
 
-#define NS_PER_MS     INT64_C(1000000)
-#define NS_PER_SECOND INT64_C(1000000000)
-#define DAY_S         INT64_C(86400)
-#define NEVER         INT64_MAX
-
-struct seen {
-    const struct problems_now *now;
-    const struct cluster_status *status;
-};
-
-/* ---- words --------------------------------------------------------------------------------- */
-
-static void append(char *text, size_t size, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-static void append(char *text, size_t size, const char *format, ...)
-{
-    const size_t used = strlen(text);
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text + used, size - used, format, arguments);
-    va_end(arguments);
-}
-
-/* "14:02:11 UTC", with its date where it is not of the last day. */
-static void moment_append(char *text, size_t size, const struct seen *seen, int64_t time_ns)
-{
-    char full[TIME_TEXT_BYTES];
-    const int64_t wall_ns = seen->now->wall_ns;
-    time_format(time_ns < 0 || time_ns > TIME_NS_MAX ? 0 : time_ns, full);
-    if (wall_ns - time_ns < DAY_S * NS_PER_SECOND) {
-        append(text, size, "%.8s UTC", full + 11);
-    } else {
-        append(text, size, "%.10s %.5s UTC", full, full + 11);
-    }
-}
+#define NEVER INT64_MAX
 
 /* ---- what is measured ----------------------------------------------------------------------
  * Each gives a number on the scale of its row's thresholds, and the sentence for it. */
@@ -221,6 +184,26 @@ static int64_t no_agreement(const struct seen *seen, const struct cluster_node *
     return problems_agreement_wait(node, text) ? 1 : 0;
 }
 
+static int64_t link_faulty(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    return problems_link_fault(seen->status, node, text) ? 1 : 0;
+}
+
+static int64_t settings_differ(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    return problems_settings_differ(seen->status, node, text) ? 1 : 0;
+}
+
+static int64_t backup_vanished(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    append(text, PROBLEM_TEXT_BYTES,
+           "a backup of node %u has vanished, and the node's log names the directory: check that "
+           "its volume is mounted",
+           node->id);
+    return node->counters[METRIC_BACKUPS_VANISHED] > 0 ? 1 : 0;
+}
+
 static int64_t not_closed(const struct seen *seen, const struct cluster_node *node, char *text)
 {
     (void)node;
@@ -238,6 +221,7 @@ static int64_t not_closed(const struct seen *seen, const struct cluster_node *no
 #define HELP_CLOCKS   "docs/operations/deploy.md#clocks"
 #define HELP_UNCLEAN  "docs/operations/recovery.md#unclean-stop"
 #define HELP_TIED     "docs/operations/recovery.md#tied-ledgers"
+#define HELP_VANISHED "docs/operations/backup.md#vanished-backups"
 #define HELP_RENEW    "docs/operations/certificates.md#renew-certificates"
 
 enum about { ABOUT_CLUSTER, ABOUT_HEARD, ABOUT_ANY }; /* nodes that are heard, or any */
@@ -269,169 +253,10 @@ static const struct problem_row {
     {"vote_withheld", HELP_UNCLEAN, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, vote_withheld},
     {"index_exceeds_memory", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, NEVER, index_large},
     {"no_agreement", HELP_TIED, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, no_agreement},
+    {"link_faulty", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, link_faulty},
+    {"settings_differ", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, settings_differ},
+    {"backup_vanished", HELP_VANISHED, ABOUT_HEARD, 0, 1, NEVER, backup_vanished},
 };
-
-/* ---- the sentence -------------------------------------------------------------------------- */
-
-static const struct cluster_node *leader_of(const struct cluster_status *status)
-{
-    for (uint32_t i = 0; i < status->nodes_count; i++) {
-        if (status->leader != 0 && status->nodes[i].id == status->leader) {
-            return &status->nodes[i];
-        }
-    }
-    return NULL;
-}
-
-static bool is_up(const struct cluster_node *node)
-{
-    return node->votes && node->reachable && node->takes_part && !node->stopping;
-}
-
-uint64_t problems_map_reserve(uint64_t map_bytes)
-{
-    return map_bytes / 8 < MAP_RESERVE_BYTES ? map_bytes / 8 : MAP_RESERVE_BYTES;
-}
-
-bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes)
-{
-    return room_bytes < problems_map_reserve(map_bytes);
-}
-
-static bool map_is_short(const struct cluster_node *node)
-{
-    const uint64_t map = node->counters[METRIC_LEDGER_MAP_BYTES];
-    return problems_map_is_short(map, map - node->counters[METRIC_LEDGER_BYTES]);
-}
-
-static const char *storage_remedy(const struct problems_now *now, const struct cluster_node *node)
-{
-    if (!map_is_short(node)) {
-        return "free disk space";
-    }
-    return node->counters[METRIC_DISK_FREE] < now->disk_reserve_bytes
-               ? "free disk space, raise map_mb and restart it"
-               : "raise map_mb and restart it";
-}
-
-static uint32_t voters_unheard(const struct cluster_status *status)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < status->nodes_count; i++) {
-        count += status->nodes[i].votes && !status->nodes[i].reachable ? 1 : 0;
-    }
-    return count;
-}
-
-/* A node in a new life has left its vote behind. */
-static uint32_t voters_left(const struct cluster_status *status)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < status->nodes_count; i++) {
-        count += status->nodes[i].votes ? 1 : 0;
-    }
-    return count;
-}
-
-static void missing_write(const struct seen *seen, char *text)
-{
-    for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
-        const struct cluster_node *node = &seen->status->nodes[i];
-        if (!node->votes) {
-            if (node->reachable) {
-                append(text, SUMMARY_BYTES, " Node %u is not a voting member yet.", node->id);
-            }
-            continue;
-        }
-        if (!node->reachable) {
-            append(text, SUMMARY_BYTES, " Node %u has been unreachable since ", node->id);
-            moment_append(text, SUMMARY_BYTES, seen, seen->now->wall_ns - (int64_t)node->silent_ns);
-            append(text, SUMMARY_BYTES, ".");
-        } else if (node->stopping) {
-            append(text, SUMMARY_BYTES, " Node %u is stopping.", node->id);
-        } else if (!node->takes_part) {
-            append(text, SUMMARY_BYTES, " Node %u is up but not participating yet.", node->id);
-        } else if (node->low_storage) {
-            append(text, SUMMARY_BYTES, " Node %u is low on storage (%s).", node->id,
-                   storage_remedy(seen->now, node));
-        } else if (node->lags) {
-            append(text, SUMMARY_BYTES, " Node %u is catching up.", node->id);
-        }
-    }
-}
-
-static void stopped_write(const struct seen *seen, char *text)
-{
-    const struct cluster_status *status = seen->status;
-    const struct cluster_node *leader = leader_of(status);
-    const uint32_t needed = status->members / 2 + 1;
-    append(text, SUMMARY_BYTES, "Payments have stopped. ");
-    if (status->up < needed) {
-        append(text, SUMMARY_BYTES, "%u of %u nodes %s up, %u are needed.", status->up,
-               status->members, status->up == 1 ? "is" : "are", needed);
-        if (voters_left(status) < needed) {
-            append(text, SUMMARY_BYTES,
-                   " Too many nodes lost their disks: bring one back, or use payledgerd restore "
-                   "--accept-loss.");
-        } else if (voters_unheard(status) >= needed) {
-            append(text, SUMMARY_BYTES,
-                   " Or node %u is cut off and the others still run: query them.", status->node);
-        }
-    } else if (leader == NULL || !leader->reachable || !leader->refuses) {
-        append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
-    } else {
-        append(text, SUMMARY_BYTES, "Storage is full; reads still work.");
-        missing_write(seen, text);
-    }
-}
-
-static void summary_write(const struct seen *seen, char *text)
-{
-    static const char *const counts[] = {"", "one node", "two nodes", "three nodes"};
-    const struct cluster_status *status = seen->status;
-    assert(status->spare < ARRAY_COUNT(counts));
-    text[0] = '\0';
-    if (!status->payments_accepted) {
-        stopped_write(seen, text);
-    } else if (status->members == 1) {
-        append(text, SUMMARY_BYTES, "Payments run on one node. If it fails they stop.");
-    } else if (status->spare == 0) {
-        append(text, SUMMARY_BYTES, "One more failure and payments stop.");
-        missing_write(seen, text);
-    } else {
-        append(text, SUMMARY_BYTES, "Payments run; any %s may fail.", counts[status->spare]);
-    }
-}
-
-static void nodes_count_up(struct problems *problems, const struct problems_now *now,
-                           struct cluster_status *status)
-{
-    const struct cluster_node *leader = leader_of(status);
-    status->wall_ns = now->wall_ns;
-    const uint32_t left = voters_left(status);
-    status->members = now->voters > left ? now->voters : left;
-    status->up = 0;
-    uint32_t dependable = 0;
-    for (uint32_t i = 0; i < status->nodes_count; i++) {
-        struct cluster_node *node = &status->nodes[i];
-        /* Without a leader there is nobody to keep up with. */
-        status->up += is_up(node) && (!node->lags || !status->payments_accepted) ? 1 : 0;
-        dependable += is_up(node) && !node->lags && !node->low_storage ? 1 : 0;
-        /* Who waits for his vote begins with nothing, and nobody counts on him. */
-        if (leader == NULL || !leader->reachable || node->index >= leader->index || !node->votes) {
-            problems->even_ns[i] = now->now_ns;
-            continue;
-        }
-        /* After a pause a single payment is a long time after the one before. */
-        const int64_t log_s = (int64_t)leader->counters[METRIC_LEDGER_TIME] -
-                              (int64_t)node->counters[METRIC_LEDGER_TIME];
-        const int64_t own_s = (int64_t)(now->now_ns - problems->even_ns[i]) / NS_PER_SECOND;
-        const int64_t behind_s = log_s < own_s ? log_s : own_s;
-        node->behind_s = behind_s > 0 ? (uint32_t)behind_s : 0;
-    }
-    const uint32_t majority = status->members / 2 + 1;
-    status->spare = dependable > majority ? dependable - majority : 0;
-}
 
 /* ---- beginning and ending ------------------------------------------------------------------ */
 
@@ -532,7 +357,7 @@ void problems_look(struct problems *problems, const struct problems_now *now,
         problems->begun_ns = now->now_ns;
         problems->look_at_ns = now->now_ns + (uint64_t)PROBLEM_START_MS * NS_PER_MS;
     }
-    nodes_count_up(problems, now, status);
+    summary_count(problems, now, status);
     recent_errors_look(&problems->errors, now->now_ns, status);
     summary_write(&seen, status->summary);
     const bool differs = problems_differ_show(status);

@@ -10,7 +10,7 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 17, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 20, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     MAP_LOW_PERCENT = 80,
     PROBLEM_BEGIN_MS = 2000,
@@ -65,6 +65,22 @@ void problems_look(struct problems *problems, const struct problems_now *now,
 uint64_t problems_map_reserve(uint64_t map_bytes);
 /* The map is as full as it may be before what is in the log could no longer be applied. */
 bool problems_map_is_short(uint64_t map_bytes, uint64_t room_bytes);
+
+/* The node with this number, or NULL. */
+const struct cluster_node *problems_node(const struct cluster_status *status, uint32_t id);
+/* Does the node vote, keep up, and have storage space? */
+bool problems_is_dependable(const struct cluster_node *node);
+
+/* problems_pairs.c: does neither node report a fault of the link between them? */
+bool problems_are_linked(const struct cluster_node *one, const struct cluster_node *other);
+/* The size of the largest group of dependable nodes in which all pairs are linked. */
+uint32_t problems_linked_count(const struct cluster_status *status);
+/* Does this voter have a faulty link to a running voter, or other settings than most? If so, `text`
+ * says which. */
+bool problems_link_fault(const struct cluster_status *status, const struct cluster_node *node,
+                         char text[PROBLEM_TEXT_BYTES]);
+bool problems_settings_differ(const struct cluster_status *status, const struct cluster_node *node,
+                              char text[PROBLEM_TEXT_BYTES]);
 
 /* problems_differ.c: does this node's position contradict that of another that is heard? */
 bool problems_ledger_differs(const struct cluster_status *status, const struct cluster_node *node);

@@ -37,7 +37,10 @@ void submit_leader_lost(struct node *node)
 {
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
     if (list_empty(&node->submit->parked)) { /* or a flapping link could hold them for ever */
-        node->submit->park_until_ns = now_ns + FAILOVER_WAIT_MS * UINT64_C(1000000);
+        const uint32_t far_ms = FAILOVER_WAIT_TRIPS * node_trip_ms(node);
+        const uint32_t far_ms_max = node->config->request_timeout_ms / 3;
+        const uint64_t wait_ms = FAILOVER_WAIT_MS + (far_ms < far_ms_max ? far_ms : far_ms_max);
+        node->submit->park_until_ns = now_ns + wait_ms * 1000000;
     }
 }
 

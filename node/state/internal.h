@@ -71,6 +71,8 @@ struct peer_state {
     uint64_t heard_at_ns;  /* monotonic; 0: never */
     uint64_t unreached_ns; /* since then it is heard, and no link to it comes up; 0: not so */
     struct clock_readings clock;
+    struct clock_readings trips; /* negated, so that the best reading is the shortest */
+    uint32_t trip_ms;            /* the round trip to it; 0: short or unknown */
     struct link_status status;
     struct lag lag;
     struct peer_log log;
@@ -176,6 +178,8 @@ struct peer_state *node_peer(struct node *node, uint32_t id);
 struct peer_state *node_meet(struct node *node, uint32_t id);
 /* So many nodes are asked where a majority decides. */
 uint32_t node_voters(const struct node *node);
+/* The longest round trip to a peer, at most PEER_TRIP_MS_MAX. 0: all are short or unknown. */
+uint32_t node_trip_ms(const struct node *node);
 /* Heard of within PEER_SILENT_MS. */
 bool peer_reachable(const struct peer_state *peer, uint64_t now_ns);
 /* Each STATUS_PERIOD_MS, on every node: who votes? */

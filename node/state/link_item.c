@@ -38,6 +38,39 @@ static struct text rest_read(struct reader *reader)
 
 /* ---- status -------------------------------------------------------------------------------- */
 
+static void report_write(struct buffer *out, const struct node_report *report)
+{
+    write_varint(out, report->ledger_ms);
+    write_u8(out, (uint8_t)report->faults_count);
+    for (uint32_t i = 0; i < report->faults_count; i++) {
+        write_u32(out, report->faults[i].peer);
+        write_u8(out, (uint8_t)report->faults[i].fault);
+    }
+    write_u8(out, (uint8_t)report->settings_count);
+    for (uint32_t i = 0; i < report->settings_count; i++) {
+        write_varint(out, report->settings[i]);
+    }
+}
+
+static void report_read(struct reader *reader, struct node_report *report)
+{
+    report->ledger_ms = read_varint(reader);
+    report->faults_count = read_u8(reader);
+    reader->failed = reader->failed || report->faults_count > NODES_MAX;
+    for (uint32_t i = 0; i < report->faults_count && !reader->failed; i++) {
+        report->faults[i].peer = read_u32(reader);
+        const uint8_t fault = read_u8(reader);
+        report->faults[i].fault = fault > LINK_NO_TRUST ? LINK_DOWN : (enum link_fault)fault;
+    }
+    const uint32_t count = read_u8(reader);
+    for (uint32_t i = 0; i < count; i++) {
+        const uint64_t value = read_varint(reader);
+        if (i < SHARED_COUNT) {
+            report->settings[report->settings_count++] = value;
+        }
+    }
+}
+
 static void status_write(struct buffer *out, const struct link_status *status)
 {
     assert(status->counters_count <= METRIC_COUNT);
@@ -71,6 +104,10 @@ static void status_write(struct buffer *out, const struct link_status *status)
     }
 
     write_u8(out, status->flags);
+
+    write_u64(out, status->sent_ns);
+    write_u64(out, status->echo_ns);
+    report_write(out, &status->report);
 }
 
 static void clock_read(struct reader *reader, struct link_status *status)
@@ -132,6 +169,11 @@ static void status_read(struct reader *reader, struct link_status *status)
     }
     if (reader_left(reader) > 0) {
         status->flags = read_u8(reader);
+    }
+    if (reader_left(reader) > 0) {
+        status->sent_ns = read_u64(reader);
+        status->echo_ns = read_u64(reader);
+        report_read(reader, &status->report);
     }
 }
 

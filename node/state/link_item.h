@@ -100,6 +100,10 @@ struct link_status {
     uint32_t counters_count;
     uint64_t counters[METRIC_COUNT];
     uint8_t flags; /* enum peer_flag */
+    /* Releases up to 0.3.0 send none of the following. */
+    uint64_t sent_ns; /* by the sender's monotonic clock */
+    uint64_t echo_ns; /* the receiver's last sent_ns, plus the time since it arrived; 0: none */
+    struct node_report report;
 };
 
 struct link_item {

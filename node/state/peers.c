@@ -28,6 +28,15 @@ uint32_t node_voters(const struct node *node)
     return node->voters > 0 ? node->voters : node->peers_count + 1;
 }
 
+uint32_t node_trip_ms(const struct node *node)
+{
+    uint32_t trip_ms = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        trip_ms = node->peers[i].trip_ms > trip_ms ? node->peers[i].trip_ms : trip_ms;
+    }
+    return trip_ms;
+}
+
 bool peer_reachable(const struct peer_state *peer, uint64_t now_ns)
 {
     return peer->link_up && peer->heard_at_ns != 0 &&

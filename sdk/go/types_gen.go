@@ -525,6 +525,18 @@ type RecentErrors struct {
 	Unknown int64 `json:"unknown"`
 }
 
+// NewestBackup is an object of the protocol.
+type NewestBackup struct {
+	// Node: the node that was backed up
+	Node int64 `json:"node"`
+	// Seq: the seq that the backup reaches
+	Seq int64 `json:"seq"`
+	// Time: when the run began
+	Time time.Time `json:"time"`
+	// AgeSeconds: the time since then
+	AgeSeconds int64 `json:"age_seconds"`
+}
+
 // NodeStatus is an object of the protocol.
 type NodeStatus struct {
 	// ID: number of the node
@@ -1963,6 +1975,8 @@ type ClusterStatusResult struct {
 	Nodes []NodeStatus `json:"nodes"`
 	// Counters: counters of the responding node
 	Counters map[string]int64 `json:"counters"`
+	// Backup: the newest complete backup, if one is recorded: node, seq, time, age_seconds
+	Backup *NewestBackup `json:"backup,omitempty"`
 }
 
 // ClusterClockResult is the result of cluster.clock.

@@ -6,6 +6,8 @@ that keeps connections open and passes nothing on, as proxies and firewalls do t
 import asyncio
 import contextlib
 
+from cluster import free_ports
+
 CHUNK_BYTES = 16 * 1024
 
 
@@ -65,3 +67,51 @@ class Proxy:
         for task in list(self.tasks):
             task.cancel()
         await asyncio.gather(*self.tasks, return_exceptions=True)
+
+
+class DistantProxy(Proxy):
+    """Delays each direction by half a round trip, and a new connection by TCP's handshake."""
+
+    def __init__(self, listen_port, target_port, trip_s):
+        super().__init__(listen_port, target_port)
+        self.trip_s = trip_s
+
+    async def _accept(self, reader, writer):
+        await asyncio.sleep(self.trip_s)
+        await super()._accept(reader, writer)
+
+    async def _pump(self, number, reader, writer):
+        def deliver(data):
+            if not writer.is_closing():
+                writer.write(data)
+        loop = asyncio.get_running_loop()
+        with contextlib.suppress(OSError, asyncio.CancelledError):
+            while data := await reader.read(CHUNK_BYTES):
+                loop.call_later(self.trip_s / 2, deliver, data)
+            await asyncio.sleep(self.trip_s / 2)
+        writer.close()
+
+
+@contextlib.asynccontextmanager
+async def proxied(run, **options):
+    """A running cluster, and {(from, to): the proxy through which one node dials another}."""
+    cluster = run.cluster(**options)
+    cluster.format()
+    ports = free_ports(40)
+    proxies = {}
+    try:
+        for one in cluster.nodes:
+            text = cluster.config_text()
+            others = [node for node in cluster.nodes.values() if node.number != one]
+            for node in others:
+                port = ports.pop()
+                proxies[one, node.number] = Proxy(port, node.peer_port)
+                await proxies[one, node.number].start()
+                text = text.replace(f'peer = "127.0.0.1:{node.peer_port}"',
+                                    f'peer = "127.0.0.1:{port}"')
+            cluster.start(one, config=cluster.write_config(text, f"{cluster.dir}/{one}.conf"))
+        await cluster.wait_leader()
+        yield cluster, proxies
+    finally:
+        for proxy in proxies.values():
+            await proxy.close()

@@ -1,39 +1,13 @@
 """Connections between nodes that stay open and pass nothing on: nobody resets them, the kernels
 take what is sent. They must be noticed, and others made."""
 import asyncio
-import contextlib
 import time
 
 from book import Book, check_cluster
 from client import payment
-from cluster import free_ports, wait_until
+from cluster import wait_until
 from harness import case
-from proxy import Proxy
-
-
-@contextlib.asynccontextmanager
-async def proxied(run):
-    """A running cluster, and {(from, to): the proxy through which one node dials another}."""
-    cluster = run.cluster()
-    cluster.format()
-    ports = free_ports(40)
-    proxies = {}
-    try:
-        for one in cluster.nodes:
-            text = cluster.config_text()
-            others = [node for node in cluster.nodes.values() if node.number != one]
-            for node in others:
-                port = ports.pop()
-                proxies[one, node.number] = Proxy(port, node.peer_port)
-                await proxies[one, node.number].start()
-                text = text.replace(f'peer = "127.0.0.1:{node.peer_port}"',
-                                    f'peer = "127.0.0.1:{port}"')
-            cluster.start(one, config=cluster.write_config(text, f"{cluster.dir}/{one}.conf"))
-        await cluster.wait_leader()
-        yield cluster, proxies
-    finally:
-        for proxy in proxies.values():
-            await proxy.close()
+from proxy import proxied
 
 
 async def ready(cluster, number):

@@ -203,6 +203,7 @@ async def it_says_what_is_at_risk(run):
     async with page(cluster, address="#cluster") as show:  # who comes after the error
         await show.sees("may be out of date", within="doubt")
         await show.until(f"/Unknown.0.Other.[1-9]/s.test({TEXT.format('errors')})")
+        await show.until(f"/No backup is recorded/.test({TEXT.format('backup')})")
         cluster.pause(first)  # as a machine that is gone: its connections stay
         await show.until(f"{TEXT.format('summary')}.startsWith('No response from this node')")
         assert await show("document.body.className") == "old"

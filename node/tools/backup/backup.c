@@ -16,6 +16,7 @@
 #include "node/datadir/directory.h"
 #include "node/datadir/identity.h"
 #include "node/tools/backup/backup_correct.h"
+#include "node/tools/backup/backup_watch.h"
 #include "node/tools/backup_process.h"
 #include "node/tools/live_ledger.h"
 #include "node/tools/survivor.h"
@@ -31,6 +32,7 @@ struct backup {
     struct live_ledger source; /* the backup ends at its position */
     struct identity identity;
     struct backup_files files;
+    struct backup_watch watch;
     int lock_fd;
     bool differs; /* the ledger does not continue the backup */
 };
@@ -235,6 +237,7 @@ enum exit_status backup_run(const struct config *config, const char *to)
     enum exit_status status = identity_find(&backup);
     status = status == EXIT_DONE ? target_open(&backup, to) : status;
     if (status == EXIT_DONE) {
+        backup_watch_begin(&backup.watch, config->data, &backup.files);
         /* If the node is stopped, whatever answers at its address is another node. */
         status = backup_ledger_in_use(backup.source.path)
                      ? live_ledger_open_complete(&backup.source)
@@ -244,7 +247,10 @@ enum exit_status backup_run(const struct config *config, const char *to)
     status = status == EXIT_DONE ? end_find(&backup, &end) : status;
     const uint64_t before = status == EXIT_DONE ? end.last : 0;
     status = status == EXIT_DONE ? records_add(&backup, &end) : status;
-    status = status == EXIT_DONE ? end_tell(&backup, to, &end, end.last - before) : status;
+    if (status == EXIT_DONE) {
+        backup_watch_end(&backup.watch, end.last, backup.source.is_complete);
+        status = end_tell(&backup, to, &end, end.last - before);
+    }
     ledger_close(backup.source.ledger);
     backup_files_close(&backup.files);
     if (backup.lock_fd >= 0) {

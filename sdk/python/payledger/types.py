@@ -290,6 +290,17 @@ class RecentErrors(TypedDict):
     unknown: int
 
 
+class NewestBackup(TypedDict):
+    #: the node that was backed up
+    node: int
+    #: the seq that the backup reaches
+    seq: int
+    #: when the run began
+    time: str
+    #: the time since then
+    age_seconds: int
+
+
 class NodeStatus(TypedDict):
     #: number of the node
     id: int
@@ -2171,7 +2182,7 @@ class LedgerDigestResult(_LedgerDigestResult, total=False):
     warning: str
 
 
-class ClusterStatusResult(TypedDict):
+class _ClusterStatusResult(TypedDict):
     #: name of the cluster
     cluster: str
     #: id of the cluster
@@ -2214,6 +2225,11 @@ class ClusterStatusResult(TypedDict):
     nodes: List[NodeStatus]
     #: counters of the responding node
     counters: Dict[str, int]
+
+
+class ClusterStatusResult(_ClusterStatusResult, total=False):
+    #: the newest complete backup, if one is recorded: node, seq, time, age_seconds
+    backup: NewestBackup
 
 
 class ClusterClockResult(TypedDict):

@@ -257,6 +257,17 @@ export interface RecentErrors {
   unknown: number
 }
 
+export interface NewestBackup {
+  /** the node that was backed up */
+  node: number
+  /** the seq that the backup reaches */
+  seq: number
+  /** when the run began */
+  time: string
+  /** the time since then */
+  age_seconds: number
+}
+
 export interface NodeStatus {
   /** number of the node */
   id: number
@@ -2043,6 +2054,8 @@ export interface ClusterStatusResult {
   nodes: NodeStatus[]
   /** counters of the responding node */
   counters: Record<string, number>
+  /** the newest complete backup, if one is recorded: node, seq, time, age_seconds */
+  backup?: NewestBackup
 }
 
 export interface ClusterClockResult {

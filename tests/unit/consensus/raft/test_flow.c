@@ -135,13 +135,14 @@ static void a_long_message_is_split_and_completes_with_its_last_piece(void **sta
 static void large_entries_shorten_the_queue_of_a_follower(void **state)
 {
     (void)state;
+    enum { LARGE = RAFT_LARGE_ENTRY_BYTES / 8 * 8 };
     struct trio *trio = trio_open(1);
     trio_start_all(trio);
     const struct raft *raft = trio_elect(trio)->consensus->raft;
-    trio_pay(trio, 1, 1, RAFT_LARGE_ENTRY_BYTES + 8);
+    trio_pay(trio, 1, 1, LARGE + 8);
     trio_pay(trio, 2, RAFT_UNACKNOWLEDGED_MAX - 1, 8);
     assert_int_equal(raft->max_inflight_entries, RAFT_INFLIGHT_ENTRIES_MAX);
-    trio_pay(trio, 1000, 1, RAFT_LARGE_ENTRY_BYTES);
+    trio_pay(trio, 1000, 1, LARGE);
     assert_int_equal(raft->max_inflight_entries, RAFT_UNACKNOWLEDGED_MAX);
     trio_close(trio);
 }

@@ -51,7 +51,8 @@ static void check_key(const struct parts *parts, const char *name)
     config_adopt(&now, &fresh);
     const bool taken = now.log != LOG_INFO || now.disk_reserve_bytes != DISK_RESERVE_BYTES ||
                        now.origins_count > 0 || now.log_format != LOG_TEXT ||
-                       now.log_requests != LOG_REQUESTS_PER_SECOND || now.has_admin;
+                       now.log_requests != LOG_REQUESTS_PER_SECOND || now.has_admin ||
+                       now.preferred_leader != 0;
     if (waits == taken) {
         fail_msg("%s: waits=%d taken=%d", name, waits, taken);
     }
@@ -81,7 +82,7 @@ static void every_key_is_taken_or_named(void **state)
 #define TOP_NUMBER(name, fallback, min, max)                                                       \
     {                                                                                              \
         const char *key = #name;                                                                   \
-        CHECK(top, "%s = %lld", key, (long long)((min) == (fallback) ? (max) : (min)));            \
+        CHECK(top, "%s = %lld", key, (long long)((min) == (fallback) ? (min) + 1 : (min)));        \
     }
 #define TOP_SWITCH(name, fallback)                                                                 \
     {                                                                                              \

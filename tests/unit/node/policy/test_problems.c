@@ -102,6 +102,46 @@ static void a_healthy_cluster_has_none(void **state)
     assert_string_equal(status.summary, "Payments run; any one node may fail.");
 }
 
+static void link_cut(uint32_t from, uint32_t to)
+{
+    struct node_report *report = &status.nodes[from - 1].report;
+    report->faults[report->faults_count].peer = to;
+    report->faults[report->faults_count++].fault = LINK_DOWN;
+    pass(0.1);
+}
+
+static void only_nodes_that_all_reach_each_other_count(void **state)
+{
+    (void)state;
+    for (; status.nodes_count < 5; status.nodes_count++) {
+        status.nodes[status.nodes_count] = status.nodes[0];
+        status.nodes[status.nodes_count].id = status.nodes_count + 1;
+    }
+    link_cut(2, 9); /* a removed node */
+    assert_int_equal(status.spare, 2);
+    link_cut(2, 3);
+    assert_int_equal(status.spare, 1);
+    link_cut(4, 2);
+    assert_int_equal(status.spare, 1);
+    link_cut(5, 4);
+    assert_int_equal(status.spare, 0);
+}
+
+static void the_turn_of_a_second_is_no_lag(void **state)
+{
+    (void)state;
+    status.nodes[0].index++;
+    status.nodes[0].counters[METRIC_LEDGER_TIME]++;
+    status.nodes[0].report.ledger_ms = WALL_S * 1000 + 1010;
+    status.nodes[1].report.ledger_ms = WALL_S * 1000 + 990;
+    pass(3);
+    assert_int_equal(status.nodes[1].behind_s, 0);
+    assert_int_equal(status.nodes[2].behind_s, 0); /* an older release */
+    status.nodes[0].report.ledger_ms += 980;
+    pass(0.1);
+    assert_int_equal(status.nodes[1].behind_s, 1);
+}
+
 /* Each kind at the last value that is well, and at the first of each severity. */
 static void each_begins_at_its_threshold(void **state)
 {
@@ -276,9 +316,9 @@ static void who_is_behind_is_told_by_log_time(void **state)
     expect("node_behind", 2, ERROR);
     /* Under load a node never has all, and is not behind. */
     node->index = 9;
-    node->counters[METRIC_LEDGER_TIME] = (uint64_t)WALL_S + 3599;
+    node->counters[METRIC_LEDGER_TIME] = (uint64_t)WALL_S + 3598;
     pass(15);
-    assert_int_equal(node->behind_s, 1);
+    assert_int_equal(node->behind_s, 2);
     expect("node_behind", 2, WELL);
     /* It is taken in anew. */
     node->votes = false;
@@ -419,7 +459,7 @@ static void the_documents_have_each_of_them(void **state)
         codes++;
         at += 6;
     }
-    assert_int_equal(codes, 4 + 13 * 3);
+    assert_int_equal(codes, 4 + (PROBLEM_KINDS - 4) * 3);
     buffer_deinit(&out);
     status.payments_accepted = false;
     status.nodes[1].clock_offset_ns = -(int64_t)SECOND;
@@ -438,6 +478,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_healthy_cluster_has_none),
+        TEST(only_nodes_that_all_reach_each_other_count),
+        TEST(the_turn_of_a_second_is_no_lag),
         TEST(each_begins_at_its_threshold),
         TEST(a_growing_ledger_is_reported_early),
         TEST(a_clock_is_off_in_both_directions),

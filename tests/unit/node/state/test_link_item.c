@@ -133,6 +133,8 @@ static void test_status_keeps_all_fields(void **state)
     assert_true(text_equal(read.status.version, item.status.version));
 }
 
+enum { EMPTY_REPORT = 8 + 8 + 3 };
+
 /* An older program's status ends where its last group does, a later one's goes on. */
 static void test_a_status_may_end_early_or_late(void **state)
 {
@@ -150,7 +152,8 @@ static void test_a_status_may_end_early_or_late(void **state)
     form(&item, &out);
     enum { BASE = 2 + 5 * 8 + DIGEST_BYTES, ADDRESSES = 4 + 1, CLOCK = 2 + 3 * 8, ROOM = 1 };
     enum { PROGRAM = 2 + 2 + 2, COUNTERS = 1 + 2, FLAGS = 1 };
-    static const size_t groups[] = {BASE, ADDRESSES, CLOCK, ROOM, PROGRAM, COUNTERS, FLAGS};
+    static const size_t groups[] = {BASE,    ADDRESSES, CLOCK, ROOM,
+                                    PROGRAM, COUNTERS,  FLAGS, EMPTY_REPORT};
     size_t accepted = 0;
     size_t end = HEAD_BYTES + BASE;
     for (size_t size = HEAD_BYTES; size <= out.size; size++) {
@@ -190,7 +193,7 @@ static void test_counters_of_a_later_version_are_passed_over(void **state)
     item.status.counters_count = METRIC_COUNT;
     form(&item, &out);
     /* One byte a counter, all zero, and one for the flags. */
-    const size_t at = out.size - METRIC_COUNT - 2;
+    const size_t at = out.size - METRIC_COUNT - 2 - EMPTY_REPORT;
     assert_int_equal(out.data[at], METRIC_COUNT);
     out.data[at] = METRIC_COUNT + 1;
     write_u8(&out, 0);
@@ -205,7 +208,7 @@ static void test_counters_of_a_later_version_are_passed_over(void **state)
 static void test_items_of_unknown_kinds_are_passed_over(void **state)
 {
     (void)state;
-    static const uint16_t kinds[] = {0, LINK_PROCEED + 1, UINT16_MAX};
+    static const uint16_t kinds[] = {0, 1000, UINT16_MAX};
     struct buffer out = {0};
     buffer_init(&out, 1024);
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {

@@ -27,4 +27,5 @@ public record ClusterStatusResult(
     @JsonProperty("problems") List<Problem> problems,
     @JsonProperty("errors_last_minute") RecentErrors errorsLastMinute,
     @JsonProperty("nodes") List<NodeStatus> nodes,
-    @JsonProperty("counters") Map<String, Long> counters) {}
+    @JsonProperty("counters") Map<String, Long> counters,
+    @JsonProperty("backup") NewestBackup backup) {}

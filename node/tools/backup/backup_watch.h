@@ -1,0 +1,24 @@
+/*
+ * Keeps the record of backups for one run. A problem with the record only prints a warning, because
+ * it must never prevent a backup.
+ */
+#ifndef NODE_BACKUP_WATCH_H
+#define NODE_BACKUP_WATCH_H
+
+#include "node/datadir/backup_record.h"
+#include "node/tools/backup/backup_files.h"
+
+struct backup_watch {
+    const char *data; /* the node's data directory, borrowed until the end of the run */
+    uint64_t begun_s;
+    struct backup_place place;
+};
+
+/* Warns if the opened backup lacks what an earlier run left there. */
+void backup_watch_begin(struct backup_watch *watch, const char *data,
+                        const struct backup_files *files);
+
+/* Records that the backup ends at `seq`. is_complete: it has all payments from before the run. */
+void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete);
+
+#endif

@@ -1,0 +1,61 @@
+/* The record of backups: its bounds, and for how long a loss is reported. */
+#include "node/datadir/backup_record.h"
+
+#include "node/datadir/directory.h"
+#include "tests/support/check.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static void the_newest_places_are_kept(void **state)
+{
+    (void)state;
+    char path[] = "/tmp/payledger-record-XXXXXX";
+    assert_non_null(mkdtemp(path));
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct backup_record record;
+    for (uint32_t i = 0; i < 25; i++) {
+        struct backup_place place = {.last.seq = i};
+        (void)snprintf(place.path, sizeof(place.path), "/%0*u", i < 20 ? 1 : 1000, i);
+        assert_int_equal(backup_record_put(fd, &place), STATUS_OK);
+        backup_record_read(fd, &record);
+        assert_string_equal(record.places[0].path, place.path);
+        assert_int_equal(record.places[record.count - 1].last.seq, i + 1 - record.count);
+        assert_true(i != 19 || record.count == BACKUP_PLACES_MAX);
+    }
+    assert_int_equal(record.count, 3);
+    (void)close(fd);
+    directory_remove(path);
+}
+
+static void a_missing_volume_is_reported_until_it_returns(void **state)
+{
+    (void)state;
+    struct backup_place place = {.last = {7, 2, 100}, .complete_s = 1};
+    assert_true(backup_place_compare(&place, &(struct backup_state){1, 50, 0}, false, 10));
+    assert_false(backup_place_compare(&place, &(struct backup_state){1, 50, 200}, true, 20));
+    assert_true(place.lost_until_s == UINT64_MAX && place.complete_s == 0);
+    assert_false(backup_place_compare(&place, &(struct backup_state){8, 2, 100}, true, 30));
+    assert_int_equal(place.lost_until_s, 0);
+}
+
+static void missing_files_are_reported_for_a_day(void **state)
+{
+    (void)state;
+    struct backup_place place = {.last = {7, 2, 100}};
+    assert_true(backup_place_compare(&place, &(struct backup_state){7, 2, 99}, true, 10));
+    assert_false(backup_place_compare(&place, &(struct backup_state){7, 2, 100}, true, 20));
+    assert_int_equal(place.lost_until_s, 10 + BACKUP_VANISHED_SECONDS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_newest_places_are_kept),
+        cmocka_unit_test(a_missing_volume_is_reported_until_it_returns),
+        cmocka_unit_test(missing_files_are_reported_for_a_day),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
