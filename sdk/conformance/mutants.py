@@ -111,6 +111,10 @@ MUTANTS = {
         ("failures together move it once", "node-http | flight.js | this.turn === turn | true",
          "python | _flight.py | if self.turn == attempt.turn: | "
          "attempt.turn = self.turn\n        if True:")],
+    "clients_leave_a_cut_off_node_behind_one_address": [
+        ("failing connections are replaced",
+         "node-http | flight.js | this.generation === generation | false",
+         "python | _flight.py | self.generation == attempt.generation | False")],
     "an_explicit_batch_is_resent_whole": [
         ("a retryable item is resent", "node-http | flight.js | => error.data.retryable | => false",
          'python | _flight.py | error["data"].get("retryable") | False'),

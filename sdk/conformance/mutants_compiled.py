@@ -79,6 +79,10 @@ MUTANTS = {
          'java-http | Flight.java | equals(ErrorCode.OVERLOADED) | equals("")'),
         ("failures together move it once", "go-http | flight.go | c.turn == a.turn | true",
          "java-http | Engine.java | turn == attempt.turn | true")],
+    "clients_leave_a_cut_off_node_behind_one_address": [
+        ("failing connections are replaced",
+         "go-http | flight.go | c.transport == a.transport | false",
+         "java-http | Engine.java | transport.renew(attempt); | ")],
     "an_explicit_batch_is_resent_whole": [
         ("a retryable item is resent", "go-http | flight.go | (e.Data.Retryable || | (",
          "java-http | Flight.java | open.data().retryable() | false"),
@@ -98,13 +102,13 @@ MUTANTS = {
          "java-http | Flight.java | (shared || attempt.seal()) | !shared")],
     "close_waits_for_calls_and_ends_follow": [
         ("close waits for calls", "go-http | client.go | c.running.Wait() | ",
-         "java-http | Engine.java | null).join() | null).isDone()")],
+         "java-http | Engine.java | Call::awaitEnd | Call::ended")],
     "at_most_64_requests_are_in_flight": [
         ("64 requests at most", "go-http | lane.go | = 64 | = 65",
          "java-http | Engine.java | = 64 | = 65")],
     "a_rejecting_proxy_fails_at_once": [
         ("redirects are not followed",
-         "java-http | Transport.java | .executor( | "
+         "java-http | Connections.java | .executor( | "
          ".followRedirects(HttpClient.Redirect.ALWAYS).executor("),
         ("errors do not show the key", 'go-http | transport.go | page, "[key]" | page, "$0"',
          'java-http | Transport.java | "[key]" | "$0"')],
@@ -150,9 +154,13 @@ MUTANTS = {
         ("a reply is one JSON value", "java-http | Json.java | parser.nextToken() == null | true"),
         ("typed legs are counted", "go-http | types_gen.go | , Raise: p.Raise | "),
         ("a waiting thread runs no tasks",
-         "java-http | Call.java | Runnable::run | super.defaultExecutor()"),
-        ("a full pool aborts the call",
-         "java-http | Call.java | RejectedExecutionException e | ArithmeticException e"),
+         "java-http | Call.java | Threads.await(engine.start(this).latch()) | "
+         "engine.start(this).released.join()"),
+        ("blocked callbacks get more threads", "java-http | Threads.java | watch(1); | "),
+        ("a stalled caller is not awaited", "java-http | Lane.java | Threads.STALL_MS | 999_999"),
+        ("idle threads end", "java-http | Threads.java | TimeOut(true) | TimeOut(false)"),
+        ("a full pool still waits",
+         "java-http | Threads.java | RejectedExecutionException e | ArithmeticException e"),
         ("a lack of threads is survived",
          "java-http | Lane.java | OutOfMemoryError e | StackOverflowError e"),
         ("a hold needs hold_seconds",

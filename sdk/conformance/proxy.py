@@ -196,5 +196,6 @@ class Relay:
             with contextlib.closing(sink), contextlib.suppress(ConnectionError):
                 while data := await source.read(65536):
                     sink.write(await change(data) if change else data)
-        upstream = await asyncio.open_connection("127.0.0.1", self.upstream_port)
-        await asyncio.gather(copy(reader, upstream[1], self.change), copy(upstream[0], writer))
+        with contextlib.closing(writer), contextlib.suppress(ConnectionRefusedError):
+            upstream = await asyncio.open_connection("127.0.0.1", self.upstream_port)
+            await asyncio.gather(copy(reader, upstream[1], self.change), copy(upstream[0], writer))

@@ -106,7 +106,8 @@ def main(description):
     parser.add_argument("--client", default="", help="only the clients whose name contains this")
     parser.add_argument("names", nargs="*", help="only these cases")
     options = parser.parse_args()
-    for topic in ("values", "retries", "coalescing", "programs", "packages", "compiled", "crashes"):
+    for topic in ("values", "retries", "coalescing", "programs", "packages", "compiled", "crashes",
+                  "balancer"):
         importlib.import_module(f"cases_{topic}")
     for name in set(options.names) - {one.__name__ for one in CASES}:
         parser.error(f"there is no case named {name}")

@@ -26,15 +26,16 @@ var timers = sync.Pool{New: func() any { return time.NewTimer(math.MaxInt64) }}
 // because only the payments of one client are coalesced. It connects on first use.
 type Client struct {
 	Services
-	config    Config
-	transport *http.Transport
-	closing   chan struct{}
-	running   sync.WaitGroup
-	scales    sync.Map
+	config  Config
+	closing chan struct{}
+	running sync.WaitGroup
+	scales  sync.Map
 
 	mu                     sync.Mutex
 	plain, payments, polls *lane
-	turn                   int // counts failovers, and selects the node in use
+	turn                   int             // counts failovers, and selects the node in use
+	transport              *http.Transport // the current generation of connections
+	renewed                time.Time       // when that generation began
 	requests               int64
 	answered               map[string]bool     // the nodes that have ever replied
 	failures               map[string]*failure // of each node that has not served a request since
@@ -82,6 +83,8 @@ func (c *Client) Close() error {
 	}
 	c.mu.Unlock()
 	c.running.Wait()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.transport.CloseIdleConnections()
 	return nil
 }

@@ -16,6 +16,7 @@ const (
 	pollTime       = 10 * time.Second
 	backoffMin     = 50 * time.Millisecond
 	backoffMax     = time.Second
+	generationMin  = 250 * time.Millisecond // so that a stream of errors causes few handshakes
 )
 
 // hangUp is how a node that expects TLS answers a request without it.
@@ -94,6 +95,11 @@ func (c *Client) blame(a *attempt, failed *failure) {
 func (c *Client) moveOn(a *attempt) {
 	if c.turn == a.turn {
 		c.turn++
+	}
+	// Behind a load balancer, only a new connection can reach another node.
+	if c.transport == a.transport && time.Since(c.renewed) >= generationMin {
+		c.transport, c.renewed = a.transport.Clone(), time.Now()
+		go a.transport.CloseIdleConnections() // busy ones close after their reply, or after idleMax
 	}
 }
 
@@ -178,7 +184,8 @@ func (f *flight) noteReply(a *attempt) (failed *failure, wait time.Duration) {
 // exchange makes one attempt, and gives its reply to the calls.
 func (f *flight) exchange() (*attempt, *failure) {
 	f.requests++
-	a := &attempt{id: f.requests, turn: f.turn, url: f.config.Nodes[f.turn%len(f.config.Nodes)]}
+	a := &attempt{id: f.requests, turn: f.turn, transport: f.transport,
+		url: f.config.Nodes[f.turn%len(f.config.Nodes)]}
 	calls, limit := f.calls, f.limit
 	if calls[0].poll {
 		limit = longer(limit, pollTime)

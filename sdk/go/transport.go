@@ -90,10 +90,11 @@ const (
 
 // attempt is one HTTP request.
 type attempt struct {
-	id    int64
-	turn  int
-	url   string
-	state atomic.Int32
+	id        int64
+	turn      int
+	url       string
+	transport *http.Transport
+	state     atomic.Int32
 }
 
 // seal stops a request that has not left yet from leaving, and reports whether it has left.
@@ -127,7 +128,7 @@ func (c *Client) post(ctx context.Context, a *attempt, calls []*call) (*reply, *
 	if c.config.Key != "" {
 		request.Header.Set("Authorization", "Bearer "+c.config.Key)
 	}
-	response, err := c.transport.RoundTrip(request)
+	response, err := a.transport.RoundTrip(request)
 	if err != nil {
 		return nil, networkFailure(err)
 	}

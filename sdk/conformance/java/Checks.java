@@ -33,6 +33,7 @@ final class Checks {
     // With few cores, CompletableFuture would not use the common pool.
     System.setProperty("java.util.concurrent.ForkJoinPool.common.parallelism", "4");
     DecoderChecks.run();
+    ThreadChecks.run();
     Client client = TestLedger.start().client().withTimeout(Duration.ofMinutes(2));
     client.currency().create(new CurrencyCreateParams().code("EUR").scale(2));
     for (String id : List.of("bank", "shop")) {
@@ -147,13 +148,12 @@ final class Checks {
     }
     ForkJoinPool full = new ForkJoinPool(1, ForkJoinPool.defaultForkJoinWorkerThreadFactory, null,
         false, 1, 1, 1, null, 1, TimeUnit.SECONDS);
-    CompletableFuture.runAsync(() -> client.pay(payment()), full)
-        .handle((none, e) -> e == null ? null : (LedgerException) e.getCause()).join();
+    CompletableFuture.runAsync(() -> client.pay(payment()), full).join();
     client.pay(payment());
   }
 
   private static void aLackOfThreadsFailsOnlyItsCall(Client client) throws Exception {
-    var field = Class.forName("payledger.Lane").getDeclaredField("THREADS");
+    var field = Class.forName("payledger.Threads").getDeclaredField("WORKERS");
     field.setAccessible(true);
     ThreadPoolExecutor pool = (ThreadPoolExecutor) field.get(null);
     var factory = pool.getThreadFactory();

@@ -43,7 +43,7 @@ final class Driver {
     for (String line; (line = input.readLine()) != null; ) {
       JsonNode command = Json.MAPPER.readTree(line);
       Callable<?> rest = begin(command);
-      Engine.daemon(() -> {
+      Threads.daemon(() -> {
         byte[] answer = Json.write(outcome(rest).set("number", command.get("number")));
         System.out.println(new String(answer, UTF_8));
       }).start();

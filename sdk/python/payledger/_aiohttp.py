@@ -5,6 +5,7 @@ import asyncio
 import contextlib
 import contextvars
 import json
+import weakref
 from typing import Any
 
 import aiohttp
@@ -24,8 +25,17 @@ _attempt: contextvars.ContextVar[Attempt] = contextvars.ContextVar("attempt")
 class _Connector(aiohttp.TCPConnector):
     """Tells an attempt when it has a connection. A failure before that proves nothing was sent."""
 
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**options)
+        self.generations: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
+
     async def connect(self, *arguments: Any, **options: Any) -> Any:
-        connection = await super().connect(*arguments, **options)
+        generation = _attempt.get().generation
+        while True:
+            connection = await super().connect(*arguments, **options)
+            if self.generations.setdefault(connection.protocol, generation) >= generation:
+                break
+            connection.close()
         try:
             _attempt.get().begin()
         except Failure:
@@ -79,6 +89,12 @@ class Link:
         if isinstance(outcome, Failure):
             raise Failure(str(outcome), outcome.permanent)
         return outcome
+
+    def retire(self) -> None:
+        """Takes no more requests, and closes after the last reply."""
+        if self.usable and not self.waiters:
+            self.close()
+        self.usable = False
 
     def close(self) -> None:
         self.usable = False
@@ -138,6 +154,7 @@ class Transport:
         self.settings = settings
         self.sessions: dict[bool, aiohttp.ClientSession] = {}
         self.links: list[Link] = []
+        self.generation = 0  # of the usable links
 
     async def send(self, attempt: Attempt) -> Fields:
         if attempt.url.startswith("ws"):
@@ -160,6 +177,10 @@ class Transport:
             await session.close()
 
     def _link(self, attempt: Attempt) -> Link:
+        if attempt.generation > self.generation:
+            self.generation = attempt.generation
+            for link in self.links:
+                link.retire()
         for link in self.links:
             full = attempt.poll and len(link.polls) >= POLLS_MAX
             if link.url == attempt.url and link.usable and not full:

@@ -16,6 +16,7 @@ ATTEMPT_SECONDS_MAX = 64.0
 POLL_SECONDS = 10.0
 BACKOFF_SECONDS = 0.05
 BACKOFF_SECONDS_MAX = 1.0
+GENERATION_SECONDS_MIN = 0.25  # so that a stream of errors causes few handshakes
 REQUESTS_MAX = 64  # in flight, not counting coalesced payments and polls
 WARNINGS_MAX = 100  # different ones in the life of a client
 UNIX_TIME = "is a Unix time"  # in the error about a seq that follow would wait for in vain
@@ -33,6 +34,8 @@ class Route:
         self.nodes = nodes
         # Only grows, so that attempts which fail together move the client once.
         self.turn = _random.randrange(len(nodes))
+        self.generation = 0
+        self.renewable_at = time.monotonic()
         self.answered: set[str] = set()  # the nodes that have ever replied
         # For each method, the latest error that delayed all its calls, and when it came.
         self.delays: dict[str, tuple[float, Fields]] = {}
@@ -44,6 +47,10 @@ class Route:
     def move_on(self, attempt: Attempt) -> None:
         if self.turn == attempt.turn:
             self.turn = attempt.turn + 1
+        # Behind a load balancer, only a new connection can reach another node.
+        if self.generation == attempt.generation and time.monotonic() >= self.renewable_at:
+            self.generation += 1
+            self.renewable_at = time.monotonic() + GENERATION_SECONDS_MIN
 
     def blame(self, attempt: Attempt, failure: Failure) -> None:
         self.failures[attempt.url] = failure
@@ -104,8 +111,8 @@ class Flight:
         method, params = self.request()
         body = b'{"jsonrpc":"2.0","id":%d,"method":"%s","params":%s}' % (
             id_, method.encode(), params)
-        self.attempt = Attempt(route.nodes[turn % len(route.nodes)], turn, id_, body, poll,
-                               max(self.seconds, POLL_SECONDS if poll else 0))
+        self.attempt = Attempt(route.nodes[turn % len(route.nodes)], turn, route.generation, id_,
+                               body, poll, max(self.seconds, POLL_SECONDS if poll else 0))
         return self.attempt
 
     def timed_out(self, attempt: Attempt) -> Failure:

@@ -135,10 +135,11 @@ class Pool:
         self.lock = threading.RLock()
         self.idle: list[Connection] = []
         self.following: set[Connection] = set()
+        self.generation = 0  # of the idle connections
         self.closing = False
 
     def send(self, attempt: Attempt, deadline: float, following: bool) -> Fields:
-        connection = self._take(attempt.url) or Connection(attempt.url, self.settings, deadline)
+        connection = self._take(attempt) or Connection(attempt.url, self.settings, deadline)
         connection.deadline = deadline
         reusable = False
         try:
@@ -155,7 +156,7 @@ class Pool:
         finally:
             with self.lock:
                 self.following.discard(connection)
-                if reusable and not self.closing:
+                if reusable and not self.closing and attempt.generation == self.generation:
                     connection.idle_since = time.monotonic()
                     self.idle.append(connection)
                 else:  # it may have an unread reply
@@ -174,12 +175,15 @@ class Pool:
         while self.idle:
             self.idle.pop().sock.close()
 
-    def _take(self, url: str) -> Connection | None:
+    def _take(self, attempt: Attempt) -> Connection | None:
         with self.lock:
+            if attempt.generation > self.generation:
+                self.generation = attempt.generation
+                self.drop_idle()
             while self.idle and not self.idle[0].fresh():
                 self.idle.pop(0).sock.close()
             for connection in self.idle[::-1]:
-                if connection.url == url:
+                if connection.url == attempt.url:
                     self.idle.remove(connection)
                     if not connection.closed_by_peer():
                         return connection

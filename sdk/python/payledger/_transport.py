@@ -30,6 +30,7 @@ class Failure(Exception):
 class Attempt:
     url: str
     turn: int
+    generation: int  # the transport must not reuse a connection of an earlier one
     id: int
     body: bytes
     poll: bool

@@ -10,6 +10,7 @@ const ATTEMPT_MS_MAX = 64_000
 const POLL_MS = 10_000
 const BACKOFF_MS = 50
 const BACKOFF_MS_MAX = 1_000
+const GENERATION_MS_MIN = 250 // so that a stream of errors causes few handshakes
 const WARNINGS_MAX = 100 // different ones in the life of a client
 const UNIX_TIME = 'is a Unix time' // in the error about a seq that follow would wait for in vain
 /** How a node that expects TLS answers a request without it. */
@@ -19,6 +20,8 @@ const HANG_UP = /^ {2}(http|ws):.*(closed|reset|hang up)/im
 export class Route {
   /** Only grows, so that attempts which fail together move the client once. */
   turn: number
+  generation = 0
+  private renewableAt = 0
   requests = 0
   /** The nodes that have ever replied. */
   readonly answered = new Set<string>()
@@ -36,8 +39,13 @@ export class Route {
     return this.settings.nodes[this.turn % this.settings.nodes.length]
   }
 
-  moveOn(turn: number): void {
+  moveOn({ generation }: Attempt, turn: number): void {
     if (this.turn === turn) this.turn++
+    // Behind a load balancer, only a new connection can reach another node.
+    if (this.generation === generation && performance.now() >= this.renewableAt) {
+      this.generation++
+      this.renewableAt = performance.now() + GENERATION_MS_MIN
+    }
   }
 
   noteDelay(call: Call, error: RpcError): void {
@@ -100,12 +108,12 @@ export class Flight {
     const nodes = route.settings.nodes.length
     const hopeless = new Set<string>()
     for (let number = 1, lost = 0, waits = 0; this.prune(); number++) {
-      const { turn, url } = route
+      const { turn, url, generation } = route
       const [method, params] = this.request()
       const id = ++route.requests
       const body = `{"jsonrpc":"2.0","id":${id},"method":${JSON.stringify(method)},` +
         `"params":${params}}`
-      const attempt: Attempt = { url, id, body, poll: this.calls[0].poll, sent: false }
+      const attempt: Attempt = { url, generation, id, body, poll: this.calls[0].poll, sent: false }
       const outcome = await this.exchange(attempt, turn)
       this.attempt = undefined
       if (outcome === undefined) return
@@ -117,7 +125,7 @@ export class Flight {
       }
       let waitMs = 0
       if (failure) {
-        this.blame(url, turn, failure)
+        this.blame(attempt, turn, failure)
         route.delays.clear()
         for (const call of this.calls) {
           if (attempt.sent) call.suspect()
@@ -137,7 +145,7 @@ export class Flight {
           failure = new Failure(`${last.message} (${last.data.code})`)
           route.failures.set(url, failure)
           if (isGeneralDelay(last)) route.noteDelay(this.calls[0], last)
-          if (last.data.code !== 'overloaded') route.moveOn(turn)
+          if (last.data.code !== 'overloaded') route.moveOn(attempt, turn)
         }
         for (const { last, done } of this.calls) {
           if (!done) waitMs = Math.max(waitMs, last?.data.retry_after_ms ?? 0, BACKOFF_MS)
@@ -193,9 +201,9 @@ export class Flight {
     return this.calls.length > 0
   }
 
-  private blame(url: string, turn: number, failure: Failure): void {
-    this.route.failures.set(url, failure)
-    this.route.moveOn(turn)
+  private blame(attempt: Attempt, turn: number, failure: Failure): void {
+    this.route.failures.set(attempt.url, failure)
+    this.route.moveOn(attempt, turn)
   }
 
   /** Makes one attempt. Resolves to undefined if every caller left first. */
@@ -216,7 +224,7 @@ export class Flight {
       this.interrupt = (timedOut) => {
         if (this.attempt !== attempt) return
         // Without this, a client whose deadlines are short would never leave a stalled node.
-        if (timedOut) this.blame(attempt.url, turn, new Failure(`${silence()} before the deadline`))
+        if (timedOut) this.blame(attempt, turn, new Failure(`${silence()} before the deadline`))
         attempt.abandon?.(timedOut)
         finish()
       }

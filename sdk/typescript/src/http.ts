@@ -6,18 +6,41 @@ import type { Settings } from './options.js'
 import { Failure, IDLE_MS, REPLY_BYTES_MAX, readResponse, requestHeaders } from './transport.js'
 import type { Transport } from './transport.js'
 
+/** The connections of one generation. They close when the last user has released them. */
+class Pool {
+  readonly plain: http.Agent
+  readonly secure: https.Agent
+  users = 1 // the requests in flight, and the transport until it replaces the pool
+
+  constructor(readonly generation: number, ca: string | undefined) {
+    // An agent destroys a socket at its timeout only while the socket is idle.
+    const options = { keepAlive: true, timeout: IDLE_MS, autoSelectFamily: true }
+    this.plain = new http.Agent(options)
+    this.secure = new https.Agent({ ...options, ca })
+  }
+
+  release(): void {
+    if (--this.users > 0) return
+    this.plain.destroy()
+    this.secure.destroy()
+  }
+}
+
 export function httpTransport({ key, ca }: Settings): Transport {
   const headers = { ...requestHeaders(key), 'user-agent': `payledger-typescript/${VERSION}` }
-  // An agent destroys a socket at its timeout only while the socket is idle.
-  const options = { keepAlive: true, timeout: IDLE_MS, autoSelectFamily: true }
-  const plain = new http.Agent(options)
-  const secure = new https.Agent({ ...options, ca })
+  let current = new Pool(0, ca)
   return {
     async send(attempt) {
+      if (attempt.generation > current.generation) {
+        current.release()
+        current = new Pool(attempt.generation, ca)
+      }
+      const pool = current
+      pool.users++
       const tls = attempt.url.startsWith('https')
       const [status, body] = await new Promise<[number, string]>((resolve, reject) => {
         const request = (tls ? https : http).request(attempt.url,
-          { method: 'POST', headers, agent: tls ? secure : plain, ca })
+          { method: 'POST', headers, agent: tls ? pool.secure : pool.plain, ca })
         attempt.abandon = () => request.destroy()
         request.on('error', reject)
         if ('Deno' in globalThis || 'Bun' in globalThis) {
@@ -43,12 +66,11 @@ export function httpTransport({ key, ca }: Settings): Transport {
           })
         })
         request.end(attempt.body)
-      })
+      }).finally(() => pool.release())
       return readResponse(attempt, status, body)
     },
     close() {
-      plain.destroy()
-      secure.destroy()
+      current.release()
     },
   }
 }

@@ -67,6 +67,12 @@ class Link {
     })
   }
 
+  /** Takes no more requests, and closes after the last reply. */
+  retire(): void {
+    this.usable = false
+    if (this.waiters.size === 0) this.close()
+  }
+
   close(failure = new Failure('the WebSocket was closed')): void {
     if (!this.links.delete(this)) return
     clearTimeout(this.idle)
@@ -110,8 +116,13 @@ class Link {
 
 export function socketTransport(key: string, open: (url: string) => Socket): Transport {
   const links = new Set<Link>()
+  let generation = 0 // of the usable links
   return {
     async send(attempt) {
+      if (attempt.generation > generation) {
+        generation = attempt.generation
+        for (const link of links) link.retire()
+      }
       for (const link of links) {
         const full = attempt.poll && link.polls.size >= POLLS_MAX
         if (link.url === attempt.url && link.usable && !full) return link.send(attempt)

@@ -19,6 +19,8 @@ export interface Reply { id?: unknown, result?: unknown, error?: RpcError }
 
 export interface Attempt {
   readonly url: string
+  /** The transport must not reuse a connection of an earlier generation. */
+  readonly generation: number
   readonly id: number
   readonly body: string
   readonly poll: boolean
@@ -114,17 +116,26 @@ export function fetchTransport(settings: Settings): Transport {
   if (settings.ca !== undefined) {
     throw new TypeError('ca cannot be used with fetch; make the runtime trust the CA instead')
   }
-  const headers = requestHeaders(settings.key)
+  const keeping = requestHeaders(settings.key)
+  // The runtime owns the connections, so after a failure the next request asks the node to close
+  // its connection. Browsers drop this header.
+  const closing = { ...keeping, connection: 'close' }
+  let failing = false
   const send = settings.fetch ?? ((url, init) => fetch(url, init))
   return {
     async send(attempt) {
       const controller = new AbortController()
       attempt.abandon = () => controller.abort()
       attempt.sent = true // fetch does not reveal whether it connected
+      const headers = failing ? closing : keeping
+      failing = false // also if this runtime rejects the header
       const response = await send(attempt.url, { method: 'POST', headers, body: attempt.body,
         redirect: 'manual', signal: controller.signal })
       const status = response.type === 'opaqueredirect' ? 302 : response.status
-      return readResponse(attempt, status, await response.text())
+      failing ||= status >= 500
+      const reply = readResponse(attempt, status, await response.text())
+      failing ||= reply.error?.data.retryable === true && reply.error.data.code !== 'overloaded'
+      return reply
     },
     close() { /* the runtime owns the connections */ },
   }

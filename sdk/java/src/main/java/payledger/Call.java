@@ -5,10 +5,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import payledger.model.ErrorCode;
 import payledger.model.ErrorData;
 import payledger.model.RpcError;
@@ -30,16 +29,10 @@ final class Call {
   final long timeoutMs;
   final CompletableFuture<JsonNode> done = new CompletableFuture<>();
   /** Callers wait for this. A flight completes it without the lock, which they need next. */
-  final CompletableFuture<Void> released = new CompletableFuture<>() {
-    /** With the common pool, get() would run other tasks while other callers wait for this one. */
-    @Override
-    public Executor defaultExecutor() {
-      return Runnable::run;
-    }
-  };
+  final CompletableFuture<Void> released = new CompletableFuture<>();
   boolean follows; // it belongs to a follow loop, so close() ends it
   boolean blocks; // a thread waits for it, and calls Engine.resume afterwards
-  boolean woken; // that thread counts in Lane.waking
+  AtomicInteger waking; // the Lane.waking in which that thread counts, if any
   boolean once; // it fails after the first attempt
   boolean doubt; // an attempt may have been executed; this is never reset
   RpcError last; // the retryable error of the latest attempt
@@ -93,17 +86,36 @@ final class Call {
         throw new InterruptedException();
       }
       blocks = true;
-      engine.start(this).released.get();
+      Threads.await(engine.start(this).latch());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       engine.abort(this, "aborted", "the thread was interrupted");
-    } catch (ExecutionException | RejectedExecutionException e) { // a ForkJoinPool is at its limit
-      engine.abort(this, "aborted", "the thread cannot wait: " + e.getMessage());
     }
     released.complete(null); // after an abort, no flight may rely on this thread to wake others
     for (int i = 0; flight != null && i < WAKES; i++) {
       flight.release();
     }
+  }
+
+  /** Blocks until another thread's call has ended, even if this thread is interrupted. */
+  void awaitEnd() {
+    boolean interrupted = false;
+    for (CountDownLatch latch = latch(); !ended(); ) {
+      try {
+        latch.await();
+      } catch (InterruptedException e) {
+        interrupted = true;
+      }
+    }
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private CountDownLatch latch() {
+    CountDownLatch latch = new CountDownLatch(1);
+    released.thenRun(latch::countDown);
+    return latch;
   }
 
   long remainingMs() {

@@ -10,8 +10,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.Executor;
-import java.util.concurrent.ForkJoinPool;
 import java.util.function.Function;
 import payledger.model.ErrorCode;
 import payledger.model.Event;
@@ -27,8 +25,6 @@ import payledger.model.PaymentCreateResult;
 public final class Client extends Api implements AutoCloseable {
   private static final int PAGE_ROWS = 1_000;
   private static final Duration FOR_EVER = ChronoUnit.FOREVER.getDuration();
-  /** Completes futures, so that the application's callbacks never hold up a request. */
-  private static final Executor CALLBACKS = new ForkJoinPool();
 
   /** A failed attempt, counted from 1, and the wait before the next one. */
   public record Retry(String method, URI node, int attempt, String reason, long waitMs) {}
@@ -212,7 +208,7 @@ public final class Client extends Api implements AutoCloseable {
       } catch (RuntimeException e) {
         future.completeExceptionally(e);
       }
-    }, CALLBACKS);
+    }, Threads::callBack);
     future.whenComplete((result, error) -> {
       if (!call.ended()) {
         engine.abort(call, "aborted", "the future was cancelled");

@@ -7,26 +7,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import payledger.model.RpcError;
 
 /** The state of a client: its nodes, lanes and open calls. Its monitor guards all of that. */
 final class Engine {
-  static final ScheduledThreadPoolExecutor TIMER =
-      new ScheduledThreadPoolExecutor(1, Engine::daemon);
   private static final int REQUESTS_MAX = 64; // in flight, beside coalesced payments and polls
   private static final int PAYMENT_REQUESTS_MAX = 4;
   private static final int WARNINGS_MAX = 100; // distinct ones in the life of a client
   /** How a node that expects TLS answers a request without it. */
   private static final Pattern HANG_UP = Pattern.compile("(?im)^  http:.*(no bytes|reset|broken)");
-
-  static {
-    TIMER.setRemoveOnCancelPolicy(true);
-  }
 
   /** The latest error that held up all calls of a method. */
   record Delay(long at, RpcError error) {}
@@ -54,26 +46,22 @@ final class Engine {
     payments = coalesce ? new Lane(this, PAYMENT_REQUESTS_MAX, true) : plain;
   }
 
-  static Thread daemon(Runnable task) {
-    Thread thread = new Thread(task, "payledger");
-    thread.setDaemon(true);
-    return thread;
-  }
-
   synchronized Call start(Call call) {
     if (closed) {
       abort(call, "closed", "the client is closed");
       return call;
     }
     Lane lane = call.method.equals("payment.create") ? payments : call.poll ? polls : plain;
-    var timer = TIMER.schedule(() -> expire(call), call.timeoutMs, TimeUnit.MILLISECONDS);
+    var timer = Threads.after(call.timeoutMs, () -> expire(call));
     running.add(call);
     call.onEnd = () -> {
       timer.cancel(false);
       lane.queue.remove(call);
       running.remove(call);
-      call.woken = call.blocks && lane == payments && lane != plain;
-      lane.waking.addAndGet(call.woken ? 1 : 0);
+      if (call.blocks && lane == payments && lane != plain) {
+        call.waking = lane.waking;
+        call.waking.incrementAndGet();
+      }
     };
     lane.queue.add(call);
     lane.dispatch();
@@ -81,7 +69,7 @@ final class Engine {
   }
 
   void resume(Call call) {
-    if (call.woken && payments.waking.decrementAndGet() == 0) {
+    if (call.waking != null && call.waking.decrementAndGet() == 0) {
       synchronized (this) {
         payments.dispatch();
       }
@@ -124,6 +112,7 @@ final class Engine {
     if (turn == attempt.turn) {
       turn++;
     }
+    transport.renew(attempt); // behind a load balancer, only a new connection reaches another node
   }
 
   void warn(String text) {
@@ -140,7 +129,7 @@ final class Engine {
     }
     open.stream().filter(call -> call.follows)
         .forEach(call -> abort(call, "closed", "the client is closed"));
-    open.forEach(call -> call.done.exceptionally(error -> null).join());
+    open.forEach(Call::awaitEnd);
     transport.close();
   }
 }

@@ -14,7 +14,6 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import payledger.Transport.Attempt;
 import payledger.Transport.Failure;
 import payledger.model.ErrorCode;
@@ -72,7 +71,7 @@ final class Flight {
   void run() {
     try {
       for (Client.Retry retry; (retry = exchange()) != null; ) {
-        release();
+        releaseAll();
         if (retry.reason().contains("is a Unix time")) { // follow would wait for this seq in vain
           engine.warn(retry.method() + ": " + retry.reason());
         }
@@ -86,7 +85,19 @@ final class Flight {
     } catch (InterruptedException e) {
       // Every caller has left.
     } finally {
-      release();
+      releaseAll();
+    }
+  }
+
+  /** Lets the callers wake each other, and wakes the rest if one of them does not run. */
+  private void releaseAll() {
+    release();
+    if (!settled.isEmpty()) {
+      Threads.after(Threads.STALL_MS, () -> {
+        while (!settled.isEmpty()) {
+          release();
+        }
+      });
     }
   }
 
@@ -115,8 +126,8 @@ final class Flight {
       current.body = body(current.id);
       limitMs = Math.max(attemptMs, calls.get(0).poll ? POLL_MS : 0);
     }
-    release(); // the calls that prune() has expired
-    var timer = Engine.TIMER.schedule(() -> interrupt(current), limitMs, TimeUnit.MILLISECONDS);
+    releaseAll(); // the calls that prune() has expired
+    var timer = Threads.after(limitMs, () -> interrupt(current));
     Failure failure;
     try {
       failure = engine.transport.send(current);

@@ -6,8 +6,7 @@ import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Queues calls, limits the requests in flight, and coalesces payments. Engine guards it. */
@@ -15,13 +14,13 @@ final class Lane {
   private static final int BATCH_ITEMS_MAX = 1_000;
   private static final int BATCH_BYTES_MAX = 512 << 10;
   private static final int BATCH_LEGS_MAX = 4_096; // above a reply of 4 MiB, balances are omitted
-  private static final Executor THREADS = Executors.newCachedThreadPool(Engine::daemon);
 
   /** Halves of rejected batches. Each is sent by itself, before the queue. */
   final Deque<List<Call>> halves = new ArrayDeque<>();
   Set<Call> queue = new LinkedHashSet<>();
   /** Threads that have their answer but have not run yet. Their next payments share a batch. */
-  final AtomicInteger waking = new AtomicInteger();
+  AtomicInteger waking = new AtomicInteger();
+  private Future<?> wakingTimer; // set while calls wait for those threads
   private final Engine engine;
   private final int itemsMax;
   private int itemLimit;
@@ -37,13 +36,37 @@ final class Lane {
 
   /** Starts a flight if calls wait and a slot is free. */
   void dispatch() {
-    if (!starting && free > 0 && waking.get() == 0 && !(queue.isEmpty() && halves.isEmpty())) {
-      try {
-        THREADS.execute(this::fly);
-        starting = true;
-      } catch (OutOfMemoryError e) {
-        // No thread could start. The calls wait for the next dispatch, or for their deadline.
+    if (starting || free == 0 || queue.isEmpty() && halves.isEmpty()) {
+      return;
+    }
+    if (waking.get() > 0) {
+      if (wakingTimer == null) {
+        wakingTimer = Threads.after(Threads.STALL_MS, this::forgetWaking);
       }
+      return;
+    }
+    cancelWakingTimer();
+    try {
+      Threads.WORKERS.execute(this::fly);
+      starting = true;
+    } catch (OutOfMemoryError e) {
+      // No thread could start. The calls wait for the next dispatch, or for their deadline.
+    }
+  }
+
+  /** A woken thread may not run for long, such as a virtual thread whose carriers are busy. */
+  private void forgetWaking() {
+    synchronized (engine) {
+      cancelWakingTimer();
+      waking = new AtomicInteger();
+      dispatch();
+    }
+  }
+
+  private void cancelWakingTimer() {
+    if (wakingTimer != null) {
+      wakingTimer.cancel(false);
+      wakingTimer = null;
     }
   }
 

@@ -7,25 +7,29 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
-import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.ByteBuffer;
 import java.security.cert.CertificateException;
-import java.time.Duration;
 import java.util.concurrent.Flow;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLContext;
 
 /** Sends one request and returns one reply. It follows no redirect, and never retries. */
 final class Transport {
   private static final int REPLY_BYTES_MAX = 16 << 20;
-  private static final long IDLE_NANOS = Duration.ofSeconds(30).toNanos();
+  private static final long IDLE_MS = 30_000;
+  private static final long GENERATION_MS_MIN = 250; // so that many errors cause few handshakes
 
   private final String key;
   private final SSLContext tls;
-  private HttpClient http;
-  private long usedAt;
+  private Connections current; // null until the next request
+  private Future<?> idleTimer;
+  private long usedAtMs;
+  private long renewableAtMs = nowMs();
+  private boolean closed;
 
   /** An attempt that ended without a usable reply. Permanent: the node would fail so again. */
   record Failure(String text, boolean permanent, Throwable cause) {
@@ -37,6 +41,7 @@ final class Transport {
   /** One HTTP request. The JDK asks for its body only after the connect and the TLS handshake. */
   static final class Attempt implements HttpRequest.BodyPublisher {
     private final AtomicReference<Boolean> sent = new AtomicReference<>(); // null: not decided
+    private Connections connections; // Transport guards it
     final long id;
     final long turn;
     final URI node;
@@ -74,28 +79,64 @@ final class Transport {
   Transport(String key, SSLContext tls) {
     this.key = key;
     this.tls = tls;
-    http(); // the first one loads many classes, which should not count against an attempt
+    open(); // the first one loads many classes, which should not count against an attempt
   }
 
-  /** Java 17 cannot close an HttpClient. Its connections close when it is garbage collected. */
   synchronized void close() {
-    http = null;
+    closed = true;
+    retire();
   }
 
-  private synchronized HttpClient http() {
-    if (http == null || System.nanoTime() - usedAt > IDLE_NANOS) {
-      // No callback blocks, so the direct executor is safe, and it saves most thread switches.
-      HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
-          .proxy(HttpClient.Builder.NO_PROXY).executor(Runnable::run);
-      http = (tls == null ? builder : builder.sslContext(tls)).build();
+  /** Stops using the connections of a failed attempt. Requests in flight on them go on. */
+  synchronized void renew(Attempt failed) {
+    if (failed.connections == current && nowMs() >= renewableAtMs) {
+      renewableAtMs = nowMs() + GENERATION_MS_MIN;
+      retire();
     }
-    usedAt = System.nanoTime();
-    return http;
+  }
+
+  private static long nowMs() {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+  }
+
+  private synchronized void open() {
+    usedAtMs = nowMs();
+    if (current == null) {
+      current = new Connections(tls);
+      retireWhenIdle(current);
+    }
+  }
+
+  private void retire() {
+    if (current != null) {
+      idleTimer.cancel(false);
+      current.release();
+      current = null;
+    }
+  }
+
+  private synchronized void retireWhenIdle(Connections watched) {
+    long leftMs = usedAtMs + IDLE_MS - nowMs();
+    if (watched == current && leftMs > 0) {
+      idleTimer = Threads.after(leftMs, () -> retireWhenIdle(watched));
+    } else if (watched == current) {
+      retire();
+    }
+  }
+
+  private synchronized Connections acquire(Attempt attempt) throws IOException {
+    if (closed) {
+      throw new IOException("the client is closed");
+    }
+    open();
+    attempt.connections = current;
+    return current.acquire();
   }
 
   /** Sets the attempt's reply and returns null, or returns the failure. */
   Failure send(Attempt attempt) throws InterruptedException {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
+    Connections connections = null;
     int status;
     try {
       HttpRequest.Builder request =
@@ -103,12 +144,17 @@ final class Transport {
       if (!key.isEmpty()) {
         request.header("Authorization", "Bearer " + key);
       }
-      status = http().send(request.POST(attempt).build(),
+      connections = acquire(attempt);
+      status = connections.http.send(request.POST(attempt).build(),
           HttpResponse.BodyHandlers.ofByteArrayConsumer(part -> part
               .filter(bytes -> body.size() < REPLY_BYTES_MAX).ifPresent(body::writeBytes)))
           .statusCode();
     } catch (IOException | RuntimeException e) {
       return networkFailure(e);
+    } finally {
+      if (connections != null) {
+        connections.release();
+      }
     }
     try {
       JsonNode reply = Json.parse(body.toByteArray());
