@@ -29,7 +29,10 @@ foreach(path cluster.conf monitoring/alerts.yml monitoring/grafana.json sdk/pyth
     get_filename_component(directory doc/payledger/${path} DIRECTORY)
     install_files(${directory} ${top}/${path})
 endforeach()
-install_files(man/man8 ${top}/scripts/packaging/payledgerd.8)
+file(INSTALL ${top}/scripts/packaging/payledger-upgrade DESTINATION ${CMAKE_INSTALL_PREFIX}/bin
+     USE_SOURCE_PERMISSIONS MESSAGE_NEVER)
+install_files(man/man8 ${top}/scripts/packaging/payledgerd.8
+    ${top}/scripts/packaging/payledger-upgrade.8)
 install_files(payledger ${top}/monitoring/alerts.yml ${top}/scripts/packaging/payledger.service)
 install_files(payledger ${top}/monitoring/grafana.json)
 # Only the templates, because an operator may have created keys or backups beside them.

@@ -159,11 +159,13 @@ async def it_is_installed_updated_and_removed_without_loss(run):
             use_python_library(machine)
 
             before = machine.unit("MainPID")
-            assert "systemctl restart" in machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")
+            assert "payledger-upgrade" in machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")
             machine.sh("systemctl reload payledger")
             await pay(machine, 2)
             assert machine.unit("MainPID") == before
-            machine.sh("systemctl restart payledger")
+            assert "--alone" in machine.sh("! payledger-upgrade 2>&1")  # the version is the same
+            machine.sh("payledger-upgrade --alone")
+            await machine.until("journalctl -u payledger | grep 'switched to the rebuilt ledger'")
             assert machine.sh(f"readlink /proc/{machine.unit('MainPID')}/exe") == \
                 "/usr/bin/payledgerd"
             await pay(machine, 3)
@@ -177,7 +179,7 @@ async def it_is_installed_updated_and_removed_without_loss(run):
             # Nor anything that the launcher of the archive needs.
             machine.sh("""tar -xf /mnt/payledger-*.tar.gz -C /opt
                 ln -sf /opt/payledger-*/bin/* /usr/bin
-                systemctl restart payledger""")
+                payledger-upgrade --alone --no-rebuild""")
             assert machine.sh(f"readlink /proc/{machine.unit('MainPID')}/exe").startswith("/opt/")
             await pay(machine, 5)
 
