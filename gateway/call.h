@@ -4,6 +4,7 @@
 #ifndef GATEWAY_CALL_H
 #define GATEWAY_CALL_H
 
+#include "base/shares.h"
 #include "gateway/json/message.h"
 #include "ledger/ledger.h"
 #include "ledger/model/access.h"
@@ -129,11 +130,11 @@ struct call {
     struct gateway_worker *worker; /* who gets the answer */
     _Atomic bool *answered;        /* without a worker: set once the call is answered */
     enum call_kind kind;
-    uint64_t deadline_ns;  /* monotonic */
-    struct sender sender;  /* of its commands: who has logged in */
-    int64_t until_ns;      /* the end of his key; INT64_MAX: none */
-    uint64_t principal;    /* in whose share it counts: his maker where he is lent, else he */
-    struct ledger *ledger; /* for the parser: see ledger_has_oversized; may be NULL */
+    uint64_t deadline_ns;      /* monotonic */
+    struct sender sender;      /* of its commands: who has logged in */
+    int64_t until_ns;          /* the end of his key; INT64_MAX: none */
+    struct client_share share; /* for which client it counts */
+    struct ledger *ledger;     /* for the parser: see ledger_has_oversized; may be NULL */
     /* the question */
     struct buffer request;       /* CALL_EXECUTE: request form; it comes back with outcomes */
     struct query query;          /* CALL_READ, CALL_SCAN */

@@ -30,6 +30,7 @@ struct gateway {
     uint32_t workers_count; /* opened */
     struct feed_pace pace;
     struct rates rates;
+    struct response_memory memory;
     struct gateway_worker workers[WORKERS_MAX];
 };
 
@@ -92,6 +93,7 @@ static enum status workers_bind(struct gateway *gateway, struct addrinfo *addres
         }
         gateway->workers[gateway->workers_count].pace = &gateway->pace;
         gateway->workers[gateway->workers_count].rates = &gateway->rates;
+        gateway->workers[gateway->workers_count].memory = &gateway->memory;
         gateway->workers_count++;
     }
     return STATUS_OK;

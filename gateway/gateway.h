@@ -47,6 +47,20 @@ struct node_report {
     uint64_t settings[SHARED_COUNT];
 };
 
+/* What a client had to give way for. Nodes exchange these numbers, so they never change. */
+enum shortage {
+    SHORTAGE_NONE,
+    SHORTAGE_RATE,   /* the user's own rate */
+    SHORTAGE_WINDOW, /* the limits of one connection or message */
+    SHORTAGE_TIME,
+    SHORTAGE_READS,
+    SHORTAGE_WRITES,
+    SHORTAGE_FEEDS,
+    SHORTAGE_CONNECTIONS,
+    SHORTAGE_MEMORY,
+    SHORTAGES
+};
+
 /* One node as cluster.status shows it. */
 struct cluster_node {
     uint32_t id;
@@ -74,6 +88,7 @@ struct cluster_node {
         counters_count; /* the first so many of base/system/metrics.h; the others are not known */
     uint64_t counters[METRIC_COUNT];
     struct node_report report;
+    char shortage[PROBLEM_TEXT_BYTES]; /* what is short there, and who gives way; "": nothing */
 };
 
 /* One of node/policy/problems.c. */
@@ -138,6 +153,11 @@ struct gateway_backend {
     /* True while calls to execute something would be refused as overloaded. Any worker thread. May
      * be NULL. */
     bool (*busy)(void *data);
+    /* True if a write of about this cost would be admitted even so. Any worker thread. May be NULL.
+     */
+    bool (*spares)(void *data, struct client_share share, uint32_t cost);
+    /* A client had to give way. User 0: it has only an address. Any worker thread. May be NULL. */
+    void (*shortage)(void *data, enum shortage shortage, uint64_t user, const char *address);
     /* True while the ledger may be damaged: nobody is told anything from it. Any worker thread. May
      * be NULL. */
     bool (*doubted)(void *data);

@@ -82,6 +82,9 @@ struct access ledger_access(const struct ledger *ledger);
 enum status MUST_CHECK ledger_login(struct ledger *ledger, const struct digest *fingerprint,
                                     struct login *login);
 
+/* The user with this number. STATUS_NOT_FOUND: it is unknown here. */
+enum status MUST_CHECK ledger_user(struct ledger *ledger, uint64_t number, struct user *user);
+
 /* ---- requests (leader only) --------------------------------------------------------------- */
 
 /*

@@ -241,6 +241,8 @@ static enum exit_status gateway_start(struct node *node)
     request_log_init(&node->request_log, node->id, config->log_requests);
     options.backend = (struct gateway_backend){.data = node,
                                                .busy = node_busy,
+                                               .spares = node_spares,
+                                               .shortage = overload_note,
                                                .doubted = node_doubted,
                                                .submit = node_submit,
                                                .status = node_status,

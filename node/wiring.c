@@ -161,6 +161,9 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
                 membership_heed(node, &item.members);
             }
             break;
+        case LINK_SHARE:
+            forward_on_share(node, peer, &item);
+            break;
         case LINK_PROCEED:
             if (is_member) {
                 proceed_heed(node, item.ticket);

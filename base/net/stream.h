@@ -73,6 +73,8 @@ enum status MUST_CHECK stream_write(struct stream *stream, const void *data, siz
 
 /* Bytes queued and not yet taken by the kernel. */
 size_t stream_write_bytes(const struct stream *stream);
+/* The memory that they occupy: a buffer is freed only when all of it is sent. */
+size_t stream_held_bytes(const struct stream *stream);
 
 /*
  * The kernel takes no more while it has so many bytes unsent (TCP_NOTSENT_LOWAT). Else it takes

@@ -198,3 +198,8 @@ size_t stream_write_bytes(const struct stream *stream)
     return stream->queued.size - stream->queued_at +
            uv_stream_get_write_queue_size((const uv_stream_t *)&stream->tcp);
 }
+
+size_t stream_held_bytes(const struct stream *stream)
+{
+    return stream->queued.size + stream->writing.size;
+}

@@ -140,7 +140,10 @@
            "When the newest complete backup run beside this node began; 0 if none is recorded")    \
     METRIC(BACKUP_SEQ, "payledger_backup_seq", GAUGE, "The seq that this backup run reached")      \
     METRIC(BACKUPS_VANISHED, "payledger_backups_vanished", GAUGE,                                  \
-           "Backup directories of this node that have lost files")
+           "Backup directories of this node that have lost files")                                 \
+    METRIC(SHORTAGE, "payledger_shortage", GAUGE,                                                  \
+           "Number of the resource for which a client has just had to give way, or 0")             \
+    METRIC(SHORTAGE_USER, "payledger_shortage_user", GAUGE, "Number of that client's user, or 0")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/system/process.h"
+#include "gateway/events/feed_share.h"
 #include "gateway/events/feed_write.h"
 #include "gateway/session/exchange.h"
 #include "gateway/session/login.h"
@@ -26,11 +27,12 @@ struct turn {
     uint64_t told_seq; /* all are brought up to there, so that they meet */
     uint64_t now_ns;
     bool past; /* it is at those who are far behind */
+    bool bulk; /* it is at the feeds of users that have very many */
 };
 
 static struct list *turn_feeds(const struct turn *turn)
 {
-    return turn->past ? &turn->worker->feeds_past : &turn->worker->feeds;
+    return &turn->worker->feeds[turn->past][turn->bulk];
 }
 
 /* ---- an event.list that waits --------------------------------------------------------------- */
@@ -60,13 +62,13 @@ static bool time_is_up(const struct session *session, const struct call *call, u
 
 /* ---- the lists ------------------------------------------------------------------------------ */
 
-static void feed_end(struct feed *feed)
+void feed_end(struct feed *feed)
 {
     struct gateway_worker *worker = feed->session->worker;
     assert(feed->session->feeds_count > 0 && worker->feeds_count > 0);
     list_remove(&feed->node);
     list_remove(&feed->turn);
-    feed->session->feeds_count--;
+    party_hold(feed->session, HOLDING_FEEDS, --feed->session->feeds_count);
     worker->feeds_count--;
     metric_add(worker->options->metrics, METRIC_FEEDS, -1);
     if (worker->feeds_count == 0) {
@@ -78,15 +80,17 @@ static void feed_end(struct feed *feed)
 
 static void on_feeding(uv_timer_t *timer);
 
-/* NULL: there are too many, or there is no memory. */
-static struct feed *feed_make(struct session *session)
+/* NULL: there are too many, or there is no memory. The call's code says which. */
+static struct feed *feed_make(struct session *session, struct call *call)
 {
     struct gateway_worker *worker = session->worker;
-    if (session->feeds_count >= SESSION_FEEDS_MAX || worker->feeds_count >= WORKER_FEEDS_MAX) {
+    if (session->feeds_count >= SESSION_FEEDS_MAX || !feed_make_room(session)) {
+        call->code = CODE_TOO_MANY_SUBSCRIPTIONS;
         return NULL;
     }
     struct feed *feed = calloc(1, sizeof *feed);
     if (feed == NULL) {
+        call->code = CODE_OVERLOADED;
         return NULL;
     }
     feed->session = session;
@@ -94,10 +98,11 @@ static struct feed *feed_make(struct session *session)
     list_init(&feed->node);
     list_init(&feed->turn);
     list_push(&session->feeds, &feed->node);
-    list_push(&worker->feeds_past, &feed->turn); /* until it is found near */
+    list_push(&worker->feeds[true][false], &feed->turn); /* until it is found near */
     if (session->feeds_count++ == 0) {
         stream_bound_unsent(session->stream, FEED_UNSENT_BYTES_MAX);
     }
+    party_hold(session, HOLDING_FEEDS, session->feeds_count);
     worker->feeds_count++;
     metric_add(worker->options->metrics, METRIC_FEEDS, 1);
     if (worker->feeds_count == 1) {
@@ -120,6 +125,7 @@ static void call_resume(struct feed *feed)
         call->code = login_refusal(session); /* the key may have ended meanwhile */
     }
     exchange_resume(session, call);
+    exchange_pump(session);
 }
 
 /* With so much unsent a client is not read for. */
@@ -316,10 +322,12 @@ static uint64_t subscriptions_read(const struct turn *turn, struct feed *first)
 static void feed_tend(const struct turn *turn, struct feed *feed)
 {
     struct gateway_worker *worker = turn->worker;
-    if (turn->past ? feed->after.seq + FEED_PAST_SEQS >= turn->told_seq
-                   : feed->after.seq + TAIL_RECORDS_MAX < turn->told_seq) {
+    const uint64_t near_seqs = turn->past ? FEED_PAST_SEQS : TAIL_RECORDS_MAX;
+    const bool past = feed->after.seq + near_seqs < turn->told_seq;
+    const bool bulk = feed_is_bulk(feed);
+    if (past != turn->past || bulk != turn->bulk) {
         list_remove(&feed->turn);
-        list_push(turn->past ? &worker->feeds : &worker->feeds_past, &feed->turn);
+        list_push(&worker->feeds[past][bulk], &feed->turn);
     }
     if (feed->call != NULL) {
         if (time_is_up(feed->session, feed->call, turn->now_ns)) {
@@ -413,7 +421,11 @@ static void past_read(const struct turn *turn)
     struct feed_pace alone = {0};
     struct feed_pace *pace = worker->pace != NULL ? worker->pace : &alone;
     if (feed_pace_take(pace, clock_monotonic_ns(worker->options->clock))) {
-        feeds_read(turn, feed_pace_end_ns(pace, processors_scarce(turn)));
+        const uint64_t end_ns = feed_pace_end_ns(pace, processors_scarce(turn));
+        struct turn bulk = *turn;
+        bulk.bulk = true;
+        feeds_read(turn, end_ns);
+        feeds_read(&bulk, end_ns); /* it gets at least one read */
         feed_pace_rest(pace, clock_monotonic_ns(worker->options->clock));
     }
 }
@@ -432,10 +444,16 @@ static void on_feeding(uv_timer_t *timer)
     past.past = true;
     worker_tick(worker);
     worker->scanned_ns = 0;
+    struct turn bulk = past;
+    bulk.bulk = true;
     feeds_tend(&past);
+    feeds_tend(&bulk);
     feeds_tend(&present);
     feeds_read(&present, present.now_ns + FEED_TURN_US * UINT64_C(1000));
-    if (!list_empty(&worker->feeds_past)) {
+    bulk.past = false;
+    feeds_tend(&bulk);
+    feeds_read(&bulk, present.now_ns + FEED_TURN_US * UINT64_C(1000));
+    if (!list_empty(&worker->feeds[true][false]) || !list_empty(&worker->feeds[true][true])) {
         past_read(&past);
     }
 }
@@ -453,9 +471,8 @@ static void subscribe(struct session *session, struct call *call)
         head.code != CODE_OK || !event_cursor_read(&reader, &begin)) {
         return; /* the answer says why */
     }
-    struct feed *feed = feed_make(session);
+    struct feed *feed = feed_make(session, call);
     if (feed == NULL) {
-        call->code = CODE_TOO_MANY_SUBSCRIPTIONS;
         return;
     }
     session->subscriptions++;
@@ -483,9 +500,8 @@ bool feed_begin(struct session *session, struct call *call)
         time_is_up(session, call, clock_monotonic_ns(session->worker->options->clock))) {
         return false;
     }
-    struct feed *feed = feed_make(session);
+    struct feed *feed = feed_make(session, call);
     if (feed == NULL) {
-        call->code = CODE_TOO_MANY_SUBSCRIPTIONS;
         return false;
     }
     feed->after = after;
@@ -543,8 +559,10 @@ void feeds_open(struct gateway_worker *worker)
     const int result = uv_timer_init(&worker->loop, &worker->feeding);
     assert(result == 0);
     worker->feeding.data = worker;
-    list_init(&worker->feeds);
-    list_init(&worker->feeds_past);
+    for (uint32_t past = 0; past < 2; past++) {
+        list_init(&worker->feeds[past][false]);
+        list_init(&worker->feeds[past][true]);
+    }
     buffer_init(&worker->companions, WORKER_FEEDS_MAX * sizeof(struct feed *));
     buffer_init(&worker->filters, WORKER_FEEDS_MAX * sizeof(struct event_filter *));
     buffer_init(&worker->told, ANSWER_BYTES_MAX);

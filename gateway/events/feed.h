@@ -34,6 +34,9 @@ bool feed_begin(struct session *session, struct call *call);
  */
 bool feed_allows(struct session *session, struct call *call, struct failure *failure);
 
+/* Frees the feed, but not its call, and tells the client nothing. */
+void feed_end(struct feed *feed);
+
 /* The session goes: its calls come back among those that it has answers to. */
 void feeds_drop(struct session *session);
 

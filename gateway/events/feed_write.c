@@ -16,7 +16,7 @@ struct text feed_event_render(struct gateway_worker *worker, const struct event_
     buffer_clear(&worker->reply);
     struct json_writer writer = json_writer_of(&worker->reply);
     event_write(&writer, event);
-    return text_in(&worker->reply);
+    return worker->reply.failed ? TEXT("") : text_in(&worker->reply);
 }
 
 /* {"jsonrpc":"2.0","method":...,"params":{"subscription":1, and these members }} */
@@ -63,6 +63,10 @@ static void line_write(struct buffer *out, struct text json)
 void feed_event_write(struct feed *feed, const struct event_cursor *cursor, struct text members)
 {
     struct session *session = feed->session;
+    if (members.size == 0) {
+        session_cut(session, STATUS_NO_MEMORY); /* no later event may follow the missing one */
+        return;
+    }
     feed->unready = false;
     session_asks(session); /* who is told something does not hold its place for nothing */
     if (session->state == SESSION_WEBSOCKET) {

@@ -337,7 +337,8 @@ const struct http_message *http_message(const struct http *http)
 uint16_t http_error_status(const struct http *http)
 {
     assert(http->error_status != 0);
-    return http->error_status;
+    const bool no_memory = http->line.failed || http->head.texts.failed || http->body.failed;
+    return no_memory ? 503 : http->error_status;
 }
 
 bool http_wants_continue(struct http *http)

@@ -60,7 +60,7 @@ enum status MUST_CHECK http_feed(struct http *http, const uint8_t *data, size_t 
 
 /* The message that http_feed completed. */
 const struct http_message *http_message(const struct http *http);
-/* 400 or 413, after STATUS_PROTOCOL. */
+/* 400, 413, or 503 for lack of memory, after STATUS_PROTOCOL. */
 uint16_t http_error_status(const struct http *http);
 /* True once per request whose body the client holds back until it sees "100 Continue". */
 bool http_wants_continue(struct http *http);

@@ -62,16 +62,25 @@ bool http_blank(char c)
     return c == ' ' || c == '\t';
 }
 
+/* A head that is too long leaves `failed` unset, so that flag always means a lack of memory. */
+static bool texts_reserve(struct http_head *head, size_t size)
+{
+    return size <= HTTP_HEAD_BYTES_MAX - head->texts.size && buffer_reserve(&head->texts, size);
+}
+
 /* Keeps a text of the head, behind what `span` has already. */
 static bool head_keep(struct http_head *head, struct http_span *span, struct text text)
 {
+    if (!texts_reserve(head, text.size)) {
+        return false;
+    }
     if (!span->present) {
         *span = (struct http_span){.start = head->texts.size, .present = true};
     }
     assert(span->start + span->size == head->texts.size);
     write_bytes(&head->texts, text.data, text.size);
     span->size += text.size;
-    return !head->texts.failed;
+    return true;
 }
 
 static struct text span_text(const struct http_head *head, const struct http_span *span)
@@ -193,7 +202,7 @@ bool http_header_line(struct http_head *head, struct text line)
     }
     /* A further line of a list: the earlier ones move to the end, so that they are one text. */
     const struct http_span before = *span;
-    if (!buffer_reserve(&head->texts, before.size + 1)) {
+    if (!texts_reserve(head, before.size + 1)) {
         return false;
     }
     *span = (struct http_span){0};

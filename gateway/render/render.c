@@ -61,13 +61,12 @@ void error_write(struct json_writer *writer, const struct error_shown *error)
     if (error->param.size == 0 || !blames_field(info)) {
         error_json(writer, error, info, said);
     } else {
-        struct buffer message;
-        buffer_init(&message, FAILURE_PARAM_BYTES_MAX + FAILURE_MESSAGE_BYTES_MAX);
+        uint8_t message_bytes[FAILURE_PARAM_BYTES_MAX + FAILURE_MESSAGE_BYTES_MAX];
+        struct buffer message = scratch_of(message_bytes, sizeof message_bytes);
         write_bytes(&message, error->param.data, error->param.size);
         write_bytes(&message, ": ", 2);
         write_bytes(&message, said.data, said.size);
         error_json(writer, error, info, (struct text){(const char *)message.data, message.size});
-        buffer_deinit(&message);
     }
     json_object_close(writer);
 }
@@ -139,10 +138,10 @@ void outcome_error_write(struct json_writer *writer, const struct outcome *outco
 {
     const struct code_info *info = code_info(outcome->code);
     assert(info != NULL);
-    struct buffer message;
-    struct buffer param;
-    buffer_init(&message, FAILURE_MESSAGE_BYTES_MAX);
-    buffer_init(&param, FAILURE_PARAM_BYTES_MAX);
+    uint8_t message_bytes[FAILURE_MESSAGE_BYTES_MAX];
+    struct buffer message = scratch_of(message_bytes, sizeof message_bytes);
+    uint8_t param_bytes[FAILURE_PARAM_BYTES_MAX];
+    struct buffer param = scratch_of(param_bytes, sizeof param_bytes);
     if (!terse) {
         outcome_message(outcome, &message);
     }
@@ -174,8 +173,6 @@ void outcome_error_write(struct json_writer *writer, const struct outcome *outco
         error.position = *state;
     }
     error_write(writer, &error);
-    buffer_deinit(&message);
-    buffer_deinit(&param);
 }
 
 void render_failure(const struct rpc_request *request, const struct failure *failure,

@@ -145,4 +145,11 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told);
 /* {"results":[...]} of a batch as one value, from outcomes and refused items. */
 bool batch_write(struct json_writer *writer, const struct call *call, struct told *told);
 
+/* A buffer in the caller's memory, so that no failed allocation can cut a text. Do not deinit it.
+ */
+static inline struct buffer scratch_of(uint8_t *bytes, size_t size)
+{
+    return (struct buffer){.data = bytes, .capacity = size, .size_max = size};
+}
+
 #endif

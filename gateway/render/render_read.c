@@ -455,8 +455,8 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
                                     .has_position = head.code == CODE_NOT_FOUND ||
                                                     head.code == CODE_CURSOR_FOREIGN,
                                     .position = position_of(&head)};
-        struct buffer message;
-        buffer_init(&message, FAILURE_MESSAGE_BYTES_MAX);
+        uint8_t message_bytes[FAILURE_MESSAGE_BYTES_MAX];
+        struct buffer message = scratch_of(message_bytes, sizeof message_bytes);
         if (head.code == CODE_POINT_NOT_REACHED) {
             char text[FAILURE_MESSAGE_BYTES_MAX];
             write_format(&message, "%s",
@@ -480,7 +480,6 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
             error.message = (struct text){(const char *)message.data, message.size};
         }
         error_reply(&call->rpc, &error, out);
-        buffer_deinit(&message);
         return true;
     }
     struct json_writer writer = reply_begin(&call->rpc, out);

@@ -8,8 +8,8 @@
 static void forbidden_write(struct json_writer *writer, const struct outcome *outcome,
                             const char *prefix)
 {
-    struct buffer param;
-    buffer_init(&param, FAILURE_PARAM_BYTES_MAX);
+    uint8_t param_bytes[FAILURE_PARAM_BYTES_MAX];
+    struct buffer param = scratch_of(param_bytes, sizeof param_bytes);
     outcome_path(outcome, prefix, &param);
     const struct error_shown error = {
         .code = outcome->code,
@@ -18,7 +18,6 @@ static void forbidden_write(struct json_writer *writer, const struct outcome *ou
         .param = {(const char *)param.data, param.size},
         .account = outcome->subject};
     error_write(writer, &error);
-    buffer_deinit(&param);
 }
 
 /* Only an earlier, real refusal has a seq and a consumed id. */

@@ -47,12 +47,16 @@ static struct exchange *exchange_open(struct session *session, uint32_t calls_co
 
 /* ---- the window: requests without an answer ------------------------------------------------- */
 
-static bool window_full(const struct session *session, uint64_t bytes)
+/* Why the session may not send a further request of this size; SHORTAGE_NONE: it may. */
+static enum shortage window_shortage(struct session *session, uint64_t bytes)
 {
     const uint32_t count_max = session->worker->options->session_requests_max;
     assert(count_max > 0 && count_max <= SESSION_REQUESTS_MAX);
-    return session->requests_count >= count_max ||
-           session->requests_bytes + bytes > SESSION_REQUEST_BYTES_MAX;
+    if (session->requests_count >= count_max ||
+        session->requests_bytes + bytes > SESSION_REQUEST_BYTES_MAX) {
+        return SHORTAGE_WINDOW;
+    }
+    return responses_admit(session) ? SHORTAGE_NONE : SHORTAGE_MEMORY;
 }
 
 static void window_take(struct session *session, const struct call *call)
@@ -100,7 +104,8 @@ static void call_render(struct call *call)
     const bool executed = call->kind == CALL_EXECUTE;
     request_trace(session, &call->rpc, call->code);
     struct told told = render_told(call, exchange_reply_begin(session));
-    if (executed && !exchange_reply_fits(exchange, REPLIES_WHOLE_BYTES_MAX)) {
+    if (executed && !session->worker->reply.failed &&
+        !exchange_reply_fits(exchange, REPLIES_WHOLE_BYTES_MAX)) {
         call->rpc.terse = true;
         told = render_told(call, exchange_reply_begin(session));
     }
@@ -110,7 +115,12 @@ static void call_render(struct call *call)
         exchange_reply_end(exchange);
         return;
     }
+    if (call->rpc.subscription != 0) {
+        exchange_reply_end(exchange); /* it has begun, so it must not be reported as rejected */
+        return;
+    }
     exchange->full = true;
+    session->shortage = SHORTAGE_WINDOW;
     /* Only for want of memory is something executed that can't be told: it stays open. */
     exchange_reply_code(exchange, &call->rpc, call, executed ? CODE_UNKNOWN : CODE_OVERLOADED);
 }
@@ -127,6 +137,7 @@ static void call_answer(struct call *call)
     if (session_ending(exchange->session)) {
         /* Nobody will read it; scans for many who are closed at once would hold up the others. */
     } else if (exchange->full && call->kind == CALL_SCAN) {
+        exchange->session->shortage = SHORTAGE_WINDOW;
         exchange_reply_code(exchange, &call->rpc, call, CODE_OVERLOADED);
     } else if (refusal != CODE_OK) {
         /* The state that was read may be later than the end of the key. */
@@ -136,6 +147,12 @@ static void call_answer(struct call *call)
     }
     call_deinit(call);
     exchange_settle(exchange);
+}
+
+/* What an answered call holds until it is rendered. */
+static size_t call_memory(const struct call *call)
+{
+    return sizeof *call + call->answer.size + call->request.size;
 }
 
 void exchange_answer(struct call *call)
@@ -160,7 +177,7 @@ void exchange_answer(struct call *call)
     }
     request_forget(session, call);
     list_push(&session->answered, &call->node);
-    session->waiting_bytes += call->answer.size;
+    session->waiting_bytes += call_memory(call);
     exchange_pump(session);
 }
 
@@ -198,12 +215,10 @@ void exchange_expire(struct gateway_worker *worker)
     }
 }
 
-/* Whether answering takes a scan for which this turn of the worker has no time left. */
-static bool call_must_wait(const struct call *call)
+static bool call_scans(const struct call *call)
 {
     return call->kind == CALL_SCAN && call->code == CODE_OK &&
-           !session_ending(call->exchange->session) &&
-           call->worker->scanned_ns >= WORKER_SCAN_TURN_US * UINT64_C(1000);
+           !session_ending(call->exchange->session);
 }
 
 static bool request_submit(struct exchange *exchange, struct call *call);
@@ -225,32 +240,45 @@ static bool advance_repeats(struct call *call)
     return true;
 }
 
+/* Rejects a read, before it is scanned or rendered, if its client must not hold more memory. */
+static void call_budget(struct session *session, struct call *call)
+{
+    if (call->kind != CALL_EXECUTE && call->code == CODE_OK && !call->rpc.clock_advances &&
+        !responses_admit(session)) {
+        session->shortage = SHORTAGE_MEMORY;
+        call->code = CODE_OVERLOADED;
+    }
+}
+
 void exchange_pump(struct session *session)
 {
     while (!session_write_full(session) && session->state != SESSION_CLOSED &&
            !list_empty(&session->answered)) {
         struct call *call = CONTAINER_OF(session->answered.next, struct call, node);
-        if (call_must_wait(call)) {
-            const uint32_t put_off = list_empty(&session->scanning) ? 1 : 0;
+        const bool scans = call_scans(call);
+        if (!turn_allows(session, scans)) {
+            const uint32_t put_off = scans && list_empty(&session->scanning) ? 1 : 0;
             metric_add(session->worker->options->metrics, METRIC_SCANS_PUT_OFF, put_off);
-            worker_scan_later(session->worker, session);
-            return;
+            turn_wait(session);
+            break;
         }
         list_remove(&call->node);
         window_give_back(session, call);
-        session->waiting_bytes -= call->answer.size;
+        session->waiting_bytes -= call_memory(call);
+        call_budget(session, call);
         if (!advance_repeats(call) && !feed_begin(session, call)) {
             call_answer(call);
         }
+        turn_charge(session, scans);
     }
+    (void)responses_count(session);
 }
 
 void exchange_resume(struct session *session, struct call *call)
 {
     window_take(session, call);
     list_push(&session->answered, &call->node);
-    session->waiting_bytes += call->answer.size;
-    exchange_pump(session);
+    session->waiting_bytes += call_memory(call);
 }
 
 void exchange_abandon(struct session *session)
@@ -305,6 +333,7 @@ static bool request_submit(struct exchange *exchange, struct call *call)
         return false;
     }
     call->worker = worker;
+    call->share = login_share(session);
     call->deadline_ns =
         clock_monotonic_ns(options->clock) + (uint64_t)options->request_timeout_ms * 1000000;
     exchange->open++;
@@ -320,6 +349,7 @@ static bool request_submit(struct exchange *exchange, struct call *call)
     window_give_back(session, call);
     exchange->open--;
     worker->overloaded = worker->overloaded || status == STATUS_FULL;
+    session->shortage = call->kind == CALL_EXECUTE ? SHORTAGE_WRITES : SHORTAGE_READS;
     exchange_reply_code(exchange, &call->rpc, NULL,
                         status == STATUS_CLOSED ? CODE_SHUTTING_DOWN : CODE_OVERLOADED);
     return false;
@@ -331,7 +361,8 @@ static void request_begin(struct exchange *exchange, struct call *call, const st
     const struct gateway_options *options = session->worker->options;
     metric_add(options->metrics, METRIC_REQUESTS, 1);
     call->bytes = value_source(value).size;
-    if (window_full(session, call->bytes)) {
+    session->shortage = window_shortage(session, call->bytes);
+    if (session->shortage != SHORTAGE_NONE) {
         request_refuse(exchange, &call->rpc, value, CODE_OVERLOADED);
         return;
     }
@@ -381,6 +412,7 @@ static void request_begin(struct exchange *exchange, struct call *call, const st
             request_told(session, &call->rpc, NULL, CODE_OK);
             exchange_reply_end(exchange);
         } else {
+            session->shortage = SHORTAGE_WINDOW;
             exchange_reply_code(exchange, &call->rpc, NULL, CODE_OVERLOADED);
         }
         break;
@@ -401,6 +433,10 @@ static bool refused_at_a_glance(struct session *session, struct text text)
     if (backend->busy == NULL || !backend->busy(backend->data)) {
         return false;
     }
+    const uint32_t cost = (uint32_t)(text.size / PAYMENT_TEXT_BYTES);
+    if (backend->spares != NULL && backend->spares(backend->data, login_share(session), cost)) {
+        return false;
+    }
     struct rpc_request request = {.id = {.kind = REQUEST_ID_NULL}};
     struct text name;
     if (!glance(text, &request.id, &name) || !method_find(name, &request.method) ||
@@ -410,6 +446,7 @@ static bool refused_at_a_glance(struct session *session, struct text text)
     request.has_method = true;
     metric_add(session->worker->options->metrics, METRIC_REQUESTS, 1);
     session->worker->overloaded = true;
+    session->shortage = SHORTAGE_WRITES;
     struct buffer *reply = exchange_reply_begin(session);
     request_trace(session, &request, CODE_OVERLOADED);
     render_code(&request, CODE_OVERLOADED, reply);
@@ -426,7 +463,7 @@ static bool refused_at_a_glance(struct session *session, struct text text)
 /* Large batches in plain form; all else, and all that is refused, goes the long way: false. */
 static bool batch_begin(struct session *session, struct text text)
 {
-    if (text.size < BATCH_TEXT_BYTES_MIN || window_full(session, text.size) ||
+    if (text.size < BATCH_TEXT_BYTES_MIN || window_shortage(session, text.size) != SHORTAGE_NONE ||
         atomic_load(&session->worker->draining)) {
         return false;
     }
@@ -461,7 +498,9 @@ static void text_refuse(struct exchange *exchange, struct text text, const struc
     if (ids_count == 0) {
         ids[0].kind = REQUEST_ID_NULL;
     }
+    const enum shortage shortage = exchange->session->shortage;
     for (uint32_t i = 0; i < ids_count || i == 0; i++) {
+        exchange->session->shortage = shortage;
         struct rpc_request request = {.id = ids[i]};
         exchange->place = i;
         render_failure(&request, failure, exchange_reply_begin(exchange->session));

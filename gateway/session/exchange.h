@@ -22,7 +22,7 @@ void exchange_expire(struct gateway_worker *worker);
 /* Renders answers that waited, as long as there is room. */
 void exchange_pump(struct session *session);
 
-/* An answered call that was kept (gateway/events/feed.h) has its answer now. */
+/* An answered call that was kept (gateway/events/feed.h) has its answer now, for exchange_pump. */
 void exchange_resume(struct session *session, struct call *call);
 
 /* The session goes: answers to come are dropped. */

@@ -27,7 +27,11 @@ struct buffer *exchange_reply_begin(struct session *session)
 void exchange_reply_end(struct exchange *exchange)
 {
     const struct buffer *reply = &exchange->session->worker->reply;
-    assert(!reply->failed && reply->size > 0);
+    if (reply->failed) {
+        session_end(exchange->session, WEBSOCKET_INTERNAL, "out of memory");
+        return;
+    }
+    assert(reply->size > 0);
     if (!exchange->is_array) {
         exchange->replied = true;
         session_reply(exchange->session,
@@ -75,6 +79,10 @@ static void replies_send(struct exchange *exchange)
     struct part *parts = (struct part *)(void *)exchange->parts.data;
     const size_t count = exchange->parts.size / sizeof *parts;
     struct buffer *out = exchange_reply_begin(exchange->session);
+    if (replies->failed || exchange->parts.failed) {
+        session_end(exchange->session, WEBSOCKET_INTERNAL, "out of memory");
+        return;
+    }
     if (count > 0) {
         qsort(parts, count, sizeof *parts, part_compare);
         (void)buffer_reserve(out, replies->size + count + 1);
@@ -86,7 +94,7 @@ static void replies_send(struct exchange *exchange)
     if (count > 0) {
         write_u8(out, ']');
     }
-    if (replies->failed || exchange->parts.failed || out->failed) {
+    if (out->failed) {
         session_end(exchange->session, WEBSOCKET_INTERNAL, "out of memory");
         return;
     }
@@ -100,7 +108,7 @@ void exchange_replies_end(struct exchange *exchange)
     if (session != NULL) {
         session->waiting_bytes -= exchange->waiting_bytes;
     }
-    if (session != NULL && !exchange->replied) {
+    if (session != NULL && !exchange->replied && !session_ending(session)) {
         replies_send(exchange);
     }
     buffer_deinit(&exchange->replies);

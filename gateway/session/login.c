@@ -87,8 +87,7 @@ static bool is_rated(const struct session *session)
     return login->given && login->refusal == CODE_OK && login->who.user.rate != 0;
 }
 
-static enum code rate_admit(const struct session *session, uint32_t items_count,
-                            struct failure *failure)
+static enum code rate_admit(struct session *session, uint32_t items_count, struct failure *failure)
 {
     const struct gateway_worker *worker = session->worker;
     const struct user *user = &session->login.who.user;
@@ -105,6 +104,7 @@ static enum code rate_admit(const struct session *session, uint32_t items_count,
     /* No waiting helps a batch that is larger than the burst. */
     const enum code code =
         count > user->rate * RATE_BURST_S ? CODE_TOO_MANY_ITEMS : CODE_OVERLOADED;
+    session->shortage = SHORTAGE_RATE;
     failure_set(failure, code, count > 1 ? "items" : NULL, message);
     return code;
 }
@@ -115,13 +115,31 @@ static struct sender sender_of(const struct session *session)
     return login->given && login->found ? login->who.sender : (struct sender){.user = 0};
 }
 
+uint64_t login_principal(const struct session *session)
+{
+    const struct user *user = &session->login.who.user;
+    const uint64_t number = sender_of(session).user;
+    return number != 0 && user_is_lent(user) ? user->maker : number;
+}
+
+bool login_is_admin(const struct session *session)
+{
+    return sender_of(session).user != 0 && session->login.refusal == CODE_OK &&
+           right_lacking(session, RIGHT_OPERATE) == NULL;
+}
+
+struct client_share login_share(const struct session *session)
+{
+    return (struct client_share){.slot = session->party->slot,
+                                 .urgent = session->requests_count == 0 && login_is_admin(session)};
+}
+
 void login_stamp(const struct session *session, struct call *call)
 {
     const struct login *who = &session->login.who;
     call->sender = sender_of(session);
     const bool by_key = call->sender.user != 0;
     call->until_ns = by_key ? who->until_ns : INT64_MAX;
-    call->principal = by_key && user_is_lent(&who->user) ? who->user.maker : call->sender.user;
 }
 
 /* Whether its key was ended, or its user frozen, the ledger says when it reads. */
@@ -159,6 +177,7 @@ enum code login_admit_bytes(struct session *session, size_t size, struct failure
                          clock_monotonic_ns(worker->options->clock))) {
         return CODE_OK;
     }
+    session->shortage = SHORTAGE_RATE;
     failure_set(failure, CODE_OVERLOADED, NULL,
                 "the requests exceed the user's rate limit in bytes: send less");
     return CODE_OVERLOADED;
@@ -180,6 +199,7 @@ static enum code discover_admit(struct session *session, struct failure *failure
     if (session_guest_discovers(session)) {
         return CODE_OK;
     }
+    session->shortage = SHORTAGE_RATE;
     failure_set(
         failure, CODE_OVERLOADED, NULL,
         "too many unauthenticated requests for this method: retry later, or send an API key");

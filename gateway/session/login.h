@@ -23,6 +23,13 @@ bool login_take(struct session *session, struct text authorization);
  */
 enum code login_refusal(struct session *session);
 
+/* The user for which the session counts: a delegated user's parent, or the user itself. 0: none. */
+uint64_t login_principal(const struct session *session);
+/* True for an administrator or operator, as login_refusal said last. */
+bool login_is_admin(const struct session *session);
+/* For which client the session's next request counts. */
+struct client_share login_share(const struct session *session);
+
 /* Notes in a new call who asks: user 0 where nobody has logged in. */
 void login_stamp(const struct session *session, struct call *call);
 

@@ -43,6 +43,7 @@ static void on_timer(uv_timer_t *timer)
     list_move_all(&logins->asked, &logins->waiting);
     call_init(&logins->call);
     logins->call.worker = worker;
+    logins->call.share.urgent = true;
     logins->call.kind = CALL_READ;
     logins->call.query.kind = QUERY_DIGEST;
     logins->call.deadline_ns =
@@ -164,6 +165,11 @@ void login_answer(struct session *session)
     struct rpc_request request = {
         .id = session->login.request, .has_method = true, .method = METHOD_SESSION_LOGIN};
     const enum code code = login_refusal(session);
+    party_update(session);
+    if (session->refused && !session_claim(session, false)) {
+        session_end(session, WEBSOCKET_TRY_LATER, "the connection limit is reached");
+        return;
+    }
     request_trace(session, &request, code);
     buffer_clear(reply);
     if (code == CODE_OK) {

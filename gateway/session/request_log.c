@@ -274,6 +274,22 @@ static void items_count(struct tally *tally, const struct rpc_request *request)
     }
 }
 
+/* Reports the cause of an overload, and sends the client away from a node that stays unready. */
+static void failure_note(struct session *session, const struct call *call, enum code code)
+{
+    const struct gateway_worker *worker = session->worker;
+    if (code == CODE_OVERLOADED) {
+        const enum shortage of_node =
+            call != NULL && call->kind == CALL_EXECUTE ? SHORTAGE_WRITES : SHORTAGE_READS;
+        party_report(session, session->shortage != SHORTAGE_NONE ? session->shortage : of_node);
+    }
+    session->shortage = SHORTAGE_NONE;
+    if (is_failure(code) && worker->unready_ms != 0 && !atomic_load(&worker->draining) &&
+        worker->now_ms - worker->unready_ms >= worker->times->unready_ms) {
+        session->leaves = true;
+    }
+}
+
 void request_told(struct session *session, struct rpc_request *request, const struct call *call,
                   enum code code)
 {
@@ -286,6 +302,7 @@ void request_told(struct session *session, struct rpc_request *request, const st
     if (code != CODE_OK) {
         session->refused_code = code;
         refused_count(options->metrics, code);
+        failure_note(session, call, code);
     }
     const bool has_items =
         request->items_count > 0 && code == CODE_OK && request->method != METHOD_PAYMENT_SIMULATE;

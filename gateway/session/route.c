@@ -239,7 +239,7 @@ static enum route_action route_metrics(struct session *session, const struct htt
     };
     session_respond(session, &response);
     buffer_deinit(&text);
-    worker_scan_later(session->worker, session); /* a row of them delays only its sender */
+    turn_wait(session); /* a row of them delays only its sender */
     return ROUTE_ANSWERED;
 }
 

@@ -32,7 +32,7 @@ static const uint8_t session_moves[SESSION_STATE_COUNT] = {
     [SESSION_CLOSED] = 0,
 };
 
-static void session_move(struct session *session, enum session_state state)
+void session_move(struct session *session, enum session_state state)
 {
     assert((session_moves[session->state] & 1U << state) != 0);
     session->state = state;
@@ -61,9 +61,11 @@ static bool session_blocked(const struct session *session)
 {
     switch (session->state) {
     case SESSION_HTTP:
-        return session->http_busy || !list_empty(&session->scanning) || session_write_full(session);
+        return session->http_busy || !list_empty(&session->scanning) ||
+               session_write_full(session) || !turn_allows(session, false);
     case SESSION_WEBSOCKET:
         return !list_empty(&session->login.node) || session_write_full(session) ||
+               session->leaves || !turn_allows(session, false) ||
                (!list_empty(&session->scanning) && session_is_guest(session));
     case SESSION_OPENING:
     case SESSION_STREAMING: /* what still comes is dropped, so that its end is seen */
@@ -102,6 +104,9 @@ void session_end(struct session *session, uint16_t code, const char *reason)
         session_dirty(session);
         break;
     case SESSION_HTTP:
+        if (session->close_after_flush) {
+            break; /* its last response is written */
+        }
         if (session->http_busy && stream_ask_again(session, http_message(session->http))) {
             session_finish(session);
         } else if (session->http_busy || !http_idle(session->http)) {
@@ -126,60 +131,6 @@ void session_end(struct session *session, uint16_t code, const char *reason)
     case SESSION_STATE_COUNT:
         break;
     }
-}
-
-/* ---- replies ------------------------------------------------------------------------------- */
-
-static void response_write(struct session *session, struct http_response *response)
-{
-    response->wall_ns = clock_wall_ns(session->worker->options->clock);
-    http_response_write(&session->output, response);
-    session->http_busy = false;
-    session->http_answered = true;
-    session->served = true;
-    session->message_ms = session->worker->now_ms;
-    session_dirty(session);
-}
-
-void session_respond(struct session *session, struct http_response *response)
-{
-    assert(session->state == SESSION_HTTP);
-    const struct http_message *request = http_message(session->http);
-    /*
-     * Who asked for a WebSocket and got none may send frames next; and a proxy that does not look
-     * at our answer would let requests through that it never read.
-     */
-    response->keep_alive = request->keep_alive && !http_list_has(request->upgrade, "websocket") &&
-                           !atomic_load(&session->worker->draining) && !session->refused &&
-                           !session_guest_leaves(session);
-    if (route_origin_listed(session->worker->options, request->origin)) {
-        response->reader = request->origin;
-    }
-    response->head_only = text_equal(request->method, TEXT("HEAD"));
-    response_write(session, response);
-    if (!response->keep_alive) {
-        session_finish(session);
-    }
-}
-
-void session_stream(struct session *session, struct http_response *response)
-{
-    assert(session->state == SESSION_HTTP && response->unending);
-    const struct http_message *request = http_message(session->http);
-    response->keep_alive = false;
-    if (route_origin_listed(session->worker->options, request->origin)) {
-        response->reader = request->origin;
-    }
-    response_write(session, response);
-    session_move(session, SESSION_STREAMING);
-}
-
-void session_respond_last(struct session *session, struct http_response *response)
-{
-    assert(session->state == SESSION_HTTP);
-    response->keep_alive = false;
-    response_write(session, response);
-    session_finish(session);
 }
 
 bool session_ending(const struct session *session)
@@ -221,10 +172,24 @@ static void session_upgrade(struct session *session, const struct http_message *
     session_guest(session);
 }
 
+static void session_turn_away(struct session *session, const struct http_message *request)
+{
+    struct http_response response = {.status = 503, .retry_after_s = 1};
+    if (!stream_ask_again(session, request)) {
+        session_respond(session, &response);
+    }
+}
+
 /* Of a request whose sender is known as far as he can be. */
 static void session_serve(struct session *session, const struct http_message *request)
 {
     session->unauthorized = false;
+    party_update(session);
+    if (session->refused && !route_watches(request) &&
+        !session_claim(session, text_equal(request->path, TEXT("/v1/events")))) {
+        session_turn_away(session, request);
+        return;
+    }
     session_guest(session);
     switch (route(session, request)) {
     case ROUTE_ANSWERED:
@@ -248,15 +213,11 @@ static void session_serve(struct session *session, const struct http_message *re
 static void session_request(struct session *session, const struct http_message *request)
 {
     metric_add(session_metrics(session), METRIC_HTTP_REQUESTS, 1);
-    if (session->refused && !route_watches(request)) {
-        struct http_response response = {.status = 503, .retry_after_s = 1};
-        if (!stream_ask_again(session, request)) {
-            session_respond(session, &response);
-        }
-        return;
-    }
     if (!route_wants_login(session, request) || login_take(session, request->authorization)) {
         session_serve(session, request);
+    } else if (session->refused && !route_watches(request)) {
+        list_remove(&session->login.node); /* unknown keys must not hold the places of probes */
+        session_turn_away(session, request);
     } else {
         session->http_busy = true;
     }
@@ -301,8 +262,9 @@ static size_t http_read(struct session *session, const uint8_t *data, size_t siz
         static_assert(MESSAGE_BYTES_MAX == 4 << 20, "as said below");
         const uint16_t code = http_error_status(session->http);
         session_refuse(session, code,
-                       code == 413 ? "the body is larger than 4 MiB\n"
-                                   : "malformed HTTP request\n");
+                       code == 413   ? "the body is larger than 4 MiB\n"
+                       : code == 503 ? "out of memory\n"
+                                     : "malformed HTTP request\n");
     } else if (http_wants_continue(session->http)) {
         write_format(&session->output, "HTTP/1.1 100 Continue\r\n\r\n");
         session_dirty(session);
@@ -365,6 +327,7 @@ static size_t session_consume(struct session *session, const uint8_t *data, size
         case SESSION_STATE_COUNT:
             return size;
         }
+        turn_charge(session, false);
     }
     return taken;
 }
@@ -375,6 +338,9 @@ static size_t session_consume(struct session *session, const uint8_t *data, size
  */
 static void session_pause(struct session *session)
 {
+    if (session->input.size > 0 && !turn_allows(session, false)) {
+        turn_wait(session);
+    }
     const bool pause = session_blocked(session) && (session->input.size > 0 || session->http_busy);
     if (pause == session->paused || session->state == SESSION_CLOSED) {
         return;
@@ -422,6 +388,10 @@ void session_pump(struct session *session)
 
 void session_flush(struct session *session)
 {
+    if (session->leaves && session->state == SESSION_WEBSOCKET && session->requests_count == 0 &&
+        !session_ending(session)) {
+        session_end(session, WEBSOCKET_TRY_LATER, "the node is not ready: connect to another node");
+    }
     list_remove(&session->unflushed);
     http_forget(session);
     if (session->state == SESSION_CLOSED) {
@@ -447,6 +417,7 @@ void session_flush(struct session *session)
         buffer_deinit(&session->output);
         buffer_init(&session->output, SESSION_WRITE_BYTES_MAX);
     }
+    (void)responses_count(session);
     if (session->close_after_flush) {
         session_move(session, SESSION_CLOSED);
         stream_close(session->stream, STATUS_CLOSED, session->worker->times->close_ms);
@@ -500,7 +471,7 @@ static void on_close(struct stream *stream, void *data, enum status status)
     list_remove(&session->node);
     list_remove(&session->unflushed);
     list_remove(&session->unfinished);
-    list_remove(&session->scanning);
+    party_leave(session);
     list_remove(&session->crowd);
     list_remove(&session->login.node);
     session_guest_end(session);
@@ -562,6 +533,7 @@ enum status session_accept(struct gateway_worker *worker, int fd)
     list_push(new->refused ? &worker->refused : &worker->silent, &new->crowd);
     worker->sessions_count++;
     worker->refused_count += new->refused ? 1 : 0;
+    party_enter(new, fd);
     new->elsewhere = login_from_elsewhere(fd);
     const struct stream_options options = {
         .loop = &worker->loop,

@@ -51,10 +51,12 @@ struct session {
     struct list node;       /* in the worker's sessions */
     struct list unflushed;  /* in the worker's unflushed */
     struct list unfinished; /* in the worker's unfinished */
-    struct list scanning;   /* in the worker's scanning */
+    struct list scanning;   /* in its party's waiting */
     struct list crowd;      /* in the worker's silent, askers or refused */
     struct list guest;      /* in the worker's guests */
     struct gateway_worker *worker;
+    struct worker_party *party;
+    struct party_member member;
     struct stream *stream;
     enum session_state state;
     struct session_login login;
@@ -67,6 +69,8 @@ struct session {
     size_t held_bytes;      /* this session's part of worker->input_bytes */
     bool refused;           /* one too many: gets 503, but for /livez and its like */
     bool shed;              /* ended since too much was being received */
+    bool dropped;           /* its memory is freed in this turn of the loop */
+    bool leaves;            /* the node stays unready: it ends after its last response */
     bool paused;            /* the stream is */
     bool served;            /* an HTTP request was answered */
     bool http_busy;         /* a request is being answered */
@@ -81,6 +85,7 @@ struct session {
     uint32_t subscriptions; /* that it ever had: the number of the newest */
     enum stream_form stream_form;
     enum code refused_code; /* of the request that was refused last */
+    enum shortage shortage; /* why the request that is being answered is overloaded */
     uint32_t requests_count;
     uint64_t requests_bytes;
     /* times, of worker->now_ms */
@@ -110,6 +115,11 @@ void session_sweep_unsent(struct gateway_worker *worker);
 void session_asks(struct session *session);
 /* All places for connections are taken: one that asks for nothing, or lacks a key, gives its up. */
 void session_make_room(struct gateway_worker *worker);
+/*
+ * A session above all places has sent a request or logged in. True: serve it, because it got
+ * another session's place or may yet log in. `streams`: it requests an event stream.
+ */
+bool session_claim(struct session *session, bool streams);
 /* Ends the oldest of those above all places, for one more of them. False: all are being served. */
 bool session_make_way(struct gateway_worker *worker);
 /* Counts it among the guests as long as it must log in first. */
@@ -127,6 +137,10 @@ void session_guest_end(struct session *session);
 void session_end(struct session *session, uint16_t code, const char *reason);
 /* Ends without ceremony. */
 void session_cut(struct session *session, enum status why);
+/* The same, and frees its descriptor at once even if it waits for the other side's end. */
+void session_drop(struct session *session);
+/* Changes the state, as the drawing above allows. */
+void session_move(struct session *session, enum session_state state);
 
 /* Goes on with the request or session.login that waited (login.h). */
 void session_go_on(struct session *session);

@@ -60,7 +60,7 @@ void session_guest(struct session *session)
 void session_guest_yield(struct session *session)
 {
     if (session_is_guest(session)) {
-        worker_scan_later(session->worker, session);
+        turn_wait(session);
     }
 }
 

@@ -115,12 +115,6 @@ void session_sweep(struct session *session)
     }
 }
 
-/* What is held for the client until it reads. */
-static uint64_t session_unsent(const struct session *session)
-{
-    return session->output.size + stream_write_bytes(session->stream) + session->waiting_bytes;
-}
-
 void session_sweep_unsent(struct gateway_worker *worker)
 {
     const uint64_t patience_ms = worker->times->sweep_ms + worker->times->sweep_ms / 2;
@@ -129,21 +123,18 @@ void session_sweep_unsent(struct gateway_worker *worker)
     worker->swept_ms = worker->now_ms;
     LIST_FOREACH(node, &worker->sessions)
     {
-        unsent += session_unsent(CONTAINER_OF(node, struct session, node));
+        unsent += responses_count(CONTAINER_OF(node, struct session, node));
     }
     atomic_store(&worker->held_bytes, worker->input_bytes + unsent);
     LIST_FOREACH(node, &worker->sessions)
     {
-        if (unsent <= worker->unsent_bytes_max) {
-            return;
-        }
         struct session *session = CONTAINER_OF(node, struct session, node);
         /* Who held nothing at the last sweep has had no whole period to read, however late this
          * one comes. */
         if (worker->now_ms - session->progress_ms > patience_ms &&
-            session->progress_ms < swept_ms) {
-            unsent -= session_unsent(session);
-            session_cut(session, STATUS_TIMEOUT);
+            session->progress_ms < swept_ms && responses_count(session) > 0 &&
+            responses_excessive(session)) {
+            responses_drop(session);
         }
     }
 }

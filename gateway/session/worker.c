@@ -39,6 +39,7 @@ const struct session_times session_times_default = {
     .silent_ms = SESSION_SILENT_MS,
     .quiet_ms = SESSION_QUIET_MS,
     .login_ms = SESSION_LOGIN_MS,
+    .unready_ms = SESSION_UNREADY_MS,
     .sweep_ms = SESSION_SWEEP_MS,
 };
 
@@ -56,7 +57,8 @@ static const struct session_times session_times_ending = {
 
 void worker_tick(struct gateway_worker *worker)
 {
-    worker->now_ms = clock_monotonic_ms(worker->options->clock);
+    worker->parties.charged_ns = clock_monotonic_ns(worker->options->clock);
+    worker->now_ms = worker->parties.charged_ns / 1000000;
 }
 
 bool worker_full(const struct gateway_worker *worker)
@@ -70,6 +72,7 @@ void worker_flush(struct gateway_worker *worker)
     while ((node = list_pop(&worker->unflushed)) != NULL) {
         session_flush(CONTAINER_OF(node, struct session, unflushed));
     }
+    responses_bound(worker);
     if (worker->reply.capacity > WORKER_REPLY_BYTES_KEPT) {
         buffer_deinit(&worker->reply);
         buffer_init(&worker->reply, SESSION_WRITE_BYTES_MAX);
@@ -139,10 +142,23 @@ static void on_rest(void *data, int error)
     refused_log(worker, strerror(error));
 }
 
+static void readiness_look(struct gateway_worker *worker)
+{
+    const struct gateway_backend *backend = &worker->options->backend;
+    struct cluster_status status = {0};
+    backend->status(backend->data, &status);
+    if (status.ready) {
+        worker->unready_ms = 0;
+    } else if (worker->unready_ms == 0) {
+        worker->unready_ms = worker->now_ms;
+    }
+}
+
 static void on_sweep(uv_timer_t *timer)
 {
     struct gateway_worker *worker = timer->data;
     worker_tick(worker);
+    readiness_look(worker);
     exchange_expire(worker);
     logins_expire(worker);
     LIST_FOREACH(node, &worker->sessions)
@@ -150,6 +166,8 @@ static void on_sweep(uv_timer_t *timer)
         session_sweep(CONTAINER_OF(node, struct session, node));
     }
     session_sweep_unsent(worker);
+    turns_sweep(worker);
+    parties_sweep(&worker->parties);
     worker_flush(worker);
 }
 
@@ -182,24 +200,12 @@ static void worker_end(struct gateway_worker *worker)
     sweep_start(worker, ENDING_SWEEP_MS);
 }
 
-/* Sessions whose scans were put off go on, one after the other: a long array delays only itself. */
-static void scans_resume(struct gateway_worker *worker)
-{
-    struct list waiting;
-    list_init(&waiting);
-    list_move_all(&waiting, &worker->scanning);
-    worker->scanned_ns = 0;
-    for (struct list *node; (node = list_pop(&waiting)) != NULL;) {
-        session_pump(CONTAINER_OF(node, struct session, scanning));
-    }
-}
-
 static void on_wake(uv_async_t *wake)
 {
     struct gateway_worker *worker = wake->data;
     struct list answers;
     worker_tick(worker);
-    scans_resume(worker);
+    turns_run(worker);
     list_init(&answers);
     const uint32_t count = queue_pop_all(&worker->answers, &answers);
     for (struct list *node; (node = list_pop(&answers)) != NULL;) {
@@ -259,20 +265,11 @@ static void *worker_run(void *data)
 
 /* ---- from outside -------------------------------------------------------------------------- */
 
-static void worker_wake(void *data)
+void worker_wake(void *data)
 {
     struct gateway_worker *worker = data;
     const int result = uv_async_send(&worker->wake);
     assert(result == 0);
-}
-
-void worker_scan_later(struct gateway_worker *worker, struct session *session)
-{
-    if (!list_empty(&session->scanning)) {
-        return;
-    }
-    list_push(&worker->scanning, &session->scanning);
-    worker_wake(worker);
 }
 
 void worker_answer(struct gateway_worker *worker, struct call *call)
@@ -335,7 +332,8 @@ enum status worker_open(struct gateway_worker *worker, const struct gateway_opti
         .sessions_max = options->sessions_max,
         .refused_max = SESSIONS_REFUSED_MAX / options->workers,
         .input_bytes_max = WORKER_INPUT_BYTES_MAX,
-        .unsent_bytes_max = WORKER_UNSENT_BYTES_MAX,
+        .unsent_bytes_max = NODE_RESPONSE_BYTES_MAX,
+        .feeds_max = WORKER_FEEDS_MAX,
         .team = worker,
         .team_count = 1,
         .listener_fd = fd,
@@ -344,7 +342,7 @@ enum status worker_open(struct gateway_worker *worker, const struct gateway_opti
     list_init(&worker->unflushed);
     list_init(&worker->unfinished);
     list_init(&worker->waiting);
-    list_init(&worker->scanning);
+    parties_init(&worker->parties);
     list_init(&worker->silent);
     list_init(&worker->askers);
     list_init(&worker->refused);
@@ -416,6 +414,7 @@ void worker_close(struct gateway_worker *worker)
     assert(result == 0);
     assert(worker->sessions_count == 0 && worker->refused_count == 0);
     assert(worker->input_bytes == 0);
+    parties_sweep(&worker->parties);
     if (worker->listener_fd >= 0) {
         (void)close(worker->listener_fd);
     }

@@ -12,6 +12,7 @@
 #include "gateway/events/feed_pace.h"
 #include "gateway/gateway.h"
 #include "gateway/json/message.h"
+#include "gateway/session/party.h"
 #include "gateway/session/tally.h"
 
 #include <pthread.h>
@@ -26,11 +27,12 @@ struct session_times {
     uint32_t ping_ms;
     uint32_t dead_ms;
     uint32_t stall_ms;
-    uint32_t close_ms;  /* from our close frame to the end */
-    uint32_t silent_ms; /* who asked for nothing in so long after coming makes room for others */
-    uint32_t quiet_ms;  /* the same after its last request */
-    uint32_t login_ms;  /* a connection that must log in first has so long for it */
-    uint32_t sweep_ms;  /* how often the above are looked at */
+    uint32_t close_ms;   /* from our close frame to the end */
+    uint32_t silent_ms;  /* who asked for nothing in so long after coming makes room for others */
+    uint32_t quiet_ms;   /* the same after its last request */
+    uint32_t login_ms;   /* a connection that must log in first has so long for it */
+    uint32_t unready_ms; /* a node that is unready for so long closes failing connections */
+    uint32_t sweep_ms;   /* how often the above are looked at */
 };
 
 extern const struct session_times session_times_default;
@@ -56,7 +58,9 @@ struct gateway_worker {
     uint32_t sessions_max;
     uint32_t refused_max; /* of those above, who are listened to, the newest */
     uint64_t input_bytes_max;
-    uint64_t unsent_bytes_max;
+    uint64_t unsent_bytes_max;      /* of the whole gateway */
+    struct response_memory *memory; /* of the whole gateway; borrowed */
+    uint32_t feeds_max;
     const struct gateway_worker *team; /* all workers of the gateway, this one included */
     uint32_t team_count;
     struct rates *rates; /* of the whole gateway; borrowed */
@@ -78,15 +82,16 @@ struct gateway_worker {
     /* of the worker's thread only */
     bool listening;
     bool ending;
-    bool overloaded;   /* a request was refused for the node in this turn */
-    uint64_t now_ms;   /* monotonic, as of the callback that runs */
-    uint64_t swept_ms; /* now_ms at the last sweep */
+    bool overloaded;     /* a request was refused for the node in this turn */
+    uint64_t now_ms;     /* monotonic, as of the callback that runs */
+    uint64_t swept_ms;   /* now_ms at the last sweep */
+    uint64_t unready_ms; /* the first of the sweeps that found the node unready; 0: it is ready */
+    struct worker_parties parties;
     struct list sessions;
     uint32_t sessions_count;
     uint32_t refused_count; /* of them: one too many, on their way out */
     struct list unflushed;  /* sessions with output, flushed when the callback ends */
     struct list waiting;    /* for the node: calls, the oldest first */
-    struct list scanning;   /* sessions whose next scan waits for another turn */
     struct list silent;     /* sessions that never asked for anything, the oldest first */
     struct list askers;     /* the others, whose last request is the oldest first */
     struct list refused;    /* sessions: one too many, the oldest first */
@@ -97,9 +102,9 @@ struct gateway_worker {
     struct logins logins;
     uint64_t scanned_ns; /* spent on scans in this turn */
     uv_timer_t feeding;  /* runs while there are feeds */
-    struct list feeds;   /* the one whose turn is next first */
+    /* By [far behind][of a user with very many]. The feed whose turn is next comes first. */
+    struct list feeds[2][2];
     uint32_t feeds_count;
-    struct list feeds_past;                /* those of feeds_count that are far behind */
     struct feed_pace *pace;                /* of all workers; NULL: it is the only one */
     uint64_t paced_seq, paced_preemptions; /* as they were at its last turn at the past */
     struct buffer companions;              /* feeds that are read for together, */
@@ -131,11 +136,8 @@ void worker_stop(struct gateway_worker *worker);
 /* Waits for the thread after worker_stop and frees everything; also after a failed start. */
 void worker_close(struct gateway_worker *worker);
 
-/*
- * A session's next scan, or its next HTTP request, is for another turn of the loop, after input and
- * output of the others.
- */
-void worker_scan_later(struct gateway_worker *worker, struct session *session);
+/* Causes another turn of the loop. `data` is the worker. Any thread. */
+void worker_wake(void *data);
 
 /* Flushes the sessions that have output (worker thread; at the end of each callback). */
 void worker_flush(struct gateway_worker *worker);

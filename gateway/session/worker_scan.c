@@ -31,7 +31,8 @@ void worker_scan_call(struct call *call)
     struct query query = call->query;
     query.on_found = render_found;
     query.on_found_data = &writer;
-    if (worker_scan(call->worker, &query, &call->answer) != STATUS_OK) {
-        call->code = CODE_INTERNAL;
+    const enum status status = worker_scan(call->worker, &query, &call->answer);
+    if (status != STATUS_OK) {
+        call->code = status == STATUS_NO_MEMORY ? CODE_OVERLOADED : CODE_INTERNAL;
     }
 }

@@ -21,6 +21,17 @@ void ends_begin(struct ledger *ledger)
     ledger->ends_wait = false;
 }
 
+/* A deep pipeline would otherwise fill with expiries, and each payment would wait for them all. */
+static bool ends_fill_pipeline(const struct ledger *ledger)
+{
+    uint32_t cost = 0;
+    LIST_FOREACH(node, &ledger->in_flight)
+    {
+        cost += CONTAINER_OF(node, struct pending, node)->ends_cost;
+    }
+    return cost >= EXPIRIES_IN_FLIGHT_MAX;
+}
+
 bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution)
 {
     struct view *view = &ledger->overlay.view;
@@ -28,7 +39,7 @@ bool ends_place(struct ledger *ledger, struct pending *pending, const struct exe
     int64_t ends_ns = 0;
     uint64_t seq = 0;
     ledger->ends_in_entry = false;
-    if (execution->time_ns < ledger->end_next_ns ||
+    if (execution->time_ns < ledger->end_next_ns || ends_fill_pipeline(ledger) ||
         (ledger->ends_wait && !MUTANT("ends-before-who-waits"))) {
         ledger->ends_wait = false;
         return true;
@@ -47,6 +58,7 @@ bool ends_place(struct ledger *ledger, struct pending *pending, const struct exe
         if (place != PLACE_DONE) {
             return false;
         }
+        pending->ends_cost = pending->cost;
         ledger->end_last = key;
         ledger->ends_in_entry = true;
     }

@@ -46,9 +46,10 @@ struct item {
 struct pending {
     struct list node;
     struct ledger_entry entry;
-    uint64_t tag;   /* in the overlay */
-    uint32_t count; /* commands in the entry */
-    uint32_t cost;  /* of these and of replays */
+    uint64_t tag;       /* in the overlay */
+    uint32_t count;     /* commands in the entry */
+    uint32_t cost;      /* of these and of replays */
+    uint32_t ends_cost; /* the part of `cost` that is expiries */
     struct item *items;
     uint32_t items_count;
     uint32_t items_capacity;

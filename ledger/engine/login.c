@@ -37,3 +37,14 @@ enum status ledger_login(struct ledger *ledger, const struct digest *fingerprint
     memcpy(login->id, user.id, user.id_size);
     return STATUS_OK;
 }
+
+enum status ledger_user(struct ledger *ledger, uint64_t number, struct user *user)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(ledger->store, &txn);
+    if (status == STATUS_OK) {
+        status = store_user_newest(txn, number, user);
+        store_read_end(txn);
+    }
+    return status;
+}

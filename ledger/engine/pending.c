@@ -32,6 +32,7 @@ struct pending *pending_take(struct ledger *ledger)
     pending->items_count = 0;
     pending->count = 0;
     pending->cost = 0;
+    pending->ends_cost = 0;
     return pending;
 }
 

@@ -12,24 +12,53 @@ static bool is_paused(const struct admission *admission)
            atomic_load(&admission->doubted);
 }
 
-/* Who needs no key is the machine's owner, and is not told from others of his kind. */
-static bool is_shared(enum read_mode mode, uint64_t user)
-{
-    return mode == READ_MIN_SEQ && user != 0;
-}
-
-bool admission_reads(const struct admission *admission, enum read_mode mode, uint64_t user)
+bool admission_reads(const struct admission *admission, enum read_mode mode)
 {
     assert(mode <= READ_STALE);
-    const bool has_many = is_shared(mode, user) &&
-                          atomic_load(&admission->shares[user % USER_SHARES]) >= USER_READS_MAX;
-    return !is_paused(admission) &&
-           atomic_load(&admission->reads[mode]) < (has_many ? NODE_READS_MAX / 2 : NODE_READS_MAX);
+    return !is_paused(admission) && atomic_load(&admission->reads[mode]) < NODE_READS_MAX;
 }
 
-_Atomic uint32_t *admission_share(struct admission *admission, enum read_mode mode, uint64_t user)
+struct pool_claim admission_claim(uint32_t pool, struct client_share share, uint32_t cost,
+                                  size_t bytes)
 {
-    return is_shared(mode, user) ? &admission->shares[user % USER_SHARES] : NULL;
+    assert(pool < POOLS);
+    share.urgent = share.urgent && cost <= LEGS_MAX;
+    return (struct pool_claim){
+        .pool = pool, .share = share, .weight = cost + (uint32_t)(bytes / SHARE_COST_BYTES)};
+}
+
+bool admission_spares(struct admission *admission, struct pool_claim *claim)
+{
+    struct pool *pool = &admission->pools[claim->pool];
+    if (is_paused(admission) || (claim->pool == POOL_WRITES && atomic_load(&admission->unagreed))) {
+        return false;
+    }
+    const uint64_t used = (uint64_t)atomic_load(&pool->reserve_used) + claim->weight;
+    const uint16_t slot = claim->share.slot;
+    /* The more a client holds, the more of the reserve it must leave to the others. */
+    claim->in_reserve = claim->share.urgent
+                            ? used <= 2 * (uint64_t)SHARE_RESERVE_COST
+                            : shares_is_minor(&pool->shares, slot, claim->weight) &&
+                                  used + shares_held(&pool->shares, slot) <= SHARE_RESERVE_COST;
+    return claim->in_reserve;
+}
+
+void admission_take(struct admission *admission, const struct pool_claim *claim)
+{
+    struct pool *pool = &admission->pools[claim->pool];
+    shares_take(&pool->shares, claim->share.slot, claim->weight);
+    if (claim->in_reserve) {
+        atomic_fetch_add(&pool->reserve_used, claim->weight);
+    }
+}
+
+void admission_give_back(struct admission *admission, const struct pool_claim *claim)
+{
+    struct pool *pool = &admission->pools[claim->pool];
+    shares_give_back(&pool->shares, claim->share.slot, claim->weight);
+    if (claim->in_reserve) {
+        atomic_fetch_sub(&pool->reserve_used, claim->weight);
+    }
 }
 
 bool admission_has_room(const struct admission *admission, size_t bytes)

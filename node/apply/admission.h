@@ -9,12 +9,26 @@
 
 #include <stdatomic.h>
 
-enum { READ_MODES = READ_STALE + 1 };
+/* Each enum read_mode has a pool, and writes have one. */
+enum { READ_MODES = READ_STALE + 1, POOL_WRITES = READ_MODES, POOLS };
+
+/* The weight of the requests in flight, by client. */
+struct pool {
+    struct shares shares;
+    _Atomic uint32_t reserve_used;
+};
+
+/* One request's part of a pool. */
+struct pool_claim {
+    uint32_t pool;
+    uint32_t weight;
+    struct client_share share;
+    bool in_reserve;
+};
 
 struct admission {
-    _Atomic uint32_t jobs;                /* to execute, and barriers */
-    _Atomic uint32_t reads[READ_MODES];   /* each enum read_mode has places of its own */
-    _Atomic uint32_t shares[USER_SHARES]; /* of reads[READ_MIN_SEQ]: admission_share */
+    _Atomic uint32_t jobs;              /* to execute, and barriers */
+    _Atomic uint32_t reads[READ_MODES]; /* each enum read_mode has places of its own */
     _Atomic uint64_t bytes;
     /* Reasons to reject requests. Only the named file sets and clears each. */
     _Atomic bool closed;   /* node.c: the node is stopping */
@@ -35,6 +49,8 @@ struct admission {
      * yet, and how many there may be (0: any number). The core lowers the first and sets both. */
     _Atomic uint64_t storage_used;
     _Atomic uint64_t storage_limit;
+    _Atomic bool flooded; /* overload.c: some node is rejecting the writes of a client */
+    struct pool pools[POOLS];
 };
 
 /* Nothing is admitted yet, and the window is open. */
@@ -44,14 +60,19 @@ void admission_init(struct admission *admission);
 
 /* Room for another request of so many bytes to execute; false: refuse it as overloaded. */
 bool admission_has_room(const struct admission *admission, size_t bytes);
+/* The same for a read. Those that wait for a seq leave the places of the others alone. */
+bool admission_reads(const struct admission *admission, enum read_mode mode);
+
+/* The claim of a request with this cost and size. A large request is never urgent. */
+struct pool_claim admission_claim(uint32_t pool, struct client_share share, uint32_t cost,
+                                  size_t bytes);
 /*
- * The same for a read in this user's share (0: no key). Those that wait for a seq leave the places
- * of the others alone; and since their asker says how long they wait, no user gets more than half
- * of theirs.
+ * For a request that found no room. True, and the claim is marked: admit it from the reserve,
+ * because it is urgent or another client holds far more.
  */
-bool admission_reads(const struct admission *admission, enum read_mode mode, uint64_t user);
-/* Where such a read is counted besides; NULL: nowhere. */
-_Atomic uint32_t *admission_share(struct admission *admission, enum read_mode mode, uint64_t user);
+bool admission_spares(struct admission *admission, struct pool_claim *claim);
+void admission_take(struct admission *admission, const struct pool_claim *claim);
+void admission_give_back(struct admission *admission, const struct pool_claim *claim);
 
 /* The leader takes a request of so many bytes and this cost. */
 void admission_storage_use(struct admission *admission, size_t bytes, uint32_t cost);

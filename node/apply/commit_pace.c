@@ -14,6 +14,15 @@ uint64_t commit_pace_due_ns(const struct commit_pace *pace, bool list_waits)
     return pace->ended_ns + (list_waits && rest_ns < period_ns ? rest_ns : period_ns);
 }
 
+uint64_t commit_pace_hurried_ns(const struct commit_pace *pace)
+{
+    const uint64_t shortest_ns = COMMIT_HURRIED_MS * UINT64_C(1000000);
+    const uint64_t rest_ns = pace->took_ns * COMMIT_REST_TIMES;
+    const uint64_t hurried_ns = pace->ended_ns + (rest_ns > shortest_ns ? rest_ns : shortest_ns);
+    const uint64_t usual_ns = commit_pace_due_ns(pace, true);
+    return hurried_ns < usual_ns ? hurried_ns : usual_ns;
+}
+
 uint64_t commit_pace_postponed_ns(const struct commit_pace *pace)
 {
     const uint64_t regular_ns = commit_pace_due_ns(pace, false);

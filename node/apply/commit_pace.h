@@ -33,4 +33,9 @@ uint64_t commit_pace_postponed_ns(const struct commit_pace *pace);
 
 void commit_pace_applied(struct commit_pace *pace, uint64_t now_ns);
 
+enum { COMMIT_HURRIED_MS = 50 };
+
+/* When a list gets its commit if the work that the commit delays must give way anyway. */
+uint64_t commit_pace_hurried_ns(const struct commit_pace *pace);
+
 #endif

@@ -13,14 +13,17 @@ static void counter_enter(struct job *job, _Atomic uint32_t *counter)
     atomic_fetch_add(counter, 1);
 }
 
-void job_count_read(struct job *job, enum read_mode mode, uint64_t user)
+void job_count_read(struct job *job, enum read_mode mode)
 {
     assert(mode <= READ_STALE && (job->kind == JOB_READ || job->kind == JOB_SCAN));
     counter_enter(job, &job->admission->reads[mode]);
-    job->share = admission_share(job->admission, mode, user);
-    if (job->share != NULL) {
-        atomic_fetch_add(job->share, 1);
-    }
+}
+
+void job_claim(struct job *job, const struct pool_claim *claim)
+{
+    assert(job->claim.weight == 0);
+    job->claim = *claim;
+    admission_take(job->admission, claim);
 }
 
 void job_count_window(struct job *job)
@@ -121,9 +124,7 @@ void job_free(struct job *job)
     if (job->counter != NULL) {
         atomic_fetch_sub(job->counter, 1);
     }
-    if (job->share != NULL) {
-        atomic_fetch_sub(job->share, 1);
-    }
+    admission_give_back(job->admission, &job->claim);
     atomic_fetch_sub(&job->admission->bytes, job->bytes.size);
     buffer_deinit(&job->bytes);
     buffer_deinit(&job->request.outcomes);

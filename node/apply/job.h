@@ -49,14 +49,16 @@ struct job {
     } confirm;
     struct admission *admission;
     _Atomic uint32_t *counter; /* where it is counted until it is freed; NULL: nowhere */
-    _Atomic uint32_t *share;   /* and a read once more, for its user */
+    struct pool_claim claim;   /* what it holds for its client until then */
 };
 
 /* NULL: no memory. */
 struct job *job_make(enum job_kind kind, struct admission *admission, uint64_t deadline_ns);
 
-/* A read is counted as one of its mode, and of its user (0: no key), until it is freed. */
-void job_count_read(struct job *job, enum read_mode mode, uint64_t user);
+/* A read is counted as one of its mode, until it is freed. */
+void job_count_read(struct job *job, enum read_mode mode);
+/* The job counts for its client, until it is freed. */
+void job_claim(struct job *job, const struct pool_claim *claim);
 /* A client's request is counted in the window, until it is freed. */
 void job_count_window(struct job *job);
 

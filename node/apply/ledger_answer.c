@@ -127,14 +127,20 @@ bool ledger_reads_look(struct ledger_thread *thread)
         CONTAINER_OF(thread->scans.next, struct job, node)->min_seq <= ledger_written(ledger).seq) {
         list_move_all(&thread->readable, &thread->scans);
     }
-    if (list_empty(&thread->readable)) {
+    for (struct list *node; (node = list_pop(&thread->readable)) != NULL;) {
+        const struct job *job = CONTAINER_OF(node, struct job, node);
+        fair_queue_push(&thread->reads, node, job->claim.share.slot, FAIR_READ_COST);
+    }
+    struct list *next = fair_queue_first(&thread->reads);
+    if (next == NULL) {
         return false;
     }
     const uint64_t end_ns = clock_monotonic_ns(clock) + READ_TURN_US * UINT64_C(1000);
     do {
-        read_answer(thread, CONTAINER_OF(thread->readable.next, struct job, node));
-    } while (!list_empty(&thread->readable) && clock_monotonic_ns(clock) < end_ns);
-    return !list_empty(&thread->readable);
+        read_answer(thread, CONTAINER_OF(next, struct job, node));
+        next = fair_queue_first(&thread->reads);
+    } while (next != NULL && clock_monotonic_ns(clock) < end_ns);
+    return next != NULL;
 }
 
 /* ---- deadlines ----------------------------------------------------------------------------- */
@@ -196,6 +202,10 @@ void ledger_read_take(struct ledger_thread *thread, struct job *job)
 
 void ledger_reads_end(struct ledger_thread *thread)
 {
+    for (struct list *node; (node = fair_queue_first(&thread->reads)) != NULL;) {
+        list_remove(node);
+        list_push(&thread->readable, node);
+    }
     seq_wait_reach(&thread->applied, UINT64_MAX, &thread->readable);
     list_move_all(&thread->readable, &thread->scans);
     for (struct list *node = list_pop(&thread->readable); node != NULL;
@@ -215,6 +225,18 @@ void ledger_backlog_publish(struct ledger_thread *thread)
     uint64_t since_ns = 0;
     if (cost >= ENTRY_COMMANDS_ENOUGH) {
         since_ns = CONTAINER_OF(backlog.oldest, struct job, request)->taken_ns;
+    }
+    LIST_FOREACH(node, &thread->held)
+    {
+        const struct job *job = CONTAINER_OF(node, struct job, node);
+        if (job->cost > ENTRY_COMMANDS_ENOUGH) {
+            continue;
+        }
+        if (cost + atomic_load(&thread->queued_cost) >= ENTRY_COMMANDS_ENOUGH &&
+            (since_ns == 0 || job->taken_ns < since_ns)) {
+            since_ns = job->taken_ns;
+        }
+        break;
     }
     atomic_store(&thread->backlog_since_ns, since_ns);
     atomic_store(&thread->backlog_cost, cost);

@@ -1,6 +1,7 @@
 /*
  * struct ledger_thread, shared by the files of the ledger thread:
  *   ledger_thread.c  the door, the queue, the loop, commits
+ *   ledger_writes.c  the order in which the ledger gets writes
  *   ledger_answer.c  what it gives back: events, answers, reads, deadlines, the backlog
  */
 #ifndef NODE_LEDGER_INTERNAL_H
@@ -8,6 +9,7 @@
 
 #include "base/queue.h"
 #include "node/apply/commit_pace.h"
+#include "node/apply/fair_queue.h"
 #include "node/apply/gather.h"
 #include "node/apply/ledger_thread.h"
 #include "node/apply/pipeline.h"
@@ -59,6 +61,11 @@ struct ledger_thread {
     enum commit_kind commit;   /* wanted, and waiting for raft's own disk */
     uint64_t commit_looked_ms; /* when that was last looked at, and how long it has waited */
     uint64_t commit_waited_ms;
+    /* Writes that the ledger has not got yet: by `node` in order of arrival, and by `queued.node`
+     * in the order in which it gets them. They still count as queued. */
+    struct list held;
+    struct fair_queue writes;
+    struct fair_queue reads; /* those that were readable */
 };
 
 /* An operating error of the ledger: the node stops, or fetches the state where its file is damaged.
@@ -83,6 +90,13 @@ void ledger_applied_report(struct ledger_thread *thread, const struct applied *a
 
 /* Requests that the ledger gave back: to the gateway, or to the core for others. */
 void ledger_answer_all(struct ledger_thread *thread, struct list *answered);
+
+/* Where the job's cost counts until the ledger has it. */
+_Atomic uint64_t *ledger_queued_with(struct ledger_thread *thread, const struct job *job);
+/* Takes a write or barrier during an epoch. */
+void ledger_write_take(struct ledger_thread *thread, struct job *job, struct list *answered);
+/* Gives held writes to the ledger until its backlog has this cost. */
+void ledger_writes_feed(struct ledger_thread *thread, uint64_t cost, struct list *answered);
 
 /* Takes a read or scan, for ledger_reads_look. */
 void ledger_read_take(struct ledger_thread *thread, struct job *job);

@@ -46,28 +46,18 @@ struct work {
 
 /* ---- work ---------------------------------------------------------------------------------- */
 
-static _Atomic uint64_t *queued_with(struct ledger_thread *thread, const struct job *job)
-{
-    return job->cost > ENTRY_COMMANDS_ENOUGH ? &thread->queued_bulk : &thread->queued_cost;
-}
-
 static void work_submit(struct ledger_thread *thread, struct job *job, struct list *answered)
 {
-    atomic_fetch_sub(queued_with(thread, job), job->cost);
     if (job->kind == JOB_READ || job->kind == JOB_SCAN) {
         ledger_read_take(thread, job);
         return;
     }
     if (!thread->in_epoch) {
+        atomic_fetch_sub(ledger_queued_with(thread, job), job->cost);
         ledger_event_send_job(thread, LEDGER_EVENT_ROUTE, job);
         return;
     }
-    job_by_deadline(&thread->deadlines, job);
-    job->taken_ns = thread->now_ns;
-    job->request.bytes.data = (const char *)job->bytes.data;
-    job->request.bytes.size = job->bytes.size;
-    job->request.first_level = LEVEL_NEWEST - atomic_load(&job->admission->levels_behind);
-    ledger_submit(thread->options.ledger, &job->request, answered);
+    ledger_write_take(thread, job, answered);
 }
 
 static void work_apply(struct ledger_thread *thread, const struct work *work, struct list *answered)
@@ -95,6 +85,7 @@ static void work_apply(struct ledger_thread *thread, const struct work *work, st
 static void work_epoch_end(struct ledger_thread *thread, struct list *answered)
 {
     ledger_epoch_end(thread->options.ledger, answered);
+    ledger_writes_feed(thread, UINT64_MAX, answered); /* it rejects them now */
     thread->in_epoch = false;
     thread->pipeline.in_flight = 0;
     thread->in_flight_bytes = 0;
@@ -248,13 +239,14 @@ static bool entry_waits(struct ledger_thread *thread, uint64_t now_ns)
     return gather_waits(&thread->gather, now_ns, ledger_backlog(thread->options.ledger).commands);
 }
 
-/* Makes one entry if requests wait and the window has room; true where it made one. */
+/* Makes one entry if requests wait and the window has room; true: call it again at once. */
 static bool verify_once(struct ledger_thread *thread, struct list *answered)
 {
     struct ledger *ledger = thread->options.ledger;
     if (!thread->in_epoch || window_is_full(thread)) {
         return false;
     }
+    ledger_writes_feed(thread, FAIR_ORDERED_COST, answered);
     const int64_t log_ns =
         (int64_t)clock_boot_ns(thread->options.clock) + atomic_load(&thread->clock_offset_ns);
     if (!ledger_waiting(ledger, log_ns)) {
@@ -271,7 +263,7 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
         ledger_thread_fail(thread, status, "validation failed");
     }
     if (entry == NULL) {
-        return false;
+        return !list_empty(&thread->held) && ledger_backlog(ledger).commands == 0;
     }
     pipeline_start(&thread->pipeline, now_ns);
     thread->made_ns[thread->entries_made++ % ENTRIES_IN_FLIGHT_MAX] = now_ns;
@@ -283,8 +275,19 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
     return true;
 }
 
+/* Lists must not wait long for the sake of a flood of writes or of expiries. */
+static bool lists_hurry(const struct ledger_thread *thread)
+{
+    return !list_empty(&thread->scans) &&
+           (atomic_load(&CONTAINER_OF(thread->scans.next, struct job, node)->admission->flooded) ||
+            metric_get(thread->options.metrics, METRIC_HOLDS_OVERDUE) > 0);
+}
+
 static uint64_t commit_due_ns(const struct ledger_thread *thread, bool early)
 {
+    if (lists_hurry(thread)) {
+        return commit_pace_hurried_ns(&thread->pace);
+    }
     if (list_empty(&thread->scans) &&
         ledger_uncommitted_bytes(thread->options.ledger) < COMMIT_LIGHT_BYTES) {
         return commit_pace_postponed_ns(&thread->pace);
@@ -459,6 +462,9 @@ enum status ledger_thread_open(struct ledger_thread **out,
                                          .pace_ns = PIPELINE_PACE_US * UINT64_C(1000)};
     list_init(&thread->deadlines);
     list_init(&thread->readable);
+    list_init(&thread->held);
+    fair_queue_init(&thread->writes);
+    fair_queue_init(&thread->reads);
     seq_wait_init(&thread->applied, ledger_position(options->ledger).seq);
     list_init(&thread->scans);
     list_init(&thread->events);
@@ -526,7 +532,7 @@ static void work_send(struct ledger_thread *thread, struct work *work)
 void ledger_thread_submit(struct ledger_thread *thread, struct job *job)
 {
     job->queued.kind = WORK_SUBMIT;
-    atomic_fetch_add(queued_with(thread, job), job->cost);
+    atomic_fetch_add(ledger_queued_with(thread, job), job->cost);
     if (job->kind == JOB_EXECUTE || job->kind == JOB_BARRIER) {
         queue_push_quietly(&thread->queue, &job->queued.node, job->cost);
     } else {

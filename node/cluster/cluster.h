@@ -93,6 +93,10 @@ bool membership_has(const struct node *node, uint32_t id);
 void overload_open(struct node *node);
 /* Each STATUS_PERIOD_MS. */
 void overload_look(struct node *node, uint64_t now_ns);
+/* The gateway's `shortage`; its data is the node. Any thread. */
+void overload_note(void *data, enum shortage shortage, uint64_t user, const char *address);
+/* Fills in each node's `shortage`, and sets admission.flooded. */
+void overload_show(struct node *node, struct cluster_status *status);
 
 /* ---- proceed.c */
 void proceed_open(struct node *node);

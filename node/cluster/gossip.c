@@ -409,6 +409,7 @@ void gossip_refresh(struct node *node)
         status.nodes[at] = shown;
     }
     clocks_show(node, &status);
+    overload_show(node, &status);
     problems_refresh(node, now_ns, &status);
     pthread_mutex_lock(&node->gossip->status_lock);
     node->gossip->status = status;

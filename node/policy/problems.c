@@ -213,6 +213,13 @@ static int64_t not_closed(const struct seen *seen, const struct cluster_node *no
     return seen->now->has_users && !seen->status->closed ? 1 : 0;
 }
 
+static int64_t client_limited(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    append(text, PROBLEM_TEXT_BYTES, "%s", node->shortage);
+    return node->shortage[0] != '\0' ? 1 : 0;
+}
+
 /* ---- the table ----------------------------------------------------------------------------- */
 
 #define HELP_OUTAGE   "docs/operations/troubleshooting.md#payments-have-stopped-or-a-node-is-down"
@@ -249,6 +256,7 @@ static const struct problem_row {
     {"digest_differs", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, digest_differs},
     {"wrong_result", HELP_OUTVOTED, ABOUT_CLUSTER, 0, NEVER, 1, wrong_result},
     {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},
+    {"client_limited", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, client_limited},
     {"not_closed", HELP_PROBLEMS, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
     {"vote_withheld", HELP_UNCLEAN, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, vote_withheld},
     {"index_exceeds_memory", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, NEVER, index_large},

@@ -10,7 +10,7 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 20, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 21, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     MAP_LOW_PERCENT = 80,
     PROBLEM_BEGIN_MS = 2000,

@@ -39,6 +39,8 @@ struct forwards {
     struct json_scan recheck;   /* for what other nodes forward */
     uint64_t damaged_at_ns;     /* when the log was last told of a damaged one; 0: never */
     bool given_up[NODES_MAX];   /* by peer: it is silent and another node leads */
+    /* By peer: the last LINK_SHARE that was sent to it, and the last that it sent. */
+    struct client_share share_sent[NODES_MAX], share_heard[NODES_MAX];
 };
 
 static const uint64_t generation_mask = UINT64_MAX >> SLOT_BITS;
@@ -138,6 +140,7 @@ static void peer_drop(struct node *node, struct peer_state *peer, enum code code
         }
     }
     buffer_clear(&peer->out);
+    node->forward->share_sent[peer - node->peers] = (struct client_share){0};
 }
 
 /*
@@ -201,6 +204,20 @@ void peer_item(struct node *node, uint32_t id, const struct link_item *item)
     }
 }
 
+/* Tells the leader whose writes follow. If the item is lost, they count for another client. */
+static void share_send(struct node *node, struct peer_state *peer, const struct job *job)
+{
+    struct client_share *sent = &node->forward->share_sent[peer - node->peers];
+    const struct client_share share = job->claim.share;
+    if (job->kind != JOB_EXECUTE || (share.slot == sent->slot && share.urgent == sent->urgent)) {
+        return;
+    }
+    const struct link_item item = {.kind = LINK_SHARE, .share = share};
+    if (peer_append(node, peer, &item, PEER_OUT_BYTES)) {
+        *sent = share;
+    }
+}
+
 /* Requests wait for a full link only up to PEER_OUT_BYTES: beyond, their clients do better to
  * hear of it early. */
 void forward_send(struct node *node, struct job *job, uint32_t id)
@@ -208,6 +225,7 @@ void forward_send(struct node *node, struct job *job, uint32_t id)
     struct forwards *forwards = node->forward;
     struct peer_state *peer = node_peer(node, id);
     assert(peer != NULL && peer->link_up);
+    share_send(node, peer, job);
     uint32_t number = slot_take(forwards);
     if (number == SLOT_NONE) {
         forward_end(node, job, CODE_OVERLOADED);
@@ -314,17 +332,19 @@ static void request_refuse(struct node *node, uint32_t peer, uint64_t ticket, en
 
 /* Why a request is refused before it costs anything; CODE_OK: it is not. */
 static enum code request_refusal(struct node *node, enum request_mode mode, uint32_t cost,
-                                 uint64_t now_ns)
+                                 uint64_t now_ns, struct pool_claim *claim)
 {
     const bool executes = mode != REQUEST_BARRIER;
     if (executes && atomic_load(&node->admission.disk_short)) {
         return CODE_STORAGE_FULL;
     }
-    const bool full =
-        atomic_load(&node->admission.closed) || !admission_has_room(&node->admission, 0);
-    const bool behind = executes && (ledger_thread_behind(node->ledger_thread, cost, now_ns) ||
-                                     admission_storage_paced(&node->admission));
-    return full || behind ? CODE_OVERLOADED : CODE_OK;
+    struct admission *admission = &node->admission;
+    if (atomic_load(&admission->closed) || (executes && admission_storage_paced(admission))) {
+        return CODE_OVERLOADED;
+    }
+    const bool room = admission_has_room(admission, 0) &&
+                      !(executes && ledger_thread_behind(node->ledger_thread, cost, now_ns));
+    return room || admission_spares(admission, claim) ? CODE_OK : CODE_OVERLOADED;
 }
 
 /* A broken node may send as many as the wire takes: the log gets one line a second. */
@@ -351,6 +371,21 @@ void forward_on_stranger(struct node *node, uint32_t peer, const struct link_ite
     request_refuse(node, peer, item->ticket, CODE_NO_LEADER);
 }
 
+static struct client_share *share_heard(struct node *node, uint32_t peer)
+{
+    return &node->forward->share_heard[node_peer(node, peer) - node->peers];
+}
+
+void forward_on_share(struct node *node, uint32_t peer, const struct link_item *item)
+{
+    struct client_share share = item->share;
+    if (share.slot >= USER_SHARES) { /* all nodes number their connections alike */
+        const uint32_t place = (uint32_t)(node_peer(node, peer) - node->peers) + 1;
+        share.slot = share_slot_of_connection(share.slot + place * (CONNECTION_SHARES / NODES_MAX));
+    }
+    *share_heard(node, peer) = share;
+}
+
 void forward_on_request(struct node *node, uint32_t peer, const struct link_item *item)
 {
     metric_add(&node->metrics, METRIC_FORWARDS_SERVED, 1);
@@ -363,7 +398,12 @@ void forward_on_request(struct node *node, uint32_t peer, const struct link_item
         return;
     }
     const uint32_t cost = request_cost(item->bytes);
-    const enum code refusal = request_refusal(node, mode, cost, now_ns);
+    /* A barrier serves the reads of all the peer's clients. */
+    struct pool_claim claim =
+        mode == REQUEST_BARRIER
+            ? admission_claim(POOL_WRITES, (struct client_share){.urgent = true}, 1, 0)
+            : admission_claim(POOL_WRITES, *share_heard(node, peer), cost, item->bytes.size);
+    const enum code refusal = request_refusal(node, mode, cost, now_ns, &claim);
     if (refusal != CODE_OK) {
         request_refuse(node, peer, item->ticket, refusal);
         return;
@@ -381,6 +421,7 @@ void forward_on_request(struct node *node, uint32_t peer, const struct link_item
     job->peer = peer;
     job->ticket = item->ticket;
     job->cost = cost;
+    job_claim(job, &claim);
     write_bytes(&job->bytes, item->bytes.data, item->bytes.size);
     atomic_fetch_add(&node->admission.bytes, job->bytes.size);
     if (job->bytes.failed) {

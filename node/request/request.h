@@ -16,6 +16,8 @@ bool submit_leader_resigned(struct node *node);
 enum status node_submit(void *data, struct call *call);
 /* True while requests to execute are refused. Any thread; its data is the node. */
 bool node_busy(void *data);
+/* True if this client's write would be admitted even so. Any thread. */
+bool node_spares(void *data, struct client_share share, uint32_t cost);
 bool node_doubted(void *data);
 /* Routes jobs that came in through the inbox. */
 void node_inbox(struct node *node);
@@ -37,6 +39,7 @@ void forward_link_down(struct node *node, uint32_t peer);
 /* Each STATUS_PERIOD_MS: a leader that was cut off answers no more. Once another one leads, what
  * the former one was asked is unknown, and need not wait for its deadline. */
 void forward_look(struct node *node, uint64_t now_ns);
+void forward_on_share(struct node *node, uint32_t peer, const struct link_item *item);
 void forward_on_request(struct node *node, uint32_t peer, const struct link_item *item);
 /* The same of a node that is no member: nothing is done. */
 void forward_on_stranger(struct node *node, uint32_t peer, const struct link_item *item);

@@ -80,6 +80,13 @@ bool node_busy(void *data)
            ledger_thread_behind(node->ledger_thread, 1, clock_monotonic_ns(node->clock));
 }
 
+bool node_spares(void *data, struct client_share share, uint32_t cost)
+{
+    struct node *node = data;
+    struct pool_claim claim = admission_claim(POOL_WRITES, share, cost, 0);
+    return admission_spares(&node->admission, &claim);
+}
+
 bool node_doubted(void *data)
 {
     const struct node *node = data;
@@ -95,7 +102,7 @@ static bool window_admits(struct node *node, uint32_t cost)
         admission_window_cut(&node->admission, cost, now_ns);
         return false;
     }
-    return admission_window_open(&node->admission) && !admission_storage_paced(&node->admission);
+    return admission_window_open(&node->admission);
 }
 
 /* A seq that is reached is no reason to wait: such a read takes no place of those that do. */
@@ -139,6 +146,20 @@ static void cursor_reach(struct node *node, struct call *call)
     }
 }
 
+static bool call_admitted(struct node *node, const struct call *call, uint32_t cost,
+                          struct pool_claim *claim)
+{
+    struct admission *admission = &node->admission;
+    if (call->kind != CALL_EXECUTE) {
+        return (admission_reads(admission, (enum read_mode)claim->pool) &&
+                simulation_fits(node, call)) ||
+               admission_spares(admission, claim);
+    }
+    const bool room =
+        admission_has_room(admission, call->request.size) && window_admits(node, cost);
+    return !admission_storage_paced(admission) && (room || admission_spares(admission, claim));
+}
+
 /* A worker's thread. */
 enum status node_submit(void *data, struct call *call)
 {
@@ -152,11 +173,11 @@ enum status node_submit(void *data, struct call *call)
     }
     const enum read_mode places = call->kind == CALL_EXECUTE ? READ_STALE : places_of(node, call);
     const uint32_t cost = call_cost(call);
-    const bool room =
+    struct pool_claim claim =
         call->kind == CALL_EXECUTE
-            ? admission_has_room(admission, call->request.size) && window_admits(node, cost)
-            : admission_reads(admission, places, call->principal) && simulation_fits(node, call);
-    if (!room) {
+            ? admission_claim(POOL_WRITES, call->share, cost, call->request.size)
+            : admission_claim(places, call->share, 1, call->request.size);
+    if (!call_admitted(node, call, cost, &claim)) {
         return STATUS_FULL; /* the gateway counts it */
     }
     struct job *job = job_make(job_kind_of(call), admission, call->deadline_ns);
@@ -164,6 +185,7 @@ enum status node_submit(void *data, struct call *call)
         return STATUS_FULL;
     }
     job->call = call;
+    job_claim(job, &claim);
     if (call->kind != CALL_SCAN) { /* the worker runs a scan after the job has ended */
         buffer_swap(&job->bytes, &call->request);
     }
@@ -172,7 +194,7 @@ enum status node_submit(void *data, struct call *call)
         job_count_window(job);
         confirm_begin(node, job);
     } else {
-        job_count_read(job, places, call->principal);
+        job_count_read(job, places);
     }
     atomic_fetch_add(&admission->bytes, job->bytes.size);
     bool leading = ledger_thread_leading(node->ledger_thread);

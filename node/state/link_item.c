@@ -335,6 +335,10 @@ static void body_write(struct buffer *out, const struct link_item *item)
         write_u64(out, item->ticket);
         write_bytes(out, item->bytes.data, item->bytes.size);
         break;
+    case LINK_SHARE:
+        write_u16(out, item->share.slot);
+        write_u8(out, item->share.urgent ? 1 : 0);
+        break;
     case LINK_ANSWER:
         answer_write(out, item);
         break;
@@ -400,6 +404,10 @@ static void body_read(struct reader *reader, struct link_item *item)
             reader->failed = true;
         }
         break;
+    case LINK_SHARE:
+        item->share.slot = read_u16(reader);
+        item->share.urgent = read_u8(reader) == 1;
+        break;
     case LINK_ANSWER:
         answer_read(reader, item);
         break;
@@ -452,8 +460,7 @@ enum status link_item_read(struct reader *reader, struct link_item *item)
     if (bytes == NULL) {
         return STATUS_PROTOCOL;
     }
-    struct link_item read = {.kind =
-                                 kind <= LINK_PROCEED ? (enum link_item_kind)kind : LINK_UNKNOWN};
+    struct link_item read = {.kind = kind <= LINK_SHARE ? (enum link_item_kind)kind : LINK_UNKNOWN};
     struct reader body = reader_of(bytes, size);
     body_read(&body, &read);
     if (body.failed) {

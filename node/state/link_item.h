@@ -27,7 +27,8 @@ enum link_item_kind {
     LINK_FINDING_TELL = 8,
     LINK_MEMBERS = 9,  /* to the leader: somebody wants other members, or another leader */
     LINK_APPLIED = 10, /* after each entry, from a node with confirm_results */
-    LINK_PROCEED = 11  /* the operator has ended a wait; the ticket says which kind */
+    LINK_PROCEED = 11, /* the operator has ended a wait; the ticket says which kind */
+    LINK_SHARE = 12    /* to the leader: the client whose requests follow */
 };
 
 /* How far a node has applied the log (node/request/confirm.h). */
@@ -122,6 +123,7 @@ struct link_item {
     struct link_applied applied;
     struct scrub_finding finding; /* FINDING_ASK */
     enum scrub_verdict verdict;   /* FINDING_TELL */
+    struct client_share share;    /* SHARE */
     struct members_wish members;  /* MEMBERS */
 };
 

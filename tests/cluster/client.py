@@ -13,6 +13,7 @@ from cluster import slow
 
 MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 CONNECT_ERRORS = (OSError, asyncio.TimeoutError, websockets.exceptions.WebSocketException)
+UNREADY_CLOSE = (1013, "the node is not ready: connect to another node")
 
 
 class RpcError(Exception):
@@ -35,10 +36,16 @@ class Lost(Exception):
 
 
 class Client:
-    """One WebSocket connection; any number of requests may wait for their replies."""
+    """One WebSocket connection; any number of requests may wait for their replies.
 
-    def __init__(self, socket):
+    If an unready node closes the connection, the next request opens a new one to the same node.
+    """
+
+    def __init__(self, socket, connect=None):
         self.socket = socket
+        self.connect = connect
+        self.login = None  # the parameters of the last session.login
+        self.reopening = asyncio.Lock()
         self.waiting = {}
         self.ids = itertools.count(1)
         self.strays = []  # messages that answer no request: errors with id null, reply arrays
@@ -46,11 +53,32 @@ class Client:
 
     @classmethod
     async def open(cls, url, ssl=None, subprotocols=("payledger.v1",), timeout_s=5, **options):
-        socket = await websockets.connect(
-            url, ssl=ssl, subprotocols=list(subprotocols) or None, compression=None,
-            max_size=MESSAGE_BYTES_MAX, max_queue=4096, ping_interval=None, close_timeout=2,
-            open_timeout=slow(timeout_s), **options)
-        return cls(socket)
+        def connect():
+            return websockets.connect(
+                url, ssl=ssl, subprotocols=list(subprotocols) or None, compression=None,
+                max_size=MESSAGE_BYTES_MAX, max_queue=4096, ping_interval=None, close_timeout=2,
+                open_timeout=slow(timeout_s), **options)
+        return cls(await connect(), connect)
+
+    def _sent_away(self):
+        frame = getattr(self.socket, "protocol", self.socket).close_rcvd
+        return frame is not None and (frame.code, frame.reason) == UNREADY_CLOSE
+
+    async def _reopen(self):
+        async with self.reopening:
+            if not self._sent_away():
+                return
+            await asyncio.wait([self.reader])
+            try:
+                socket = await self.connect()
+                if self.login is not None:
+                    await socket.send(json.dumps({"jsonrpc": "2.0", "id": 0, "params": self.login,
+                                                  "method": "session.login"}))
+                    await socket.recv()
+            except (websockets.exceptions.WebSocketException, OSError) as error:
+                raise Lost(str(error)) from error
+            self.socket = socket
+            self.reader = asyncio.ensure_future(self._read())
 
     async def _read(self):
         try:
@@ -77,6 +105,10 @@ class Client:
 
     async def send(self, method, params=None):
         """Sends a request; returns the future of its whole reply."""
+        if self.connect is not None and self._sent_away():
+            await self._reopen()
+        if method == "session.login":
+            self.login = params
         number = next(self.ids)
         future = asyncio.get_running_loop().create_future()
         self.waiting[number] = future

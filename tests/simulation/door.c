@@ -83,11 +83,40 @@ void login_spoil(struct session *session)
     login_begin(session, NULL);
 }
 
-void worker_scan_later(struct gateway_worker *worker, struct session *session)
+/* The one session shares the worker with nobody, and its work takes no virtual time. */
+bool turn_allows(const struct session *session, bool scans)
 {
-    (void)worker;
+    (void)scans;
+    return session->worker->scanned_ns < WORKER_SCAN_TURN_US * UINT64_C(1000);
+}
+
+void turn_wait(struct session *session)
+{
     (void)session;
     world_fail("a scan took virtual time");
+}
+
+void turn_charge(struct session *session, bool scanned)
+{
+    (void)session;
+    (void)scanned;
+}
+
+uint64_t responses_count(struct session *session)
+{
+    return session->waiting_bytes;
+}
+
+bool responses_admit(struct session *session)
+{
+    (void)session;
+    return true;
+}
+
+void party_report(const struct session *session, enum shortage shortage)
+{
+    (void)session;
+    (void)shortage;
 }
 
 /* Nobody follows the events here. */
@@ -188,12 +217,12 @@ void door_process_up(struct process *process)
     assert(status == STATUS_OK);
     buffer_init(&worker->reply, SESSION_WRITE_BYTES_MAX);
     session->worker = worker;
+    session->party = &session->member.own;
     session->state = SESSION_WEBSOCKET;
     list_init(&session->exchanges);
     list_init(&session->answered);
     list_init(&session->scanning);
     list_init(&worker->waiting);
-    list_init(&worker->scanning);
     process->worker = worker;
     sessions[process->place] = session;
 }

@@ -65,6 +65,8 @@ struct rig {
     struct session_times times;
     uint64_t input_bytes_max;
     uint64_t unsent_bytes_max;
+    uint32_t feeds_max;
+    struct response_memory memory;
     char page_policy[ROUTE_POLICY_BYTES];
     struct gateway_worker worker;
     uint16_t port;

@@ -108,6 +108,7 @@ WITHOUT_TEST = {
     "ledger/scrub/scrub_erasure.c": "tests/unit/ledger/rules/test_erasure.c",
     "ledger/rules/divide.c": "tests/unit/ledger/model/test_extras.c",
     "ledger/rules/sweep.c": "tests/unit/ledger/model/test_extras.c",
+    "gateway/events/feed_share.c": "tests/unit/gateway/session/test_party.c",
     "gateway/methods/payment_conditions.c": "tests/cluster/test_payment_extras.py",
     "cli/commands/pay_legs.c": "tests/cluster/test_payment_extras.py",
     "consensus/transport/ask.c": "tests/unit/consensus/transport/test_transport.c",

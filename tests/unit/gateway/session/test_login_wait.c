@@ -47,7 +47,7 @@ static enum status two_logins(void *data, const struct digest *fingerprint, stru
 
 static enum status principal_note(void *data, struct call *call)
 {
-    atomic_store(&principal_seen, call->principal);
+    atomic_store(&principal_seen, call->share.slot);
     return fake_node_backend(data).submit(data, call);
 }
 

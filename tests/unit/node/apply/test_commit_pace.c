@@ -40,9 +40,22 @@ static void light_load_postpones_a_commit_until_it_pauses(void **state)
     assert_int_equal(commit_pace_postponed_ns(&pace), (5000 + COMMIT_PERIOD_MS_MAX) * ms);
 }
 
+static void a_hurried_commit_still_leaves_two_thirds_to_writes(void **state)
+{
+    (void)state;
+    const uint64_t took_ns = COMMIT_HURRIED_MS * UINT64_C(1000000);
+    struct commit_pace pace = {.took_ns = took_ns, .delayed_payments = true};
+    assert_int_equal(commit_pace_hurried_ns(&pace), 2 * took_ns);
+    pace.took_ns = took_ns / 4;
+    assert_int_equal(commit_pace_hurried_ns(&pace), took_ns);
+    pace.delayed_payments = false;
+    assert_int_equal(commit_pace_hurried_ns(&pace), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_hurried_commit_still_leaves_two_thirds_to_writes),
         cmocka_unit_test(light_load_postpones_a_commit_until_it_pauses),
         cmocka_unit_test(slow_commits_are_made_less_often),
         cmocka_unit_test(a_list_waits_only_after_a_commit_that_delayed_payments),

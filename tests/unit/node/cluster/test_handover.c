@@ -230,7 +230,7 @@ static void refuse_some(void *data)
 {
     struct node_rig *rig = data;
     for (int i = 0; i < 50; i++) {
-        metric_add(&rig->node.metrics, METRIC_OVERLOADED, 1);
+        overload_note(&rig->node, SHORTAGE_WRITES, 0, "127.0.0.1:1");
         rig->now_ns += SECOND / 10;
         overload_look(&rig->node, rig->now_ns);
     }

@@ -68,7 +68,7 @@ static void nobody_is_answered_before_it_is_clear_at_a_start(void **state)
     node_pause_peers(node);
     assert_true(node->consensus->transport.paused);
     assert_false(admission_has_room(&node->admission, 0));
-    assert_false(admission_reads(&node->admission, READ_STALE, 0));
+    assert_false(admission_reads(&node->admission, READ_STALE));
     gossip_refresh(node);
     struct cluster_status status;
     node_status(node, &status);
@@ -83,7 +83,7 @@ static void nobody_is_answered_before_it_is_clear_at_a_start(void **state)
     tell(rig, 2, SCRUB_SAME);
     assert_false(node->consensus->transport.paused);
     assert_true(admission_has_room(&node->admission, 0));
-    assert_true(admission_reads(&node->admission, READ_STALE, 0));
+    assert_true(admission_reads(&node->admission, READ_STALE));
 }
 
 /* What the peers say, until the process restarts. */

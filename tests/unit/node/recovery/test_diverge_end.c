@@ -195,7 +195,7 @@ static void where_no_majority_agrees_the_node_waits(void **state)
     /* The end of another reason to reject requests does not end this one. */
     atomic_store(&node->admission.full, false);
     assert_false(admission_has_room(&node->admission, 1));
-    assert_false(admission_reads(&node->admission, READ_STALE, 0));
+    assert_false(admission_reads(&node->admission, READ_STALE));
 }
 
 static void a_node_that_lacks_entries_stops_without_a_majority(void **state)

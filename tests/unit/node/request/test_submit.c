@@ -532,26 +532,27 @@ static struct call *read_ahead(struct node_rig *rig, uint64_t user, uint64_t min
     struct call *call = node_rig_read(rig);
     call->read_mode = READ_MIN_SEQ;
     call->min_seq = min_seq;
-    call->principal = user;
+    call->share.slot = share_slot_of_user(user);
     return call;
 }
 
-/* All places but his own count as taken by others: what he holds is what matters. */
-static void one_user_leaves_half_of_those_places_to_others(void **state)
+/* All other places count as taken. */
+static void only_the_user_with_most_reads_is_rejected(void **state)
 {
-    static struct call *waiting[USER_READS_MAX + 2];
+    enum { MOST = 8 };
+    struct call *waiting[MOST + 1];
     struct node_rig *rig = *state;
     _Atomic uint32_t *taken = &rig->node.admission.reads[READ_MIN_SEQ];
     node_rig_lead(rig);
-    atomic_store(taken, NODE_READS_MAX / 2 - USER_READS_MAX - 1);
-    for (uint32_t i = 0; i <= USER_READS_MAX; i++) {
+    atomic_store(taken, NODE_READS_MAX - MOST);
+    for (uint32_t i = 0; i < MOST; i++) {
         waiting[i] = read_ahead(rig, 7, 1);
         check_ok(node_submit(&rig->node, waiting[i]));
     }
     struct call *late = read_ahead(rig, 7, 1);
     check_status(node_submit(&rig->node, late), STATUS_FULL);
-    waiting[USER_READS_MAX + 1] = read_ahead(rig, 8, 1);
-    check_ok(node_submit(&rig->node, waiting[USER_READS_MAX + 1]));
+    waiting[MOST] = read_ahead(rig, 8, 1);
+    check_ok(node_submit(&rig->node, waiting[MOST]));
     struct call *call = node_rig_execute(rig, "EUR");
     submit(rig, call);
     node_rig_apply(rig, 1);
@@ -559,9 +560,7 @@ static void one_user_leaves_half_of_those_places_to_others(void **state)
     for (uint32_t i = 0; i < ARRAY_COUNT(waiting); i++) {
         expect_code(rig, waiting[i], CODE_OK);
     }
-    /* What has been answered is his no more. */
-    atomic_store(taken, NODE_READS_MAX - 1);
-    assert_true(admission_reads(&rig->node.admission, READ_MIN_SEQ, 7));
+    assert_int_equal(shares_held(&rig->node.admission.pools[READ_MIN_SEQ].shares, 7), 0);
     node_rig_call_free(late);
     atomic_store(taken, 0);
 }
@@ -572,7 +571,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_leader_keeps_its_requests),
-        TEST(one_user_leaves_half_of_those_places_to_others),
+        TEST(only_the_user_with_most_reads_is_rejected),
         TEST(a_follower_forwards_to_the_leader),
         TEST(without_a_leader_a_request_is_refused),
         TEST(a_leader_is_asked_once_it_can_answer),

@@ -1,0 +1,135 @@
+/* One client fills the leader's queue, and the writes of other clients still get through. */
+#include "node/request/request.h"
+#include "tests/support/check.h"
+#include "tests/support/node_rig.h"
+
+enum { FLOODER = 1, OTHER = 2, BATCH = 1024, CALLS_MAX = 128 };
+
+static struct call *calls[CALLS_MAX];
+static uint32_t calls_count;
+
+/* NULL: it was rejected. */
+static struct call *offer(struct node_rig *rig, struct client_share share, uint32_t commands)
+{
+    struct call *call = node_rig_batch(rig, commands);
+    call->share = share;
+    if (node_submit(&rig->node, call) != STATUS_OK) {
+        node_rig_call_free(call);
+        return NULL;
+    }
+    assert_true(calls_count < CALLS_MAX);
+    calls[calls_count++] = call;
+    node_rig_step(rig);
+    return call;
+}
+
+static void flood(struct node_rig *rig)
+{
+    calls_count = 0;
+    node_rig_lead(rig);
+    while (offer(rig, (struct client_share){.slot = FLOODER}, BATCH) != NULL) {
+    }
+    rig->now_ns += BACKLOG_MS_MAX * UINT64_C(1000000);
+    assert_true(node_busy(&rig->node));
+}
+
+static void finish(struct node_rig *rig)
+{
+    ledger_thread_stop(rig->node.ledger_thread);
+    for (uint32_t i = 0; i < calls_count; i++) {
+        assert_true(node_rig_answered(rig, calls[i]));
+        node_rig_call_free(calls[i]);
+    }
+}
+
+static void oldest_entry_apply(struct node_rig *rig, uint64_t index)
+{
+    struct list events;
+    list_init(&events);
+    assert_true(queue_pop_all(&rig->node.events, &events) > 0);
+    struct ledger_event *event = CONTAINER_OF(events.next, struct ledger_event, queued.node);
+    list_remove(&event->queued.node);
+    queue_push_list(&rig->node.events, &events);
+    event->entry->proposed = true;
+    ledger_thread_stored(rig->node.ledger_thread, index);
+    ledger_thread_apply(rig->node.ledger_thread, index, event->entry->bytes.data,
+                        event->entry->bytes.size);
+    free(event);
+    node_rig_step(rig);
+}
+
+static void another_client_is_admitted_and_overtakes(void **state)
+{
+    struct node_rig *rig = *state;
+    flood(rig);
+    const struct call *last = calls[calls_count - 1];
+    assert_null(offer(rig, (struct client_share){.slot = FLOODER}, 1));
+    const struct call *other = offer(rig, (struct client_share){.slot = OTHER}, 1);
+    assert_non_null(other);
+    for (uint64_t index = 1; other->code != CODE_OK; index++) {
+        oldest_entry_apply(rig, index);
+    }
+    assert_int_equal(atomic_load(&rig->node.admission.pools[POOL_WRITES].reserve_used), 0);
+    ledger_thread_epoch_end(rig->node.ledger_thread);
+    node_rig_step(rig);
+    assert_int_equal(last->code, CODE_LEADERSHIP_LOST);
+    assert_false(ledger_thread_has_work(rig->node.ledger_thread));
+    finish(rig);
+}
+
+static void the_reserve_is_bounded_and_keeps_room_for_an_administrator(void **state)
+{
+    struct node_rig *rig = *state;
+    const struct client_share urgent = {.slot = FLOODER, .urgent = true};
+    flood(rig);
+    uint16_t admitted = 0;
+    while (offer(rig, (struct client_share){.slot = (uint16_t)(OTHER + admitted)}, BATCH) != NULL) {
+        admitted++;
+    }
+    assert_in_range(admitted, 1, SHARE_RESERVE_COST / BATCH);
+    assert_null(offer(rig, urgent, BATCH));
+    assert_non_null(offer(rig, urgent, 1));
+    atomic_store(&rig->node.admission.doubted, true);
+    assert_null(offer(rig, urgent, 1));
+    finish(rig);
+}
+
+static void a_follower_names_the_client_to_the_leader(void **state)
+{
+    struct node_rig *rig = *state;
+    struct link_item told;
+    struct link_item answer;
+    struct call *forwarded = offer(rig, (struct client_share){.slot = FLOODER}, 1);
+    node_inbox(&rig->node);
+    assert_true(node_rig_sent(rig, 2, &told));
+    assert_true(told.kind == LINK_SHARE && told.share.slot == FLOODER);
+    forward_link_down(&rig->node, 2);
+    assert_true(node_rig_answered(rig, forwarded));
+    node_rig_call_free(forwarded);
+
+    flood(rig);
+    struct call *call = node_rig_execute(rig, "EUR");
+    const struct link_item request = {.kind = LINK_REQUEST, .bytes = text_in(&call->request)};
+    forward_on_share(&rig->node, 3, &told);
+    forward_on_request(&rig->node, 3, &request);
+    assert_true(node_rig_sent(rig, 3, &answer) && answer.code == CODE_OVERLOADED);
+    told.share.slot = OTHER;
+    forward_on_share(&rig->node, 3, &told);
+    forward_on_request(&rig->node, 3, &request);
+    assert_false(node_rig_sent(rig, 3, &answer));
+    node_rig_call_free(call);
+    finish(rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(another_client_is_admitted_and_overtakes, node_rig_set_up,
+                                        node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(the_reserve_is_bounded_and_keeps_room_for_an_administrator,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(a_follower_names_the_client_to_the_leader, node_rig_set_up,
+                                        node_rig_tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
