@@ -63,6 +63,7 @@ struct model_command {
     u128 limit;
     /* account.update: what is given; the overdraft stands above */
     bool has_state, has_overdraft, has_if_seq;
+    bool is_in_log; /* a faulty leader may have proposed it, although it changes nothing */
     enum account_state state;
     uint64_t if_seq;
     int metadata; /* 0: not given; else as in model_metadata */

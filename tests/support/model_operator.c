@@ -131,7 +131,9 @@ void model_run_update(struct model *model, const struct model_command *command, 
     const bool late_terms = (other_terms && command->if_seq < account->changed_seq) ||
                             (other_tier && command->if_seq < account->tier_seq);
     const bool late_metadata = other_metadata && command->if_seq < account->metadata_seq;
-    if (!other_terms && !other_metadata && !other_tier) {
+    /* Nodes cannot compare metadata that some have erased, so they record such an update. */
+    const bool is_recorded = command->is_in_log && command->metadata != 0;
+    if (!other_terms && !other_metadata && !other_tier && !is_recorded) {
         outcome->replayed = true;
     } else if (command->has_if_seq && (late_terms || late_metadata)) {
         outcome->code = CODE_CHANGED_MEANWHILE;
