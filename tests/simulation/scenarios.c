@@ -88,30 +88,22 @@ static void old_leader_tail(struct dice *dice)
     }
 }
 
-/* The follower has entries on disk that it does not know to be committed; the leader's snapshot
- * covers them. */
+/*
+ * The follower has entries on disk that it does not know to be committed; the leader's snapshot
+ * covers them. The snapshot needs the follower's digest, so the follower must crash after that.
+ */
 static bool leader_is_ahead(struct process *leader, struct process *follower)
 {
-    uint32_t tries = 0;
-    while (tries++ < 200) {
+    follower->consensus->snapshots.bytes_max = RAFT_SNAPSHOT_BYTES;
+    for (uint32_t tries = 0; tries < 500; tries++) {
         (void)clients_pay(leader);
-        for (uint32_t i = 0; i < 400; i++) {
-            (void)world_step();
-            if (consensus_last_applied(leader->consensus) >
-                consensus_last_applied(follower->consensus)) {
-                break;
-            }
-        }
-        wire_cut(leader->place, follower->place, true);
-        pass(60 * MILLISECONDS);
-        if (!process_serves(leader) || !process_serves(follower)) {
-            return false;
-        }
-        if (leader->disk.snapshot.index > consensus_last_applied(follower->consensus)) {
+        pass(20 * MILLISECONDS);
+        if (leader->disk.snapshot.index > ledger_written(follower->node->ledger).index) {
+            wire_cut(leader->place, follower->place, true);
+            process_end(follower, DEATH_KILL);
+            revive(follower);
             return true;
         }
-        wire_heal();
-        pass(100 * MILLISECONDS);
     }
     return false;
 }
