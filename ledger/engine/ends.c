@@ -13,10 +13,14 @@
 #include "ledger/rules/approval.h"
 #include "ledger/rules/original.h"
 
+/* Between two full entries of expiries while clients send requests: about 25,000 a second. */
+enum { EXPIRIES_REST_MS = 40 };
+
 void ends_begin(struct ledger *ledger)
 {
     ledger->end_last = (struct row_key){0};
     ledger->end_next_ns = 0;
+    ledger->ends_rest_ns = 0;
     ledger->ends_in_entry = false;
     ledger->ends_wait = false;
 }
@@ -32,6 +36,13 @@ static bool ends_fill_pipeline(const struct ledger *ledger)
     return cost >= EXPIRIES_IN_FLIGHT_MAX;
 }
 
+/* The rest ends early under a heavy load, so that expiries keep up with new holds. */
+bool ends_rest(const struct ledger *ledger, int64_t now_ns)
+{
+    return ledger->ends_met_request && now_ns < ledger->ends_rest_ns &&
+           ledger->next_seq < ledger->ends_rest_seq;
+}
+
 bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution)
 {
     struct view *view = &ledger->overlay.view;
@@ -39,7 +50,9 @@ bool ends_place(struct ledger *ledger, struct pending *pending, const struct exe
     int64_t ends_ns = 0;
     uint64_t seq = 0;
     ledger->ends_in_entry = false;
+    ledger->ends_met_request = ledger->ends_met_request || !list_empty(&ledger->waiting);
     if (execution->time_ns < ledger->end_next_ns || ends_fill_pipeline(ledger) ||
+        ends_rest(ledger, execution->time_ns) ||
         (ledger->ends_wait && !MUTANT("ends-before-who-waits"))) {
         ledger->ends_wait = false;
         return true;
@@ -61,6 +74,11 @@ bool ends_place(struct ledger *ledger, struct pending *pending, const struct exe
         pending->ends_cost = pending->cost;
         ledger->end_last = key;
         ledger->ends_in_entry = true;
+    }
+    if (pending->ends_cost >= EXPIRIES_PER_ENTRY_MAX) {
+        ledger->ends_rest_ns = execution->time_ns + EXPIRIES_REST_MS * INT64_C(1000000);
+        ledger->ends_rest_seq = ledger->next_seq + pending->count;
+        ledger->ends_met_request = !list_empty(&ledger->waiting);
     }
     return view->error == STATUS_OK;
 }

@@ -93,10 +93,14 @@ struct ledger {
     struct overlay overlay;
     struct overlay trial;
     /* Holds that end by themselves (ends.c). */
-    struct row_key end_last;   /* the last that was taken in this epoch */
-    int64_t end_next_ns;       /* when the next one ends; 0: not known */
-    bool ends_in_entry;        /* the newest entry has some */
-    bool ends_wait;            /* the next one takes none: a request had no room beside them */
+    struct row_key end_last; /* the last that was taken in this epoch */
+    int64_t end_next_ns;     /* when the next one ends; 0: not known */
+    bool ends_in_entry;      /* the newest entry has some */
+    bool ends_wait;          /* the next one takes none: a request had no room beside them */
+    /* If a request has come since the last full entry of ends, they rest until this time or seq. */
+    bool ends_met_request;
+    int64_t ends_rest_ns;
+    uint64_t ends_rest_seq;
     struct list waiting;       /* requests */
     uint64_t waiting_commands; /* in them */
     uint64_t waiting_cost;
@@ -223,6 +227,8 @@ void ends_begin(struct ledger *ledger);
 bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution);
 /* After the entry was filled. full: a request found no room. */
 void ends_look(struct ledger *ledger, bool full);
+/* Do the ends that are due give way to requests now? */
+bool ends_rest(const struct ledger *ledger, int64_t now_ns);
 /* Tells the metrics how many holds there are, and how many are late; on each node. */
 void ends_measure(struct ledger *ledger);
 

@@ -185,7 +185,8 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
 
 bool ledger_waiting(const struct ledger *ledger, int64_t now_ns)
 {
-    const bool wanted = !list_empty(&ledger->waiting) || now_ns > ledger->end_next_ns;
+    const bool wanted = !list_empty(&ledger->waiting) ||
+                        (now_ns > ledger->end_next_ns && !ends_rest(ledger, now_ns));
     return ledger->in_epoch && wanted && !ledger->overlay_full &&
            ledger->in_flight_count < ENTRIES_IN_FLIGHT_MAX;
 }

@@ -111,6 +111,9 @@ static void ends_do_not_stop_a_full_batch(void **state)
     entry = driver_verify(&driver);
     (void)driver_apply_entry(&driver, entry);
     assert_true(large->answered && driver_seq(&driver) == seq + EXPIRIES_PER_ENTRY_MAX + 250);
+    driver_settle(&driver); /* the ends rest after a request, but not without one */
+    assert_int_equal(driver_seq(&driver), seq + EXPIRIES_PER_ENTRY_MAX + 250);
+    driver.now_ns += SECOND_NS;
     driver_settle(&driver);
     assert_true(driver_seq(&driver) == seq + HOLDS + 250);
     call_free(large);
