@@ -411,6 +411,7 @@ enum status ledger_apply(struct ledger *ledger, uint64_t index, const void *data
         application.execution.time_ns += (int64_t)((uintptr_t)ledger & 0xfff0);
     }
     application.own = own_entry(ledger, &application.header.id);
+    ledger->is_deposed = ledger->is_deposed || application.header.term > ledger->term;
     applied->own = application.own != NULL;
     applied->digest_seq = application.header.digest_seq;
     applied->first_seq = application.header.first_seq;

@@ -84,6 +84,7 @@ struct ledger {
     /* the epoch */
     bool in_epoch;
     bool overlay_full; /* verification waits for an apply */
+    bool is_deposed;   /* an entry of a later term was applied during the epoch */
     bool mispredicted; /* a result was not the expected one: all further ones are `unknown` */
     uint64_t epoch;
     uint64_t term;

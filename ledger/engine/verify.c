@@ -27,6 +27,7 @@ void ledger_epoch_begin(struct ledger *ledger, uint64_t epoch, uint64_t term)
     ledger->overlay.view.count[TABLE_USERS] = ledger->position.users_count;
     ledger->in_epoch = true;
     ledger->mispredicted = false;
+    ledger->is_deposed = false;
     ledger->overlay_full = false;
     ends_begin(ledger);
     ledger->epoch = epoch;
@@ -187,7 +188,8 @@ bool ledger_waiting(const struct ledger *ledger, int64_t now_ns)
 {
     const bool wanted = !list_empty(&ledger->waiting) ||
                         (now_ns > ledger->end_next_ns && !ends_rest(ledger, now_ns));
-    return ledger->in_epoch && wanted && !ledger->overlay_full &&
+    /* A successor's entries can be applied before the epoch ends. They make `next_seq` stale. */
+    return ledger->in_epoch && !ledger->is_deposed && wanted && !ledger->overlay_full &&
            ledger->in_flight_count < ENTRIES_IN_FLIGHT_MAX;
 }
 

@@ -237,7 +237,11 @@ uint32_t state_currencies(const struct view *view)
 void state_account_put(struct view *view, const struct account *account)
 {
     const bool is_new = account->number > state_accounts(view);
-    assert(account->number >= 1 && account->number <= state_accounts(view) + 1);
+    assert(account->number >= 1);
+    if (account->number > state_accounts(view) + 1) {
+        view_fail(view, STATUS_CORRUPT); /* the table has lost rows */
+        return;
+    }
     view_put(view, TABLE_ACCOUNTS, key_of_number(&account->number), account);
     if (is_new) {
         const struct text id = {.data = account->id, .size = account->id_size};
@@ -249,7 +253,11 @@ void state_currency_put(struct view *view, const struct currency *currency)
 {
     const uint64_t number = currency->number;
     const bool is_new = number > state_currencies(view);
-    assert(number >= 1 && number <= state_currencies(view) + 1);
+    assert(number >= 1);
+    if (number > state_currencies(view) + 1) {
+        view_fail(view, STATUS_CORRUPT); /* the table has lost rows */
+        return;
+    }
     view_put(view, TABLE_CURRENCIES, key_of_number(&number), currency);
     if (is_new) {
         view_put(view, TABLE_CURRENCY_CODES, text_of(currency->code), &number);
@@ -277,6 +285,10 @@ void state_record_put(struct view *view, struct text form, const struct decision
 {
     struct buffer *record = &view->record;
     buffer_clear(record);
+    if (view->error != STATUS_OK || decision->follower_before > decision->seq) {
+        view_fail(view, STATUS_CORRUPT); /* the decision may rest on corrupt rows */
+        return;
+    }
     record_write(record, form, decision);
     if (record->failed) {
         view_fail(view, STATUS_NO_MEMORY);

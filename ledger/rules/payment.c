@@ -219,9 +219,7 @@ static void load_currencies(struct view *view, const struct payment *payment, st
         }
         if (index == plan->currencies_count) {
             if (!state_currency(view, number, &plan->currencies[index])) {
-                /* An account always has its currency: only an operating error can hide it, and the
-                 * whole entry is then dropped with the view's error. */
-                assert(view->error != STATUS_OK);
+                view_fail(view, STATUS_CORRUPT); /* an account always has its currency */
                 plan->currencies[index] = (struct currency){.number = number};
             }
             if (!books_balance(&plan->currencies[index])) {

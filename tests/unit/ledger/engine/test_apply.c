@@ -384,6 +384,30 @@ static void the_index_alone_can_move_on(void **state)
     assert_true(follower.index == 10 && ledger_position(follower.ledger).seq == 1);
 }
 
+/* Raft can deliver the successor's entries before it reports the new role. */
+static void a_deposed_leader_verifies_nothing(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < entries_count; i++) {
+        (void)driver_apply(&follower, entries[i].data, entries[i].size);
+    }
+    driver_lead(&follower);
+    driver_lead(&leader); /* in a later term */
+    for (uint64_t id = 10; id < 12; id++) {
+        const struct command command = make_payment(id, "bank", "alice", 1);
+        assert_int_equal(lead(&command), CODE_OK);
+        (void)driver_apply(&follower, entries[entries_count - 1].data,
+                           entries[entries_count - 1].size);
+    }
+    const struct command late = make_payment(20, "bank", "alice", 1);
+    struct call *call = call_make(REQUEST_SINGLE, &late, 1);
+    driver_submit(&follower, call);
+    assert_null(driver_verify(&follower));
+    driver_resign(&follower);
+    assert_true(call->answered);
+    call_free(call);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -402,6 +426,7 @@ int main(void)
         TEST(the_actual_outcome_stands),
         TEST(a_void_entry_of_ones_own_was_surely_not_executed),
         TEST(an_entry_of_an_ended_epoch_is_nobodys),
+        TEST(a_deposed_leader_verifies_nothing),
         TEST(the_index_alone_can_move_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
