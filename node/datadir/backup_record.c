@@ -99,9 +99,13 @@ bool backup_place_compare(struct backup_place *place, const struct backup_state 
     /* A volume may get another device number each time that it is mounted. */
     const bool is_back = place->lost_until_s != 0 && !is_same && has_files &&
                          found->inode == place->lost.inode && found->seq >= place->lost.seq;
-    const bool has_vanished = !is_back && (!has_files || found->seq < place->last.seq);
+    /* The copy that the volume hides is as long as the backup while the ledger is idle. */
+    const bool is_stray = place->lost_until_s == 0 && found->device != place->last.device &&
+                          found->device == place->lost.device && found->inode == place->lost.inode;
+    const bool has_vanished = !is_back && (!has_files || is_stray || found->seq < place->last.seq);
     if (has_vanished && place->lost_until_s != UINT64_MAX) {
-        place->lost = place->last;
+        const bool is_repeated = place->lost_until_s != 0 && place->last.seq == 0;
+        place->lost = is_repeated ? place->lost : place->last;
         /* A new backup on another file system is no replacement: it may be on the node's disk. */
         place->lost_until_s =
             found->device == place->last.device ? now_s + BACKUP_VANISHED_SECONDS : UINT64_MAX;
@@ -109,7 +113,10 @@ bool backup_place_compare(struct backup_place *place, const struct backup_state 
     if (has_vanished || is_back) {
         place->complete_s = place->complete_seq = 0;
     }
-    place->lost_until_s = is_back ? 0 : place->lost_until_s;
+    if (is_back) {
+        place->lost = place->last;
+        place->lost_until_s = 0;
+    }
     place->last = *found;
     return has_vanished;
 }

@@ -21,8 +21,8 @@ struct backup_place {
     char path[PATH_BYTES_MAX];
     struct backup_state last;
     uint64_t complete_s, complete_seq; /* start and seq of the last complete run; 0: none */
-    struct backup_state lost;          /* what has vanished, */
-    uint64_t lost_until_s;             /* and until when that is reported; 0: nothing has */
+    struct backup_state lost;          /* what has vanished; after its return, the stray copy */
+    uint64_t lost_until_s;             /* until when the loss is reported; 0: there is none */
 };
 
 struct backup_record {

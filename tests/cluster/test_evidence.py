@@ -1,10 +1,12 @@
 """Status calls a cluster safe only on evidence: links, certificates, settings and backups."""
+import asyncio
 import os
 import pathlib
 import shutil
+import subprocess
 
 from book import Book
-from harness import case
+from harness import TREE, case
 from health import all_spare, problems, reload, shown
 from proxy import proxied
 from releases import release_build
@@ -48,6 +50,22 @@ async def the_same_holds_for_a_node_of_an_older_release(run):
     await miss_the_reloads(run, release_build("c8ce1963"))
 
 
+async def restart_pod(cluster, number):
+    """Runs the restart script for Kubernetes, with these nodes as ready pods."""
+    pods = pathlib.Path(cluster.dir)
+    shutil.copy(f"{TREE}/tests/cluster/fake_kubectl", pods / "kubectl")
+    (pods / "evicted").write_text("")
+    for node in cluster.nodes.values():
+        (pods / f"payledger-{node.number}").write_text("ready")
+        (pods / f"port-payledger-{node.number}").write_text(str(node.client_port))
+    done = await asyncio.to_thread(
+        subprocess.run, [f"{TREE}/deploy/kubernetes/restart", str(number)], cwd=pods, text=True,
+        capture_output=True, env={"PATH": f"{pods}:{os.path.abspath(cluster.build)}:{os.defpath}",
+                                  "HOME": cluster.dir, "EVICTION_S": "0"})
+    assert (done.returncode == 0) == bool((pods / "evicted").read_text()), done
+    return done
+
+
 @case(90)
 async def the_link_between_two_followers_counts(run):
     async with proxied(run, nodes=3) as (cluster, proxies):
@@ -57,6 +75,9 @@ async def the_link_between_two_followers_counts(run):
         await reload(cluster, 2)
         await shown(cluster, 1, "the failed trial", lambda status: status["spare"] == 0
                     and "Node 2 could not reconnect to node 3" in status["summary"])
+        needed, affected = await restart_pod(cluster, 1), await restart_pod(cluster, 2)
+        assert needed.returncode == 1 and "reconnect to node 3" in needed.stderr, needed
+        assert (affected.returncode, affected.stderr) == (0, ""), affected
         await proxies[2, 3].start()
         await all_spare(cluster)
         proxies[2, 3].hangs = proxies[3, 2].hangs = float("inf")
@@ -114,3 +135,29 @@ async def backups_are_recorded_and_a_vanished_one_is_reported(run):
     assert back_up(volume / "ledger").stderr == ""
     await shown(cluster, 2, "the return", lambda status: not problems(status, "backup_vanished")
                 and status["backup"]["seq"] > backup["seq"])
+
+
+@case(90)
+async def a_backup_run_that_fails_reports_the_loss_too(run):
+    cluster = await run.started(nodes=1)
+    client = await run.client(cluster, 1)
+    book = await Book.make(client)
+    volume, mount = pathlib.Path(cluster.dir, "volume"), pathlib.Path(cluster.dir, "mount")
+    volume.mkdir()
+    mount.symlink_to(volume)
+
+    async def back_up(exit_status):
+        done = cluster.daemon("backup", "--config", cluster.config, "--node", "1",
+                              "--to", "mount/ledger")
+        lost = exit_status != 0
+        assert (done.returncode, "has vanished" in done.stderr) == (exit_status, lost), done
+        await shown(cluster, 1, "the run's result", lambda status: ("backup" in status) != lost
+                    and bool(problems(status, "backup_vanished")) == lost)
+    await back_up(0)
+    unmounted = volume.rename(f"{volume}.unmounted")
+    await back_up(74)
+    unmounted.rename(volume)
+    await book.customer(client, 5)
+    await back_up(0)
+    min(volume.glob("ledger/*.ledger")).unlink()  # as a job that deletes old files would
+    await back_up(65)

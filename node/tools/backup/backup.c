@@ -242,6 +242,8 @@ enum exit_status backup_run(const struct config *config, const char *to)
         status = backup_ledger_in_use(backup.source.path)
                      ? live_ledger_open_complete(&backup.source)
                      : stopped_source_open(&backup);
+    } else if (status == EXIT_DISK || status == EXIT_DATA) {
+        backup_watch_unusable(config->data, to);
     }
     live_ledger_yield();
     status = status == EXIT_DONE ? end_find(&backup, &end) : status;

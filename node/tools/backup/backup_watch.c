@@ -57,8 +57,17 @@ static bool place_load(struct backup_watch *watch)
     return false;
 }
 
-void backup_watch_begin(struct backup_watch *watch, const char *data,
-                        const struct backup_files *files)
+/* A restore cannot use the files behind a gap. */
+static uint64_t restorable_seq(struct backup_files *files)
+{
+    uint32_t count = 0;
+    while (count < files->count && backup_files_follows(files, count) == EXIT_DONE) {
+        count++;
+    }
+    return backup_files_before(files, count);
+}
+
+void backup_watch_begin(struct backup_watch *watch, const char *data, struct backup_files *files)
 {
     *watch = (struct backup_watch){.data = data,
                                    .begun_s = (uint64_t)clock_wall_ns(clock_system()) / 1000000000};
@@ -66,8 +75,7 @@ void backup_watch_begin(struct backup_watch *watch, const char *data,
     path_normalize(files->path, place->path);
     struct stat directory = {0};
     (void)stat(files->path, &directory);
-    const struct backup_state found = {directory.st_dev, directory.st_ino,
-                                       backup_files_before(files, files->count)};
+    const struct backup_state found = {directory.st_dev, directory.st_ino, restorable_seq(files)};
     if (!place_load(watch)) {
         place->last = found;
     } else if (backup_place_compare(place, &found, files->count > 0 || files->is_empty,
@@ -82,6 +90,18 @@ void backup_watch_begin(struct backup_watch *watch, const char *data,
             "Check that its volume is mounted. If the change was intended, delete %s/backups\n",
             place->path, (unsigned long long)place->lost.seq, data);
     }
+}
+
+void backup_watch_unusable(const char *data, const char *to)
+{
+    struct backup_watch watch;
+    struct backup_files files;
+    /* A directory that merely cannot be read may still have everything. */
+    if (backup_files_open(&files, to) == EXIT_DONE ||
+        (access(to, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR))) {
+        backup_watch_begin(&watch, data, &files);
+    }
+    backup_files_close(&files);
 }
 
 void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete)

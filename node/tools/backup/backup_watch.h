@@ -15,8 +15,10 @@ struct backup_watch {
 };
 
 /* Warns if the opened backup lacks what an earlier run left there. */
-void backup_watch_begin(struct backup_watch *watch, const char *data,
-                        const struct backup_files *files);
+void backup_watch_begin(struct backup_watch *watch, const char *data, struct backup_files *files);
+
+/* Does the same for a run that has failed to open or continue the backup in `to`. */
+void backup_watch_unusable(const char *data, const char *to);
 
 /* Records that the backup ends at `seq`. is_complete: it has all payments from before the run. */
 void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete);

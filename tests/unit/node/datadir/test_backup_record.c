@@ -50,12 +50,35 @@ static void missing_files_are_reported_for_a_day(void **state)
     assert_int_equal(place.lost_until_s, 10 + BACKUP_VANISHED_SECONDS);
 }
 
+static void a_stray_copy_does_not_pass_for_the_volume(void **state)
+{
+    (void)state;
+    const struct backup_state volume = {7, 2, 100};
+    const struct backup_state stray = {1, 50, 100};
+    struct backup_place place = {.last = stray, .lost = volume, .lost_until_s = UINT64_MAX};
+    assert_false(backup_place_compare(&place, &volume, true, 10));
+    assert_true(backup_place_compare(&place, &stray, true, 20));
+    assert_false(backup_place_compare(&place, &volume, true, 30));
+    assert_int_equal(place.lost_until_s, 0);
+}
+
+static void runs_that_write_nothing_remember_what_was_lost(void **state)
+{
+    (void)state;
+    struct backup_place place = {.last = {7, 2, 100}};
+    assert_true(backup_place_compare(&place, &(struct backup_state){7, 3, 0}, false, 10));
+    assert_true(backup_place_compare(&place, &(struct backup_state){7, 3, 0}, false, 20));
+    assert_int_equal(place.lost.seq, 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_newest_places_are_kept),
         cmocka_unit_test(a_missing_volume_is_reported_until_it_returns),
         cmocka_unit_test(missing_files_are_reported_for_a_day),
+        cmocka_unit_test(a_stray_copy_does_not_pass_for_the_volume),
+        cmocka_unit_test(runs_that_write_nothing_remember_what_was_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
