@@ -84,6 +84,7 @@ void keys_forget(struct store *store)
 {
     for (int i = 0; i < KEY_INDEXES; i++) {
         store->keys[i].young_valid = false;
+        store->keys[i].present.size = 0;
         key_batch_clear(&store->keys[i].batch);
         keys_old_forget(&store->keys[i].old);
     }
@@ -192,6 +193,12 @@ static enum status key_find(struct store_txn *txn, enum table table, const struc
 
 enum status keys_get(struct store_txn *txn, enum table table, struct text key, struct text *value)
 {
+    struct key_index *index = keys_index(txn, table);
+    const bool writes = txn == &txn->store->write;
+    if (writes && index->present.size > 0 && text_equal(key, row_key_text(&index->present))) {
+        *value = (struct text){index->present_value, RUN_VALUE_BYTES};
+        return STATUS_OK;
+    }
     struct runs *runs = NULL;
     struct place place;
     enum status status = keys_runs(txn, table, &runs);
@@ -200,8 +207,12 @@ enum status keys_get(struct store_txn *txn, enum table table, struct text key, s
     }
     if (status == STATUS_OK) {
         *value = place.value;
-    } else if (status == STATUS_NOT_FOUND && txn == &txn->store->write) {
-        row_key_set(&keys_index(txn, table)->absent, key);
+    }
+    if (writes && status == STATUS_OK && value->size == RUN_VALUE_BYTES) {
+        row_key_set(&index->present, key);
+        memcpy(index->present_value, value->data, RUN_VALUE_BYTES);
+    } else if (writes && status == STATUS_NOT_FOUND) {
+        row_key_set(&index->absent, key);
     }
     return status;
 }
@@ -324,6 +335,9 @@ enum status keys_flush(struct store_txn *txn, enum table table)
  */
 enum status keys_finish(struct store_txn *txn)
 {
+    for (int i = 0; i < KEY_INDEXES; i++) {
+        txn->store->keys[i].present.size = 0;
+    }
     const enum status status = keys_flush(txn, TABLE_PAYMENT_IDS);
     young_expire(keys_index(txn, TABLE_PAYMENT_IDS), store_sizes.run_keys / 2);
     return status == STATUS_OK && !MUTANT("commit-drops-batch") ? keys_flush(txn, TABLE_REFERENCES)
@@ -357,7 +371,7 @@ enum status keys_put(struct store_txn *txn, enum table table, struct text key, s
     assert(value.size == RUN_VALUE_BYTES);
     struct key_index *index = keys_index(txn, table);
     const bool absent = index->young_valid && text_equal(key, row_key_text(&index->absent));
-    index->absent.size = 0;
+    index->absent.size = index->present.size = 0;
     struct runs *runs = NULL;
     struct place place;
     enum status status = keys_runs(txn, table, &runs);

@@ -85,10 +85,14 @@ struct old_filter {
 struct key_index {
     struct key_filter filter;
     struct row_key absent; /* the last key that was not found, until the next put */
-    uint32_t last_lead;    /* the leading four bytes of the last id */
-    uint32_t time_lead;    /* and of the last one that was ordered by time */
-    uint64_t drain_run;    /* gives the next block, unless another is further behind */
-    int64_t drain_credit;  /* keys that are due to be drained */
+    /* The last key that was found, until the next put or the transaction's end. A capture, refund
+     * or expiry looks its original up several times. */
+    struct row_key present;
+    char present_value[RUN_VALUE_BYTES];
+    uint32_t last_lead;   /* the leading four bytes of the last id */
+    uint32_t time_lead;   /* and of the last one that was ordered by time */
+    uint64_t drain_run;   /* gives the next block, unless another is further behind */
+    int64_t drain_credit; /* keys that are due to be drained */
     /* For each run of a drain, the key_prefix that it has reached. It affects only the order. */
     uint64_t drained_to[KEY_DRAIN_RUNS];
     /* `young` is a Bloom filter of the recent tree and the small runs as they were when
