@@ -13,15 +13,16 @@
 #include "ledger/rules/approval.h"
 #include "ledger/rules/original.h"
 
-/* Between two full entries of expiries while clients send requests: about 25,000 a second. */
-enum { EXPIRIES_REST_MS = 40 };
+/* For EXPIRIES_YIELD_MS after a request, a backlog ends in slices, with a rest after each. */
+enum { EXPIRIES_YIELD_MS = 200, EXPIRIES_SLICE = 128, EXPIRIES_REST_MS = 10, NS_PER_MS = 1000000 };
 
 void ends_begin(struct ledger *ledger)
 {
     ledger->end_last = (struct row_key){0};
     ledger->end_next_ns = 0;
-    ledger->ends_rest_ns = 0;
+    ledger->ends_yield_ns = ledger->ends_rest_ns = 0;
     ledger->ends_in_entry = false;
+    ledger->ends_behind = false;
     ledger->ends_wait = false;
 }
 
@@ -36,11 +37,14 @@ static bool ends_fill_pipeline(const struct ledger *ledger)
     return cost >= EXPIRIES_IN_FLIGHT_MAX;
 }
 
-/* The rest ends early under a heavy load, so that expiries keep up with new holds. */
-bool ends_rest(const struct ledger *ledger, int64_t now_ns)
+/* Expiries get at least as much of an entry as requests do, so that they keep up with new holds. */
+static uint64_t ends_allowed(const struct ledger *ledger, int64_t now_ns)
 {
-    return ledger->ends_met_request && now_ns < ledger->ends_rest_ns &&
-           ledger->next_seq < ledger->ends_rest_seq;
+    const uint64_t cost =
+        ledger->waiting_cost + (now_ns < ledger->ends_rest_ns ? 0 : EXPIRIES_SLICE);
+    return ledger->ends_behind && now_ns < ledger->ends_yield_ns && cost < EXPIRIES_PER_ENTRY_MAX
+               ? cost
+               : EXPIRIES_PER_ENTRY_MAX;
 }
 
 bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution)
@@ -50,14 +54,17 @@ bool ends_place(struct ledger *ledger, struct pending *pending, const struct exe
     int64_t ends_ns = 0;
     uint64_t seq = 0;
     ledger->ends_in_entry = false;
-    ledger->ends_met_request = ledger->ends_met_request || !list_empty(&ledger->waiting);
+    ledger->ends_behind = ledger->ends_behind && execution->time_ns >= ledger->end_next_ns;
+    if (!list_empty(&ledger->waiting)) {
+        ledger->ends_yield_ns = execution->time_ns + EXPIRIES_YIELD_MS * (int64_t)NS_PER_MS;
+    }
     if (execution->time_ns < ledger->end_next_ns || ends_fill_pipeline(ledger) ||
-        ends_rest(ledger, execution->time_ns) ||
         (ledger->ends_wait && !MUTANT("ends-before-who-waits"))) {
         ledger->ends_wait = false;
         return true;
     }
-    while (pending->cost < EXPIRIES_PER_ENTRY_MAX && state_due_next(view, &key, &ends_ns, &seq) &&
+    const uint64_t allowed = ends_allowed(ledger, execution->time_ns);
+    while (pending->cost < allowed && state_due_next(view, &key, &ends_ns, &seq) &&
            ends_ns <= execution->time_ns) {
         struct command end;
         if (!approval_end(view, seq, &end)) {
@@ -75,10 +82,10 @@ bool ends_place(struct ledger *ledger, struct pending *pending, const struct exe
         ledger->end_last = key;
         ledger->ends_in_entry = true;
     }
-    if (pending->ends_cost >= EXPIRIES_PER_ENTRY_MAX) {
-        ledger->ends_rest_ns = execution->time_ns + EXPIRIES_REST_MS * INT64_C(1000000);
-        ledger->ends_rest_seq = ledger->next_seq + pending->count;
-        ledger->ends_met_request = !list_empty(&ledger->waiting);
+    ledger->ends_behind = pending->cost >= allowed;
+    if (ledger->ends_behind && pending->cost >= EXPIRIES_SLICE &&
+        execution->time_ns < ledger->ends_yield_ns) {
+        ledger->ends_rest_ns = execution->time_ns + EXPIRIES_REST_MS * (int64_t)NS_PER_MS;
     }
     return view->error == STATUS_OK;
 }

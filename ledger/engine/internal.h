@@ -98,12 +98,10 @@ struct ledger {
     int64_t end_next_ns;     /* when the next one ends; 0: not known */
     bool ends_in_entry;      /* the newest entry has some */
     bool ends_wait;          /* the next one takes none: a request had no room beside them */
-    /* If a request has come since the last full entry of ends, they rest until this time or seq. */
-    bool ends_met_request;
-    int64_t ends_rest_ns;
-    uint64_t ends_rest_seq;
-    struct list waiting;       /* requests */
-    uint64_t waiting_commands; /* in them */
+    bool ends_behind;        /* more were due than the last entry took */
+    int64_t ends_yield_ns, ends_rest_ns; /* until then, ends give way to requests (ends.c) */
+    struct list waiting;                 /* requests */
+    uint64_t waiting_commands;           /* in them */
     uint64_t waiting_cost;
     uint64_t waiting_bulk; /* that part of it which is in requests of more than an entry */
     uint32_t wide_legs;    /* of WIDE_LEGS_BURST that were used up at wide_ns */
@@ -228,8 +226,6 @@ void ends_begin(struct ledger *ledger);
 bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution);
 /* After the entry was filled. full: a request found no room. */
 void ends_look(struct ledger *ledger, bool full);
-/* Do the ends that are due give way to requests now? */
-bool ends_rest(const struct ledger *ledger, int64_t now_ns);
 /* Tells the metrics how many holds there are, and how many are late; on each node. */
 void ends_measure(struct ledger *ledger);
 

@@ -187,7 +187,7 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
 bool ledger_waiting(const struct ledger *ledger, int64_t now_ns)
 {
     const bool wanted = !list_empty(&ledger->waiting) ||
-                        (now_ns > ledger->end_next_ns && !ends_rest(ledger, now_ns));
+                        (now_ns > ledger->end_next_ns && now_ns >= ledger->ends_rest_ns);
     /* A successor's entries can be applied before the epoch ends. They make `next_seq` stale. */
     return ledger->in_epoch && !ledger->is_deposed && wanted && !ledger->overlay_full &&
            ledger->in_flight_count < ENTRIES_IN_FLIGHT_MAX;
