@@ -65,7 +65,8 @@ struct ledger_thread {
      * in the order in which it gets them. They still count as queued. */
     struct list held;
     struct fair_queue writes;
-    struct fair_queue reads; /* those that were readable */
+    uint64_t contended_until_ns; /* shortly after the last small, crowded write */
+    struct fair_queue reads;     /* those that were readable */
 };
 
 /* An operating error of the ledger: the node stops, or fetches the state where its file is damaged.
@@ -95,6 +96,10 @@ void ledger_answer_all(struct ledger_thread *thread, struct list *answered);
 _Atomic uint64_t *ledger_queued_with(struct ledger_thread *thread, const struct job *job);
 /* Takes a write or barrier during an epoch. */
 void ledger_write_take(struct ledger_thread *thread, struct job *job, struct list *answered);
+/* Has another client far more writes in flight than the client of this job? */
+bool ledger_job_is_crowded(const struct job *job);
+/* The cost of the writes that the ledger may have, which no other client can overtake. */
+uint64_t ledger_writes_ordered_cost(const struct ledger_thread *thread);
 /* Gives held writes to the ledger until its backlog has this cost. */
 void ledger_writes_feed(struct ledger_thread *thread, uint64_t cost, struct list *answered);
 

@@ -246,7 +246,7 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
     if (!thread->in_epoch || window_is_full(thread)) {
         return false;
     }
-    ledger_writes_feed(thread, FAIR_ORDERED_COST, answered);
+    ledger_writes_feed(thread, ledger_writes_ordered_cost(thread), answered);
     const int64_t log_ns =
         (int64_t)clock_boot_ns(thread->options.clock) + atomic_load(&thread->clock_offset_ns);
     if (!ledger_waiting(ledger, log_ns)) {
@@ -278,9 +278,12 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
 /* Lists must not wait long for the sake of a flood of writes or of expiries. */
 static bool lists_hurry(const struct ledger_thread *thread)
 {
-    return !list_empty(&thread->scans) &&
-           (atomic_load(&CONTAINER_OF(thread->scans.next, struct job, node)->admission->flooded) ||
-            metric_get(thread->options.metrics, METRIC_HOLDS_OVERDUE) > 0);
+    if (list_empty(&thread->scans)) {
+        return false;
+    }
+    const struct job *job = CONTAINER_OF(thread->scans.next, struct job, node);
+    return atomic_load(&job->admission->flooded) || ledger_job_is_crowded(job) ||
+           metric_get(thread->options.metrics, METRIC_HOLDS_OVERDUE) > 0;
 }
 
 static uint64_t commit_due_ns(const struct ledger_thread *thread, bool early)

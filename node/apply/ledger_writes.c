@@ -6,6 +6,20 @@
 
 #include "ledger/model/level.h"
 
+/* A write waits for every entry before its own, so entries stay small while a client gives way. */
+enum { FAIR_CONTENDED_COST = 2 * FAIR_ROUND_COST, FAIR_CONTENDED_MS = 250 };
+
+bool ledger_job_is_crowded(const struct job *job)
+{
+    return shares_is_minor(&job->admission->pools[POOL_WRITES].shares, job->claim.share.slot,
+                           FAIR_ROUND_COST);
+}
+
+uint64_t ledger_writes_ordered_cost(const struct ledger_thread *thread)
+{
+    return thread->now_ns < thread->contended_until_ns ? FAIR_CONTENDED_COST : FAIR_ORDERED_COST;
+}
+
 _Atomic uint64_t *ledger_queued_with(struct ledger_thread *thread, const struct job *job)
 {
     return job->cost > ENTRY_COMMANDS_ENOUGH ? &thread->queued_bulk : &thread->queued_cost;
@@ -24,10 +38,13 @@ void ledger_write_take(struct ledger_thread *thread, struct job *job, struct lis
 {
     job_by_deadline(&thread->deadlines, job);
     job->taken_ns = thread->now_ns;
+    if (job->kind == JOB_EXECUTE && job->cost <= LEGS_MAX && ledger_job_is_crowded(job)) {
+        thread->contended_until_ns = thread->now_ns + FAIR_CONTENDED_MS * UINT64_C(1000000);
+    }
     /* A barrier may overtake held writes, because none of them has been acknowledged. */
     if (job->kind == JOB_BARRIER ||
         (list_empty(&thread->held) &&
-         ledger_backlog(thread->options.ledger).cost < FAIR_ORDERED_COST)) {
+         ledger_backlog(thread->options.ledger).cost < ledger_writes_ordered_cost(thread))) {
         write_submit(thread, job, answered);
         return;
     }

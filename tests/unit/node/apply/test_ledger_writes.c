@@ -1,4 +1,5 @@
 /* One client fills the leader's queue, and the writes of other clients still get through. */
+#include "node/apply/ledger_internal.h"
 #include "node/request/request.h"
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
@@ -64,8 +65,10 @@ static void another_client_is_admitted_and_overtakes(void **state)
     flood(rig);
     const struct call *last = calls[calls_count - 1];
     assert_null(offer(rig, (struct client_share){.slot = FLOODER}, 1));
+    assert_int_equal(ledger_writes_ordered_cost(rig->node.ledger_thread), FAIR_ORDERED_COST);
     const struct call *other = offer(rig, (struct client_share){.slot = OTHER}, 1);
     assert_non_null(other);
+    assert_true(ledger_writes_ordered_cost(rig->node.ledger_thread) < ENTRY_COMMANDS_ENOUGH);
     for (uint64_t index = 1; other->code != CODE_OK; index++) {
         oldest_entry_apply(rig, index);
     }
