@@ -74,6 +74,9 @@ void request_trace(struct session *session, struct rpc_request *request, enum co
 
 void request_forget(const struct session *session, struct call *call)
 {
+    if (call->kind == CALL_SCAN) {
+        return; /* it has not run yet, and its query borrows the request's bytes */
+    }
     if (session_write_full(session) || !list_empty(&session->answered)) {
         buffer_deinit(&call->request);
     }

@@ -212,6 +212,26 @@ static void a_list_does_not_wait_for_all_lists_of_another_user(void **state)
     }
 }
 
+static void a_sum_that_waits_for_its_turn_keeps_its_currency(void **state)
+{
+    (void)state;
+    enum { SUMS = 8 };
+    static struct clock clock = {.monotonic_ns = slow_scans_ns};
+    clock.wall_ns = clock_system()->wall_ns;
+    rig->options.clock = &clock;
+    rig->times.sweep_ms = UINT32_MAX;
+    rig_start(rig);
+    struct peer *peer = enter(OTHER);
+    atomic_store(&rig->node.hold, SUMS);
+    for (uint32_t i = 0; i < SUMS; i++) {
+        peer_message(peer, "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"account.sum\","
+                           "\"params\":{\"currency\":\"EUR\"}}");
+    }
+    for (uint32_t i = 0; i < SUMS; i++) {
+        expect(peer, "\"currency\":\"EUR\"");
+    }
+}
+
 /* An array's responses are held until the node has answered its first request. */
 static void array_begin(struct peer *peer)
 {
@@ -255,6 +275,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(feeds_are_taken_from_the_user_with_most, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_list_does_not_wait_for_all_lists_of_another_user, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_sum_that_waits_for_its_turn_keeps_its_currency, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(responses_stay_within_their_budget, set_up, tear_down),
     };
