@@ -5,6 +5,9 @@
 
 static_assert(SHARE_SLOTS <= UINT16_MAX, "a slot fits struct client_share");
 
+/* A flag in `top`: the largest holder has given everything back since the last search. */
+enum { TOP_OUTDATED = UINT16_MAX + 1 };
+
 uint16_t share_slot_of_user(uint64_t number)
 {
     return (uint16_t)(number % USER_SHARES);
@@ -25,15 +28,31 @@ uint32_t shares_held(const struct shares *shares, uint16_t slot)
 static uint32_t top_update(struct shares *shares, uint16_t slot, uint32_t held)
 {
     const uint32_t top = atomic_load(&shares->top);
-    if (top == slot) {
+    if ((uint16_t)top == slot) {
         return held;
     }
-    const uint32_t most = atomic_load(&shares->held[top]);
+    const uint32_t most = atomic_load(&shares->held[(uint16_t)top]);
     if (held <= most) {
         return most;
     }
-    atomic_store(&shares->top, slot);
+    atomic_store(&shares->top, slot | (top & TOP_OUTDATED));
     return held;
+}
+
+/* Returns the largest holding. It reads every slot, so it runs only before a client gives way. */
+static uint32_t top_search(struct shares *shares)
+{
+    uint32_t top = 0;
+    uint32_t most = 0;
+    for (uint32_t slot = 0; slot < SHARE_SLOTS; slot++) {
+        const uint32_t held = atomic_load(&shares->held[slot]);
+        if (held > most) {
+            top = slot;
+            most = held;
+        }
+    }
+    atomic_store(&shares->top, top);
+    return most;
 }
 
 void shares_take(struct shares *shares, uint16_t slot, uint32_t amount)
@@ -47,10 +66,15 @@ void shares_give_back(struct shares *shares, uint16_t slot, uint32_t amount)
     assert(slot < SHARE_SLOTS);
     const uint32_t before = atomic_fetch_sub(&shares->held[slot], amount);
     assert(before >= amount);
+    if (amount > 0 && before == amount && atomic_load(&shares->top) == slot) {
+        atomic_fetch_or(&shares->top, TOP_OUTDATED);
+    }
 }
 
 bool shares_is_minor(struct shares *shares, uint16_t slot, uint32_t wanted)
 {
     const uint32_t held = shares_held(shares, slot);
-    return 2 * (uint64_t)held + wanted < top_update(shares, slot, held);
+    const uint64_t bound = 2 * (uint64_t)held + wanted;
+    return bound < top_update(shares, slot, held) ||
+           ((atomic_load(&shares->top) & TOP_OUTDATED) != 0 && bound < top_search(shares));
 }
