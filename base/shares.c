@@ -71,10 +71,15 @@ void shares_give_back(struct shares *shares, uint16_t slot, uint32_t amount)
     }
 }
 
-bool shares_is_minor(struct shares *shares, uint16_t slot, uint32_t wanted)
+bool shares_is_known_minor(struct shares *shares, uint16_t slot, uint32_t wanted)
 {
     const uint32_t held = shares_held(shares, slot);
-    const uint64_t bound = 2 * (uint64_t)held + wanted;
-    return bound < top_update(shares, slot, held) ||
-           ((atomic_load(&shares->top) & TOP_OUTDATED) != 0 && bound < top_search(shares));
+    return 2 * (uint64_t)held + wanted < top_update(shares, slot, held);
+}
+
+bool shares_is_minor(struct shares *shares, uint16_t slot, uint32_t wanted)
+{
+    return shares_is_known_minor(shares, slot, wanted) ||
+           ((atomic_load(&shares->top) & TOP_OUTDATED) != 0 &&
+            2 * (uint64_t)shares_held(shares, slot) + wanted < top_search(shares));
 }

@@ -39,5 +39,7 @@ uint32_t shares_held(const struct shares *shares, uint16_t slot);
  * about the same amount are never minor, so all of them give way.
  */
 bool shares_is_minor(struct shares *shares, uint16_t slot, uint32_t wanted);
+/* The same in constant time. It can miss a large holder that has taken nothing lately. */
+bool shares_is_known_minor(struct shares *shares, uint16_t slot, uint32_t wanted);
 
 #endif

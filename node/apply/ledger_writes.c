@@ -11,8 +11,8 @@ enum { FAIR_CONTENDED_COST = 2 * FAIR_ROUND_COST, FAIR_CONTENDED_MS = 250 };
 
 bool ledger_job_is_crowded(const struct job *job)
 {
-    return shares_is_minor(&job->admission->pools[POOL_WRITES].shares, job->claim.share.slot,
-                           FAIR_ROUND_COST);
+    return shares_is_known_minor(&job->admission->pools[POOL_WRITES].shares, job->claim.share.slot,
+                                 FAIR_ROUND_COST);
 }
 
 uint64_t ledger_writes_ordered_cost(const struct ledger_thread *thread)
