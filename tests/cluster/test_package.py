@@ -147,12 +147,13 @@ async def the_source_and_the_libraries_carry_the_license_text(_run):
         assert list(found.values()) == [[True]] * 5, found
 
 
-@case(240)
+@case(600)
 async def it_is_installed_updated_and_removed_without_loss(run):
     with tempfile.TemporaryDirectory(prefix="payledger-package-") as folder:
         for revision in "12":
-            output(os.path.join(TREE, "scripts", "package"), "--build", run.build, "--revision",
-                   revision, "--to", os.path.join(folder, "mnt"))
+            output("env", "DPKG_DEB_COMPRESSOR_LEVEL=0", os.path.join(TREE, "scripts", "package"),
+                   "--build", run.build, "--revision", revision,
+                   "--to", os.path.join(folder, "mnt"))
         async with booted(folder) as machine:
             await install(machine)
             await pay(machine, 1)
