@@ -36,7 +36,7 @@ async def more_clients_than_descriptors(run):
         raws = [await Raw.connect(cluster, leader) for _ in range(LIMIT + 50)]
         await pay(client, payer, payee)
         asked = 0
-        for raw in raws:
+        for raw in reversed(raws):  # a closed one would give its place to a later one
             with contextlib.suppress(OSError):  # beyond those who are told, they are closed at once
                 await raw.send(PAGE)
                 status, _ = await raw.head()
