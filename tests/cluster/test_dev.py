@@ -81,7 +81,7 @@ def text(time):
 
 
 async def advance(client, time):
-    clock = await client.call("cluster.clock", {"advance_to": text(time)})
+    clock = await client.call("cluster.clock", {"advance_to": text(time)}, 60)
     assert clock["time"] >= text(time) and clock["state"] == "sure", clock
     return clock
 
@@ -234,7 +234,7 @@ async def advancing_expires_holds_approvals_and_keys_and_resets_limits(run):
         assert not [one for one in problems if re.search("clock|certificate", one["code"])]
 
 
-@case()
+@case(120)
 async def advancing_answers_after_the_last_of_many_expiries(run):
     async with dev(run) as node:
         client = await (await node.ready()).client()

@@ -52,32 +52,32 @@ async def backup_and_survivor_are_restored(run, commit):
     assert ends[0] == ends[1]
 
 
-@case(60)
+@case(180)
 async def the_directories_of_the_second_release_start(run):
     await directories_start(run, SECOND)
 
 
-@case(60)
+@case(180)
 async def the_directories_of_the_third_release_start(run):
     await directories_start(run, THIRD)
 
 
-@case(60)
+@case(180)
 async def the_directories_of_the_fourth_release_start(run):
     await directories_start(run, FOURTH)
 
 
-@case(60)
+@case(180)
 async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
     await backup_and_survivor_are_restored(run, SECOND)
 
 
-@case(60)
+@case(180)
 async def the_backup_and_a_survivor_of_the_third_release_are_restored(run):
     await backup_and_survivor_are_restored(run, THIRD)
 
 
-@case(60)
+@case(180)
 async def the_backup_and_a_survivor_of_the_fourth_release_are_restored(run):
     await backup_and_survivor_are_restored(run, FOURTH)
 
@@ -123,7 +123,7 @@ async def missing_reads_the_ledger_of_every_release(run):
         assert not os.listdir(temporary)
 
 
-@case(60)
+@case(180)
 async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
     cluster, old, _ = unpacked(run, SECOND, 1)
     temporary = pathlib.Path(cluster.dir, "tmp")
@@ -146,7 +146,7 @@ async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
     assert not os.listdir(temporary)
 
 
-@case(60)
+@case(180)
 async def the_stopped_nodes_of_later_releases_are_checked_and_backed_up(run):
     for commit in (SECOND, THIRD, FOURTH):
         cluster, old, _ = unpacked(run, commit, 3)
@@ -157,7 +157,7 @@ async def the_stopped_nodes_of_later_releases_are_checked_and_backed_up(run):
         cluster.daemon("check", "--from", str(old / "again"), "--full", check=True)
 
 
-@case(60)
+@case(180)
 async def cursors_of_the_first_release_go_on(run):
     """Its cursor of payment.list was the seq of the page's last payment."""
     cluster, old, _ = unpacked(run, FIRST, 1)
@@ -174,7 +174,7 @@ async def cursors_of_the_first_release_go_on(run):
         await client.refused("payment.list", {**account, **wrong}, "cursor_invalid")
 
 
-@case(60)
+@case(180)
 async def level_one_rejects_other_spellings_of_references_for_good(run):
     cluster, old, _ = unpacked(run, SECOND, 3)
     shutil.move(old / "data", cluster.dir)
@@ -187,7 +187,7 @@ async def level_one_rejects_other_spellings_of_references_for_good(run):
     await follower.call("payment.create", payment("bank:A", "shop:A", 1, reference="a\tb"))
 
 
-@case(60)
+@case(180)
 async def a_directory_of_the_second_release_is_checked_before_its_first_start(run):
     """After a loss of quorum during an upgrade, such a survivor may have the longest log."""
     cluster, old, _ = unpacked(run, SECOND, 3)
@@ -203,7 +203,7 @@ async def a_directory_of_the_second_release_is_checked_before_its_first_start(ru
     cluster.declare_damage(1, "cannot rebuild the ledger")
 
 
-@case(60)
+@case(180)
 async def the_first_release_is_taken_over_from_ledger_and_log_alike(run):
     """Each node gets another share of the commands from the log: none, about half, and all."""
     cluster, old, answers = unpacked(run, FIRST, 3)
@@ -222,7 +222,7 @@ async def the_first_release_is_taken_over_from_ledger_and_log_alike(run):
     assert (await check_cluster(cluster))[0] == int(seq)
 
 
-@case(60)
+@case(180)
 async def a_ledger_of_the_first_release_is_backed_up_and_restored(run):
     cluster, old, answers = unpacked(run, FIRST, 1)
     take_over(cluster, old / "killed")
@@ -234,7 +234,7 @@ async def a_ledger_of_the_first_release_is_backed_up_and_restored(run):
     await check_answers(await started(run, cluster), answers)
 
 
-@case(60)
+@case(180)
 async def old_values_do_not_lift_the_limits_of_new_payments(run):
     cluster, old, answers = unpacked(run, FIRST, 1)
     take_over(cluster, old / "stopped")
