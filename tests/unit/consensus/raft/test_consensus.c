@@ -63,6 +63,7 @@ static void five_nodes_go_on_without_two(void **state)
 {
     (void)state;
     struct trio *trio = trio_open(5);
+    trio->election_timeout_ms = 1000; /* one loop serves all five */
     trio_start_all(trio);
     uint32_t gone = trio_elect(trio)->id;
     trio_pay(trio, 1, 50, 64);
