@@ -501,6 +501,7 @@ static void test_a_row_of_scrapes_delays_only_its_sender(void **state)
     struct rig *rig = rig_open();
     looks.status = rig->options.backend.status;
     rig->options.backend.status = look_status;
+    rig->times.sweep_ms = UINT32_MAX; /* a sweep also looks at the status */
     rig_start(rig);
     struct peer other;
     struct peer peer;
