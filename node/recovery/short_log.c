@@ -163,6 +163,22 @@ static struct log_report report_of(const struct peer_state *peer, uint64_t raft_
     return report;
 }
 
+/* A lagging log may list outdated voters. A voter with a newer list reports if it has no quorum. */
+static bool newer_voter_has_quorum(const struct node *node, uint64_t members_index, uint64_t now_ns)
+{
+    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        const struct log_report report = report_of(peer, peer->log.raft_id, now_ns);
+        if (report.is_reachable && !report.is_replaced && !report.is_earlier &&
+            consensus_end_before(&stored, &report.end) &&
+            (peer->is_guest || peer->log.members_index > members_index)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
 {
     struct consensus_members members;
@@ -192,7 +208,8 @@ static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
     }
     struct safe_end found = safe_end_find(&reports);
     /* A standby's vote is needed if it was promoted and does not know it (changes.c). */
-    found.has_quorum = found.has_quorum || (!reports.votes && found.longest_up.index != 0);
+    found.has_quorum = found.has_quorum || (!reports.votes && found.longest_up.index != 0) ||
+                       newer_voter_has_quorum(node, members.index, now_ns);
     return found;
 }
 
