@@ -16,6 +16,7 @@ from . import workspace
 PR_SET_PDEATHSIG = 1
 PR_SET_CHILD_SUBREAPER = 36
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+AWAITED = (*SIGNALS, signal.SIGCHLD)
 
 
 def prctl(option, value):
@@ -30,15 +31,15 @@ def kept(work, base):
     sys.stdout.flush()
     sys.stderr.flush()
     keeper = os.getpid()
-    signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
+    signal.pthread_sigmask(signal.SIG_BLOCK, AWAITED)
     child = os.fork()
     if child == 0:
         os._exit(_work(work, keeper))
-    for which in SIGNALS:
-        # From a terminal the run has it already; a second one does it no harm.
-        signal.signal(which, lambda number, _frame: _send(child, number))
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
-    status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    # A handler would miss a signal that arrives just before a blocking waitpid.
+    while (ended := os.waitpid(child, os.WNOHANG))[0] == 0:
+        if (number := signal.sigwait(AWAITED)) != signal.SIGCHLD:
+            _send(child, number)  # from a terminal the run has it already, which does no harm
+    status = os.waitstatus_to_exitcode(ended[1])
     _end_descendants()
     workspace.remove_of(base, child)
     return status if status >= 0 else 128 - status
@@ -47,7 +48,7 @@ def kept(work, base):
 def _work(work, keeper):
     prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
     workspace.interrupt_as_exit()
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, AWAITED)
     status = 1
     try:
         if os.getppid() == keeper:  # else it died before it could be watched

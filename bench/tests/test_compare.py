@@ -164,7 +164,8 @@ def work():
             time.sleep(0.01)
         workspace.pause([server.pid])
         print(os.getpid(), *workspace.tree([server.pid]), flush=True)
-        time.sleep(60)
+        for _ in range(600):  # Python handles a signal that just precedes a sleep only after it
+            time.sleep(0.1)
     except KeyboardInterrupt:
         return 130
     finally:
