@@ -39,6 +39,7 @@ async def directories_start(run, commit):
     client = await started(run, cluster)
     await check_answers(client, answers)
     await client.call("payment.create", payment("bank:A", "shop:A", 1))
+    assert "now, and the same digest" in cluster.log_text(await cluster.leader())
     await check_cluster(cluster)
 
 
