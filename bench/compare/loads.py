@@ -11,6 +11,7 @@ from .workload import Workload
 LEADER = ("--to", "leader")
 FOLLOWERS = ("--to", "followers")
 READS = ("--mix", "0:1")
+MIXED = ("--mix", "1:9")
 MILLION = 1_000_000
 
 
@@ -45,9 +46,16 @@ FULL = Workload(clients=4, payments=8189, more=LEADER)
 ORDERS = Workload(clients=4, payments=1000, accounts=MILLION, ids="random", shape="order",
                   more=LEADER)
 
+READ_LOADS = (
+    Load("read", "1 client reads balances", "reads", pool(1, LEADER + READS)),
+    Load("read-8", "8 clients read balances", "reads", pool(8, READS)),
+    Load("read-64", "64 clients read balances", "reads", pool(64, READS)),
+    Load("mixed-8", "reads of 8 clients, nine to a payment", "reads", pool(8, MIXED)),
+)
+
 LOADS = (
+    *READ_LOADS,
     Load("alone", "1 client", "single", pool(1, LEADER)),
-    Load("read", "1 client reads accounts", "single", pool(1, (*LEADER, "--mix", "0:1"))),
     Load("pool-2", "2 clients", "single", pool(2, LEADER)),
     Load("pool-8", "8 clients", "single", pool(8)),
     Load("http-8", "8 clients over HTTP", "single", pool(8), drivers.http),
@@ -82,6 +90,7 @@ BESIDE_POSTGRES = (
     Load("orders", "4 clients, batches of 1,000 orders", "all", ORDERS),
     Load("order-8", "8 clients, single orders", "all",
          dataclasses.replace(ORDERS, clients=8, payments=1, more=())),
+    *READ_LOADS,
 )
 
 BESIDE_TIGERBEETLE = (
@@ -97,6 +106,8 @@ NETWORK = (
     distant(30, "forward", "the same at followers", arrivals(1000, FOLLOWERS)),
     distant(30, "read", "1,000 reads/s at the leader", arrivals(1000, LEADER + READS)),
     distant(30, "forward-read", "the same at followers", arrivals(1000, FOLLOWERS + READS)),
+    distant(30, "mixed", "reads at followers, nine to a payment",
+            arrivals(1000, FOLLOWERS + MIXED)),
     distant(30, "pool", "64 clients", pool(64, LEADER)),
     distant(30, "batch", "16 clients, batches of 1,000",
             Workload(clients=16, payments=1000, more=LEADER)),

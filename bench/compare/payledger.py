@@ -204,10 +204,10 @@ def read_report(text):
     measured = report["measured"]
     nodes = [node for node in report["nodes"] if node["known"]]
     leader = next((node for node in nodes if node["leader"]), {})
-    reads_only = measured.get("reads", 0) > 0 and measured["posted"] == 0
+    of_reads = measured.get("reads", 0) > measured["posted"]
     return workload.result(
-        report["reads_per_s" if reads_only else "payments_per_s"],
-        report["read_latency_us" if reads_only else "latency_us"],
+        report["reads_per_s" if of_reads else "payments_per_s"],
+        report["read_latency_us" if of_reads else "latency_us"],
         right=report["checks"]["passed"], posted_in_all=report.get("run", measured)["posted"],
         posted=measured["posted"], refused=measured["refused"],
         overloaded=measured["overloaded"], unknown=measured["unknown"],

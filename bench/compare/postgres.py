@@ -46,6 +46,7 @@ PICK = {
     "uniform": r"random(1, :accounts)",
     "zipf": r"random_zipfian(1, :accounts, :exponent)",
 }
+READ_SCRIPT = "\\set id random(1, :accounts)\nSELECT * FROM account WHERE id = :id;\n"
 
 
 def script(load):
@@ -108,13 +109,13 @@ def batch_script(load):
             f" FROM generate_series(1, {load.payments}) AS i) AS r;\n")
 
 
-def read_log(lines):
-    """[(end in us since 1970, latency in us)] of the transactions in pgbench's log."""
+def read_log(lines, script_number=0):
+    """[(end in us since 1970, latency in us)] of a script's transactions in pgbench's log."""
     ended = []
     for line in lines:
         words = line.split()
         # client, number, latency in us, script, seconds, microseconds
-        if len(words) >= 6 and words[2].isdigit():
+        if len(words) >= 6 and words[2].isdigit() and int(words[3]) == script_number:
             ended.append((int(words[4]) * 1_000_000 + int(words[5]), int(words[2])))
     return ended
 
@@ -259,23 +260,26 @@ class Postgres:
         """Runs it; its logs are in the directory pgbench."""
         shutil.rmtree(self.space.path("pgbench"), ignore_errors=True)
         folder = self.space.folder("pgbench", self.user)
-        path = os.path.join(folder, "script.sql")
-        with open(path, "w", encoding="utf-8") as file:
-            file.write(script(load))
-        os.chmod(path, 0o644)
+        scripts = []
+        for name, text, weight in zip(("pay", "read"), (script(load), READ_SCRIPT), load.mix()):
+            path = os.path.join(folder, f"{name}.sql")
+            with open(path, "w", encoding="utf-8") as file:
+                file.write(text)
+            os.chmod(path, 0o644)
+            scripts += ["-f", f"{path}@{weight}"]
         variables = {"accounts": load.accounts, "exponent": workload.ZIPF_EXPONENT, "n": 0,
                      "epoch_ms": int(time.time() * 1000)}
         defined = [word for name, value in variables.items() for word in
                    ("-D", f"{name}={value}")]
         return self.space.call(
             self.program("pgbench"), "-n", "-M", "prepared", "-c", str(load.clients), "-j",
-            str(min(PGBENCH_THREADS, load.clients)), *limits, *defined, "-f", path, "-l",
+            str(min(PGBENCH_THREADS, load.clients)), *limits, *defined, *scripts, "-l",
             "--log-prefix", os.path.join(folder, "log"), "-h", "127.0.0.1", "-p",
             str(self.ports[PRIMARY]), "-U", "bench", DATABASE, user=self.user,
             timeout_s=timeout_s)
 
     def _window(self, load):
-        """How many transactions there were, and the latencies of those in the window."""
+        """How many transactions paid, and the measured latencies in the window."""
         count = 0
         more_s = 1 + load.clients // CONNECTIONS_PER_S
         for _ in range(ATTEMPTS_MAX):
@@ -284,8 +288,9 @@ class Postgres:
             ended = []
             for path in glob.glob(self.space.path("pgbench", "log.*")):
                 with open(path, encoding="ascii") as file:
-                    ended += read_log(file)
-            count += len(ended)
+                    lines = file.readlines()
+                count += len(read_log(lines))
+                ended += read_log(lines, 1 if load.mix()[1] else 0)
             samples = measured(ended, load.warmup, load.seconds)
             if samples is not None:
                 return count, samples

@@ -21,6 +21,12 @@ class Workload:
     shape: str = "plain"  # plain, order
     more: tuple = ()  # further options, of payledger's bench only
 
+    def mix(self) -> tuple[int, int]:
+        """The ratio of payments to reads. A load with reads is measured by its reads."""
+        ratio = self.more[self.more.index("--mix") + 1] if "--mix" in self.more else "1:0"
+        payments, reads = ratio.split(":")
+        return int(payments), int(reads)
+
     def key(self):
         """What identifies it in results, apart from how long it took."""
         return {"clients": self.clients, "in_flight": self.in_flight, "payments": self.payments,
