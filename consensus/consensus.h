@@ -67,6 +67,12 @@ struct consensus_end {
     uint64_t index;
 };
 
+/* A member's statement that it has not left a term yet. */
+struct term_confirmation {
+    uint64_t raft_id;
+    uint64_t term;
+};
+
 struct consensus_callbacks {
     /*
      * A committed entry (of consensus_propose), in log order, each exactly once per run. Never
@@ -209,6 +215,8 @@ uint32_t consensus_leader(const struct consensus *consensus);
 uint64_t consensus_last_index(const struct consensus *consensus);
 uint64_t consensus_last_stored(const struct consensus *consensus);
 uint64_t consensus_last_applied(const struct consensus *consensus);
+/* True if every entry that this node knows to be committed has been handed to on_apply. */
+bool consensus_applied_all(const struct consensus *consensus);
 /* Where the log ends on this node's own disk; {0} while that is being replaced. */
 struct consensus_end consensus_stored_end(const struct consensus *consensus);
 /* On the leader: up to where a member has acknowledged entries; else, or where it is not known,

@@ -169,6 +169,10 @@ enum status MUST_CHECK ledger_verify(struct ledger *ledger, int64_t now_ns,
  * ledger_verify may take them now. */
 bool ledger_waiting(const struct ledger *ledger, int64_t now_ns);
 
+/* In an epoch: may a read use the applied state without a new entry? STATUS_AGAIN if a hold or an
+ * approval is due to expire by `now_ns`, or if the epoch is about to end. */
+enum status MUST_CHECK ledger_is_current(struct ledger *ledger, int64_t now_ns);
+
 /*
  * What waits to be verified: commands, what they cost, and how much of that is in bulk, in requests
  * that cost more than ENTRY_COMMANDS_ENOUGH; and the first one of the others (NULL: none).

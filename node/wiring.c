@@ -6,6 +6,7 @@
 #include "node/cluster/cluster.h"
 #include "node/recovery/recovery.h"
 #include "node/request/confirm.h"
+#include "node/request/read_index.h"
 #include "node/request/request.h"
 #include "node/transfer/transfer.h"
 
@@ -30,6 +31,7 @@ static void modules_open(struct node *node)
     membership_open(node);
     overload_open(node);
     proceed_open(node);
+    read_index_open(node);
     submit_open(node);
     told_open(node);
     transfer_open(node);
@@ -95,6 +97,7 @@ void node_tick(struct node *node, uint64_t now_ns)
     agreed_tick(node, now_ns);
     core_tick(node, now_ns);
     forward_tick(node, now_ns);
+    read_index_tick(node, now_ns);
     confirm_tick(node, now_ns);
     told_tick(node);
     membership_tick(node, now_ns);
@@ -103,6 +106,71 @@ void node_tick(struct node *node, uint64_t now_ns)
     contradiction_tick(node, now_ns);
     proceed_tick(node, now_ns);
     copy_tick(node, now_ns);
+}
+
+static void item_handle(struct node *node, uint32_t peer, bool is_member,
+                        const struct link_item *item)
+{
+    switch (item->kind) {
+    case LINK_REQUEST:
+    case LINK_READ:
+        (is_member ? forward_on_request : forward_on_stranger)(node, peer, item);
+        break;
+    case LINK_ANSWER:
+        forward_on_answer(node, peer, item);
+        break;
+    case LINK_TERM_ASK:
+        read_index_on_ask(node, peer, item);
+        break;
+    case LINK_TERM_TELL:
+        read_index_on_tell(node, peer, item);
+        break;
+    case LINK_STATUS:
+        gossip_on_status(node, peer, &item->status);
+        if (peer == node->leader && submit_leader_resigned(node)) {
+            consensus_leader_gone(node->consensus, peer);
+        }
+        confirm_on_status(node, peer, &item->status);
+        agreed_on_status(node, peer, &item->status);
+        diverge_on_status(node, peer, &item->status);
+        break;
+    case LINK_APPLIED:
+        confirm_on_applied(node, peer, &item->applied);
+        if (confirm_leader_disputed(node)) {
+            diverge_outvoted(node, "a response of this node");
+        }
+        break;
+    case LINK_LOG:
+        told_on_log(node, peer, &item->log);
+        break;
+    case LINK_DIGEST_ASK:
+        diverge_on_ask(node, peer, item);
+        break;
+    case LINK_DIGEST_TELL:
+        diverge_on_tell(node, peer, item);
+        break;
+    case LINK_FINDING_ASK:
+        contradiction_on_ask(node, peer, item);
+        break;
+    case LINK_FINDING_TELL:
+        contradiction_on_tell(node, peer, item);
+        break;
+    case LINK_MEMBERS:
+        if (is_member) {
+            membership_heed(node, &item->members);
+        }
+        break;
+    case LINK_SHARE:
+        forward_on_share(node, peer, item);
+        break;
+    case LINK_PROCEED:
+        if (is_member) {
+            proceed_heed(node, item->ticket);
+        }
+        break;
+    case LINK_UNKNOWN:
+        break;
+    }
 }
 
 static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, size_t size)
@@ -119,59 +187,7 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
         if (link_item_read(&reader, &item) != STATUS_OK) {
             return false;
         }
-        switch (item.kind) {
-        case LINK_REQUEST:
-            (is_member ? forward_on_request : forward_on_stranger)(node, peer, &item);
-            break;
-        case LINK_ANSWER:
-            forward_on_answer(node, peer, &item);
-            break;
-        case LINK_STATUS:
-            gossip_on_status(node, peer, &item.status);
-            if (peer == node->leader && submit_leader_resigned(node)) {
-                consensus_leader_gone(node->consensus, peer);
-            }
-            confirm_on_status(node, peer, &item.status);
-            agreed_on_status(node, peer, &item.status);
-            diverge_on_status(node, peer, &item.status);
-            break;
-        case LINK_APPLIED:
-            confirm_on_applied(node, peer, &item.applied);
-            if (confirm_leader_disputed(node)) {
-                diverge_outvoted(node, "a response of this node");
-            }
-            break;
-        case LINK_LOG:
-            told_on_log(node, peer, &item.log);
-            break;
-        case LINK_DIGEST_ASK:
-            diverge_on_ask(node, peer, &item);
-            break;
-        case LINK_DIGEST_TELL:
-            diverge_on_tell(node, peer, &item);
-            break;
-        case LINK_FINDING_ASK:
-            contradiction_on_ask(node, peer, &item);
-            break;
-        case LINK_FINDING_TELL:
-            contradiction_on_tell(node, peer, &item);
-            break;
-        case LINK_MEMBERS:
-            if (is_member) {
-                membership_heed(node, &item.members);
-            }
-            break;
-        case LINK_SHARE:
-            forward_on_share(node, peer, &item);
-            break;
-        case LINK_PROCEED:
-            if (is_member) {
-                proceed_heed(node, item.ticket);
-            }
-            break;
-        case LINK_UNKNOWN:
-            break;
-        }
+        item_handle(node, peer, is_member, &item);
     }
     return true;
 }

@@ -205,6 +205,11 @@ uint64_t consensus_last_stored(const struct consensus *consensus)
     return consensus->raft->last_stored;
 }
 
+bool consensus_applied_all(const struct consensus *consensus)
+{
+    return raft_last_applied(consensus->raft) >= consensus->raft->commit_index;
+}
+
 uint64_t consensus_last_applied(const struct consensus *consensus)
 {
     return raft_last_applied(consensus->raft);

@@ -2,6 +2,7 @@
 #include "ledger/api/query.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/codec.h"
 
 #include <string.h>
@@ -23,6 +24,36 @@ enum {
 };
 static_assert(AT_DIGEST + (int)DIGEST_BYTES == (int)ANSWER_HEAD_BYTES,
               "the head is as long as its fields");
+
+bool query_is_timeless(const struct query *query)
+{
+    switch (query->kind) {
+    case QUERY_INFO:
+    case QUERY_DIGEST:
+    case QUERY_PERIOD:
+    case QUERY_SIMULATE:
+    case QUERY_MANDATE_LIST:
+    case QUERY_RULE_LIST:
+        return MUTANT("read-limits-unlogged");
+    case QUERY_ACCOUNT_GET:
+    case QUERY_PAYMENT_GET:
+    case QUERY_TOTALS:
+    case QUERY_ACCOUNT_LIST:
+    case QUERY_CURRENCY_LIST:
+    case QUERY_PAYMENT_LIST:
+    case QUERY_STATEMENT:
+    case QUERY_FOLLOWER_LIST:
+    case QUERY_HOLD_LIST:
+    case QUERY_ID_LIST:
+    case QUERY_EVENT_LIST:
+    case QUERY_USER_LIST:
+    case QUERY_SUM:
+        break;
+    }
+    return (!query->final && !query_is_past(query) && query->from.kind == POINT_NOW &&
+            query->asked_to.kind == POINT_NOW) ||
+           MUTANT("read-past-unlogged");
+}
 
 bool query_is_scan(const struct query *query)
 {

@@ -103,6 +103,8 @@ static inline bool query_is_past(const struct query *query)
 }
 
 bool query_is_scan(const struct query *query);
+/* True if the result follows from the commands alone, whatever the ledger time is. */
+bool query_is_timeless(const struct query *query);
 
 /* The point of a query that the ledger has not reached. The result can then still change. */
 enum unreached { UNREACHED_NONE, UNREACHED_FROM, UNREACHED_TO, UNREACHED_CLOSE };

@@ -103,6 +103,27 @@ void ends_look(struct ledger *ledger, bool full)
     }
 }
 
+enum status ledger_is_current(struct ledger *ledger, int64_t now_ns)
+{
+    assert(ledger->in_epoch);
+    const enum status status = ledger_begin(ledger);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    /* `end_next_ns` leaves out the expiries that are proposed but not applied yet. */
+    struct view *view = &ledger->store_view.view;
+    struct row_key key = {0};
+    int64_t ends_ns = 0;
+    uint64_t seq = 0;
+    const bool is_due = state_due_next(view, &key, &ends_ns, &seq) &&
+                        (ends_ns <= now_ns || ends_ns <= ledger->last_time_ns) &&
+                        !MUTANT("read-ignores-expiry");
+    if (view->error != STATUS_OK) {
+        return view->error;
+    }
+    return is_due || ledger->is_deposed || ledger->mispredicted ? STATUS_AGAIN : STATUS_OK;
+}
+
 void ends_measure(struct ledger *ledger)
 {
     struct view *view = &ledger->store_view.view;

@@ -109,6 +109,12 @@ void job_by_deadline(struct list *deadlines, struct job *job)
     list_push(after->next, &job->deadline_node); /* before the one that is later */
 }
 
+void job_pass_barrier(struct job *read, const struct job *barrier)
+{
+    read->min_seq = read->min_seq > barrier->request.seq ? read->min_seq : barrier->request.seq;
+    read->call->query.now_ns = barrier->request.time_ns;
+}
+
 void job_free(struct job *job)
 {
     if (job == NULL) {

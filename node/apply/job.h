@@ -8,6 +8,7 @@
 #ifndef NODE_JOB_H
 #define NODE_JOB_H
 
+#include "consensus/consensus.h"
 #include "node/apply/admission.h"
 
 /* The head of what this node's threads put into each other's queues: a job, or a struct of their
@@ -32,6 +33,7 @@ struct job {
     struct buffer bytes;           /* request form */
     enum job_kind kind;
     bool in_window;   /* a client's of this node, to be executed */
+    bool is_timeless; /* a read, or a barrier of reads, that does not depend on ledger time */
     uint32_t bounces; /* how often it was routed anew */
     uint64_t deadline_ns;
     uint32_t cost;     /* of a request to execute: request_cost */
@@ -41,7 +43,15 @@ struct job {
     uint64_t ticket;
     struct list reads;   /* barrier: the jobs that wait for it */
     uint64_t min_seq;    /* read, scan */
-    uint64_t ticket_out; /* while forwarded to the leader */
+    uint64_t ticket_out; /* while forwarded to the leader, or while confirmations are awaited */
+    /* For a timeless barrier at the leader (node/request/read_index.h). */
+    struct {
+        struct term_confirmation sender; /* of the follower that forwarded it */
+        uint64_t until_ns;               /* it is logged if it is not confirmed by then */
+        uint64_t epoch;                  /* in which a quorum confirmed; 0: none has */
+        uint32_t voters;                 /* a bit for each member that has confirmed */
+        bool was_tried;
+    } read_index;
     /* For confirm_results: the request's entries lie between these two indexes. */
     struct {
         uint64_t index_before, last_index;
@@ -73,6 +83,9 @@ void job_answer(struct job *job);
  * anew is older than those before it.
  */
 void job_by_deadline(struct list *deadlines, struct job *job);
+
+/* A read takes over the seq and the ledger time of its barrier. */
+void job_pass_barrier(struct job *read, const struct job *barrier);
 
 /* Frees the job; its call must be answered, its list of reads empty. */
 void job_free(struct job *job);

@@ -95,6 +95,15 @@ void ledger_answer_all(struct ledger_thread *thread, struct list *answered)
 
 /* ---- reads --------------------------------------------------------------------------------- */
 
+/* Clients compare the time of this `not_found` with the payment's `valid_until`. */
+static bool payment_is_missing(const struct call *call)
+{
+    struct answer_head head;
+    struct reader reader = reader_of(call->answer.data, call->answer.size);
+    return call->query.kind == QUERY_PAYMENT_GET && answer_head_read(&reader, &head) == STATUS_OK &&
+           head.code == CODE_NOT_FOUND && !MUTANT("read-not-found-unlogged");
+}
+
 static void read_answer(struct ledger_thread *thread, struct job *job)
 {
     struct call *call = job->call;
@@ -105,13 +114,19 @@ static void read_answer(struct ledger_thread *thread, struct job *job)
         list_push(&thread->scans, &job->node);
         return;
     }
-    job->call = NULL;
     if (job->kind == JOB_READ) {
         enum status status = ledger_query(thread->options.ledger, &call->query, &call->answer);
         if (status != STATUS_OK) {
             ledger_thread_fail(thread, status, "query failed");
         }
     }
+    if (job->is_timeless && payment_is_missing(call)) {
+        buffer_clear(&call->answer);
+        job->is_timeless = false;
+        ledger_event_send_job(thread, LEDGER_EVENT_ROUTE, job);
+        return;
+    }
+    job->call = NULL;
     call->code = CODE_OK;
     gateway_answer(call);
     job_free(job);
@@ -198,6 +213,38 @@ void ledger_read_take(struct ledger_thread *thread, struct job *job)
         job->min_seq = 0;
     }
     seq_wait_add(&thread->applied, job, &thread->readable);
+}
+
+bool ledger_barrier_pass(struct ledger_thread *thread, struct job *barrier)
+{
+    struct ledger *ledger = thread->options.ledger;
+    const uint64_t epoch = barrier->read_index.epoch;
+    if (epoch == 0 || (epoch != thread->epoch && !MUTANT("read-any-epoch"))) {
+        return false;
+    }
+    const int64_t now_ns = ledger_thread_clock_ns(thread);
+    const enum status status = ledger_is_current(ledger, now_ns);
+    if (status == STATUS_AGAIN) {
+        return false;
+    }
+    if (status != STATUS_OK) {
+        ledger_thread_fail(thread, status, "query failed");
+    }
+    const struct position position =
+        MUTANT("read-seq-published") ? thread->published : ledger_position(ledger);
+    barrier->request.code = CODE_OK;
+    barrier->request.seq = position.seq;
+    barrier->request.term = position.term;
+    barrier->request.time_ns = MUTANT("read-time-unlogged") ? now_ns : position.time_ns;
+    atomic_fetch_sub(ledger_queued_with(thread, barrier), barrier->cost);
+    for (struct list *node; (node = list_pop(&barrier->reads)) != NULL;) {
+        struct job *read = CONTAINER_OF(node, struct job, node);
+        job_pass_barrier(read, barrier);
+        ledger_read_take(thread, read);
+    }
+    ledger_event_send_job(thread, barrier->peer == 0 ? LEDGER_EVENT_BARRIER : LEDGER_EVENT_ANSWER,
+                          barrier);
+    return true;
 }
 
 void ledger_reads_end(struct ledger_thread *thread)
@@ -314,4 +361,9 @@ bool ledger_thread_leading(const struct ledger_thread *thread)
 void ledger_thread_set_clock(struct ledger_thread *thread, int64_t offset_ns)
 {
     atomic_store(&thread->clock_offset_ns, offset_ns);
+}
+
+int64_t ledger_thread_clock_ns(const struct ledger_thread *thread)
+{
+    return (int64_t)clock_boot_ns(thread->options.clock) + atomic_load(&thread->clock_offset_ns);
 }

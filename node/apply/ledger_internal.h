@@ -103,6 +103,8 @@ uint64_t ledger_writes_ordered_cost(const struct ledger_thread *thread);
 /* Gives held writes to the ledger until its backlog has this cost. */
 void ledger_writes_feed(struct ledger_thread *thread, uint64_t cost, struct list *answered);
 
+/* Takes a barrier that a quorum has confirmed in this epoch. False: it must be logged. */
+bool ledger_barrier_pass(struct ledger_thread *thread, struct job *barrier);
 /* Takes a read or scan, for ledger_reads_look. */
 void ledger_read_take(struct ledger_thread *thread, struct job *job);
 /* Answers the reads and scans whose seq is reached by now, for READ_TURN_US; true: there are more.

@@ -247,8 +247,7 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
         return false;
     }
     ledger_writes_feed(thread, ledger_writes_ordered_cost(thread), answered);
-    const int64_t log_ns =
-        (int64_t)clock_boot_ns(thread->options.clock) + atomic_load(&thread->clock_offset_ns);
+    const int64_t log_ns = ledger_thread_clock_ns(thread);
     if (!ledger_waiting(ledger, log_ns)) {
         return false;
     }
@@ -536,7 +535,7 @@ void ledger_thread_submit(struct ledger_thread *thread, struct job *job)
 {
     job->queued.kind = WORK_SUBMIT;
     atomic_fetch_add(ledger_queued_with(thread, job), job->cost);
-    if (job->kind == JOB_EXECUTE || job->kind == JOB_BARRIER) {
+    if (job->kind == JOB_EXECUTE || (job->kind == JOB_BARRIER && job->read_index.epoch == 0)) {
         queue_push_quietly(&thread->queue, &job->queued.node, job->cost);
     } else {
         queue_push_always(&thread->queue, &job->queued.node, 0);

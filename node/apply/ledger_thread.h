@@ -21,7 +21,7 @@ enum ledger_event_kind {
     LEDGER_EVENT_ENTRY,     /* a verified entry: propose it, if the epoch still runs */
     LEDGER_EVENT_APPLIED,   /* with `confirms`: an entry was applied */
     LEDGER_EVENT_ANSWER,    /* a job is done that was forwarded, or must be confirmed */
-    LEDGER_EVENT_ROUTE,     /* a job came while this node does not lead: route it */
+    LEDGER_EVENT_ROUTE,     /* a job needs the leader, or a logged barrier: route it */
     LEDGER_EVENT_BARRIER,   /* a barrier job is done; its reads wait for request.seq */
     LEDGER_EVENT_DURABLE,   /* the state is on disk up to `position` (snapshot, copy) */
     LEDGER_EVENT_DIFFERENT, /* an outcome was not the expected one */
@@ -132,6 +132,8 @@ uint64_t ledger_thread_moved_ns(const struct ledger_thread *thread);
 
 /* While leading: by how much the log's clock is ahead of clock_boot_ns. Before an epoch begins. */
 void ledger_thread_set_clock(struct ledger_thread *thread, int64_t offset_ns);
+/* The time that an entry would get now. It is not ledger time until it is logged. */
+int64_t ledger_thread_clock_ns(const struct ledger_thread *thread);
 
 /* Requests or committed entries wait for the thread. Any thread. */
 bool ledger_thread_has_work(const struct ledger_thread *thread);

@@ -36,6 +36,9 @@ static void write_submit(struct ledger_thread *thread, struct job *job, struct l
 
 void ledger_write_take(struct ledger_thread *thread, struct job *job, struct list *answered)
 {
+    if (job->kind == JOB_BARRIER && ledger_barrier_pass(thread, job)) {
+        return;
+    }
     job_by_deadline(&thread->deadlines, job);
     job->taken_ns = thread->now_ns;
     if (job->kind == JOB_EXECUTE && job->cost <= LEGS_MAX && ledger_job_is_crowded(job)) {

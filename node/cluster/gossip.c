@@ -64,8 +64,9 @@ static void status_send(struct node *node, uint64_t now_ns)
     status->role = (uint8_t)node->role;
     status->copy_active = copy_active(node, now_ns);
     status->room = handover_room(node);
-    status->flags = (uint8_t)(PEER_ADOPTS_LEVEL | (node->storage.low ? PEER_LOW_STORAGE : 0) |
-                              (node->stop != STOP_NO ? PEER_STOPPING : 0));
+    status->flags =
+        (uint8_t)(PEER_ADOPTS_LEVEL | PEER_READ_INDEX | (node->storage.low ? PEER_LOW_STORAGE : 0) |
+                  (node->stop != STOP_NO ? PEER_STOPPING : 0));
     status->flags |= node->confirm != NULL ? PEER_CONFIRMS : 0;
     status->leader = node->leader;
     status->term = node->term;

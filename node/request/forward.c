@@ -13,6 +13,7 @@
 #include "base/system/log.h"
 #include "gateway/methods/recheck.h"
 #include "node/request/confirm.h"
+#include "node/request/read_index.h"
 
 #include <stdlib.h>
 
@@ -133,7 +134,8 @@ static void peer_drop(struct node *node, struct peer_state *peer, enum code code
     struct reader reader = reader_of(peer->out.data, peer->out.size);
     struct link_item item;
     while (reader_left(&reader) > 0 && link_item_read(&reader, &item) == STATUS_OK) {
-        struct job *job = item.kind == LINK_REQUEST ? slot_job(node, peer->id, item.ticket) : NULL;
+        const bool asks = item.kind == LINK_REQUEST || item.kind == LINK_READ;
+        struct job *job = asks ? slot_job(node, peer->id, item.ticket) : NULL;
         if (job != NULL) {
             slot_free(node, slot_of_ticket(item.ticket));
             forward_end(node, job, code);
@@ -236,6 +238,10 @@ void forward_send(struct node *node, struct job *job, uint32_t id)
     struct link_item item = {.kind = LINK_REQUEST,
                              .ticket = job->ticket_out,
                              .bytes = {(const char *)job->bytes.data, job->bytes.size}};
+    if (job->is_timeless && (peer->status.flags & PEER_READ_INDEX) != 0) {
+        item.kind = LINK_READ;
+        item.confirmation = read_index_confirmation(node);
+    }
     /* Written before the job is in the slot: a link that breaks on the way ends only older jobs. */
     if (!peer_append(node, peer, &item, PEER_OUT_BYTES)) {
         slot->next_free = forwards->free_first;
@@ -393,7 +399,8 @@ void forward_on_request(struct node *node, uint32_t peer, const struct link_item
     enum request_mode mode = REQUEST_BARRIER;
     uint32_t count = 0;
     struct reader reader = reader_of(item->bytes.data, item->bytes.size);
-    if (request_read_head(&reader, &mode, &count) != STATUS_OK) {
+    if (request_read_head(&reader, &mode, &count) != STATUS_OK ||
+        (item->kind == LINK_READ && mode != REQUEST_BARRIER)) {
         request_damaged(node, peer, item, now_ns, "is corrupt");
         return;
     }
@@ -420,6 +427,8 @@ void forward_on_request(struct node *node, uint32_t peer, const struct link_item
     }
     job->peer = peer;
     job->ticket = item->ticket;
+    job->is_timeless = item->kind == LINK_READ;
+    job->read_index.sender = item->confirmation;
     job->cost = cost;
     job_claim(job, &claim);
     write_bytes(&job->bytes, item->bytes.data, item->bytes.size);

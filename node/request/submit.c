@@ -8,29 +8,46 @@
 #include "base/mutant.h"
 #include "ledger/model/level.h"
 #include "node/request/confirm.h"
+#include "node/request/read_index.h"
 
-struct submit {
+/* Timeless reads have their own barriers, so that they do not wait for the others' log entries. */
+enum { LANE_LOGGED, LANE_TIMELESS, LANES };
+
+struct lane {
     struct list reads; /* they wait for a barrier that is not issued yet */
     struct pipeline barriers;
+};
+
+struct submit {
+    struct lane lanes[LANES];
     struct list parked;     /* jobs that wait for the next leader, */
     uint64_t park_until_ns; /* until this time */
 };
 
+static struct lane *lane_of(const struct node *node, const struct job *job)
+{
+    return &node->submit->lanes[job->is_timeless ? LANE_TIMELESS : LANE_LOGGED];
+}
+
 void submit_open(struct node *node)
 {
     struct submit *submit = node_state_new(node, sizeof(*submit));
-    list_init(&submit->reads);
     list_init(&submit->parked);
-    submit->barriers = (struct pipeline){.window = 1,
-                                         .depth_max = BARRIERS_IN_FLIGHT_MAX,
-                                         .pace_ns = PIPELINE_PACE_US * UINT64_C(1000)};
+    for (struct lane *lane = submit->lanes; lane < submit->lanes + LANES; lane++) {
+        list_init(&lane->reads);
+        lane->barriers = (struct pipeline){.window = 1,
+                                           .depth_max = BARRIERS_IN_FLIGHT_MAX,
+                                           .pace_ns = PIPELINE_PACE_US * UINT64_C(1000)};
+    }
     node->submit = submit;
 }
 
 void submit_drain(struct node *node, struct list *jobs)
 {
     list_move_all(jobs, &node->submit->parked);
-    list_move_all(jobs, &node->submit->reads);
+    list_move_all(jobs, &node->submit->lanes[LANE_LOGGED].reads);
+    list_move_all(jobs, &node->submit->lanes[LANE_TIMELESS].reads);
+    read_index_drain(node, jobs);
 }
 
 void submit_leader_lost(struct node *node)
@@ -211,6 +228,7 @@ enum status node_submit(void *data, struct call *call)
     bool waits_for_barrier = job->kind != JOB_EXECUTE && call->read_mode == READ_LINEARIZABLE &&
                              !MUTANT("stale-reads") && !(MUTANT("leader-reads-locally") && leading);
     job->min_seq = call->min_seq;
+    job->is_timeless = waits_for_barrier && query_is_timeless(&call->query);
     if (job->kind != JOB_EXECUTE && !waits_for_barrier) {
         ledger_thread_submit(node->ledger_thread, job);
         return STATUS_OK;
@@ -250,9 +268,12 @@ static bool leader_knows(const struct peer_state *leader, const struct job *job)
 
 void node_route(struct node *node, struct job *job)
 {
-    assert(job->kind == JOB_EXECUTE || job->kind == JOB_BARRIER);
     list_remove(&job->node);
     list_remove(&job->deadline_node);
+    if (job->kind == JOB_READ || job->kind == JOB_SCAN) {
+        list_push(&lane_of(node, job)->reads, &job->node);
+        return;
+    }
     if (job->peer == 0 && job->bounces < BOUNCES_MAX && awaits_leader(node)) {
         list_push(&node->submit->parked, &job->node);
         return;
@@ -262,11 +283,14 @@ void node_route(struct node *node, struct job *job)
         return;
     }
     if (node->role == ROLE_LEADER) {
-        if (node->epoch_runs) {
+        if (!node->epoch_runs && MUTANT("read-before-first-entry") && job->is_timeless &&
+            job->peer == 0) {
+            node_barrier_done(node, job, CODE_OK);
+        } else if (!node->epoch_runs) {
+            list_push(&node->epoch_jobs, &job->node);
+        } else if (job->kind != JOB_BARRIER || !read_index_take(node, job)) {
             admission_storage_use(&node->admission, job->bytes.size, job->cost);
             ledger_thread_submit(node->ledger_thread, job);
-        } else {
-            list_push(&node->epoch_jobs, &job->node);
         }
         return;
     }
@@ -291,31 +315,31 @@ void node_inbox(struct node *node)
     }
     (void)queue_pop_all(&node->inbox, &jobs);
     for (struct list *item = list_pop(&jobs); item != NULL; item = list_pop(&jobs)) {
-        struct job *job = CONTAINER_OF(item, struct job, node);
-        if (job->kind == JOB_EXECUTE || job->kind == JOB_BARRIER) {
-            node_route(node, job);
-        } else {
-            list_push(&node->submit->reads, &job->node);
-        }
+        node_route(node, CONTAINER_OF(item, struct job, node));
     }
     node_barrier_issue(node);
 }
 
-uint64_t node_barrier_wait_ns(const struct node *node)
+static uint64_t lane_wait_ns(const struct node *node, const struct lane *lane)
 {
-    const struct submit *submit = node->submit;
-    return list_empty(&submit->reads)
+    return list_empty(&lane->reads)
                ? PIPELINE_FULL
-               : pipeline_wait_ns(&submit->barriers, clock_monotonic_ns(node->clock));
+               : pipeline_wait_ns(&lane->barriers, clock_monotonic_ns(node->clock));
 }
 
-void node_barrier_issue(struct node *node)
+uint64_t node_barrier_wait_ns(const struct node *node)
 {
-    if (node_barrier_wait_ns(node) != 0) {
+    const uint64_t logged_ns = lane_wait_ns(node, &node->submit->lanes[LANE_LOGGED]);
+    const uint64_t timeless_ns = lane_wait_ns(node, &node->submit->lanes[LANE_TIMELESS]);
+    return logged_ns < timeless_ns ? logged_ns : timeless_ns;
+}
+
+static void lane_issue(struct node *node, struct lane *lane)
+{
+    if (lane_wait_ns(node, lane) != 0) {
         return;
     }
-    struct submit *submit = node->submit;
-    struct job *first = CONTAINER_OF(submit->reads.next, struct job, node);
+    struct job *first = CONTAINER_OF(lane->reads.next, struct job, node);
     struct job *barrier = job_make(JOB_BARRIER, &node->admission, first->deadline_ns);
     if (barrier == NULL) {
         return; /* the next tick tries again */
@@ -326,10 +350,17 @@ void node_barrier_issue(struct node *node)
         return;
     }
     atomic_fetch_add(&node->admission.bytes, barrier->bytes.size);
-    list_move_all(&barrier->reads, &submit->reads);
+    barrier->is_timeless = first->is_timeless;
+    list_move_all(&barrier->reads, &lane->reads);
     barrier->taken_ns = clock_monotonic_ns(node->clock);
-    pipeline_start(&submit->barriers, barrier->taken_ns);
+    pipeline_start(&lane->barriers, barrier->taken_ns);
     node_route(node, barrier);
+}
+
+void node_barrier_issue(struct node *node)
+{
+    lane_issue(node, &node->submit->lanes[LANE_TIMELESS]);
+    lane_issue(node, &node->submit->lanes[LANE_LOGGED]);
 }
 
 /* A barrier that failed says nothing about the state: its reads were surely not executed. */
@@ -341,7 +372,7 @@ static enum code read_code(enum code code)
 void node_barrier_done(struct node *node, struct job *barrier, enum code code)
 {
     assert(barrier->kind == JOB_BARRIER && barrier->peer == 0);
-    struct pipeline *barriers = &node->submit->barriers;
+    struct pipeline *barriers = &lane_of(node, barrier)->barriers;
     pipeline_end(barriers);
     if (code == CODE_OK) {
         pipeline_measure(barriers, barrier->taken_ns, clock_monotonic_ns(node->clock), false);
@@ -350,9 +381,7 @@ void node_barrier_done(struct node *node, struct job *barrier, enum code code)
          item = list_pop(&barrier->reads)) {
         struct job *job = CONTAINER_OF(item, struct job, node);
         if (code == CODE_OK) {
-            job->min_seq =
-                job->min_seq > barrier->request.seq ? job->min_seq : barrier->request.seq;
-            job->call->query.now_ns = barrier->request.time_ns;
+            job_pass_barrier(job, barrier);
             ledger_thread_submit(node->ledger_thread, job);
         } else {
             job_refuse(job, read_code(code));

@@ -155,6 +155,7 @@ struct node {
     struct membership *membership;
     struct overload *overload;
     struct proceed *proceed;
+    struct read_index *read_index;
     struct short_log *short_log;
     struct submit *submit;
     struct told *told;

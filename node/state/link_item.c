@@ -375,7 +375,15 @@ static void body_write(struct buffer *out, const struct link_item *item)
         write_u64(out, item->applied.disputed_index);
         write_u64(out, item->applied.disputed_term);
         break;
+    case LINK_READ:
+    case LINK_TERM_TELL:
+        write_u64(out, item->ticket);
+        write_u64(out, item->confirmation.raft_id);
+        write_u64(out, item->confirmation.term);
+        write_bytes(out, item->bytes.data, item->bytes.size);
+        break;
     case LINK_PROCEED:
+    case LINK_TERM_ASK:
         write_u64(out, item->ticket);
         break;
     case LINK_UNKNOWN:
@@ -444,7 +452,15 @@ static void body_read(struct reader *reader, struct link_item *item)
         item->applied.disputed_index = read_u64(reader);
         item->applied.disputed_term = read_u64(reader);
         break;
+    case LINK_READ:
+    case LINK_TERM_TELL:
+        item->ticket = read_u64(reader);
+        item->confirmation.raft_id = read_u64(reader);
+        item->confirmation.term = read_u64(reader);
+        item->bytes = rest_read(reader);
+        break;
     case LINK_PROCEED:
+    case LINK_TERM_ASK:
         item->ticket = read_u64(reader);
         break;
     case LINK_UNKNOWN:
@@ -460,7 +476,8 @@ enum status link_item_read(struct reader *reader, struct link_item *item)
     if (bytes == NULL) {
         return STATUS_PROTOCOL;
     }
-    struct link_item read = {.kind = kind <= LINK_SHARE ? (enum link_item_kind)kind : LINK_UNKNOWN};
+    struct link_item read = {.kind =
+                                 kind <= LINK_TERM_TELL ? (enum link_item_kind)kind : LINK_UNKNOWN};
     struct reader body = reader_of(bytes, size);
     body_read(&body, &read);
     if (body.failed) {

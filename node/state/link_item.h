@@ -25,10 +25,13 @@ enum link_item_kind {
     LINK_LOG = 6, /* after each status: how far the sender's log reaches, and the receiver's did */
     LINK_FINDING_ASK = 7, /* my scrub found this: does it come out with you, too? */
     LINK_FINDING_TELL = 8,
-    LINK_MEMBERS = 9,  /* to the leader: somebody wants other members, or another leader */
-    LINK_APPLIED = 10, /* after each entry, from a node with confirm_results */
-    LINK_PROCEED = 11, /* the operator has ended a wait; the ticket says which kind */
-    LINK_SHARE = 12    /* to the leader: the client whose requests follow */
+    LINK_MEMBERS = 9,   /* to the leader: somebody wants other members, or another leader */
+    LINK_APPLIED = 10,  /* after each entry, from a node with confirm_results */
+    LINK_PROCEED = 11,  /* the operator has ended a wait; the ticket says which kind */
+    LINK_SHARE = 12,    /* to the leader: the client whose requests follow */
+    LINK_READ = 13,     /* a LINK_REQUEST for a timeless barrier, with the sender's confirmation */
+    LINK_TERM_ASK = 14, /* the leader asks for a confirmation */
+    LINK_TERM_TELL = 15
 };
 
 /* How far a node has applied the log (node/request/confirm.h). */
@@ -71,7 +74,8 @@ enum peer_flag {
     PEER_ADOPTS_LEVEL = 1, /* its ledger takes the feature level that log entries state */
     PEER_LOW_STORAGE = 2,  /* its disk or map is below the reserve */
     PEER_STOPPING = 4,
-    PEER_CONFIRMS = 8 /* it sends LINK_APPLIED */
+    PEER_CONFIRMS = 8,   /* it sends LINK_APPLIED */
+    PEER_READ_INDEX = 16 /* it knows LINK_READ and LINK_TERM_ASK */
 };
 
 struct link_status {
@@ -109,7 +113,7 @@ struct link_status {
 
 struct link_item {
     enum link_item_kind kind;
-    uint64_t ticket;   /* REQUEST, ANSWER, FINDING_* */
+    uint64_t ticket;   /* REQUEST, ANSWER, FINDING_*, READ, TERM_* */
     struct text bytes; /* REQUEST: request form; ANSWER: outcome forms */
     enum code code;    /* ANSWER */
     uint32_t outcomes_count;
@@ -121,10 +125,11 @@ struct link_item {
     struct link_status status;
     struct link_log log;
     struct link_applied applied;
-    struct scrub_finding finding; /* FINDING_ASK */
-    enum scrub_verdict verdict;   /* FINDING_TELL */
-    struct client_share share;    /* SHARE */
-    struct members_wish members;  /* MEMBERS */
+    struct scrub_finding finding;          /* FINDING_ASK */
+    enum scrub_verdict verdict;            /* FINDING_TELL */
+    struct client_share share;             /* SHARE */
+    struct members_wish members;           /* MEMBERS */
+    struct term_confirmation confirmation; /* READ, TERM_TELL */
 };
 
 /* Appends an item. An answer that is no success has its code alone. */
