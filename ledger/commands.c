@@ -153,8 +153,8 @@ static const struct field_spec user_create_fields[] = {
      .has = offsetof(struct user_create, has_fingerprint)},
     {"rate", TYPE_INTEGER, false, "requests per second at each node; 0: no limit", FIELD_RATE,
      offsetof(struct user_create, rate), .has = offsetof(struct user_create, has_rate)},
-    {"may", TYPE_CHOICES, false, "further permissions of a pay user, on its own accounts",
-     FIELD_MAY, offsetof(struct user_create, may), .level = LEVEL_WALLET, .choices = may_names},
+    {"may", TYPE_CHOICES, false, "further permissions; all but period need the role pay", FIELD_MAY,
+     offsetof(struct user_create, may), .level = LEVEL_WALLET, .choices = may_names},
 };
 
 static const struct field_spec user_update_fields[] = {
@@ -171,8 +171,8 @@ static const struct field_spec user_update_fields[] = {
      .has = offsetof(struct user_update, has_if_seq), .retry_free = true},
     {"rate", TYPE_INTEGER, false, "requests per second at each node; 0: no limit", FIELD_RATE,
      offsetof(struct user_update, rate), .has = offsetof(struct user_update, has_rate)},
-    {"may", TYPE_CHOICES, false, "replaces the further permissions of a pay user; empty: none",
-     FIELD_MAY, offsetof(struct user_update, may), .has = offsetof(struct user_update, has_may),
+    {"may", TYPE_CHOICES, false, "replaces the further permissions; empty: none", FIELD_MAY,
+     offsetof(struct user_update, may), .has = offsetof(struct user_update, has_may),
      .level = LEVEL_WALLET, .choices = may_names},
 };
 
@@ -217,6 +217,10 @@ static const struct field_spec mandate_create_fields[] = {
      offsetof(struct rule_create, until_ns), .has = offsetof(struct rule_create, has_until)},
     {"restores", TYPE_BOOLEAN, false, "what a hold releases returns to the period that counted it",
      FIELD_RESTORES, offsetof(struct rule_create, restores), .level = LEVEL_WALLET},
+    {"restores_unapproved", TYPE_BOOLEAN, false,
+     "a pending payment that ends unpaid returns to the period that counted it",
+     FIELD_RESTORES_UNAPPROVED, offsetof(struct rule_create, restores_unapproved),
+     .level = LEVEL_BOOKS},
 };
 
 static const struct field_spec rule_create_fields[] = {
@@ -246,6 +250,10 @@ static const struct field_spec rule_create_fields[] = {
     {"tier", TYPE_TIER, false, "limit only accounts of this tier; empty: those without one",
      FIELD_TIER, offsetof(struct rule_create, tier), .has = offsetof(struct rule_create, has_tier),
      .level = LEVEL_WALLET},
+    {"restores_unapproved", TYPE_BOOLEAN, false,
+     "a pending payment that ends unpaid returns to the period that counted it",
+     FIELD_RESTORES_UNAPPROVED, offsetof(struct rule_create, restores_unapproved),
+     .level = LEVEL_BOOKS},
 };
 
 static const struct field_spec rule_end_fields[] = {
@@ -264,6 +272,13 @@ static const struct field_spec period_set_fields[] = {
     {"if_seq", TYPE_INTEGER, false, "the changed_seq that you last read; required to reopen",
      FIELD_IF_SEQ, offsetof(struct period_set, if_seq),
      .has = offsetof(struct period_set, has_if_seq), .retry_free = true},
+    {"zone", TYPE_ZONE, false, "the time zone in which clients read and show dates; empty: none",
+     FIELD_ZONE, offsetof(struct period_set, zone), .has = offsetof(struct period_set, has_zone),
+     .level = LEVEL_BOOKS},
+    {"future_seconds", TYPE_INTEGER, false,
+     "how far after ledger time any user can set effective_at; 0: no limit", FIELD_FUTURE_SECONDS,
+     offsetof(struct period_set, future_seconds),
+     .has = offsetof(struct period_set, has_future_seconds), .level = LEVEL_BOOKS},
 };
 
 static const struct field_spec level_raise_fields[] = {
@@ -491,6 +506,8 @@ static const struct command_row rows[] = {
                             .fields = period_set_fields,
                             .fields_count = ARRAY_COUNT(period_set_fields),
                             .shown = SHOWN_PERIOD,
+                            .roles = FOR_READ | FOR_PAY | FOR_OPERATE,
+                            .allowed = period_set_allowed,
                             .does = DOES_CHANGE,
                             .seen = period_set_seen,
                             .decide = period_set_decide,

@@ -158,6 +158,16 @@ static void tier_fill(struct fields *fields, uint32_t index, void *value)
     }
 }
 
+static void zone_fill(struct fields *fields, uint32_t index, void *value)
+{
+    struct text *zone = value;
+    *zone = value_text(fields->values[index]);
+    if (value_kind(fields->values[index]) != VALUE_STRING || !zone_name_valid(*zone)) {
+        fields_fail(fields, index, CODE_FIELD_INVALID,
+                    "must be a time zone such as Europe/Berlin, UTC or +01:00, or empty for none");
+    }
+}
+
 static void max_fill(struct fields *fields, uint32_t index, void *value)
 {
     const enum code code = amount_read(fields->values[index], value);
@@ -355,12 +365,16 @@ const struct field_json field_json[TYPE_COUNT] = {
                      digest_write, "SHA256"},
     [TYPE_TIER] = {"Tier", "{\"type\":\"string\",\"pattern\":\"^[A-Za-z0-9:._-]{0,32}$\"}",
                    tier_fill, text_write, "TIER"},
+    [TYPE_ZONE] = {"Zone",
+                   "{\"type\":\"string\",\"pattern\":\"^([A-Z+-][A-Za-z0-9/_:+-]{0,62})?$\"}",
+                   zone_fill, text_write, "ZONE"},
     [TYPE_ARRAY] = {"Array", "{\"type\":\"array\",\"items\":{}}"},
     [TYPE_OBJECT] = {"Object", "{\"type\":\"object\"}"},
 };
 
 static_assert(LEGS_MAX == 64 && BATCH_ITEMS_MAX == 8192 && LIST_ITEMS_MAX == 1000 &&
-                  METADATA_BYTES_MAX == 4096 && CURRENCY_SCALE_MAX == 18 && TIER_BYTES_MAX == 32,
+                  METADATA_BYTES_MAX == 4096 && CURRENCY_SCALE_MAX == 18 && TIER_BYTES_MAX == 32 &&
+                  ZONE_NAME_BYTES_MAX == 63,
               "the texts above name these bounds");
 
 void choices_json_write(struct json_writer *writer, const char *const *choices, uint8_t set)

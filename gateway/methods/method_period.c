@@ -33,7 +33,7 @@ static enum code parse(const struct value *params, struct call *call, bool *imme
 const struct method method_period_get = {
     .name = "period.get",
     .right = RIGHT_USER,
-    .summary = "Returns the period close and the window for effective_at",
+    .summary = "Returns the period close, the time zone and the limits for effective_at",
     .parse = parse,
     .params = specs,
     .params_count = ARRAY_COUNT(specs),

@@ -103,7 +103,8 @@ static const char *const allowed_texts[COMMAND_KINDS] = {
     [COMMAND_RULE_CREATE] = "creating a rule requires the role admin",
     [COMMAND_RULE_END] = "ending a rule requires the role admin",
     [COMMAND_METADATA_ERASE] = "erasing metadata requires the role admin",
-    [COMMAND_PERIOD_SET] = "changing the period settings requires the role admin",
+    [COMMAND_PERIOD_SET] = ("changing the period settings requires the role admin; period in the "
+                            "user's `may` allows only closing and reopening"),
     [COMMAND_ACCESS_SET] = "only an administrator who is authenticated with an API key may do this",
 };
 
@@ -131,7 +132,8 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
                   "mandate for them; a user who may pay its legs can capture it in full";
     }
     if (outcome->code == CODE_FIELD_INVALID && outcome->field == FIELD_MAY) {
-        text = "only a user with the role pay can have these permissions";
+        text = "only a user with the role pay can have these permissions; period is also for read "
+               "and operate, unless the user is delegated";
     }
     if (outcome->code == CODE_ALREADY_EXISTS && outcome->field == FIELD_FINGERPRINT) {
         text = outcome->kind == COMMAND_USER_CREATE

@@ -201,7 +201,8 @@ static bool answer_erasure(struct view *view, const struct item *item,
 static bool answer_period(struct view *view, const struct item *item,
                           const struct decision *decision)
 {
-    const struct text settings = period_settings_bytes(period_settings(view));
+    uint8_t room[PERIOD_BYTES_MAX];
+    const struct text settings = period_settings_bytes(period_settings(view), room);
     object_add(item, decision, 0, 0, 0);
     write_bytes(&item->request->outcomes, settings.data, settings.size);
     return view->error == STATUS_OK;

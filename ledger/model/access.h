@@ -46,8 +46,15 @@ enum role {
 /* "read", "pay", "operate", "admin" */
 extern const char *const role_names[]; /* NULL behind the last */
 
-/* Further permissions of a `pay` user, each for its own accounts only. Stored: never renumbered. */
-enum may { MAY_CLOSE = 1, MAY_FREEZE = 2, MAY_UNFREEZE = 4, MAY_FORCE = 8, MAY_TIER = 16 };
+/* Further permissions. All but MAY_PERIOD are for own accounts only. Stored: never renumbered. */
+enum may {
+    MAY_CLOSE = 1,
+    MAY_FREEZE = 2,
+    MAY_UNFREEZE = 4,
+    MAY_FORCE = 8,
+    MAY_TIER = 16,
+    MAY_PERIOD = 32
+};
 extern const char *const may_names[]; /* in the order of the bits, ending with NULL */
 
 /*
@@ -76,7 +83,7 @@ struct user {
     char id[ACCOUNT_ID_BYTES_MAX + 1];
     uint8_t id_size;
     uint8_t role; /* enum role */
-    uint8_t may;  /* enum may; 0 unless the role is ROLE_PAY */
+    uint8_t may;  /* enum may; see user_may_fits */
     bool frozen;
     uint64_t seq; /* of its creation */
     uint64_t term;
@@ -111,6 +118,14 @@ bool user_has_name(const struct user *user, struct text id);
 static inline bool user_is_lent(const struct user *user)
 {
     return user->maker != 0 && user->role == ROLE_READ;
+}
+
+/* Whether the role can have the user's `may`. A delegated user has none: its parent has its keys.
+ */
+static inline bool user_may_fits(const struct user *user)
+{
+    return user->may == 0 || user->role == ROLE_PAY ||
+           (user->may == MAY_PERIOD && user->role != ROLE_ADMIN && !user_is_lent(user));
 }
 
 /*

@@ -512,6 +512,11 @@ uint32_t command_level(const struct command *command)
         const struct field_spec *field = &row->fields[i];
         level =
             field->level > level && field_given(field, &command->payment) ? field->level : level;
+        if (field->number == FIELD_MAY && level < LEVEL_BOOKS &&
+            field_given(field, &command->payment)) {
+            const uint8_t *may = field_value(field, &command->payment);
+            level = (*may & MAY_PERIOD) != 0 ? LEVEL_BOOKS : level;
+        }
     }
     return level;
 }

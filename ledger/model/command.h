@@ -91,6 +91,9 @@ enum field {
     FIELD_RESTORES = 53,
     FIELD_EXEMPT_FORCED = 54,
     FIELD_ALL_CAPTURES = 55,
+    FIELD_ZONE = 56,
+    FIELD_FUTURE_SECONDS = 57,
+    FIELD_RESTORES_UNAPPROVED = 58,
     FIELD_COUNT
 };
 
@@ -409,6 +412,7 @@ struct rule_create {
     u128 max;
     uint8_t per; /* enum period */
     bool restores;
+    bool restores_unapproved;
 
     /* Of a mandate. */
     struct ref holder;
@@ -442,6 +446,10 @@ struct period_set {
     int64_t closed_before_ns;
     uint64_t window_seconds;
     uint64_t if_seq;
+    uint64_t future_seconds;
+    struct text zone; /* empty: removes it */
+    bool has_future_seconds;
+    bool has_zone;
     bool has_closed_before;
     bool has_window_seconds;
     bool has_if_seq;

@@ -53,6 +53,13 @@ static bool tier_read(struct reader *reader, void *value)
     return tier_valid(*tier);
 }
 
+static bool zone_read(struct reader *reader, void *value)
+{
+    struct text *zone = value;
+    *zone = read_text(reader, ZONE_NAME_BYTES_MAX);
+    return zone_name_valid(*zone);
+}
+
 static bool metadata_read(struct reader *reader, void *value)
 {
     struct text *text = value;
@@ -358,6 +365,7 @@ static const struct type_row types[TYPE_COUNT] = {
     [TYPE_MAX] = {sizeof(u128), max_write, max_read},
     [TYPE_DIGEST] = {sizeof(struct digest), digest_write, digest_read},
     [TYPE_TIER] = {sizeof(struct text), text_write, tier_read, text_same, text_none},
+    [TYPE_ZONE] = {sizeof(struct text), text_write, zone_read, text_same, text_none},
 };
 
 static const struct type_row *type_of(const struct field_spec *field)

@@ -37,6 +37,7 @@ enum field_type {
     TYPE_MAX,           /* u128: an amount, or zero */
     TYPE_DIGEST,        /* struct digest */
     TYPE_TIER,          /* struct text, which may be empty */
+    TYPE_ZONE,          /* struct text, which may be empty */
     TYPE_LEGS,          /* struct leg[LEGS_MAX]; payments only, which have a codec of their own */
     TYPE_AMOUNTS,       /* the amounts of these legs alone */
     TYPE_CONDITIONS,    /* struct condition[CONDITIONS_MAX], on the accounts of these legs */

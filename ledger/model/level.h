@@ -25,7 +25,7 @@ enum {
     LEVEL_WALLET = 3,         /* may, tier, restores, exempt_forced, all_captures */
     LEVEL_ERASURE = 3,        /* new metadata is erasable (ledger/rules/erasure.c) */
     LEVEL_PERIOD = 3,
-    LEVEL_BOOKS = 4, /* zone, future_seconds, closes_periods, restores_unapproved */
+    LEVEL_BOOKS = 4, /* zone, future_seconds, `period` in may, restores_unapproved */
     LEVEL_NEWEST = 4 + NEXT_LEVELS
 };
 

@@ -22,7 +22,7 @@ enum {
     RECORD_HAS_PAYMENT = 4, /* the payment that a refusal names */
     RECORD_OF_REFUSAL = 7,
     RECORD_TOGETHER = 8,      /* no part: it came with the record before it, in one atomic batch */
-    RECORD_HAS_COUNTED = 16,  /* of a posted payment: the mandates and rules that counted it */
+    RECORD_HAS_COUNTED = 16,  /* the mandates and rules whose counters it moved */
     RECORD_HAS_FOLLOWER = 32, /* of a posted payment: who followed its original before */
     RECORD_HAS_HELD = 64,     /* of a payment with sides: one of its accounts has something held */
     RECORD_OF_POSTED = 48,
@@ -135,14 +135,16 @@ static uint8_t flags_of(const struct decision *decision)
     const unsigned of_all = (decision->together ? RECORD_TOGETHER : 0) |
                             (sides_hold(decision) ? RECORD_HAS_HELD : 0) |
                             (has_more ? RECORD_HAS_MORE : 0);
+    const unsigned counted = decision->counted.count > 0 ? RECORD_HAS_COUNTED : 0;
     if (decision->code == CODE_OK) {
         assert(decision->field == FIELD_NONE && decision->needed == 0);
         return (uint8_t)(of_all | (decision->follower_before != 0 ? RECORD_HAS_FOLLOWER : 0) |
-                         (decision->counted.count > 0 ? RECORD_HAS_COUNTED : 0));
+                         counted);
     }
     return (uint8_t)(of_all | (decision->field != FIELD_NONE ? RECORD_HAS_FIELD : 0) |
                      (decision->needed != 0 ? RECORD_HAS_AMOUNTS : 0) |
-                     (uuid_valid(&decision->payment) ? RECORD_HAS_PAYMENT : 0));
+                     (uuid_valid(&decision->payment) ? RECORD_HAS_PAYMENT : 0) |
+                     (payment_waited(decision->wait.status) ? counted : 0));
 }
 
 static void side_write(struct buffer *out, uint64_t seq, const struct entry_side *side, bool held)
@@ -179,6 +181,9 @@ __attribute__((flatten)) void record_write(struct buffer *out, struct text form,
     if (code_names_rule(decision->code)) {
         write_varint(out, decision->rule);
     }
+    if ((flags & RECORD_HAS_COUNTED) != 0) {
+        counted_write(out, &decision->counted);
+    }
     if ((flags & RECORD_HAS_FIELD) != 0) {
         write_u8(out, (uint8_t)decision->field);
         write_u8(out, (uint8_t)decision->leg);
@@ -189,9 +194,6 @@ __attribute__((flatten)) void record_write(struct buffer *out, struct text form,
     }
     if ((flags & RECORD_HAS_PAYMENT) != 0) {
         write_uuid(out, &decision->payment);
-    }
-    if ((flags & RECORD_HAS_COUNTED) != 0) {
-        counted_write(out, &decision->counted);
     }
     if ((flags & RECORD_HAS_FOLLOWER) != 0) {
         write_varint(out, distance_of(decision->seq, decision->follower_before));
@@ -277,10 +279,11 @@ bool record_head_read(struct reader *reader, uint64_t seq, struct decision *deci
     }
     const bool has_more = more != 0;
     const bool waited = more == MORE_HAS_WAIT;
+    const int not_of_refusal = waited ? RECORD_HAS_FOLLOWER : RECORD_OF_POSTED;
     decision->keeps_id = more == MORE_KEEPS_ID && code == CODE_BATCH_ABORTED;
     if (reader->failed || !code_stored((enum code)code) ||
         has_more != (waited || decision->keeps_id) ||
-        (flags & (code == CODE_OK ? RECORD_OF_REFUSAL : RECORD_OF_POSTED)) != 0) {
+        (flags & (code == CODE_OK ? RECORD_OF_REFUSAL : not_of_refusal)) != 0) {
         return false;
     }
     decision->code = (enum code)code;

@@ -45,6 +45,7 @@ struct rule {
     bool has_max;                  /* then it has a currency; a rule always has both */
     uint8_t per;                   /* enum period */
     bool restores;                 /* what a hold frees returns to the period that counted it */
+    bool restores_unapproved;      /* and so does a pending payment that ends unpaid */
     u128 max;
     uint64_t giver; /* the user who made it, as in struct sender; 0: it was made without a key */
 

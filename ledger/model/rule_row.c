@@ -11,7 +11,7 @@ enum {
     ROW_RESTORES = 16,
     ROW_EXEMPT_FORCED = 32,
     ROW_HAS_TIER = 64,
-    ROW_FLAGS_ALL = 127
+    ROW_RESTORES_UNAPPROVED = 128
 };
 enum { RULE_FIXED_BYTES = 55, IN_FORCE_FIXED_BYTES = 16, COUNTER_BYTES = 56 };
 
@@ -56,6 +56,7 @@ size_t rule_row_write(const void *value, uint8_t *row)
     assert(rule->approvers_count <= APPROVERS_MAX && rule->holder < USER_LOCAL);
     row[0] = (uint8_t)(rule->per | (rule->has_max ? ROW_HAS_MAX : 0) | (rule->lent ? ROW_LENT : 0) |
                        (rule->restores ? ROW_RESTORES : 0) |
+                       (rule->restores_unapproved ? ROW_RESTORES_UNAPPROVED : 0) |
                        (rule->exempt_forced ? ROW_EXEMPT_FORCED : 0) |
                        (rule->has_tier ? ROW_HAS_TIER : 0));
     row[1] = rule->approvers_count;
@@ -106,6 +107,7 @@ enum status rule_row_read(struct text key, struct text row, void *value)
                           .has_max = (flags & ROW_HAS_MAX) != 0,
                           .lent = (flags & ROW_LENT) != 0,
                           .restores = (flags & ROW_RESTORES) != 0,
+                          .restores_unapproved = (flags & ROW_RESTORES_UNAPPROVED) != 0,
                           .exempt_forced = (flags & ROW_EXEMPT_FORCED) != 0,
                           .has_tier = (flags & ROW_HAS_TIER) != 0};
     rule->approvers_count = read_u8(&reader);
@@ -117,7 +119,7 @@ enum status rule_row_read(struct text key, struct text row, void *value)
     rule->ended_seq = read_u64(&reader);
     rule->until_ns = (int64_t)read_u64(&reader);
     rule->max = wide_read(&reader);
-    bool valid = flags <= ROW_FLAGS_ALL && rule_makes_sense(rule);
+    bool valid = rule_makes_sense(rule);
     for (uint32_t i = 0; valid && i < rule->approvers_count; i++) {
         rule->approvers[i] = read_u32(&reader);
         valid = rule->approvers[i] != 0;

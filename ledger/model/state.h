@@ -113,7 +113,7 @@ struct decision {
     struct wait wait;
     uint32_t sides_count;                  /* 2 * legs or 0: payment_makes_entries */
     struct entry_side sides[2 * LEGS_MAX]; /* leg 0 debit, leg 0 credit, leg 1 debit ... */
-    struct covers counted;                 /* whose counters it moves: down if it ends a hold */
+    struct covers counted;                 /* whose counters it moves: down if it frees money */
 };
 
 /* Does it change more than its record? A refusal only where it ends a wait. */

@@ -216,10 +216,50 @@ const char *const account_state_names[] = {"open", "frozen", "closed", NULL};
 static_assert(ARRAY_COUNT(account_state_names) == ACCOUNT_STATE_MAX + 2, "each state has a name");
 const char *const account_normal_names[] = {"credit", "debit", NULL};
 
+bool zone_name_valid(struct text name)
+{
+    bool valid = name.size <= ZONE_NAME_BYTES_MAX;
+    for (size_t i = 0; valid && i < name.size; i++) {
+        const char one = name.data[i];
+        const bool is_inner = (one >= 'a' && one <= 'z') || (one >= '0' && one <= '9') ||
+                              one == '/' || one == '_' || one == ':';
+        valid = (one >= 'A' && one <= 'Z') || one == '+' || one == '-' || (i > 0 && is_inner);
+    }
+    return valid;
+}
+
+/* A bit of changed_seq. Without the settings of level 4, the bytes are those that 0.3.0 reads. */
+#define PERIOD_EXTENDED (UINT64_C(1) << 63)
+
+struct text period_settings_bytes(const struct period_settings *settings,
+                                  uint8_t room[PERIOD_BYTES_MAX])
+{
+    const bool extended = (settings->future_seconds | settings->zone_seq) != 0;
+    const size_t zone_size = strlen(settings->zone);
+    put_u64(room, (uint64_t)settings->closed_before_ns);
+    put_u64(room + 8, settings->window_seconds);
+    put_u64(room + 16, settings->changed_seq | (extended ? PERIOD_EXTENDED : 0));
+    put_u64(room + 24, settings->future_seconds);
+    put_u64(room + 32, settings->zone_seq);
+    room[40] = (uint8_t)zone_size;
+    memcpy(room + 41, settings->zone, zone_size);
+    return (struct text){.data = (const char *)room, .size = extended ? 41 + zone_size : 24};
+}
+
 bool period_settings_read(struct reader *reader, struct period_settings *settings)
 {
-    settings->closed_before_ns = (int64_t)read_u64(reader);
+    *settings = (struct period_settings){.closed_before_ns = (int64_t)read_u64(reader)};
     settings->window_seconds = read_u64(reader);
     settings->changed_seq = read_u64(reader);
-    return !reader->failed;
+    if ((settings->changed_seq & PERIOD_EXTENDED) == 0) {
+        return !reader->failed;
+    }
+    settings->changed_seq &= ~PERIOD_EXTENDED;
+    settings->future_seconds = read_u64(reader);
+    settings->zone_seq = read_u64(reader);
+    const struct text zone = read_text(reader, ZONE_NAME_BYTES_MAX);
+    if (!reader->failed && zone.size > 0) {
+        memcpy(settings->zone, zone.data, zone.size);
+    }
+    return !reader->failed && zone_name_valid(zone);
 }

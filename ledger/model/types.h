@@ -93,20 +93,26 @@ struct account {
 
 #define PERIOD_KEY "period" /* in table meta */
 
-/* The settings of period.set, all zero by default. Their row and their response have these bytes.
- */
+/* The settings of period.set, all zero by default. */
 struct period_settings {
     int64_t closed_before_ns;
     uint64_t window_seconds;
     uint64_t changed_seq;
+    uint64_t future_seconds;
+    uint64_t zone_seq;                  /* of the newest change of the zone */
+    char zone[ZONE_NAME_BYTES_MAX + 1]; /* padded with zeros */
 };
 
-static inline struct text period_settings_bytes(const struct period_settings *settings)
-{
-    return (struct text){.data = (const char *)settings, .size = sizeof(*settings)};
-}
+/* Checks only the spelling, because the nodes' zone databases may differ. Empty means no zone. */
+bool zone_name_valid(struct text name);
 
-/* False if the reader has too few bytes. */
+enum { PERIOD_BYTES_MAX = sizeof(struct period_settings) };
+
+/* Encodes the settings for their row and their response. The result points into `room`. */
+struct text period_settings_bytes(const struct period_settings *settings,
+                                  uint8_t room[PERIOD_BYTES_MAX]);
+
+/* False if the bytes are damaged. */
 bool period_settings_read(struct reader *reader, struct period_settings *settings);
 
 /* Between -2^126 and 2^126. */

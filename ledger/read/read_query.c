@@ -313,7 +313,9 @@ static enum status run_period(struct run *run)
 {
     struct period_settings settings;
     const enum status status = dates_period(run->txn, &settings);
-    write_bytes(run->answer, &settings, sizeof(settings));
+    uint8_t room[PERIOD_BYTES_MAX];
+    const struct text bytes = period_settings_bytes(&settings, room);
+    write_bytes(run->answer, bytes.data, bytes.size);
     return status;
 }
 

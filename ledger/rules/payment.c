@@ -498,6 +498,9 @@ void payment_create_effect(struct view *view, const struct command *command,
     }
     decision->sides_count = 2 * payment->legs_count;
     if (payment->step != STEP_NONE) {
+        if (payment_turned_down(decision->wait.status)) {
+            restore_unapproved(view, payment, decision);
+        }
         return; /* all else was done when it began to wait */
     }
     if (payment_ends_hold(payment)) {

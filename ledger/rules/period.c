@@ -1,9 +1,11 @@
-/* period.set, and the two checks that its settings add to a dated payment. */
+/* period.set, and the checks that its settings add to a dated payment. */
 #include "ledger/rules/period.h"
 
 #include "base/mutant.h"
 #include "ledger/model/commands.h"
 #include "ledger/rules/sight.h"
+
+#include <string.h>
 
 const struct period_settings *period_settings(struct view *view)
 {
@@ -32,8 +34,15 @@ static bool refuse(struct decision *decision, enum code code)
 
 bool period_is_open(struct view *view, const struct payment *payment, struct decision *decision)
 {
-    return !payment_posts(payment) ||
-           payment->effective_at_ns >= period_settings(view)->closed_before_ns ||
+    if (!payment_posts(payment)) {
+        return true;
+    }
+    const struct period_settings *settings = period_settings(view);
+    const i128 future_ns = (i128)settings->future_seconds * 1000000000;
+    if (future_ns != 0 && payment->effective_at_ns > decision->time_ns + future_ns) {
+        return refuse(decision, CODE_TOO_FAR_AHEAD);
+    }
+    return payment->effective_at_ns >= settings->closed_before_ns ||
            refuse(decision, CODE_PERIOD_CLOSED);
 }
 
@@ -55,6 +64,8 @@ bool period_set_seen(struct view *view, const struct command *command, struct se
     seen->command.period_set = command->period_set;
     seen->command.period_set.closed_before_ns = settings->closed_before_ns;
     seen->command.period_set.window_seconds = settings->window_seconds;
+    seen->command.period_set.future_seconds = settings->future_seconds;
+    seen->command.period_set.zone = text_of(settings->zone);
     return true;
 }
 
@@ -86,12 +97,18 @@ void period_set_effect(struct view *view, const struct command *command, struct 
 {
     (void)plan;
     const struct period_set *set = &command->period_set;
-    const struct period_settings before = *period_settings(view);
-    view->period = (struct period_settings){
-        .closed_before_ns =
-            set->has_closed_before ? set->closed_before_ns : before.closed_before_ns,
-        .window_seconds = set->has_window_seconds ? set->window_seconds : before.window_seconds,
-        .changed_seq = decision->seq};
-    const struct text row = period_settings_bytes(&view->period);
+    struct period_settings next = *period_settings(view);
+    next.closed_before_ns = set->has_closed_before ? set->closed_before_ns : next.closed_before_ns;
+    next.window_seconds = set->has_window_seconds ? set->window_seconds : next.window_seconds;
+    next.future_seconds = set->has_future_seconds ? set->future_seconds : next.future_seconds;
+    next.changed_seq = decision->seq;
+    if (set->has_zone && !text_equal(set->zone, text_of(next.zone))) {
+        next.zone_seq = decision->seq;
+        memset(next.zone, 0, sizeof(next.zone));
+        memcpy(next.zone, set->zone.size > 0 ? set->zone.data : "", set->zone.size);
+    }
+    view->period = next;
+    uint8_t room[PERIOD_BYTES_MAX];
+    const struct text row = period_settings_bytes(&next, room);
     view_put(view, TABLE_META, TEXT(PERIOD_KEY), &row);
 }

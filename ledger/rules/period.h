@@ -9,7 +9,8 @@ const struct period_settings *period_settings(struct view *view);
 
 /*
  * Both check a payment that has `effective_at`, at the decision's time. A payment that posts
- * nothing passes. If they return false, the decision has the refusal.
+ * nothing passes. If they return false, the decision has the refusal. The open period runs from
+ * `closed_before` to `future_seconds` after that time.
  */
 bool period_is_open(struct view *view, const struct payment *payment, struct decision *decision);
 /* `payer` is that of rights_judge. */

@@ -8,7 +8,8 @@
 
 struct restoring {
     struct view *view;
-    struct decision *decision; /* of the payment that ends the hold */
+    struct decision *decision; /* of the payment that ends the hold or the wait */
+    bool unapproved;           /* it ends a wait */
     uint32_t legs_count;
     uint32_t mandates_count; /* in decision->counted */
 };
@@ -60,13 +61,34 @@ static void counters_lower(struct restoring *restoring, const struct rule *rule,
     }
 }
 
+/* Returns the legs of `freed` to the mandates and rules that counted them in `then`. */
+static void covers_restore(struct restoring *restoring, const struct decision *then,
+                           const struct payment *freed)
+{
+    const int64_t now_ns = restoring->decision->time_ns;
+    const int64_t counted_ns = MUTANT("restores-into-later-period") ? now_ns : then->time_ns;
+    for (uint32_t i = 0; i < then->counted.count; i++) {
+        const uint64_t legs = then->counted.list[i].legs & legs_moving(freed);
+        struct rule rule;
+        if (legs == 0 || !state_rule(restoring->view, then->counted.list[i].seq, &rule)) {
+            continue;
+        }
+        const bool restores = restoring->unapproved
+                                  ? rule.restores_unapproved
+                                  : rule.restores || MUTANT("every-limit-restores");
+        if (restores && rule_is_live(&rule, now_ns) &&
+            now_ns < period_resets_ns(rule.per, counted_ns) && cover_add(restoring, &rule, legs)) {
+            counters_lower(restoring, &rule, freed, legs);
+        }
+    }
+}
+
 /*
  * Takes from `rest` what the hold or raise at seq has reserved, and restores that. Returns the seq
  * of the hold's follower before this one, or 0.
  */
 static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 rest[LEGS_MAX])
 {
-    const int64_t now_ns = restoring->decision->time_ns;
     struct decision then;
     struct command command;
     struct payment *freed = &command.payment;
@@ -85,16 +107,7 @@ static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 r
         freed->legs[i].amount = reserved < rest[i] ? reserved : rest[i];
         rest[i] -= freed->legs[i].amount;
     }
-    const int64_t counted_ns = MUTANT("restores-into-later-period") ? now_ns : then.time_ns;
-    for (uint32_t i = 0; i < then.counted.count; i++) {
-        const uint64_t legs = then.counted.list[i].legs & legs_moving(freed);
-        struct rule rule;
-        if (legs != 0 && state_rule(restoring->view, then.counted.list[i].seq, &rule) &&
-            (rule.restores || MUTANT("every-limit-restores")) && rule_is_live(&rule, now_ns) &&
-            now_ns < period_resets_ns(rule.per, counted_ns) && cover_add(restoring, &rule, legs)) {
-            counters_lower(restoring, &rule, freed, legs);
-        }
-    }
+    covers_restore(restoring, &then, freed);
     return then.follower_before;
 }
 
@@ -127,5 +140,17 @@ void restore_limits(struct view *view, const struct payment *payment, const u128
     for (uint32_t i = 0;
          i < RESTORE_RECORDS_MAX && seq != 0 && !is_nothing(of_raises, payment->legs_count); i++) {
         seq = record_restore(&restoring, seq, of_raises);
+    }
+}
+
+void restore_unapproved(struct view *view, const struct payment *step, struct decision *decision)
+{
+    struct restoring restoring = {.view = view, .decision = decision, .unapproved = true};
+    struct decision then;
+    struct text form;
+    assert(payment_turned_down(decision->wait.status));
+    decision->counted.count = 0; /* as in restore_limits */
+    if (state_record(view, decision->wait.first_seq, &then, &form)) {
+        covers_restore(&restoring, &then, step);
     }
 }

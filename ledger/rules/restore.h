@@ -18,4 +18,7 @@
 void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
                     struct decision *decision);
 
+/* The same for limits with `restores_unapproved`, at the step that refuses a pending payment. */
+void restore_unapproved(struct view *view, const struct payment *step, struct decision *decision);
+
 #endif

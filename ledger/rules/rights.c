@@ -180,3 +180,12 @@ bool user_update_allowed(struct view *view, const struct command *command, const
            !update->has_may && update->accounts.count == 0 &&
            (!state_user(view, update->user.number, &changed) || changed.role != ROLE_ADMIN);
 }
+
+/* Only closing and reopening. The other settings bind this user too, or change what dates mean. */
+bool period_set_allowed(struct view *view, const struct command *command, const struct user *user)
+{
+    (void)view;
+    const struct period_set *set = &command->period_set;
+    return (user->may & MAY_PERIOD) != 0 && !set->has_window_seconds && !set->has_future_seconds &&
+           !set->has_zone;
+}

@@ -59,6 +59,7 @@ bool user_create_allowed(struct view *view, const struct command *command, const
 bool key_create_allowed(struct view *view, const struct command *command, const struct user *user);
 bool key_end_allowed(struct view *view, const struct command *command, const struct user *user);
 bool user_update_allowed(struct view *view, const struct command *command, const struct user *user);
+bool period_set_allowed(struct view *view, const struct command *command, const struct user *user);
 bool mandate_create_allowed(struct view *view, const struct command *command,
                             const struct user *user);
 bool mandate_end_allowed(struct view *view, const struct command *command, const struct user *user);

@@ -218,6 +218,7 @@ void rule_create_effect(struct view *view, const struct command *command, struct
                         .has_max = has_max,
                         .per = create->per,
                         .restores = create->restores,
+                        .restores_unapproved = create->restores_unapproved,
                         .max = has_max ? create->max : 0,
                         .giver = command->sender.user,
                         .until_ns = INT64_MAX};

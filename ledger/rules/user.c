@@ -66,7 +66,8 @@ enum code user_create_decide(struct view *view, const struct command *command,
         decision->field = FIELD_FINGERPRINT;
         return CODE_ALREADY_EXISTS;
     }
-    if (create->may != 0 && create->has_role && create->role != ROLE_PAY) {
+    if (create->has_role &&
+        !user_may_fits(&(struct user){.role = create->role, .may = create->may})) {
         decision->field = FIELD_MAY;
         return CODE_FIELD_INVALID;
     }
@@ -208,9 +209,10 @@ bool user_update_seen(struct view *view, const struct command *command, struct s
 
 static void user_change(struct user *user, const struct user_update *update)
 {
+    const bool changes_role = update->has_role && update->role != user->role;
     user->role = update->has_role ? update->role : user->role;
     user->rate = update->has_rate ? update->rate : user->rate;
-    user->may = user->role != ROLE_PAY ? 0 : update->has_may ? update->may : user->may;
+    user->may = update->has_may ? update->may : changes_role ? 0 : user->may;
     user->frozen = update->has_frozen ? update->frozen : user->frozen;
     if (update->accounts.count > 0) {
         patterns_set(user, &update->accounts);
@@ -234,7 +236,7 @@ enum code user_update_decide(struct view *view, const struct command *command,
     }
     struct user after = user;
     user_change(&after, update);
-    if (update->has_may && update->may != after.may) {
+    if (!user_may_fits(&after)) {
         decision->field = FIELD_MAY;
         return CODE_FIELD_INVALID;
     }

@@ -279,6 +279,7 @@ enum status payment_create_scrub(struct scrub *scrub, const struct store_row *ro
         status = scrub_refund(scrub, row);
     }
     if (status != STATUS_OK || payment->step != STEP_NONE) {
+        status = status == STATUS_OK ? scrub_counted(scrub, row) : status;
         return status == STATUS_OK ? sides_reached(scrub, row) : status;
     }
     if (payment->kind != KIND_END) { /* an end has the id of its hold */

@@ -288,7 +288,7 @@ func (s PaymentService) Simulate(ctx context.Context, params PaymentSimulatePara
 // PeriodService has the methods period.*.
 type PeriodService struct{ client *Client }
 
-// Get calls period.get. Returns the period close and the window for effective_at.
+// Get calls period.get. Returns the period close, the time zone and the limits for effective_at.
 func (s PeriodService) Get(ctx context.Context, params PeriodGetParams) (*PeriodGetResult, error) {
 	return invoke[PeriodGetResult](ctx, s.client, "period.get", params)
 }

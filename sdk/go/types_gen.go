@@ -108,6 +108,7 @@ const (
 	CodeNotApproved          ErrorCode = "not_approved"
 	CodeConditionFailed      ErrorCode = "condition_failed"
 	CodePeriodClosed         ErrorCode = "period_closed"
+	CodeTooFarAhead          ErrorCode = "too_far_ahead"
 	CodeOverloaded           ErrorCode = "overloaded"
 	CodeNoLeader             ErrorCode = "no_leader"
 	CodeLeadershipLost       ErrorCode = "leadership_lost"
@@ -221,16 +222,19 @@ type Event struct {
 	Credit      string     `json:"credit,omitempty"`
 	Max         *Amount    `json:"max,omitempty"`
 	// Per: one of payment, day, month, total
-	Per           string     `json:"per,omitempty"`
-	Restores      bool       `json:"restores,omitempty"`
-	Approvers     []string   `json:"approvers,omitempty"`
-	Need          int64      `json:"need,omitempty"`
-	WithinSeconds int64      `json:"within_seconds,omitempty"`
-	ExemptForced  bool       `json:"exempt_forced,omitempty"`
-	Record        int64      `json:"record,omitempty"`
-	RecordTime    *time.Time `json:"record_time,omitempty"`
-	ClosedBefore  *time.Time `json:"closed_before,omitempty"`
-	WindowSeconds int64      `json:"window_seconds,omitempty"`
+	Per                string     `json:"per,omitempty"`
+	Restores           bool       `json:"restores,omitempty"`
+	RestoresUnapproved bool       `json:"restores_unapproved,omitempty"`
+	Approvers          []string   `json:"approvers,omitempty"`
+	Need               int64      `json:"need,omitempty"`
+	WithinSeconds      int64      `json:"within_seconds,omitempty"`
+	ExemptForced       bool       `json:"exempt_forced,omitempty"`
+	Record             int64      `json:"record,omitempty"`
+	RecordTime         *time.Time `json:"record_time,omitempty"`
+	ClosedBefore       *time.Time `json:"closed_before,omitempty"`
+	WindowSeconds      int64      `json:"window_seconds,omitempty"`
+	Zone               string     `json:"zone,omitempty"`
+	FutureSeconds      int64      `json:"future_seconds,omitempty"`
 	// Raw is the event as the ledger sent it, with any newer members.
 	Raw json.RawMessage `json:"-"`
 }
@@ -721,7 +725,7 @@ type User struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
-	// May: further permissions on its own accounts; omitted if there are none
+	// May: further permissions; omitted if there are none
 	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
@@ -753,6 +757,8 @@ type Mandate struct {
 	Per string `json:"per,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: true: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 	// Giver: the user who delegated the permission; omitted if an administrator granted it
 	Giver string `json:"giver,omitempty"`
 	// Until: when it expires; null: never
@@ -789,6 +795,8 @@ type Rule struct {
 	WithinSeconds int64 `json:"within_seconds,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: true: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 	// ExemptForced: true: it neither counts nor refuses forced refunds
 	ExemptForced bool `json:"exempt_forced,omitempty"`
 	// Tier: it limits only accounts of this tier; empty: those without one
@@ -1170,7 +1178,7 @@ type UserCreateResult struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
-	// May: further permissions on its own accounts; omitted if there are none
+	// May: further permissions; omitted if there are none
 	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
@@ -1200,7 +1208,7 @@ type UserUpdateResult struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
-	// May: further permissions on its own accounts; omitted if there are none
+	// May: further permissions; omitted if there are none
 	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
@@ -1230,7 +1238,7 @@ type KeyCreateResult struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
-	// May: further permissions on its own accounts; omitted if there are none
+	// May: further permissions; omitted if there are none
 	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
@@ -1260,7 +1268,7 @@ type KeyEndResult struct {
 	Role string `json:"role"`
 	// Accounts: accounts to pay from
 	Accounts []string `json:"accounts"`
-	// May: further permissions on its own accounts; omitted if there are none
+	// May: further permissions; omitted if there are none
 	May []string `json:"may,omitempty"`
 	// Frozen: true: the user's API keys are disabled
 	Frozen bool `json:"frozen"`
@@ -1320,6 +1328,8 @@ type MandateCreateResult struct {
 	Per string `json:"per,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: true: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 	// Giver: the user who delegated the permission; omitted if an administrator granted it
 	Giver string `json:"giver,omitempty"`
 	// Until: when it expires; null: never
@@ -1360,6 +1370,8 @@ type MandateEndResult struct {
 	Per string `json:"per,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: true: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 	// Giver: the user who delegated the permission; omitted if an administrator granted it
 	Giver string `json:"giver,omitempty"`
 	// Until: when it expires; null: never
@@ -1404,6 +1416,8 @@ type RuleCreateResult struct {
 	WithinSeconds int64 `json:"within_seconds,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: true: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 	// ExemptForced: true: it neither counts nor refuses forced refunds
 	ExemptForced bool `json:"exempt_forced,omitempty"`
 	// Tier: it limits only accounts of this tier; empty: those without one
@@ -1448,6 +1462,8 @@ type RuleEndResult struct {
 	WithinSeconds int64 `json:"within_seconds,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: true: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 	// ExemptForced: true: it neither counts nor refuses forced refunds
 	ExemptForced bool `json:"exempt_forced,omitempty"`
 	// Tier: it limits only accounts of this tier; empty: those without one
@@ -1494,6 +1510,12 @@ type PeriodSetResult struct {
 	WindowSeconds int64 `json:"window_seconds"`
 	// ChangedSeq: seq of the latest change to these settings; 0: none
 	ChangedSeq int64 `json:"changed_seq"`
+	// FutureSeconds: how far after ledger time any user can set effective_at; omitted: no limit
+	FutureSeconds int64 `json:"future_seconds,omitempty"`
+	// Zone: the time zone in which clients read and show dates; omitted if there is none
+	Zone string `json:"zone,omitempty"`
+	// ZoneSeq: seq of the latest change of the zone; omitted if there never was a zone
+	ZoneSeq int64 `json:"zone_seq,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1568,6 +1590,12 @@ type PeriodGetResult struct {
 	WindowSeconds int64 `json:"window_seconds"`
 	// ChangedSeq: seq of the latest change to these settings; 0: none
 	ChangedSeq int64 `json:"changed_seq"`
+	// FutureSeconds: how far after ledger time any user can set effective_at; omitted: no limit
+	FutureSeconds int64 `json:"future_seconds,omitempty"`
+	// Zone: the time zone in which clients read and show dates; omitted if there is none
+	Zone string `json:"zone,omitempty"`
+	// ZoneSeq: seq of the latest change of the zone; omitted if there never was a zone
+	ZoneSeq int64 `json:"zone_seq,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -2185,7 +2213,7 @@ type UserCreateParams struct {
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// Rate: requests per second at each node; 0: no limit
 	Rate *int64 `json:"rate,omitempty"`
-	// May: further permissions of a pay user, on its own accounts
+	// May: further permissions; all but period need the role pay
 	May []string `json:"may,omitempty"`
 }
 
@@ -2217,7 +2245,7 @@ type UserUpdateParams struct {
 	IfSeq *int64 `json:"if_seq,omitempty"`
 	// Rate: requests per second at each node; 0: no limit
 	Rate *int64 `json:"rate,omitempty"`
-	// May: replaces the further permissions of a pay user; empty: none
+	// May: replaces the further permissions; empty: none
 	May []string `json:"may,omitempty"`
 }
 
@@ -2293,6 +2321,8 @@ type MandateCreateParams struct {
 	Until time.Time `json:"until,omitempty"`
 	// Restores: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved *bool `json:"restores_unapproved,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2341,6 +2371,8 @@ type RuleCreateParams struct {
 	ExemptForced bool `json:"exempt_forced,omitempty"`
 	// Tier: limit only accounts of this tier; empty: those without one
 	Tier *string `json:"tier,omitempty"`
+	// RestoresUnapproved: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved *bool `json:"restores_unapproved,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2391,6 +2423,10 @@ type PeriodSetParams struct {
 	WindowSeconds *int64 `json:"window_seconds,omitempty"`
 	// IfSeq: the changed_seq that you last read; required to reopen
 	IfSeq *int64 `json:"if_seq,omitempty"`
+	// Zone: the time zone in which clients read and show dates; empty: none
+	Zone string `json:"zone,omitempty"`
+	// FutureSeconds: how far after ledger time any user can set effective_at; 0: no limit
+	FutureSeconds *int64 `json:"future_seconds,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.

@@ -18,9 +18,12 @@ void model_run_period(struct model *model, const struct model_command *command, 
     const int64_t before_ns =
         set->has_closed_before ? set->closed_before_ns : now->closed_before_ns;
     const uint64_t window = set->has_window_seconds ? set->window_seconds : now->window_seconds;
+    const uint64_t future = set->has_future_seconds ? set->future_seconds : now->future_seconds;
+    const bool moves = set->has_zone && !text_equal(set->zone, text_of(now->zone));
     const bool is_late =
         set->has_if_seq && (set->if_seq < now->changed_seq || set->if_seq > model->seq);
-    if (before_ns == now->closed_before_ns && window == now->window_seconds) {
+    if (before_ns == now->closed_before_ns && window == now->window_seconds &&
+        future == now->future_seconds && !moves) {
         outcome->replayed = true;
     } else if (is_late || (before_ns < now->closed_before_ns && !set->has_if_seq)) {
         (void)model_refuse(outcome, CODE_CHANGED_MEANWHILE, FIELD_IF_SEQ, 0);
@@ -29,7 +32,11 @@ void model_run_period(struct model *model, const struct model_command *command, 
         (void)model_refuse(outcome, CODE_NOT_NOW, FIELD_CLOSED_BEFORE, 0);
     } else {
         model_begin(model, term, time_ns, outcome);
-        *now = (struct period_settings){before_ns, window, outcome->seq};
+        struct period_settings next = {
+            before_ns, window, outcome->seq, future, moves ? outcome->seq : now->zone_seq, ""};
+        const struct text zone = moves ? set->zone : text_of(now->zone);
+        memcpy(next.zone, zone.data, zone.size);
+        *now = next;
     }
     outcome->period = *now;
 }
@@ -48,6 +55,11 @@ static int64_t effective_ns(const struct model_payment *payment, int64_t time_ns
 bool model_period_open(const struct model *model, const struct model_payment *payment,
                        struct model_outcome *outcome)
 {
+    const int64_t ahead_ns = effective_ns(payment, outcome->time_ns) - outcome->time_ns;
+    if (posts(payment) && model->period.future_seconds > 0 &&
+        ahead_ns > (int64_t)model->period.future_seconds * 1000000000) {
+        return model_refuse(outcome, CODE_TOO_FAR_AHEAD, FIELD_EFFECTIVE_AT, 0);
+    }
     return !posts(payment) ||
            effective_ns(payment, outcome->time_ns) >= model->period.closed_before_ns ||
            model_refuse(outcome, CODE_PERIOD_CLOSED, FIELD_EFFECTIVE_AT, 0);

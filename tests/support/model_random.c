@@ -7,7 +7,11 @@
 
 #include <string.h>
 
-enum { OPERATIONS_AT_LEVEL_1 = 1000, OPERATIONS_BELOW_LEVEL_3 = 2000 };
+enum {
+    OPERATIONS_AT_LEVEL_1 = 1000,
+    OPERATIONS_BELOW_LEVEL_3 = 2000,
+    OPERATIONS_BELOW_LEVEL_4 = 3000
+};
 
 void model_world_open(struct model_world *world, uint64_t ids_max)
 {
@@ -499,9 +503,10 @@ static struct model_command random_other(struct model_world *world)
 
 struct model_command model_random_command(struct model_world *world)
 {
-    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_3 ? 3
-                           : world->operations > OPERATIONS_AT_LEVEL_1  ? 2
-                                                                        : 1;
+    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_4   ? 4
+                           : world->operations > OPERATIONS_BELOW_LEVEL_3 ? 3
+                           : world->operations > OPERATIONS_AT_LEVEL_1    ? 2
+                                                                          : 1;
     if (level > world->model.level && model_one_in(world, 50)) {
         return (struct model_command){
             .kind = COMMAND_LEVEL_RAISE, .level = level, .sender = MODEL_LOCAL};

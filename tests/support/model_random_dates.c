@@ -32,6 +32,13 @@ struct model_command model_random_period(struct model_world *world)
     command.period.window_seconds = model_one_in(world, 2) ? 0 : model_below(world, 40000);
     command.period.has_if_seq = !model_one_in(world, 3);
     command.period.if_seq = model_one_in(world, 5) ? 0 : world->model.period.changed_seq;
+    if (world->model.level >= 4) {
+        static const char *const zones[] = {"", "UTC", "America/New_York", "+05:45"};
+        command.period.has_zone = model_one_in(world, 4);
+        command.period.zone = text_of(zones[model_below(world, ARRAY_COUNT(zones))]);
+        command.period.has_future_seconds = model_one_in(world, 3);
+        command.period.future_seconds = model_one_in(world, 3) ? 0 : model_below(world, 40000);
+    }
     return command;
 }
 

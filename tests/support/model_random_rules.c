@@ -16,6 +16,7 @@ static struct model_grant random_grant(struct model_world *world, bool is_rule)
         grant.max = model_below(world, grant.per == PERIOD_PAYMENT ? 500 : is_rule ? 20000 : 1500);
     }
     grant.restores = model->level >= 3 && !model_one_in(world, 3);
+    grant.restores_unapproved = model->level >= 4 && model_one_in(world, 2);
     grant.exempt_forced = model->level >= 3 && is_rule && model_one_in(world, 2);
     grant.tier = is_rule ? model_random_tier(world) : 0;
     if (!is_rule) {

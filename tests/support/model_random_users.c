@@ -85,6 +85,9 @@ struct model_command model_random_change(struct model_world *world)
     change->closed = !world->model.users.closed;
     change->has_may = world->model.level >= 3 && model_one_in(world, 2);
     change->may = change->has_may ? (uint8_t)model_below(world, 2 * (uint64_t)MAY_TIER) : 0;
+    if (change->has_may && world->model.level >= 4 && model_one_in(world, 2)) {
+        change->may = (uint8_t)(MAY_PERIOD | (model_one_in(world, 2) ? change->may : 0));
+    }
     if (creates && user->exists && !model_one_in(world, 4)) {
         *change = user->first;
     }

@@ -149,6 +149,7 @@ static struct rule_create real_grant(const struct model_grant *grant)
         .max = grant->max,
         .per = (uint8_t)grant->per,
         .restores = grant->restores,
+        .restores_unapproved = grant->restores_unapproved,
         .exempt_forced = grant->exempt_forced,
         .has_tier = grant->tier != 0,
         .tier = text_of(model_tier(grant->tier)),

@@ -38,6 +38,11 @@ static u128 still_spent(const struct model *model, const struct model_rule *rule
     const struct model_posted *part = &model->list[spent->place];
     const struct model_posted *hold =
         part->follows == FIELD_RAISE ? &model->list[part->original - 1] : part;
+    const enum payment_status waited = model->records[part->id].outcome.wait.status;
+    if (rule->grant.restores_unapproved &&
+        (waited == PAYMENT_REFUSED || waited == PAYMENT_LAPSED)) {
+        return 0;
+    }
     if (!rule->grant.restores || hold->ends_ns == 0 ||
         model_status(model, hold->id) == PAYMENT_HELD) {
         return spent->amount;
@@ -381,6 +386,7 @@ static enum field grants_differ(const struct model_grant *a, const struct model_
            : a->restores != b->restores                        ? FIELD_RESTORES
            : a->exempt_forced != b->exempt_forced              ? FIELD_EXEMPT_FORCED
            : a->tier != b->tier                                ? FIELD_TIER
+           : a->restores_unapproved != b->restores_unapproved  ? FIELD_RESTORES_UNAPPROVED
                                                                : FIELD_NONE;
 }
 

@@ -18,7 +18,7 @@ struct model_grant {
     u128 max;
     enum period per;
     int64_t until_ns; /* 0: not given */
-    bool restores, exempt_forced;
+    bool restores, restores_unapproved, exempt_forced;
     int tier;           /* 0: not given; else as in model_tier */
     uint32_t approvers; /* a set of users as in model_wait; 0: the limit refuses */
     uint32_t need, within_seconds;

@@ -139,6 +139,20 @@ static bool operator_may(const struct model *model, const struct model_command *
     return command->kind == COMMAND_LEVEL_RAISE;
 }
 
+static bool accountant_may(const struct model_user *user, const struct model_command *command)
+{
+    const struct period_set *set = &command->period;
+    return command->kind == COMMAND_PERIOD_SET && (user->may & MAY_PERIOD) != 0 &&
+           !(set->has_zone || set->has_window_seconds || set->has_future_seconds);
+}
+
+/* The permissions that a user cannot be given. */
+static int may_barred(enum role role, bool has_parent)
+{
+    const bool may_close_books = role == ROLE_OPERATE || (role == ROLE_READ && !has_parent);
+    return role == ROLE_PAY ? 0 : may_close_books ? ~MAY_PERIOD : ~0;
+}
+
 enum code model_may(struct model *model, const struct model_command *command, int64_t time_ns)
 {
     if (command->sender == MODEL_LOCAL) {
@@ -154,6 +168,7 @@ enum code model_may(struct model *model, const struct model_command *command, in
         return CODE_KEY_UNKNOWN;
     }
     const bool may = user->role == ROLE_ADMIN || command->step != STEP_NONE ||
+                     accountant_may(user, command) ||
                      (user->role == ROLE_PAY && lends(&model->users, command)) ||
                      (user->role == ROLE_PAY && model_payer_gives(model, command)) ||
                      (user->role == ROLE_READ && pays(user, command) &&
@@ -301,7 +316,7 @@ void model_run_user(struct model *model, const struct model_command *command, ui
     } else if (change->has_key && users->key_user[change->key] != 0) {
         (void)model_refuse(outcome, CODE_ALREADY_EXISTS, FIELD_FINGERPRINT, 0);
         return;
-    } else if (change->may != 0 && change->has_role && change->role != ROLE_PAY) {
+    } else if (change->has_role && (change->may & may_barred(change->role, false)) != 0) {
         (void)model_refuse(outcome, CODE_FIELD_INVALID, FIELD_MAY, 0);
         return;
     } else {
@@ -350,7 +365,7 @@ void model_run_user_update(struct model *model, const struct model_command *comm
     user->role = change->has_role ? change->role : user->role;
     user->accounts = change->has_accounts ? change->accounts : user->accounts;
     user->frozen = change->has_frozen ? change->frozen : user->frozen;
-    user->may = change->has_may ? change->may : user->role == ROLE_PAY ? user->may : 0;
+    user->may = change->has_may ? change->may : user->role == before.role ? user->may : 0;
     if (user->role == before.role && user->accounts == before.accounts &&
         user->frozen == before.frozen && user->may == before.may) {
         outcome->replayed = true;
@@ -362,7 +377,7 @@ void model_run_user_update(struct model *model, const struct model_command *comm
         (void)model_refuse(outcome, CODE_CHANGED_MEANWHILE, FIELD_IF_SEQ, 0);
         return;
     }
-    if (user->may != 0 && user->role != ROLE_PAY) {
+    if ((user->may & may_barred(user->role, user->maker != 0)) != 0) {
         *user = before;
         (void)model_refuse(outcome, CODE_FIELD_INVALID, FIELD_MAY, 0);
         return;

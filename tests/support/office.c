@@ -41,8 +41,9 @@ static struct model_command user_of(int user, bool is_level_3)
                                              .key = user}};
 }
 
-static struct model_command rule_of(bool is_each, bool is_level_3)
+static struct model_command rule_of(bool is_each, uint64_t level)
 {
+    const bool is_level_3 = level >= 3;
     const uint32_t others =
         is_each ? 1U << OFFICE_ANNA | 1U << OFFICE_BEN | 1U << OFFICE_BOT : 1U << OFFICE_FRIEND;
     return (struct model_command){
@@ -54,6 +55,7 @@ static struct model_command rule_of(bool is_each, bool is_level_3)
                   .max = is_each ? 100 : 1500,
                   .per = is_each ? PERIOD_PAYMENT : PERIOD_TOTAL,
                   .restores = is_level_3,
+                  .restores_unapproved = level >= 4,
                   .exempt_forced = is_level_3 && is_each,
                   .tier = is_level_3 && is_each ? MODEL_TIER_EMPTY : 0,
                   .approvers = 1U << OFFICE_CLERK | 1U << OFFICE_CLEO | others,
@@ -61,7 +63,7 @@ static struct model_command rule_of(bool is_each, bool is_level_3)
                   .within_seconds = is_each ? 4 : 2}};
 }
 
-static struct model_command opening(int index, bool is_level_3)
+static struct model_command opening(int index, uint64_t level)
 {
     enum {
         USERS_AT = OFFICE_SHOP + 1,
@@ -77,8 +79,8 @@ static struct model_command opening(int index, bool is_level_3)
             .kind = COMMAND_ACCOUNT_OPEN, .account = index, .limit = OVERDRAFT};
     }
     if (index < MANDATES_AT) {
-        return index < RULES_AT ? user_of(index - USERS_AT + 1, is_level_3)
-                                : rule_of(index == RULES_AT, is_level_3);
+        return index < RULES_AT ? user_of(index - USERS_AT + 1, level >= 3)
+                                : rule_of(index == RULES_AT, level);
     }
     return (struct model_command){
         .kind = COMMAND_MANDATE_CREATE,
@@ -96,7 +98,7 @@ void office_init(struct office *office, uint32_t level)
     model_init(&office->model, OFFICE_PAYMENTS_MAX);
     office->model.level = level;
     for (int i = 0; i < OFFICE_OPENING; i++) {
-        const enum code code = run(office, opening(i, level >= 3), 0);
+        const enum code code = run(office, opening(i, level), 0);
         assert(code == CODE_OK);
     }
 }
@@ -108,7 +110,7 @@ void office_deinit(struct office *office)
 
 struct command office_opening(const struct office *office, uint32_t index)
 {
-    return real_of(office, opening((int)index, office->model.level >= 3));
+    return real_of(office, opening((int)index, office->model.level));
 }
 
 /* ---- random requests ------------------------------------------------------------------------ */

@@ -31,7 +31,7 @@ void office_init(struct office *office, uint32_t level);
 void office_deinit(struct office *office);
 /* The commands that set up an empty ledger, from 0 to OFFICE_OPENING - 1. */
 struct command office_opening(const struct office *office, uint32_t index);
-/* The next request, at feature level 3. */
+/* The next request, from feature level 3 on. From level 4, the rules have `restores_unapproved`. */
 struct command office_draw(struct office *office, uint64_t random, int64_t time_ns);
 /* Runs a drawn command or a deadline in the model, in the client's form or in that of the log.
  * Returns the code of its response. *recorded tells whether it takes a seq. */

@@ -559,6 +559,7 @@ class MandateMethods:
         per: Literal["payment", "day", "month", "total"] | None = None,
         until: str | datetime | None = None,
         restores: bool | None = None,
+        restores_unapproved: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.MandateCreateResult]:
         """Lets a user pay from accounts that it does not own; safe to retry.
@@ -573,11 +574,14 @@ class MandateMethods:
             per: the period that max applies to; days and months are in UTC; default payment
             until: when the mandate expires
             restores: what a hold releases returns to the period that counted it
+            restores_unapproved: a pending payment that ends unpaid returns to the period that
+                counted it
         """
         fields = present(
             ["id", "holder", "debit"],
             {"id": id, "holder": holder, "debit": debit, "credit": credit, "currency": currency,
-             "max": max, "per": per, "until": until, "restores": restores})
+             "max": max, "per": per, "until": until, "restores": restores,
+             "restores_unapproved": restores_unapproved})
         result: Coroutine[Any, Any, t.MandateCreateResult]
         result = self._client._call("mandate.create", fields, timeout)
         return result
@@ -878,7 +882,7 @@ class PeriodMethods:
         stale: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PeriodGetResult]:
-        """Returns the period close and the window for effective_at.
+        """Returns the period close, the time zone and the limits for effective_at.
 
         Args:
             min_seq: read a state that includes this seq
@@ -896,6 +900,8 @@ class PeriodMethods:
         closed_before: str | datetime | None = None,
         window_seconds: int | None = None,
         if_seq: int | None = None,
+        zone: str | None = None,
+        future_seconds: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PeriodSetResult]:
         """Closes or reopens a period, or limits dates; safe to retry.
@@ -905,10 +911,13 @@ class PeriodMethods:
             window_seconds: how far from ledger time a restricted user can set effective_at; 0: no
                 limit
             if_seq: the changed_seq that you last read; required to reopen
+            zone: the time zone in which clients read and show dates; empty: none
+            future_seconds: how far after ledger time any user can set effective_at; 0: no limit
         """
         fields = present(
             [],
-            {"closed_before": closed_before, "window_seconds": window_seconds, "if_seq": if_seq})
+            {"closed_before": closed_before, "window_seconds": window_seconds, "if_seq": if_seq,
+             "zone": zone, "future_seconds": future_seconds})
         result: Coroutine[Any, Any, t.PeriodSetResult]
         result = self._client._call("period.set", fields, timeout)
         return result
@@ -950,6 +959,7 @@ class RuleMethods:
         restores: bool | None = None,
         exempt_forced: bool | None = None,
         tier: str | None = None,
+        restores_unapproved: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.RuleCreateResult]:
         """Sets a spending limit or approval requirement on accounts; safe to retry.
@@ -967,12 +977,15 @@ class RuleMethods:
             restores: what a hold releases returns to the period that counted it
             exempt_forced: neither count nor refuse forced refunds
             tier: limit only accounts of this tier; empty: those without one
+            restores_unapproved: a pending payment that ends unpaid returns to the period that
+                counted it
         """
         fields = present(
             ["id", "debit", "currency", "max"],
             {"id": id, "debit": debit, "currency": currency, "max": max, "credit": credit,
              "per": per, "approvers": approvers, "need": need, "within_seconds": within_seconds,
-             "restores": restores, "exempt_forced": exempt_forced, "tier": tier})
+             "restores": restores, "exempt_forced": exempt_forced, "tier": tier,
+             "restores_unapproved": restores_unapproved})
         result: Coroutine[Any, Any, t.RuleCreateResult]
         result = self._client._call("rule.create", fields, timeout)
         return result
@@ -1032,7 +1045,8 @@ class UserMethods:
         accounts: Sequence[str] | None = None,
         fingerprint: str | None = None,
         rate: int | None = None,
-        may: Sequence[Literal["close", "freeze", "unfreeze", "force", "tier"]] | None = None,
+        may: Sequence[
+            Literal["close", "freeze", "unfreeze", "force", "tier", "period"]] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserCreateResult]:
         """Creates a user; safe to retry.
@@ -1044,7 +1058,7 @@ class UserMethods:
                 ID:*
             fingerprint: SHA-256 of the user's first API key
             rate: requests per second at each node; 0: no limit
-            may: further permissions of a pay user, on its own accounts
+            may: further permissions; all but period need the role pay
         """
         fields = present(
             ["id"],
@@ -1085,7 +1099,8 @@ class UserMethods:
         frozen: bool | None = None,
         if_seq: int | None = None,
         rate: int | None = None,
-        may: Sequence[Literal["close", "freeze", "unfreeze", "force", "tier"]] | None = None,
+        may: Sequence[
+            Literal["close", "freeze", "unfreeze", "force", "tier", "period"]] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserUpdateResult]:
         """Changes a user's permissions or frozen state; safe to retry.
@@ -1097,7 +1112,7 @@ class UserMethods:
             frozen: true: disable the user's API keys
             if_seq: update only if the user has not changed since this seq
             rate: requests per second at each node; 0: no limit
-            may: replaces the further permissions of a pay user; empty: none
+            may: replaces the further permissions; empty: none
         """
         fields = present(
             ["id"],

@@ -29,8 +29,8 @@ ErrorCode = Literal[
     "reference_conflict", "payment_expired", "overflow", "insufficient_funds", "batch_aborted",
     "payment_not_found", "original_differs", "hold_ended", "exceeds_original", "account_frozen",
     "account_closed", "limit_exceeded", "approval_needed", "not_approved", "condition_failed",
-    "period_closed", "overloaded", "no_leader", "leadership_lost", "storage_full", "shutting_down",
-    "read_timeout", "unknown", "internal", "not_now", "not_supported_yet"]
+    "period_closed", "too_far_ahead", "overloaded", "no_leader", "leadership_lost", "storage_full",
+    "shutting_down", "read_timeout", "unknown", "internal", "not_now", "not_supported_yet"]
 
 
 class _Leg(TypedDict):
@@ -495,8 +495,8 @@ class _User(TypedDict):
 
 
 class User(_User, total=False):
-    #: further permissions on its own accounts; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
+    #: further permissions; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -531,6 +531,8 @@ class Mandate(_Mandate, total=False):
     per: Literal["payment", "day", "month", "total"]
     #: true: what a hold releases returns to the period that counted it
     restores: bool
+    #: true: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
@@ -563,6 +565,8 @@ class Rule(_Rule, total=False):
     within_seconds: int
     #: true: what a hold releases returns to the period that counted it
     restores: bool
+    #: true: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
     #: true: it neither counts nor refuses forced refunds
     exempt_forced: bool
     #: it limits only accounts of this tier; empty: those without one
@@ -943,8 +947,8 @@ class UserCreatedEvent(_UserCreatedEvent, total=False):
     fingerprint: str
     #: requests per second at each node; 0: no limit
     rate: int
-    #: further permissions of a pay user, on its own accounts
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
+    #: further permissions; all but period need the role pay
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
     #: the user who sent the request
     by: str
 
@@ -973,8 +977,8 @@ class UserUpdatedEvent(_UserUpdatedEvent, total=False):
     frozen: bool
     #: requests per second at each node; 0: no limit
     rate: int
-    #: replaces the further permissions of a pay user; empty: none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
+    #: replaces the further permissions; empty: none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
     #: the user who sent the request
     by: str
 
@@ -1077,6 +1081,8 @@ class MandateCreatedEvent(_MandateCreatedEvent, total=False):
     until: str
     #: what a hold releases returns to the period that counted it
     restores: bool
+    #: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
     #: the user who sent the request
     by: str
 
@@ -1139,6 +1145,8 @@ class RuleCreatedEvent(_RuleCreatedEvent, total=False):
     exempt_forced: bool
     #: limit only accounts of this tier; empty: those without one
     tier: str
+    #: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
     #: the user who sent the request
     by: str
 
@@ -1203,6 +1211,10 @@ class PeriodChangedEvent(_PeriodChangedEvent, total=False):
     closed_before: str
     #: how far from ledger time a restricted user can set effective_at; 0: no limit
     window_seconds: int
+    #: the time zone in which clients read and show dates; empty: none
+    zone: str
+    #: how far after ledger time any user can set effective_at; 0: no limit
+    future_seconds: int
     #: the user who sent the request
     by: str
 
@@ -1418,8 +1430,8 @@ class _UserCreateResult(TypedDict):
 
 
 class UserCreateResult(_UserCreateResult, total=False):
-    #: further permissions on its own accounts; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
+    #: further permissions; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1450,8 +1462,8 @@ class _UserUpdateResult(TypedDict):
 
 
 class UserUpdateResult(_UserUpdateResult, total=False):
-    #: further permissions on its own accounts; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
+    #: further permissions; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1482,8 +1494,8 @@ class _KeyCreateResult(TypedDict):
 
 
 class KeyCreateResult(_KeyCreateResult, total=False):
-    #: further permissions on its own accounts; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
+    #: further permissions; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1514,8 +1526,8 @@ class _KeyEndResult(TypedDict):
 
 
 class KeyEndResult(_KeyEndResult, total=False):
-    #: further permissions on its own accounts; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier"]]
+    #: further permissions; omitted if there are none
+    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1577,6 +1589,8 @@ class MandateCreateResult(_MandateCreateResult, total=False):
     per: Literal["payment", "day", "month", "total"]
     #: true: what a hold releases returns to the period that counted it
     restores: bool
+    #: true: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
@@ -1619,6 +1633,8 @@ class MandateEndResult(_MandateEndResult, total=False):
     per: Literal["payment", "day", "month", "total"]
     #: true: what a hold releases returns to the period that counted it
     restores: bool
+    #: true: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
 
@@ -1659,6 +1675,8 @@ class RuleCreateResult(_RuleCreateResult, total=False):
     within_seconds: int
     #: true: what a hold releases returns to the period that counted it
     restores: bool
+    #: true: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
     #: true: it neither counts nor refuses forced refunds
     exempt_forced: bool
     #: it limits only accounts of this tier; empty: those without one
@@ -1705,6 +1723,8 @@ class RuleEndResult(_RuleEndResult, total=False):
     within_seconds: int
     #: true: what a hold releases returns to the period that counted it
     restores: bool
+    #: true: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
     #: true: it neither counts nor refuses forced refunds
     exempt_forced: bool
     #: it limits only accounts of this tier; empty: those without one
@@ -1730,7 +1750,7 @@ class MetadataEraseResult(TypedDict):
     replayed: bool
 
 
-class PeriodSetResult(TypedDict):
+class _PeriodSetResult(TypedDict):
     #: payments with an earlier effective time are refused; null: no period is closed
     closed_before: str | None
     #: how far from ledger time a restricted user can set effective_at; 0: no limit
@@ -1745,6 +1765,15 @@ class PeriodSetResult(TypedDict):
     time: str
     #: true if the request changed nothing
     replayed: bool
+
+
+class PeriodSetResult(_PeriodSetResult, total=False):
+    #: how far after ledger time any user can set effective_at; omitted: no limit
+    future_seconds: int
+    #: the time zone in which clients read and show dates; omitted if there is none
+    zone: str
+    #: seq of the latest change of the zone; omitted if there never was a zone
+    zone_seq: int
 
 
 class CurrencyListResult(TypedDict):
@@ -1799,7 +1828,7 @@ class RuleListResult(TypedDict):
     time: str
 
 
-class PeriodGetResult(TypedDict):
+class _PeriodGetResult(TypedDict):
     #: payments with an earlier effective time are refused; null: no period is closed
     closed_before: str | None
     #: how far from ledger time a restricted user can set effective_at; 0: no limit
@@ -1812,6 +1841,15 @@ class PeriodGetResult(TypedDict):
     term: int
     #: ledger time
     time: str
+
+
+class PeriodGetResult(_PeriodGetResult, total=False):
+    #: how far after ledger time any user can set effective_at; omitted: no limit
+    future_seconds: int
+    #: the time zone in which clients read and show dates; omitted if there is none
+    zone: str
+    #: seq of the latest change of the zone; omitted if there never was a zone
+    zone_seq: int
 
 
 class _AccountGetResult(TypedDict):

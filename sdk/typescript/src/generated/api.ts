@@ -201,7 +201,7 @@ export abstract class Api {
   }
 
   readonly period = {
-    /** Returns the period close and the window for effective_at. */
+    /** Returns the period close, the time zone and the limits for effective_at. */
     get: (params?: t.PeriodGetParams, options?: CallOptions):
     Promise<t.PeriodGetResult> =>
       this.call('period.get', params, options) as Promise<t.PeriodGetResult>,

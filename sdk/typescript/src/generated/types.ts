@@ -18,9 +18,9 @@ export type ErrorCode = 'malformed_json' | 'duplicate_key' | 'nesting_too_deep' 
   'currency_mismatch' | 'same_account' | 'reference_conflict' | 'payment_expired' | 'overflow' |
   'insufficient_funds' | 'batch_aborted' | 'payment_not_found' | 'original_differs' | 'hold_ended' |
   'exceeds_original' | 'account_frozen' | 'account_closed' | 'limit_exceeded' | 'approval_needed' |
-  'not_approved' | 'condition_failed' | 'period_closed' | 'overloaded' | 'no_leader' |
-  'leadership_lost' | 'storage_full' | 'shutting_down' | 'read_timeout' | 'unknown' | 'internal' |
-  'not_now' | 'not_supported_yet'
+  'not_approved' | 'condition_failed' | 'period_closed' | 'too_far_ahead' | 'overloaded' |
+  'no_leader' | 'leadership_lost' | 'storage_full' | 'shutting_down' | 'read_timeout' | 'unknown' |
+  'internal' | 'not_now' | 'not_supported_yet'
 
 export interface Leg {
   /** account to debit */
@@ -445,8 +445,8 @@ export interface User {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
-  /** further permissions on its own accounts; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
+  /** further permissions; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -476,6 +476,8 @@ export interface Mandate {
   per?: 'payment' | 'day' | 'month' | 'total'
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
+  /** true: a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean
   /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
   /** when it expires; null: never */
@@ -511,6 +513,8 @@ export interface Rule {
   within_seconds?: number
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
+  /** true: a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean
   /** true: it neither counts nor refuses forced refunds */
   exempt_forced?: boolean
   /** it limits only accounts of this tier; empty: those without one */
@@ -858,8 +862,8 @@ export interface UserCreatedEvent {
   fingerprint?: string
   /** requests per second at each node; 0: no limit */
   rate?: number
-  /** further permissions of a pay user, on its own accounts */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
+  /** further permissions; all but period need the role pay */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[]
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -885,8 +889,8 @@ export interface UserUpdatedEvent {
   frozen?: boolean
   /** requests per second at each node; 0: no limit */
   rate?: number
-  /** replaces the further permissions of a pay user; empty: none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
+  /** replaces the further permissions; empty: none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[]
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -977,6 +981,8 @@ export interface MandateCreatedEvent {
   until?: string
   /** what a hold releases returns to the period that counted it */
   restores?: boolean
+  /** a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -1033,6 +1039,8 @@ export interface RuleCreatedEvent {
   exempt_forced?: boolean
   /** limit only accounts of this tier; empty: those without one */
   tier?: string
+  /** a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -1088,6 +1096,10 @@ export interface PeriodChangedEvent {
   closed_before?: string
   /** how far from ledger time a restricted user can set effective_at; 0: no limit */
   window_seconds?: number
+  /** the time zone in which clients read and show dates; empty: none */
+  zone?: string
+  /** how far after ledger time any user can set effective_at; 0: no limit */
+  future_seconds?: number
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -1279,8 +1291,8 @@ export interface UserCreateResult {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
-  /** further permissions on its own accounts; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
+  /** further permissions; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1308,8 +1320,8 @@ export interface UserUpdateResult {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
-  /** further permissions on its own accounts; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
+  /** further permissions; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1337,8 +1349,8 @@ export interface KeyCreateResult {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
-  /** further permissions on its own accounts; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
+  /** further permissions; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1366,8 +1378,8 @@ export interface KeyEndResult {
   role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts to pay from */
   accounts: string[]
-  /** further permissions on its own accounts; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[]
+  /** further permissions; omitted if there are none */
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1424,6 +1436,8 @@ export interface MandateCreateResult {
   per?: 'payment' | 'day' | 'month' | 'total'
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
+  /** true: a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean
   /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
   /** when it expires; null: never */
@@ -1463,6 +1477,8 @@ export interface MandateEndResult {
   per?: 'payment' | 'day' | 'month' | 'total'
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
+  /** true: a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean
   /** the user who delegated the permission; omitted if an administrator granted it */
   giver?: string
   /** when it expires; null: never */
@@ -1506,6 +1522,8 @@ export interface RuleCreateResult {
   within_seconds?: number
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
+  /** true: a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean
   /** true: it neither counts nor refuses forced refunds */
   exempt_forced?: boolean
   /** it limits only accounts of this tier; empty: those without one */
@@ -1549,6 +1567,8 @@ export interface RuleEndResult {
   within_seconds?: number
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
+  /** true: a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean
   /** true: it neither counts nor refuses forced refunds */
   exempt_forced?: boolean
   /** it limits only accounts of this tier; empty: those without one */
@@ -1593,6 +1613,12 @@ export interface PeriodSetResult {
   window_seconds: number
   /** seq of the latest change to these settings; 0: none */
   changed_seq: number
+  /** how far after ledger time any user can set effective_at; omitted: no limit */
+  future_seconds?: number
+  /** the time zone in which clients read and show dates; omitted if there is none */
+  zone?: string
+  /** seq of the latest change of the zone; omitted if there never was a zone */
+  zone_seq?: number
   /** sequence number */
   seq: number
   /** Raft term */
@@ -1662,6 +1688,12 @@ export interface PeriodGetResult {
   window_seconds: number
   /** seq of the latest change to these settings; 0: none */
   changed_seq: number
+  /** how far after ledger time any user can set effective_at; omitted: no limit */
+  future_seconds?: number
+  /** the time zone in which clients read and show dates; omitted if there is none */
+  zone?: string
+  /** seq of the latest change of the zone; omitted if there never was a zone */
+  zone_seq?: number
   /** sequence number */
   seq: number
   /** Raft term */
@@ -2209,8 +2241,8 @@ export interface UserCreateParams {
   fingerprint?: string | undefined
   /** requests per second at each node; 0: no limit */
   rate?: number | undefined
-  /** further permissions of a pay user, on its own accounts */
-  may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[] | undefined
+  /** further permissions; all but period need the role pay */
+  may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[] | undefined
 }
 
 export interface UserUpdateParams {
@@ -2226,8 +2258,8 @@ export interface UserUpdateParams {
   if_seq?: number | undefined
   /** requests per second at each node; 0: no limit */
   rate?: number | undefined
-  /** replaces the further permissions of a pay user; empty: none */
-  may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier')[] | undefined
+  /** replaces the further permissions; empty: none */
+  may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period')[] | undefined
 }
 
 export interface KeyCreateParams {
@@ -2270,6 +2302,8 @@ export interface MandateCreateParams {
   until?: string | Date | undefined
   /** what a hold releases returns to the period that counted it */
   restores?: boolean | undefined
+  /** a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean | undefined
 }
 
 export interface MandateEndParams {
@@ -2302,6 +2336,8 @@ export interface RuleCreateParams {
   exempt_forced?: boolean | undefined
   /** limit only accounts of this tier; empty: those without one */
   tier?: string | undefined
+  /** a pending payment that ends unpaid returns to the period that counted it */
+  restores_unapproved?: boolean | undefined
 }
 
 export interface RuleEndParams {
@@ -2323,6 +2359,10 @@ export interface PeriodSetParams {
   window_seconds?: number | undefined
   /** the changed_seq that you last read; required to reopen */
   if_seq?: number | undefined
+  /** the time zone in which clients read and show dates; empty: none */
+  zone?: string | undefined
+  /** how far after ledger time any user can set effective_at; 0: no limit */
+  future_seconds?: number | undefined
 }
 
 export interface CurrencyListParams {

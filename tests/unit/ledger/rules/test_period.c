@@ -198,12 +198,63 @@ static void dates_can_push_a_balance_beyond_its_range(void **state)
     assert_true(posted == 0);
 }
 
+static const struct command to_level_4 = {.kind = COMMAND_LEVEL_RAISE, .level_raise.to = 4};
+static const struct command hour_ahead = {
+    .kind = COMMAND_PERIOD_SET, .period_set = {.has_future_seconds = true, .future_seconds = 3600}};
+
+static void the_future_limit_binds_everyone_and_the_last_approval(void **state)
+{
+    (void)state;
+    struct command rule = make_rule("big", "alice", 5, PERIOD_PAYMENT);
+    rule.rule_create.approvers = (struct patterns){1, {TEXT("bob")}};
+    EXPECT(ADMIN, rule, OK);
+    const struct command posted = dated(pay("alice", "shop", 1), "2062-01-01T00:00:00Z");
+    const struct command pending = dated(pay("alice", "shop", 10), "2062-01-01T00:00:00Z");
+    EXPECT(ALICE, posted, OK);
+    EXPECT(ALICE, pending, OK);
+    EXPECT(ADMIN, hour_ahead, NOT_SUPPORTED_YET);
+    EXPECT(ADMIN, to_level_4, OK);
+    EXPECT(ADMIN, hour_ahead, OK);
+    EXPECT(ALICE, posted, OK);
+    EXPECT(BOB, approval(&pending), TOO_FAR_AHEAD);
+    EXPECT(ADMIN, dated(pay("alice", "shop", 1), "2040-02-28T13:00:00Z"), OK);
+    EXPECT(ADMIN, dated(pay("alice", "shop", 1), "2040-02-28T13:00:01Z"), TOO_FAR_AHEAD);
+    EXPECT(NOBODY, dated(pay("alice", "shop", 1), "2040-02-28T13:00:01Z"), TOO_FAR_AHEAD);
+    EXPECT(ADMIN, dated(pay("alice", "shop", 1), JANUARY), OK);
+}
+
+static void an_accountant_only_closes_and_reopens(void **state)
+{
+    (void)state;
+    struct command grant = {
+        .kind = COMMAND_USER_UPDATE,
+        .user_update = {.user.text = TEXT("bot"), .has_may = true, .may = MAY_PERIOD}};
+    EXPECT(ADMIN, grant, NOT_SUPPORTED_YET);
+    EXPECT(ADMIN, to_level_4, OK);
+    EXPECT(BOT, close_before(FEBRUARY), NOT_ALLOWED);
+    EXPECT(BOT, grant, NOT_ALLOWED);
+    EXPECT(ADMIN, grant, OK);
+    EXPECT(BOT, close_before(FEBRUARY), OK);
+    EXPECT(BOT, reopen(JANUARY, outcome.seq), OK);
+    EXPECT(BOT, close_before("2041-01-01T00:00:00Z"), NOT_NOW);
+    EXPECT(BOT, hour_ahead, NOT_ALLOWED);
+    EXPECT(BOT, pay("alice", "shop", 1), NOT_ALLOWED);
+    grant.user_update.may |= MAY_FORCE;
+    EXPECT(ADMIN, grant, FIELD_INVALID);
+    grant.user_update =
+        (struct user_update){.user.text = TEXT("bot"), .has_role = true, .role = ROLE_PAY};
+    EXPECT(ADMIN, grant, OK);
+    EXPECT(BOT, close_before(FEBRUARY), NOT_ALLOWED);
+}
+
 static struct period_settings old_settings;
 
 static void settings_put_back(struct store_view *view, struct position *position)
 {
     (void)position;
-    const struct text row = period_settings_bytes(&old_settings);
+    uint8_t room[PERIOD_BYTES_MAX];
+    const struct text row = period_settings_bytes(&old_settings, room);
+    assert_int_equal(row.size, 24); /* as 0.3.0 reads it */
     view_put(&view->view, TABLE_META, TEXT(PERIOD_KEY), &row);
 }
 
@@ -212,7 +263,8 @@ static void the_scrub_finds_old_settings(void **state)
     (void)state;
     struct position position;
     EXPECT(ADMIN, close_before(JANUARY), OK);
-    old_settings = (struct period_settings){ns_of(JANUARY), 0, outcome.seq};
+    old_settings =
+        (struct period_settings){.closed_before_ns = ns_of(JANUARY), .changed_seq = outcome.seq};
     EXPECT(ADMIN, close_before(FEBRUARY), OK);
     check_ok(ledger_commit(driver.ledger));
     driver.damaged = true;
@@ -231,6 +283,8 @@ int main(void)
         PERIOD_TEST(a_date_reaches_no_other_allowance),
         PERIOD_TEST(the_window_binds_restricted_users_in_both_directions),
         PERIOD_TEST(dates_can_push_a_balance_beyond_its_range),
+        PERIOD_TEST(the_future_limit_binds_everyone_and_the_last_approval),
+        PERIOD_TEST(an_accountant_only_closes_and_reopens),
         PERIOD_TEST(the_scrub_finds_old_settings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

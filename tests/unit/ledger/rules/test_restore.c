@@ -174,6 +174,53 @@ static void a_pending_refund_counts_against_its_hold_until_it_is_rejected(void *
     assert_int_equal(outcome.status, PAYMENT_POSTED);
 }
 
+/* Payments above 50 need approval within a day. Returns the seq of the limit. */
+static uint64_t approvals_set_up(struct command limit)
+{
+    struct command rule = make_rule("big", "alice", 50, PERIOD_PAYMENT);
+    rule.rule_create.approvers = (struct patterns){1, {TEXT("bob")}};
+    EXPECT(ADMIN, rule, OK);
+    limit.rule_create.restores_unapproved = true;
+    EXPECT(ADMIN, limit, NOT_SUPPORTED_YET);
+    EXPECT(ADMIN, ((struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise.to = 4}), OK);
+    EXPECT(ADMIN, limit, OK);
+    return outcome.seq;
+}
+
+static struct command make_step(uint64_t id, enum payment_step step)
+{
+    return (struct command){.kind = COMMAND_PAYMENT,
+                            .payment = {.id = uuid_of(id), .step = (uint8_t)step}};
+}
+
+static void a_payment_that_ends_unapproved_restores_once(void **state)
+{
+    (void)state;
+    (void)approvals_set_up(limited_to(make_mandate("m", "bot", "alice", ""), 500, PERIOD_MONTH));
+    for (uint64_t id = 20; id < 24; id++) {
+        const struct command payment = make_payment(id, "alice", "shop", 100);
+        struct command dated = payment;
+        dated.payment.has_effective_at = true;
+        EXPECT(BOT, id == 22 ? dated : payment, OK);
+    }
+    EXPECT(BOB, make_step(20, STEP_APPROVE), OK);
+    available_is(BOT, 100);
+    EXPECT(BOB, make_step(21, STEP_REJECT), NOT_APPROVED);
+    EXPECT(BOB, make_step(21, STEP_REJECT), NOT_APPROVED);
+    available_is(BOT, 200);
+    const struct period_set closing = {.has_closed_before = true, .closed_before_ns = 1};
+    EXPECT(ADMIN, ((struct command){.kind = COMMAND_PERIOD_SET, .period_set = closing}), OK);
+    EXPECT(BOB, make_step(22, STEP_APPROVE), PERIOD_CLOSED);
+    available_is(BOT, 300);
+    clock_set("2040-02-29T13:00:00Z");
+    available_is(BOT, 400);
+    EXPECT(BOT, make_payment(24, "alice", "shop", 100), OK);
+    clock_set("2040-03-01T00:00:00Z");
+    EXPECT(BOT, pay("alice", "shop", 30), OK);
+    EXPECT(BOB, make_step(24, STEP_REJECT), NOT_APPROVED);
+    available_is(BOT, 470);
+}
+
 /* ---- the scrub ------------------------------------------------------------------------------ */
 
 static struct counter counter_then;
@@ -218,6 +265,21 @@ static void the_scrub_finds_a_counter_that_lacks_a_release(void **state)
     old_row_is_found();
 }
 
+static void the_scrub_finds_a_counter_that_lacks_a_rejection(void **state)
+{
+    (void)state;
+    struct view *view = &driver.ledger->store_view.view;
+    uint64_t alice = 0;
+    const uint64_t rule_seq = approvals_set_up(make_rule("daily", "alice", 150, PERIOD_DAY));
+    EXPECT(ALICE, make_payment(20, "alice", "shop", 100), OK);
+    check_ok(ledger_begin(driver.ledger));
+    assert_true(state_account_number(view, TEXT("alice"), &alice));
+    state_counter(view, rule_seq, alice, &counter_then);
+    hold_seq = 0;
+    EXPECT(BOB, make_step(20, STEP_REJECT), NOT_APPROVED);
+    old_row_is_found();
+}
+
 static void the_scrub_finds_a_hold_that_lacks_the_refund_of_a_capture(void **state)
 {
     (void)state;
@@ -245,6 +307,8 @@ int main(void)
         TEST(the_end_of_a_hold_reads_a_bounded_number_of_raises),
         TEST(a_pending_refund_counts_against_its_hold_until_it_is_rejected),
         TEST(the_scrub_finds_a_counter_that_lacks_a_release),
+        TEST(a_payment_that_ends_unapproved_restores_once),
+        TEST(the_scrub_finds_a_counter_that_lacks_a_rejection),
         TEST(the_scrub_finds_a_hold_that_lacks_the_refund_of_a_capture),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -763,7 +763,7 @@ public abstract class Api {
   public final class PeriodMethods {
     private PeriodMethods() {}
 
-    /** Returns the period close and the window for effective_at. */
+    /** Returns the period close, the time zone and the limits for effective_at. */
     public PeriodGetResult get() {
       return invoke("period.get", null, PeriodGetResult.class, Mode.PLAIN);
     }
@@ -773,7 +773,7 @@ public abstract class Api {
       return invokeAsync("period.get", null, PeriodGetResult.class, Mode.PLAIN);
     }
 
-    /** Returns the period close and the window for effective_at. */
+    /** Returns the period close, the time zone and the limits for effective_at. */
     public PeriodGetResult get(PeriodGetParams params) {
       return invoke("period.get", params, PeriodGetResult.class, Mode.PLAIN);
     }

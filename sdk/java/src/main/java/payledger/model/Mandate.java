@@ -16,6 +16,7 @@ public record Mandate(
     @JsonProperty("max") BigInteger max,
     @JsonProperty("per") String per,
     @JsonProperty("restores") boolean restores,
+    @JsonProperty("restores_unapproved") boolean restoresUnapproved,
     @JsonProperty("giver") String giver,
     @JsonProperty("until") @JsonInclude Instant until,
     @JsonProperty("available") @JsonInclude BigInteger available,

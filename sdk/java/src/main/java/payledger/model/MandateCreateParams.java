@@ -86,4 +86,10 @@ public final class MandateCreateParams extends Params {
     set("restores", value);
     return this;
   }
+
+  /** A pending payment that ends unpaid returns to the period that counted it. */
+  public MandateCreateParams restoresUnapproved(boolean value) {
+    set("restores_unapproved", value);
+    return this;
+  }
 }

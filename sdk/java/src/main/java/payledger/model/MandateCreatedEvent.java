@@ -18,6 +18,7 @@ public record MandateCreatedEvent(
     @JsonProperty("per") String per,
     @JsonProperty("until") Instant until,
     @JsonProperty("restores") boolean restores,
+    @JsonProperty("restores_unapproved") boolean restoresUnapproved,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,

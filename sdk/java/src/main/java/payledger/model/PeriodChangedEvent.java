@@ -10,6 +10,8 @@ public record PeriodChangedEvent(
     @JsonProperty("type") String type,
     @JsonProperty("closed_before") Instant closedBefore,
     @JsonProperty("window_seconds") Long windowSeconds,
+    @JsonProperty("zone") String zone,
+    @JsonProperty("future_seconds") Long futureSeconds,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,

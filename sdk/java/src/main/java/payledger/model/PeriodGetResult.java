@@ -10,6 +10,9 @@ public record PeriodGetResult(
     @JsonProperty("closed_before") @JsonInclude Instant closedBefore,
     @JsonProperty("window_seconds") long windowSeconds,
     @JsonProperty("changed_seq") long changedSeq,
+    @JsonProperty("future_seconds") Long futureSeconds,
+    @JsonProperty("zone") String zone,
+    @JsonProperty("zone_seq") Long zoneSeq,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time) {}

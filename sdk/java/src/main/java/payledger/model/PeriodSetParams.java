@@ -37,4 +37,16 @@ public final class PeriodSetParams extends Params {
     set("if_seq", value);
     return this;
   }
+
+  /** The time zone in which clients read and show dates; empty: none. */
+  public PeriodSetParams zone(String value) {
+    set("zone", value);
+    return this;
+  }
+
+  /** How far after ledger time any user can set effective_at; 0: no limit. */
+  public PeriodSetParams futureSeconds(long value) {
+    set("future_seconds", value);
+    return this;
+  }
 }

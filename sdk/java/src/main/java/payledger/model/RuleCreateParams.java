@@ -110,4 +110,10 @@ public final class RuleCreateParams extends Params {
     set("tier", value);
     return this;
   }
+
+  /** A pending payment that ends unpaid returns to the period that counted it. */
+  public RuleCreateParams restoresUnapproved(boolean value) {
+    set("restores_unapproved", value);
+    return this;
+  }
 }

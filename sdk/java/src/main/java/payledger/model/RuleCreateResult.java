@@ -18,6 +18,7 @@ public record RuleCreateResult(
     @JsonProperty("need") Long need,
     @JsonProperty("within_seconds") Long withinSeconds,
     @JsonProperty("restores") boolean restores,
+    @JsonProperty("restores_unapproved") boolean restoresUnapproved,
     @JsonProperty("exempt_forced") boolean exemptForced,
     @JsonProperty("tier") String tier,
     @JsonProperty("available") BigInteger available,

@@ -22,6 +22,7 @@ public record RuleCreatedEvent(
     @JsonProperty("restores") boolean restores,
     @JsonProperty("exempt_forced") boolean exemptForced,
     @JsonProperty("tier") String tier,
+    @JsonProperty("restores_unapproved") boolean restoresUnapproved,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,

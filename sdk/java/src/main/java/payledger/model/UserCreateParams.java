@@ -61,13 +61,13 @@ public final class UserCreateParams extends Params {
     return this;
   }
 
-  /** Further permissions of a pay user, on its own accounts. */
+  /** Further permissions; all but period need the role pay. */
   public UserCreateParams may(List<String> value) {
     set("may", value);
     return this;
   }
 
-  /** Further permissions of a pay user, on its own accounts. */
+  /** Further permissions; all but period need the role pay. */
   public UserCreateParams may(String... value) {
     set("may", List.of(value));
     return this;

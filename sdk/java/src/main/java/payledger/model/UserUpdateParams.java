@@ -67,13 +67,13 @@ public final class UserUpdateParams extends Params {
     return this;
   }
 
-  /** Replaces the further permissions of a pay user; empty: none. */
+  /** Replaces the further permissions; empty: none. */
   public UserUpdateParams may(List<String> value) {
     set("may", value);
     return this;
   }
 
-  /** Replaces the further permissions of a pay user; empty: none. */
+  /** Replaces the further permissions; empty: none. */
   public UserUpdateParams may(String... value) {
     set("may", List.of(value));
     return this;
