@@ -151,6 +151,29 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
     return text != NULL;
 }
 
+/* The fate of the earlier payment comes first, because a new id could pay it a second time. */
+static void mismatch_message(enum payment_status earlier, struct buffer *out)
+{
+    static const char *const fates[PAYMENT_STATUS_COUNT] = {
+        [PAYMENT_PLAIN] = "was paid",
+        [PAYMENT_POSTED] = "was paid",
+        [PAYMENT_APPROVED] = "was paid",
+        [PAYMENT_CAPTURED] = "was paid by a capture",
+        [PAYMENT_HELD] = "is on hold and can still be paid",
+        [PAYMENT_RAISED] = "raised a hold, which may be paid",
+        [PAYMENT_PENDING] = "is pending approval and can still be paid",
+        [PAYMENT_RELEASED] = "was released, so only earlier captures were paid",
+        [PAYMENT_EXPIRED] = "has expired, so only earlier captures were paid",
+        [PAYMENT_REFUSED] = "was not paid",
+        [PAYMENT_LAPSED] = "was not paid",
+    };
+    const bool is_known = earlier < PAYMENT_STATUS_COUNT && fates[earlier] != NULL;
+    write_format(out, "the earlier payment with this id %s; this request has different fields, %s",
+                 is_known ? fates[earlier] : "may be paid",
+                 payment_turned_down(earlier) ? "so it needs a new id"
+                                              : "and a new id would make a second payment");
+}
+
 static void other_message(const struct outcome *outcome, struct buffer *out)
 {
     assert(outcome != NULL && out != NULL);
@@ -203,6 +226,8 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
         char payment[UUID_TEXT_BYTES];
         uuid_format(&outcome->payment, payment);
         write_format(out, "payment %s has this reference", payment);
+    } else if (outcome->code == CODE_IDEMPOTENCY_MISMATCH && outcome->original.seq != 0) {
+        mismatch_message(outcome->original.status, out);
     } else {
         write_format(out, "%s", info->text);
     }

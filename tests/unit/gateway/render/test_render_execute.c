@@ -74,8 +74,8 @@ static void mismatches_show_the_state(void **state)
     outcome_write(&call.answer, &outcome);
     assert_false(render_answer(&call, &out));
     assert_out("{\"jsonrpc\":\"2.0\",\"id\":7,\"error\":{\"code\":-32011,"
-               "\"message\":\"amount: the id was already used with different fields; use a new id "
-               "for a new request\",\"data\":{"
+               "\"message\":\"amount: the earlier payment with this id was paid; this request has "
+               "different fields, and a new id would make a second payment\",\"data\":{"
                "\"code\":\"idempotency_mismatch\",\"param\":\"amount\",\"retryable\":false,"
                "\"recorded\":false,\"original\":{\"status\":\"posted\",\"seq\":6,\"time\":" TIME
                "},\"seq\":900,\"term\":12,\"time\":" TIME "}}}");

@@ -218,10 +218,15 @@ static void messages_are_sentences(void **state)
     check_message(
         &(struct outcome){.code = CODE_IDEMPOTENCY_MISMATCH},
         "the id belongs to a payment that this user cannot read, which may be the same payment");
+    check_message(
+        &(struct outcome){
+            .code = CODE_IDEMPOTENCY_MISMATCH, .field = FIELD_CREDIT, .subject = TEXT("bob")},
+        "the earlier payment with this id may be paid, and has different fields; look it up first");
     check_message(&(struct outcome){.code = CODE_IDEMPOTENCY_MISMATCH,
-                                    .field = FIELD_CREDIT,
-                                    .subject = TEXT("bob")},
-                  "the id was already used with different fields; use a new id for a new request");
+                                    .field = FIELD_AMOUNT,
+                                    .original = {.seq = 6, .status = PAYMENT_REFUSED}},
+                  "the earlier payment with this id was not paid; this request has different "
+                  "fields, so it needs a new id");
 }
 
 static void check_path(enum command_kind kind, bool short_form, enum field field, uint32_t leg,
