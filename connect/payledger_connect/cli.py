@@ -83,6 +83,11 @@ def parser() -> Parser:
         add("--effective", action="store_true",
             help="select days by effective time, and add the column effective_at" if name == "csv"
             else "write the effective time as the secondary date, for hledger --date2")
+        if name == "hledger":
+            add("--account-type", **many, metavar="ACCOUNT=TYPE",
+                help="give this account and those below it a type: A, L, E, R, X or C; repeatable")
+            add("--skip-types", action="store_true",
+                help="write no other types, so that your own declarations apply")
     add = command(formats, "camt053", "camt_export", "write a monthly ISO 20022 statement")
     add("account", metavar="ACCOUNT")
     add("--month", required=True, metavar="YYYY-MM", help="the month")
@@ -91,6 +96,8 @@ def parser() -> Parser:
     add("--effective", action="store_true",
         help="select payments by effective time, and write it as the value date")
     add("--iban", help="identify the account by this IBAN instead of its id")
+    # Scripts from before --tz may abbreviate --timeout in this way.
+    add("--t", dest="timeout", type=int, default=argparse.SUPPRESS, help=argparse.SUPPRESS)
 
     add = command(commands, "reconcile", "reconcile", "compare an account with a bank statement")
     add("account", metavar="ACCOUNT", help="the debit-normal account that mirrors the bank's")

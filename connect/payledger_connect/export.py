@@ -9,7 +9,7 @@ from datetime import date
 from typing import Iterator
 
 from payledger import Client, format_amount
-from payledger.types import PaymentEvent
+from payledger.types import Account, PaymentEvent
 
 from . import ledger
 from .text import Failure, log, masked, quoted, text_cell, write_row
@@ -74,6 +74,41 @@ def write_csv(client: Client, start: int, end: int, options: Namespace,
                        leg["currency"], *cells))
 
 
+class AccountTypes:
+    """Declares accounts to hledger, where an account's own type overrides that of its parent."""
+
+    def __init__(self, options: Namespace) -> None:
+        self.skip, self.guesses, self.first_guess = options.skip_types, 0, ""
+        self.given: dict[str, str] = {}
+        for text in options.account_type:
+            if not (match := re.fullmatch("([^*]*[^*:])=([ALERXC])", text)):
+                raise Failure(f"--account-type {quoted(text)}: give an account or its parent and "
+                              "one of the types A, L, E, R, X and C, like fees=R")
+            self.given[match[1]] = match[2]
+
+    def type_of(self, account: Account) -> str | None:
+        name = account["id"]
+        while name and name not in self.given:
+            name = name.rpartition(":")[0]
+        if name or self.skip:
+            return self.given.get(name)
+        if named := TYPES.match(account["id"]):
+            return named.lastgroup
+        self.guesses += 1
+        self.first_guess = self.first_guess or account["id"]
+        return "A" if account["normal"] == "debit" else "L"
+
+    def declare(self, account: Account) -> None:
+        type_ = self.type_of(account)
+        print(f"account {account['id']}" + (f"  ; type: {type_}" if type_ else ""))
+
+    def warn(self) -> None:
+        if self.guesses:
+            log(f"warning: guessed asset or liability for {self.guesses} of the accounts, such as "
+                f"{self.first_guess}. These types override your own declarations. Set them with "
+                "--account-type, or pass --skip-types")
+
+
 def write_hledger(client: Client, start: int, end: int, options: Namespace) -> None:
     def write_posting(account: str, currency: str, amount: int, balance: int) -> None:
         scale = client.scale(currency)
@@ -84,6 +119,7 @@ def write_hledger(client: Client, start: int, end: int, options: Namespace) -> N
         return 1 if spill.execute("SELECT 1 FROM debit_normal WHERE id = ?",
                                   [account]).fetchone() else -1
 
+    types = AccountTypes(options)
     ledger.require_full_visibility(client)
     spill = sqlite3.connect("")  # a temporary file, so that memory does not grow with accounts
     spill.execute("CREATE TABLE debit_normal (id PRIMARY KEY) WITHOUT ROWID")
@@ -92,9 +128,8 @@ def write_hledger(client: Client, start: int, end: int, options: Namespace) -> N
         if account["normal"] == "debit":
             spill.execute("INSERT INTO debit_normal VALUES (?)", [account["id"]])
         if account["opened_seq"] <= end:
-            named = TYPES.match(account["id"])
-            type_ = named.lastgroup if named else "A" if account["normal"] == "debit" else "L"
-            print(f"account {account['id']}  ; type: {type_}")
+            types.declare(account)
+    types.warn()
     zone = options.tz or UTC
     if start > 0:
         # The balances of each currency add up to zero, so they need no equity account.

@@ -258,6 +258,27 @@ class Full(ExportCase):
         self.rejected("late entries", "export", "hledger", "--effective", "--to", "2020-12-31",
                       status=2)
 
+    def test_hledger_types_can_be_set_or_left_to_the_user(self):
+        self.new_ledger()
+        open_books(self.client)
+        for name in ("fees:card", "fees:owed", "feeschedule"):
+            self.client.account.open(id=name, currency="EUR")
+            pay(self.client, "bank", name, 50)
+        for options, own, revenues in (
+                (["--skip-types"], "account fees  ; type: R\n", ["fees:card", "fees:owed"]),
+                (["--account-type=fees:owed=L", "--account-type=fees=R"], "", ["fees:card"]),
+                ([], "", [])):
+            done = self.connect("export", "hledger", *options)
+            self.assertEqual("warning: guessed" in done.err, not own)
+            report = self.hledger(own + done.out, "is", "-Ocsv").stdout
+            self.assertEqual(re.findall('"(fees[^"]*)"', report), revenues)
+        for wrong in ("fees", "fees=Q", "fees:*=R"):
+            self.rejected("like fees=R", "export", "hledger", "--account-type", wrong)
+
+    def test_camt053_takes_the_abbreviation_of_timeout(self):
+        self.rejected("--timeout must be", "export", "camt053", "shop", "--month", "2100-01",
+                      "--t", "0")
+
     def test_hledger_reports_have_the_accounts_by_type(self):
         self.new_ledger()
         open_books(self.client)
