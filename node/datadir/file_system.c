@@ -202,7 +202,8 @@ static const char *part_oddity(const char *path, const struct stat *top)
 }
 
 /* A conversion, a state transfer and a rejoin replace these parts by renaming them. */
-static bool layout_fits(const char *data, const struct stat *top, char *text, size_t size)
+static bool layout_fits(const char *data, const struct stat *top, const char *effect, char *text,
+                        size_t size)
 {
     static const char *const parts[] = {"raft", "ledger", "ledger/data.mdb"};
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
@@ -211,11 +212,11 @@ static bool layout_fits(const char *data, const struct stat *top, char *text, si
         const char *oddity = part_oddity(path, top);
         if (oddity != NULL) {
             (void)snprintf(text, size,
-                           "%s: is %s, but only the whole data directory may be one. Nothing was "
-                           "changed. If the node has data, stop it, copy the data directory with "
+                           "%s: is %s, but only the whole data directory may be one. %s. "
+                           "If the node has data, stop it, copy the data directory with "
                            "`cp -aL DATA NEW`, put NEW in its place, and run `payledgerd moved` "
                            "(docs/operations/members.md)",
-                           path, oddity);
+                           path, oddity, effect);
             return false;
         }
     }
@@ -231,6 +232,17 @@ enum file_system_result file_system_probe(const char *data, bool with_raft, char
     while (stat(path, &top) != 0 && errno == ENOENT && strlen(path) > 1) {
         path = dirname(path);
     }
-    return layout_fits(data, &top, text, size) ? directory_probe(path, with_raft, text, size)
-                                               : FILE_SYSTEM_LACKING;
+    return layout_fits(data, &top, "Nothing was changed", text, size)
+               ? directory_probe(path, with_raft, text, size)
+               : FILE_SYSTEM_LACKING;
+}
+
+void file_system_layout_warn(const char *data)
+{
+    char text[2 * PART_PATH_BYTES];
+    struct stat top;
+    if (stat(data, &top) == 0 &&
+        !layout_fits(data, &top, "This release will not start on it", text, sizeof(text))) {
+        (void)fprintf(stderr, "payledgerd: warning: %s\n", text);
+    }
 }

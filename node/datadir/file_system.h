@@ -24,4 +24,7 @@ enum file_system_result {
 enum file_system_result file_system_probe(const char *data, bool with_raft, char *text,
                                           size_t size);
 
+/* Prints a warning if a link or a mount in the data directory would stop the node's next start. */
+void file_system_layout_warn(const char *data);
+
 #endif

@@ -1,10 +1,16 @@
 /*
  * The barrier comes through the data directory, so a backup needs neither a network nor an API key.
  * A node of an earlier release does not answer there. It gets a linearizable `ledger.digest`.
+ *
+ * Without a key, that request may be rejected. But a node reports `key_unknown` only after a read
+ * barrier, because the key may just have been created at another node. So the backup sends a random
+ * key, and then reads the applied seq from /metrics, which the node serves to its own machine.
  */
 #include "node/tools/backup_barrier.h"
 
+#include "base/crypto/key.h"
 #include "base/system/clock.h"
+#include "base/system/metrics.h"
 #include "gateway/http/http_ask.h"
 #include "gateway/json/message.h"
 #include "node/datadir/barrier_lock.h"
@@ -19,7 +25,8 @@ enum {
     BARRIER_ASK_MS = 10000,  /* one request, or the wait for a node that has been seen */
     BARRIER_RETRY_MS = 5000, /* outlasts an election */
     BARRIER_PAUSE_MS = 200,
-    BARRIER_POLL_MS = 10
+    BARRIER_POLL_MS = 10,
+    BARRIER_NAME_BYTES = 64 /* of an error code or a metric */
 };
 
 /* The next barrier may have begun before the backup did, so only the one after it counts. */
@@ -62,7 +69,49 @@ static enum status digest_read(struct text body, uint64_t *seq, char *why, size_
     return status;
 }
 
-/* With TLS, a key is sent only to a node whose certificate is verified. */
+static enum status digest_send(const struct http_ask *ask, uint64_t *seq,
+                               char code[BARRIER_NAME_BYTES])
+{
+    struct buffer body;
+    buffer_init(&body, MESSAGE_BYTES_MAX);
+    enum status status = http_ask(ask, &body);
+    if (status == STATUS_OK) {
+        const struct text text = {(const char *)body.data, body.size};
+        status = digest_read(text, seq, code, BARRIER_NAME_BYTES);
+    }
+    buffer_deinit(&body);
+    return status;
+}
+
+static bool keyless_ask(struct http_ask ask, uint64_t *seq)
+{
+    char key[LOGIN_KEY_TEXT_BYTES];
+    char code[BARRIER_NAME_BYTES] = "";
+    key_draw(key);
+    ask.key = key;
+    if (digest_send(&ask, seq, code) != STATUS_AGAIN ||
+        strcmp(code, code_info(CODE_KEY_UNKNOWN)->name) != 0) {
+        return false;
+    }
+    ask.key = NULL;
+    ask.path = "/metrics";
+    ask.json = (struct text){0};
+    char line[BARRIER_NAME_BYTES];
+    const int size = snprintf(line, sizeof(line), "\n%s ", metric_name(METRIC_SEQ));
+    struct buffer body;
+    buffer_init(&body, MESSAGE_BYTES_MAX);
+    const bool is_served = http_ask(&ask, &body) == STATUS_OK;
+    write_u8(&body, 0);
+    const char *at = is_served && !body.failed ? strstr((const char *)body.data, line) : NULL;
+    const bool is_found = at != NULL;
+    if (is_found) {
+        *seq = strtoull(at + size, NULL, 10);
+    }
+    buffer_deinit(&body);
+    return is_found;
+}
+
+/* With TLS, the user's key is sent only to a node whose certificate is verified. */
 static enum status digest_ask(const struct config *config, const char *host, uint16_t port,
                               const char *key, uint64_t *seq, char *reason)
 {
@@ -75,19 +124,15 @@ static enum status digest_ask(const struct config *config, const char *host, uin
         .tls = config->tls_clients,
         .ca_path = key != NULL && config->tls_clients ? config->tls_ca : NULL,
         .timeout_ms = BARRIER_ASK_MS};
-    char code[64] = "";
-    struct buffer body;
-    buffer_init(&body, MESSAGE_BYTES_MAX);
-    enum status status = http_ask(&ask, &body);
-    if (status == STATUS_OK) {
-        const struct text text = {(const char *)body.data, body.size};
-        status = digest_read(text, seq, code, sizeof(code));
+    char code[BARRIER_NAME_BYTES] = "";
+    const enum status status = digest_send(&ask, seq, code);
+    if (strcmp(code, code_info(CODE_LOGIN_REQUIRED)->name) == 0 && keyless_ask(ask, seq)) {
+        return STATUS_OK;
     }
-    buffer_deinit(&body);
     (void)snprintf(reason, BARRIER_REASON_BYTES,
                    "the node is starting or runs an earlier release, and gave no read barrier at "
                    "%s:%u (%s). Until it is restarted with this release, the backup must reach "
-                   "that address, with PAYLEDGER_KEY if the cluster requires a key",
+                   "that address, from the node's machine or with PAYLEDGER_KEY",
                    host, port, status == STATUS_AGAIN ? code : status_text(status));
     return status;
 }

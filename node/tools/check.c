@@ -10,6 +10,7 @@
 #include "node/datadir/convert.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
+#include "node/datadir/file_system.h"
 #include "node/datadir/replay_marker.h"
 #include "node/tools/survivor.h"
 
@@ -208,6 +209,7 @@ static enum exit_status ledger_check(const struct config *config, const struct d
 enum exit_status check_run(const struct config *config, bool full, struct position *position,
                            struct consensus_end *end, char *error, size_t error_size)
 {
+    file_system_layout_warn(config->data);
     struct datadir *dir = NULL;
     const enum status status = datadir_open(&dir, config, error, error_size);
     if (status != STATUS_OK) {

@@ -5,6 +5,7 @@
 #include "base/system/progress.h"
 #include "ledger/model/level.h"
 #include "node/datadir/datadir.h"
+#include "node/datadir/file_system.h"
 #include "node/datadir/next_ledger.h"
 #include "node/tools/backup_process.h"
 #include "node/tools/live_ledger.h"
@@ -166,5 +167,6 @@ enum exit_status rebuild_run(const struct config *config, bool fresh)
     if (status == EXIT_DONE) {
         leftovers_print(config->data);
     }
+    file_system_layout_warn(config->data);
     return status;
 }

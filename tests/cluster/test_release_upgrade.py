@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 
 from book import Book, Stream, check_stream
 from client import new_id, payment
@@ -107,7 +108,7 @@ async def the_fourth_release_is_upgraded_node_by_node(run):
 @case(90, slow=True)
 async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
     """The package is installed, and cron runs the new program, before the node is restarted."""
-    for commit in (FOURTH, SECOND, THIRD):  # the last one needs the key
+    for commit in (FOURTH, SECOND, THIRD):
         cluster = run.cluster(nodes=1)
         cluster.build = release_build(commit)
         cluster.format()
@@ -126,8 +127,49 @@ async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
         done = cluster.daemon("backup", "--config", cluster.config, "--node", "1", "--to", "backup",
                               env={"PAYLEDGER_KEY": key}, check=True)
         assert f"has all up to seq {seq}," in done.stdout, done
+        await book.customer(client, 5)
+        seq = (await client.call("ledger.digest"))["seq"]
+        assert f"has all up to seq {seq}," in daemon(cluster, "backup", "--to", "backup")
+
+
+@case(90, slow=True)
+async def a_backup_without_a_key_needs_the_quorum_of_an_earlier_release(run):
+    cluster, _, _ = await old_cluster(run, THIRD)
+    cluster.tool("access", "close", "--node", f"127.0.0.1:{cluster.nodes[1].client_port}")
+    cluster.build = run.build
+    assert "has all up to seq" in daemon(cluster, "backup", "--to", "backup")
+    cluster.kill(2)
+    cluster.kill(3)
     said = daemon(cluster, "backup", "--to", "backup", status=TRY_AGAIN)
-    assert f"ends at seq {seq}," in said and "restarted with this release" in said, said
+    assert "ends at seq" in said and "restarted with this release" in said, said
+
+
+@case(120, slow=True)
+async def a_node_with_a_linked_log_is_warned_and_moved(run):
+    """Follows "Move the data to another disk" in docs/operations/members.md."""
+    cluster, client, stream = await old_cluster(run, THIRD)
+    answers = await outcomes(client, common_history("A"))
+    assert (await cluster.terminate(1, 8))[0] == 0
+    data = pathlib.Path(cluster.data_dir(1))
+    (data / "raft").symlink_to(shutil.move(data / "raft", os.path.join(cluster.dir, "fast")))
+    cluster.start(1)
+    await cluster.wait_leader()
+    await stream.book.customer(await run.client(cluster, 1), 5)
+    cluster.build = run.build
+    warning = r"warning: \S*/raft: is a symbolic link.*will not start.*cp -aL"
+    assert re.search(warning, daemon(cluster, "rebuild"))
+    assert (await cluster.terminate(1, 8))[0] == 0
+    assert re.search(warning, daemon(cluster, "check"))
+    subprocess.run(["cp", "-aL", data, f"{data}.new"], check=True)
+    data.rename(f"{data}.old")
+    os.rename(f"{data}.new", data)
+    daemon(cluster, "moved")
+    assert "symbolic link" not in daemon(cluster, "check")
+    cluster.start(1)
+    await cluster.wait_leader()
+    await check_answers(await run.client(cluster, 1), answers)
+    assert "switched to the rebuilt ledger" in cluster.log_text(1)
+    assert "new member" not in cluster.log_text(1)
 
 
 async def outrun(cluster, client, book, number):

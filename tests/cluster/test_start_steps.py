@@ -84,11 +84,11 @@ def mounted(source, target):
             'mount --bind "$1" "$2"; shift 2; exec "$@"', "sh", str(source), str(target)]
 
 
-def check_rejected(cluster, prefix, number, part, *words):
+def check_rejected(cluster, prefix, number, part, *words, status=CONFIG):
     done = subprocess.run([*prefix, os.path.join(cluster.build, "payledgerd"), *words, "--config",
                            cluster.config, "--node", str(number)], capture_output=True, text=True,
                           cwd=cluster.dir, timeout=slow(10), check=False)
-    assert done.returncode == CONFIG and f"/{part}: is a mount point" in done.stderr, done
+    assert done.returncode == status and f"/{part}: is a mount point" in done.stderr, done
 
 
 @case(60)
@@ -103,6 +103,7 @@ async def a_part_that_is_a_mount_is_rejected_by_name(run):
         path.mkdir()
         for verb in ("test", "start"):
             check_rejected(cluster, mounted(disk, path), number, part, verb)
+        check_rejected(cluster, mounted(disk, path), number, part, "check", status=0)  # it warns
         follow_the_message(cluster, number, mounted(disk, path))
     await check_whole(run, cluster, answers)
     assert "ledger.next" not in os.listdir(cluster.data_dir(2))
