@@ -76,18 +76,29 @@ static enum status digest_decode(struct text key, struct text row, void *value)
     return STATUS_OK;
 }
 
+static uint8_t sign_byte(uint8_t highest)
+{
+    return highest > INT8_MAX ? UINT8_MAX : 0;
+}
+
+/* Little-endian, without the bytes that only extend the sign. */
 static size_t sum_encode(const void *value, uint8_t *row)
 {
-    memcpy(row, value, sizeof(struct u192));
-    return sizeof(struct u192);
+    size_t size = sizeof(struct u192);
+    memcpy(row, value, size);
+    while (size > 1 && row[size - 1] == sign_byte(row[size - 2])) {
+        size--;
+    }
+    return size;
 }
 
 static enum status sum_decode(struct text key, struct text row, void *value)
 {
     (void)key;
-    if (row.size != sizeof(struct u192)) {
+    if (row.size == 0 || row.size > sizeof(struct u192)) {
         return STATUS_CORRUPT;
     }
+    memset(value, sign_byte((uint8_t)row.data[row.size - 1]), sizeof(struct u192));
     memcpy(value, row.data, row.size);
     return STATUS_OK;
 }

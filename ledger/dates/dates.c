@@ -4,30 +4,63 @@
 #include "base/check.h"
 #include "base/mutant.h"
 
-#include <endian.h>
+enum { TIER_BITS = 2, BUCKET_BYTES = 3, SIZE_BITS = 3, NUMBER_BITS = 64 - SIZE_BITS };
+
+static_assert(INT64_MAX / DATE_SLOT_NS < 1 << 8 * BUCKET_BYTES, "every slot fits into a key");
 
 uint32_t date_group_slots = DATE_GROUP_SLOTS;
 
+static uint8_t *big_endian_put(uint8_t *at, uint64_t value, uint32_t size)
+{
+    while (size-- > 0) {
+        *at++ = (uint8_t)(value >> 8 * size);
+    }
+    return at;
+}
+
+/* The size comes first, in three bits, so that the bytes sort as the numbers do. */
+static uint8_t *number_put(uint8_t *at, uint64_t number)
+{
+    assert(number >> NUMBER_BITS == 0);
+    uint32_t size = 1;
+    while (number >> (8 * size - SIZE_BITS) != 0) {
+        size++;
+    }
+    return big_endian_put(at, (uint64_t)(size - 1) << (8 * size - SIZE_BITS) | number, size);
+}
+
+static uint64_t big_endian_read(struct reader *reader, uint64_t upper, uint32_t size)
+{
+    while (size-- > 0) {
+        upper = upper << 8 | read_u8(reader);
+    }
+    return upper;
+}
+
+static uint64_t number_read(struct reader *reader)
+{
+    const uint32_t first = read_u8(reader);
+    return big_endian_read(reader, first & UINT8_MAX >> SIZE_BITS, first >> (8 - SIZE_BITS));
+}
+
 struct text date_key_write(const struct date_key *key, uint8_t bytes[DATE_KEY_BYTES])
 {
-    put_u64(bytes, htobe64(key->account));
-    bytes[8] = key->tier;
-    put_u32(bytes + 9, htobe32(key->bucket));
-    put_u64(bytes + 13, htobe64(key->seq));
-    return (struct text){.data = (const char *)bytes, .size = DATE_KEY_BYTES};
+    const uint64_t last = UINT64_MAX >> SIZE_BITS; /* seeks may name a larger seq */
+    uint8_t *at = number_put(bytes, (key->account << TIER_BITS | key->tier) & last);
+    at = big_endian_put(at, key->bucket, BUCKET_BYTES);
+    at = number_put(at, key->seq < last ? key->seq : last);
+    return (struct text){.data = (const char *)bytes, .size = (size_t)(at - bytes)};
 }
 
 bool date_key_read(struct text bytes, struct date_key *key)
 {
-    const uint8_t *data = (const uint8_t *)bytes.data;
-    if (bytes.size != DATE_KEY_BYTES) {
-        return false;
-    }
-    *key = (struct date_key){.account = be64toh(get_u64(data)),
-                             .tier = data[8],
-                             .bucket = be32toh(get_u32(data + 9)),
-                             .seq = be64toh(get_u64(data + 13))};
-    return true;
+    struct reader reader = reader_of(bytes.data, bytes.size);
+    const uint64_t owner = number_read(&reader);
+    key->account = owner >> TIER_BITS;
+    key->tier = owner & ((1U << TIER_BITS) - 1);
+    key->bucket = (uint32_t)big_endian_read(&reader, 0, BUCKET_BYTES);
+    key->seq = number_read(&reader);
+    return !reader.failed && reader_left(&reader) == 0;
 }
 
 /* ---- writes -------------------------------------------------------------------------------- */

@@ -14,7 +14,7 @@
 
 enum {
     DATE_TIERS = 3,
-    DATE_KEY_BYTES = 8 + 1 + 4 + 8,
+    DATE_KEY_BYTES = 8 + 3 + 8,                   /* at most */
     DATE_ROWS_MAX = 2 * LEGS_MAX * DATE_TIERS * 2 /* of one record */
 };
 

@@ -81,9 +81,41 @@ static void sums_are_known_at_every_seq(void **state)
     assert_int_equal(bank_before(NOW_SLOT + 1, seq + 3), 0);
 }
 
+static void short_keys_and_sums_keep_order_and_value(void **state)
+{
+    (void)state;
+    const struct table_kind *kind = &table_kinds[TABLE_ACCOUNT_DATES];
+    uint8_t bytes[2][sizeof(struct u192)];
+    for (uint32_t bit = 0; bit < 56; bit++) {
+        const uint64_t number = UINT64_C(1) << bit;
+        const struct date_key key = {number, 0, 9, number};
+        const struct date_key lower[] = {{number, 0, 9, number - 1},
+                                         {number, 0, 8, UINT64_MAX},
+                                         {number - 1, 2, date_slot(INT64_MAX), UINT64_MAX}};
+        const struct text text = date_key_write(&key, bytes[0]);
+        struct date_key read;
+        assert_true(date_key_read(text, &read) && (bit > 18 || text.size <= 9));
+        assert_true(read.account == number && read.bucket == 9 && read.seq == number);
+        for (size_t i = 0; i < 3; i++) {
+            assert_true(
+                key_compare(TABLE_ACCOUNT_DATES, date_key_write(&lower[i], bytes[1]), text) < 0);
+        }
+    }
+    for (uint32_t i = 0; i < 2 * 191; i++) {
+        struct u192 sum = u192_of(0);
+        struct u192 read;
+        sum.words[i / 128] = UINT64_C(1) << i / 2 % 64;
+        sum = i % 2 == 0 ? sum : u192_negated(sum);
+        const struct text row = {(const char *)bytes[0], kind->encode(&sum, bytes[0])};
+        check_ok(kind->decode(TEXT(""), row, &read));
+        assert_true(u192_equal(sum, read) && row.size <= i / 16 + 2);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(short_keys_and_sums_keep_order_and_value),
         cmocka_unit_test_setup_teardown(a_tier_has_rows_only_if_the_two_times_differ_in_it, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(only_what_posts_has_rows, set_up, tear_down),
