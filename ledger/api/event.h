@@ -11,7 +11,8 @@
 
 /*
  * The type of an event is the kind of its command, whose row has its name. Payments that did not
- * post have types of their own. The name is what clients know: numbers may change.
+ * post have types of their own. The name is what clients know: the numbers belong to the store
+ * format.
  */
 enum event_type {
     EVENT_HELD = 64, /* kinds are below */
@@ -38,6 +39,7 @@ struct event_filter {
     struct sender_shown user; /* who sent it */
     u128 types;               /* a bit for each */
     uint32_t accounts_count;  /* at most EVENT_ACCOUNTS_MAX */
+    bool without_accounts;    /* only events that name none */
     bool by_name;             /* the ledger's own: some have no number */
     struct event_accounts {
         uint64_t number; /* the ledger's own; 0: not known yet, or several accounts */

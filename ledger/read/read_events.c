@@ -102,6 +102,8 @@ static enum status filter_take(struct run *run, const struct event_filter *filte
                                struct happened *happened, bool *taken)
 {
     *taken = filter == NULL || filter->types == 0 || (filter->types >> happened->type & 1) != 0;
+    *taken =
+        *taken && (filter == NULL || !filter->without_accounts || happened->parties_count == 0);
     if (!*taken || filter == NULL || filter->accounts_count == 0) {
         return STATUS_OK;
     }
@@ -453,8 +455,9 @@ static enum status begin_find(struct run *run, struct event_cursor *begin)
 
 /* ---- the list ------------------------------------------------------------------------------- */
 
-/* Adds the filter's accounts, or else all that its viewer sees. It must see those accounts: the end
- * of a page would otherwise tell it how many events another account has. STATUS_LIMIT: too many. */
+/* Adds the filter's accounts, or else all that its viewer sees, or else its types. A viewer must
+ * see those accounts: the end of a page would otherwise tell it how many events another account
+ * has. STATUS_LIMIT: too many. */
 static enum status trail_add_filter(const struct run *run, const struct event_filter *filter,
                                     struct trail *trail)
 {
@@ -465,11 +468,11 @@ static enum status trail_add_filter(const struct run *run, const struct event_fi
         const struct text pattern = pattern_of(&filter->accounts[i]);
         status = sight_account(viewer, pattern) ? trail_add(trail, pattern) : STATUS_LIMIT;
     }
-    if (status != STATUS_LIMIT || viewer == NULL) {
+    if (status != STATUS_LIMIT || (viewer == NULL && filter == NULL)) {
         return status;
     }
     trail->count = before;
-    return trail_add_viewer(trail, viewer);
+    return viewer != NULL ? trail_add_viewer(trail, viewer) : trail_add_types(trail, filter);
 }
 
 /* The trail stays empty if every record is to be read. That is cheaper near the end of a feed. */

@@ -198,6 +198,22 @@ enum status trail_add(struct trail *trail, struct text pattern)
     return status == STATUS_OK ? prefixed_add(trail, TABLE_ACCOUNT_EVENTS, stem) : status;
 }
 
+enum status trail_add_types(struct trail *trail, const struct event_filter *filter)
+{
+    enum status status = filter->types == 0 ? STATUS_LIMIT : STATUS_OK;
+    for (uint32_t type = 0; type < EVENT_TYPES && status == STATUS_OK; type++) {
+        if ((filter->types >> type & 1) == 0) {
+            continue;
+        }
+        status =
+            event_type_is_indexed(type) ? party_add(trail, type_party(type, false)) : STATUS_LIMIT;
+        if (status == STATUS_OK && !filter->without_accounts) {
+            status = party_add(trail, type_party(type, true));
+        }
+    }
+    return status;
+}
+
 static enum status newest_row(struct store_txn *txn, enum user_events kind, const struct user *user,
                               uint64_t *seq)
 {

@@ -2,11 +2,12 @@
  * The seqs of the records that name some accounts, in order, without reading the other records.
  * Each account has four sources: its history, its opening, and its rows in `account_events` by
  * number and by id. A record is under the id if no account had that id at the time.
- * A user's own rows (user_events.h) count as accounts with only the third source.
+ * A user's own rows (user_events.h), and a type's, count as accounts with only the third source.
  */
 #ifndef LEDGER_TRAIL_H
 #define LEDGER_TRAIL_H
 
+#include "ledger/api/event.h"
 #include "ledger/api/party.h"
 #include "ledger/storage/store.h"
 
@@ -43,6 +44,8 @@ void trail_init(struct trail *trail, struct store_txn *txn, bool forward);
 enum status MUST_CHECK trail_add(struct trail *trail, struct text pattern);
 /* The same for every record that a user sees. */
 enum status MUST_CHECK trail_add_viewer(struct trail *trail, const struct user *viewer);
+/* The same for the records of the filter's types. STATUS_LIMIT also if a type has no index. */
+enum status MUST_CHECK trail_add_types(struct trail *trail, const struct event_filter *filter);
 /* Whether every record with entries that the user sees has an entry in one of its accounts. */
 enum status MUST_CHECK trail_accounts_suffice(struct store_txn *txn, const struct user *viewer,
                                               bool *suffice);

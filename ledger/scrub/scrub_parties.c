@@ -49,7 +49,7 @@ static enum status user_rows_count(struct scrub *scrub, const struct store_row *
 
 enum status scrub_events_indexed(struct scrub *scrub, const struct store_row *row, uint64_t seq)
 {
-    struct party parties[PARTIES_MAX];
+    struct party parties[PARTIES_MAX + 1];
     const uint32_t count = account_event_parties(&scrub->command, &scrub->record.decision, parties);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
@@ -67,7 +67,7 @@ enum status scrub_account_event(struct scrub *scrub, const struct store_row *row
     if (status != STATUS_OK || (account_event_is_of_user(row->key) && key_seq(row->key) == seq)) {
         return scrub_referred(scrub, row, status, "the record is missing");
     }
-    struct party parties[PARTIES_MAX];
+    struct party parties[PARTIES_MAX + 1];
     const uint32_t count = account_event_parties(&scrub->command, &scrub->record.decision, parties);
     for (uint32_t i = 0; i < count; i++) {
         struct row_key key;

@@ -40,12 +40,10 @@ uint64_t key_seq(struct text key)
 }
 
 uint32_t account_event_parties(const struct command *command, const struct decision *decision,
-                               struct party parties[PARTIES_MAX])
+                               struct party parties[PARTIES_MAX + 1])
 {
-    if (decision->sides_count > 0) {
-        return 0; /* every account of the payment has an entry */
-    }
-    const uint32_t count = command_parties(command, parties);
+    /* With entries, the payment is in the history of each of its accounts. */
+    const uint32_t count = decision->sides_count > 0 ? 0 : command_parties(command, parties);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct party party = parties[i];
@@ -58,6 +56,10 @@ uint32_t account_event_parties(const struct command *command, const struct decis
         if (!known && (party.number != 0 || !MUTANT("unknown-party-not-indexed"))) {
             parties[kept++] = party;
         }
+    }
+    const uint32_t type = event_type_of(decision, &command->payment);
+    if (event_type_is_indexed(type)) {
+        parties[kept++] = type_party(type, count + decision->sides_count > 0);
     }
     return kept;
 }
@@ -72,7 +74,7 @@ void account_event_put(struct view *view, const struct party *party, uint64_t se
 void account_events_put(struct view *view, const struct command *command,
                         const struct decision *decision)
 {
-    struct party parties[PARTIES_MAX];
+    struct party parties[PARTIES_MAX + 1];
     const uint32_t count = account_event_parties(command, decision, parties);
     for (uint32_t i = 0; i < count; i++) {
         account_event_put(view, &parties[i], decision->seq);

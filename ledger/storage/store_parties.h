@@ -8,6 +8,7 @@
 #ifndef LEDGER_STORE_PARTIES_H
 #define LEDGER_STORE_PARTIES_H
 
+#include "ledger/api/event.h"
 #include "ledger/api/party.h"
 #include "ledger/storage/store.h"
 
@@ -21,10 +22,21 @@ uint64_t key_seq(struct text key);
 void account_event_key(struct row_key *key, const struct party *party, uint64_t seq);
 /* The parties under which a record is in `account_events`, each once. Returns their number. */
 uint32_t account_event_parties(const struct command *command, const struct decision *decision,
-                               struct party parties[PARTIES_MAX]);
+                               struct party parties[PARTIES_MAX + 1]);
 /* Call once for each record that is written to the store's view. */
 void account_events_put(struct view *view, const struct command *command,
                         const struct decision *decision);
+
+/* A record is also under its event type, unless that is one of the two common ones. */
+static inline bool event_type_is_indexed(uint32_t type)
+{
+    return type != COMMAND_PAYMENT && type != EVENT_HELD;
+}
+
+static inline struct party type_party(uint32_t type, bool names_accounts)
+{
+    return (struct party){.number = UINT64_C(1) << 61 | type << 1 | (names_accounts ? 1 : 0)};
+}
 
 /* `account_events` also has rows under users (ledger/read/user_events.h). */
 enum user_events {
