@@ -21,6 +21,7 @@ struct ledger;
 struct ledger_options {
     const char *path; /* LMDB directory; exists */
     uint64_t map_bytes;
+    uint32_t cached_accounts; /* 0: as many as its last writer had, or the default */
     struct metrics *metrics;  /* borrowed */
     bool abort_on_difference; /* test builds: an unexpected outcome is an assertion */
     bool logs_checks;  /* as leader: lets the other nodes check responses that log no command */

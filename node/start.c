@@ -55,6 +55,7 @@ static enum exit_status ledger_start(struct start *start)
     char error[512];
     struct ledger_options options = {.path = datadir_ledger_path(node->dir),
                                      .map_bytes = node->config->map_bytes,
+                                     .cached_accounts = node->config->cached_accounts,
                                      .metrics = &node->metrics,
                                      .logs_checks = node->config->confirm_results};
     probe_tell(node->port.probe, "the node is starting: checking the ledger");

@@ -62,6 +62,7 @@ enum status ledger_open(struct ledger **ledger, const struct ledger_options *opt
     ledger_init(opened, options);
     const struct store_options store_options = {.path = options->path,
                                                 .map_bytes = options->map_bytes,
+                                                .cached_accounts = options->cached_accounts,
                                                 .read_only = options->read_only,
                                                 .records_only = options->records_only,
                                                 .unsynced = options->temporary};

@@ -40,7 +40,7 @@ static bool is_dirty(const struct cache *cache, uint32_t slot)
 
 void cache_init(struct cache *cache, uint32_t slots_count, uint32_t value_bytes)
 {
-    assert(slots_count >= WORD_BITS && (slots_count & (slots_count - 1)) == 0);
+    assert(slots_count >= NAME_WAYS && (slots_count & (slots_count - 1)) == 0);
     assert(value_bytes > 0 && value_bytes % VALUE_ALIGN == 0);
     *cache =
         (struct cache){.slots_count = slots_count, .slot_bytes = CACHE_NUMBER_BYTES + value_bytes};
@@ -63,16 +63,19 @@ void *cache_find(const struct cache *cache, uint64_t number)
     return *held == number ? held + 1 : NULL;
 }
 
-uint64_t cache_in_the_way(const struct cache *cache, uint64_t number, void **value)
+uint64_t cache_occupant(const struct cache *cache, uint64_t number, void **value)
 {
     const uint32_t slot = slot_of(cache, number);
-    if (slot >= cache->slots_used || !is_dirty(cache, slot)) {
+    if (slot >= cache->slots_used) {
         return 0;
     }
-    uint64_t *held = number_at(cache, slot);
-    assert(*held != 0);
-    *value = held + 1;
-    return *held == number ? 0 : *held;
+    *value = number_at(cache, slot) + 1;
+    return *number_at(cache, slot);
+}
+
+bool cache_is_dirty(const struct cache *cache, uint64_t number)
+{
+    return cache_find(cache, number) != NULL && is_dirty(cache, slot_of(cache, number));
 }
 
 static bool tables_take(struct cache *cache)
@@ -81,7 +84,7 @@ static bool tables_take(struct cache *cache)
         return true;
     }
     cache->slots = memory_map((size_t)cache->slots_count * cache->slot_bytes);
-    cache->dirty = calloc(cache->slots_count / WORD_BITS, sizeof(*cache->dirty));
+    cache->dirty = calloc((cache->slots_count + WORD_BITS - 1) / WORD_BITS, sizeof(*cache->dirty));
     cache->names_count = cache->slots_count < NAMES_MIN ? cache->slots_count : NAMES_MIN;
     cache->names = memory_map(cache->names_count * sizeof(*cache->names));
     if (cache->slots == NULL || cache->dirty == NULL || cache->names == NULL) {

@@ -32,8 +32,9 @@ void cache_clear(struct cache *cache);
 /* The row of this number; NULL where it is not held. Valid until the next cache_place. */
 void *cache_find(const struct cache *cache, uint64_t number);
 
-/* The dirty row of another number where this one's would go, to be written first; 0: none. */
-uint64_t cache_in_the_way(const struct cache *cache, uint64_t number, void **value);
+/* The number and the row that are in this number's slot; 0: none. */
+uint64_t cache_occupant(const struct cache *cache, uint64_t number, void **value);
+bool cache_is_dirty(const struct cache *cache, uint64_t number);
 
 /* The place for this number's row; a clean row there is forgotten. NULL: no memory. */
 void *cache_place(struct cache *cache, uint64_t number);

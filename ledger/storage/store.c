@@ -232,7 +232,7 @@ enum status store_open(struct store **store, const struct store_options *options
     opened->read_only = options->read_only;
     opened->records_only = options->records_only;
     opened->write.store = opened;
-    store_cache_init(opened);
+    store_cache_init(opened, options->cached_accounts);
     store_news_init(opened);
     for (int i = 0; i < KEY_INDEXES; i++) {
         key_filter_init(&opened->keys[i].filter, store_sizes.run_keys);

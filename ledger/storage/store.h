@@ -28,12 +28,13 @@ struct store;
 struct store_txn;
 
 struct store_options {
-    const char *path;   /* of the LMDB directory; exists */
-    uint64_t map_bytes; /* size of the map: address space, not disk */
-    bool read_only;     /* no write transaction (checks of a copy) */
-    bool records_only;  /* with read_only: position and records, which all formats have alike */
-    bool unlocked;      /* with read_only: leaves lock.mdb alone; the caller keeps writers out */
-    bool unsynced;      /* commits are not flushed: a power cut may corrupt the file */
+    const char *path;         /* of the LMDB directory; exists */
+    uint64_t map_bytes;       /* size of the map: address space, not disk */
+    uint32_t cached_accounts; /* rounded up to a power of two; 0: as before, or the default */
+    bool read_only;           /* no write transaction (checks of a copy) */
+    bool records_only; /* with read_only: position and records, which all formats have alike */
+    bool unlocked;     /* with read_only: leaves lock.mdb alone; the caller keeps writers out */
+    bool unsynced;     /* commits are not flushed: a power cut may corrupt the file */
 };
 
 /* STATUS_IO, STATUS_CORRUPT (damaged, or not ours at all), STATUS_FOREIGN (an older format),

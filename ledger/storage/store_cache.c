@@ -7,9 +7,9 @@
  * Only counters and histories may be newer here than in LMDB: a new account or currency is written
  * at once, and its name never changes.
  *
- * A large ledger writes changed accounts to the change log (store_changes.h). Every account in that
- * log stays here, so the writer reads the log only once, at its start. The log is therefore used
- * only while all accounts fit into the cache.
+ * A large ledger writes changed accounts to the change log (store_changes.h). The log mirrors
+ * the slots of this cache. An account that is not here has its current row in the table, so the
+ * writer reads the log only once, at its start.
  */
 #include "ledger/storage/store_internal.h"
 
@@ -31,7 +31,7 @@ struct held_account {
     uint8_t *longer; /* own memory for a row that is longer than `bytes`; NULL: none yet */
     uint16_t size;
     uint16_t capacity; /* of `longer` */
-    bool logged;       /* the change log has a row of it */
+    bool logged;       /* the change log has a row for this slot */
     uint8_t bytes[HELD_INLINE_BYTES];
 };
 
@@ -46,12 +46,14 @@ static_assert(CACHE_NUMBER_BYTES + sizeof(struct held_account) == HELD_SLOT_BYTE
               "an account takes two cache lines");
 static_assert(sizeof(struct currency) % 8 == 0, "values of the cache are aligned");
 
-static_assert(SLICE_ACCOUNTS * CHANGES_SLICES == ACCOUNTS_CACHED_MAX,
-              "the change log covers the accounts that never share a slot");
-
-void store_cache_init(struct store *store)
+void store_cache_init(struct store *store, uint32_t accounts)
 {
-    cache_init(&store->accounts, ACCOUNTS_CACHED_MAX, sizeof(struct held_account));
+    assert(accounts <= ACCOUNTS_CACHED_MAX);
+    store->slots_wanted = accounts == 0 ? 0 : ACCOUNTS_CACHED_MIN;
+    while (store->slots_wanted < accounts) {
+        store->slots_wanted *= 2;
+    }
+    cache_init(&store->accounts, ACCOUNTS_CACHED_DEFAULT, sizeof(struct held_account));
     cache_init(&store->currencies, CURRENCY_SLOTS, sizeof(struct currency));
 }
 
@@ -119,37 +121,31 @@ static enum status change_cache(struct store_txn *txn, uint64_t number, struct t
         return store_found_damage(txn, TABLE_ACCOUNTS, key_of_number(&number),
                                   "its row in the change log is invalid");
     }
+    const bool is_first = cache_find(&txn->store->accounts, number) == NULL;
     struct held_account *held = cache_place(&txn->store->accounts, number);
     if (held == NULL) {
         return STATUS_NO_MEMORY;
     }
-    if (held->size == 0) {
+    if (is_first) {
         cache_note_name(&txn->store->accounts, account_row_id(row), number);
     }
     held->logged = !MUTANT("fold-forgets-restart");
     return account_hold(held, row);
 }
 
-enum status store_cache_load(struct store_txn *txn)
-{
-    enum status status = STATUS_OK;
-    for (uint32_t slice = 0;
-         !txn->store->changes_cached && slice < CHANGES_SLICES && status == STATUS_OK; slice++) {
-        status = changes_read(txn, slice, change_cache);
-    }
-    txn->store->changes_cached = status == STATUS_OK;
-    return status;
-}
-
 static enum status slice_fold(struct store_txn *txn, uint32_t slice)
 {
     struct cache *cache = &txn->store->accounts;
     enum status status = STATUS_OK;
-    for (uint32_t i = 1; i <= SLICE_ACCOUNTS && status == STATUS_OK; i++) {
-        const uint64_t number = (uint64_t)slice * SLICE_ACCOUNTS + i;
-        struct held_account *held = cache_find(cache, number);
-        cache_warm_row(cache, number + WARM_ROWS);
-        if (held != NULL && held->logged) {
+    const uint32_t first = slice * slice_slots(cache->slots_count);
+    const uint32_t end = first + slice_slots(cache->slots_count);
+    for (uint32_t slot = first; slot < end && slot < cache->slots_used && status == STATUS_OK;
+         slot++) {
+        void *value = NULL;
+        const uint64_t number = cache_occupant(cache, slot + 1, &value);
+        struct held_account *held = value;
+        cache_warm_row(cache, slot + 1 + WARM_ROWS);
+        if (held->logged) {
             status = account_write(txn, number, row_of(held), 0);
             held->logged = false;
             cache_set_dirty(cache, number, false);
@@ -179,6 +175,36 @@ static enum status log_shorten(struct store_txn *txn, uint64_t blocks_max)
     return status;
 }
 
+static void slots_set(struct store *store, uint32_t slots)
+{
+    store_cache_clear(store);
+    cache_init(&store->accounts, slots, sizeof(struct held_account));
+}
+
+/* A log fits only a cache of the size that wrote it, so a change of size folds it first. */
+enum status store_cache_load(struct store_txn *txn)
+{
+    struct store *store = txn->store;
+    struct changes *changes = NULL;
+    if (store->changes_cached) {
+        return STATUS_OK;
+    }
+    enum status status = changes_of(txn, &changes);
+    if (status == STATUS_OK && changes->slots != 0) {
+        slots_set(store, changes->slots);
+    }
+    for (uint32_t slice = 0; slice < CHANGES_SLICES && status == STATUS_OK; slice++) {
+        status = changes_read(txn, slice, change_cache);
+    }
+    if (status == STATUS_OK && store->slots_wanted != 0 &&
+        store->slots_wanted != store->accounts.slots_count) {
+        status = log_shorten(txn, 0);
+        slots_set(store, store->slots_wanted);
+    }
+    store->changes_cached = status == STATUS_OK;
+    return status;
+}
+
 /* Prefetches the next changed rows from this slot on, and returns the slot after them. */
 static uint32_t dirty_warm(struct store_txn *txn, uint32_t at)
 {
@@ -198,7 +224,8 @@ static enum status accounts_write(struct store_txn *txn)
         return STATUS_OK;
     }
     enum status status = store_newest(txn, TABLE_ACCOUNTS, &count);
-    const bool logs = count >= store_sizes.accounts_min && count <= ACCOUNTS_CACHED_MAX;
+    const bool logs = count >= store_sizes.accounts_min;
+    count = count < cache->slots_count ? count : cache->slots_count;
     if (status == STATUS_OK) {
         status = log_shorten(txn, logs ? count / store_sizes.accounts_per_block : 0);
     }
@@ -221,17 +248,24 @@ static enum status accounts_write(struct store_txn *txn)
 
 /* ---- accounts and currencies --------------------------------------------------------------- */
 
+/* The account that has this one's slot, if its row there is newer than the table's; 0: none. */
+static uint64_t account_in_the_way(const struct cache *cache, uint64_t number, void **value)
+{
+    const uint64_t other = cache_occupant(cache, number, value);
+    const struct held_account *held = *value;
+    assert(other != number);
+    return other != 0 && ((held->logged && !MUTANT("eviction-forgets-log")) ||
+                          cache_is_dirty(cache, other))
+               ? other
+               : 0;
+}
+
 /* Puts the row in the account's place; the one that stood there is written where it must be. */
 static enum status account_place(struct store_txn *txn, uint64_t number, struct text row)
 {
     struct cache *cache = &txn->store->accounts;
     void *other = NULL;
-    /* From here on accounts share slots, so none may depend on the cache. */
-    const enum status folded = number > ACCOUNTS_CACHED_MAX ? log_shorten(txn, 0) : STATUS_OK;
-    if (folded != STATUS_OK) {
-        return folded;
-    }
-    const uint64_t other_number = cache_in_the_way(cache, number, &other);
+    const uint64_t other_number = account_in_the_way(cache, number, &other);
     if (other_number != 0) {
         const enum status status = account_write(txn, other_number, row_of(other), 0);
         if (status != STATUS_OK) {
@@ -240,8 +274,13 @@ static enum status account_place(struct store_txn *txn, uint64_t number, struct 
         cache_set_dirty(cache, other_number, false);
     }
     struct held_account *held = cache_place(cache, number);
+    if (held == NULL) {
+        return STATUS_NO_MEMORY;
+    }
+    /* Readers would go by the slot's last logged row, so the commit must log a newer one. */
+    cache_set_dirty(cache, number, held->logged && !MUTANT("evicted-row-stays-logged"));
     cache_note_name(cache, account_row_id(row), number);
-    return held != NULL ? account_hold(held, row) : STATUS_NO_MEMORY;
+    return account_hold(held, row);
 }
 
 enum status store_account(struct store_txn *txn, uint64_t number, struct account *account)
@@ -255,14 +294,13 @@ enum status store_account(struct store_txn *txn, uint64_t number, struct account
     }
     struct text stored = {0};
     const enum status status = store_account_stored(txn, number, account, &stored);
-    if (status != STATUS_OK || !is_write) {
+    /* A read evicts nothing that needs a write, because no commit may follow. */
+    void *other = NULL;
+    if (status != STATUS_OK || !is_write ||
+        account_in_the_way(&txn->store->accounts, number, &other) != 0) {
         return status;
     }
-    /* A row that is written to make place may move what LMDB lent. */
-    uint8_t bytes[ACCOUNT_ROW_BYTES_MAX];
-    memcpy(bytes, stored.data, stored.size);
-    return account_place(txn, number,
-                         (struct text){.data = (const char *)bytes, .size = stored.size});
+    return account_place(txn, number, stored);
 }
 
 enum status store_account_currency(struct store_txn *txn, uint64_t number, uint32_t *currency)

@@ -11,17 +11,33 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ENTRY_HEAD_BYTES = 4 };
+enum { ENTRY_HEAD_BYTES = 8, ENTRY_SIZE_BITS = 16, COUNTS_BYTES = 4 + 2 * CHANGES_SLICES };
 
 static_assert(ENTRY_HEAD_BYTES + ACCOUNT_ROW_BYTES_MAX <= CHANGES_BLOCK_BYTES,
               "a block has room for any account");
-static_assert(CHANGES_SLICE_BLOCKS + SLICE_ACCOUNTS <= UINT16_MAX, "a slice's count fits");
+static_assert(CHANGES_SLICE_BLOCKS +
+                      ACCOUNTS_CACHED_MAX / CHANGES_SLICES /
+                          (CHANGES_BLOCK_BYTES / (ENTRY_HEAD_BYTES + ACCOUNT_ROW_BYTES_MAX)) <
+                  UINT16_MAX,
+              "a slice's count fits");
 
 static const uint64_t counts_key = 0;
 
 static uint64_t block_key(uint32_t slice, uint32_t serial)
 {
     return ((uint64_t)slice + 1) << 32 | serial;
+}
+
+static uint32_t slice_of(const struct changes *changes, uint64_t number)
+{
+    return (uint32_t)((number - 1) & (changes->slots - 1)) / slice_slots(changes->slots);
+}
+
+/* Where a reader keeps the last entry of the account's slot. */
+static const char **entry_of(const struct changes *changes, uint64_t number)
+{
+    const uint64_t place = (number - 1) & (changes->slots - 1) & (slice_slots(changes->slots) - 1);
+    return &changes->entries[slice_of(changes, number)][place];
 }
 
 static enum status damaged(struct store_txn *txn, uint64_t key, const char *what)
@@ -38,10 +54,12 @@ static enum status counts_read(struct store_txn *txn, struct changes *changes)
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    if (row.size != sizeof(changes->blocks)) {
+    const uint32_t slots = row.size == COUNTS_BYTES ? get_u32((const uint8_t *)row.data) : 0;
+    if (slots < ACCOUNTS_CACHED_MIN || slots > ACCOUNTS_CACHED_MAX || (slots & (slots - 1)) != 0) {
         return damaged(txn, counts_key, "invalid block counts");
     }
-    memcpy(changes->blocks, row.data, row.size);
+    changes->slots = slots;
+    memcpy(changes->blocks, row.data + sizeof(slots), sizeof(changes->blocks));
     for (int slice = 0; slice < CHANGES_SLICES; slice++) {
         changes->total += changes->blocks[slice];
     }
@@ -93,12 +111,14 @@ static enum status block_read(struct store_txn *txn, uint32_t slice, uint32_t se
     for (size_t at = 0; status == STATUS_OK && at < block.size;) {
         const uint8_t *entry = (const uint8_t *)block.data + at;
         const size_t left = block.size - at;
-        const size_t size = left >= ENTRY_HEAD_BYTES ? get_u16(entry + 2) : 0;
-        if (size == 0 || size > left - ENTRY_HEAD_BYTES || get_u16(entry) >= SLICE_ACCOUNTS) {
+        const uint64_t head = left >= ENTRY_HEAD_BYTES ? get_u64(entry) : 0;
+        const uint64_t number = head >> ENTRY_SIZE_BITS;
+        const size_t size = (uint16_t)head;
+        if (size == 0 || size > left - ENTRY_HEAD_BYTES || number == 0 ||
+            slice_of(txn->changes, number) != slice) {
             return damaged(txn, key, "invalid block");
         }
-        status = take(txn, (uint64_t)slice * SLICE_ACCOUNTS + get_u16(entry) + 1,
-                      (struct text){block.data + at + ENTRY_HEAD_BYTES, size});
+        status = take(txn, number, (struct text){block.data + at + ENTRY_HEAD_BYTES, size});
         at += ENTRY_HEAD_BYTES + size;
     }
     return status;
@@ -118,8 +138,7 @@ enum status changes_read(struct store_txn *txn, uint32_t slice,
 
 static enum status entry_note(struct store_txn *txn, uint64_t number, struct text row)
 {
-    const char **entry =
-        &txn->changes->entries[(number - 1) / SLICE_ACCOUNTS][(number - 1) % SLICE_ACCOUNTS];
+    const char **entry = entry_of(txn->changes, number);
     if (*entry == NULL || !MUTANT("oldest-change-wins")) {
         *entry = row.data - ENTRY_HEAD_BYTES;
     }
@@ -129,15 +148,17 @@ static enum status entry_note(struct store_txn *txn, uint64_t number, struct tex
 enum status changes_get(struct store_txn *txn, uint64_t number, struct text *row)
 {
     assert(txn != &txn->store->write);
-    const uint64_t slice = (number - 1) / SLICE_ACCOUNTS;
     struct changes *changes = NULL;
     enum status status = changes_of(txn, &changes);
-    if (status != STATUS_OK || slice >= CHANGES_SLICES || changes->blocks[slice] == 0) {
+    const uint32_t slice =
+        status == STATUS_OK && changes->total > 0 ? slice_of(changes, number) : 0;
+    if (status != STATUS_OK || changes->blocks[slice] == 0) {
         return status == STATUS_OK ? STATUS_NOT_FOUND : status;
     }
     if (changes->entries[slice] == NULL) {
-        changes->entries[slice] = (const char **)calloc(SLICE_ACCOUNTS, sizeof(const char *));
-        status = changes->entries[slice] != NULL ? changes_read(txn, (uint32_t)slice, entry_note)
+        changes->entries[slice] =
+            (const char **)calloc(slice_slots(changes->slots), sizeof(const char *));
+        status = changes->entries[slice] != NULL ? changes_read(txn, slice, entry_note)
                                                  : STATUS_NO_MEMORY;
         if (status != STATUS_OK) {
             free((void *)changes->entries[slice]);
@@ -145,11 +166,11 @@ enum status changes_get(struct store_txn *txn, uint64_t number, struct text *row
             return status;
         }
     }
-    const char *entry = changes->entries[slice][(number - 1) % SLICE_ACCOUNTS];
-    if (entry == NULL) {
+    const char *entry = *entry_of(changes, number);
+    if (entry == NULL || get_u64((const uint8_t *)entry) >> ENTRY_SIZE_BITS != number) {
         return STATUS_NOT_FOUND;
     }
-    *row = (struct text){entry + ENTRY_HEAD_BYTES, get_u16((const uint8_t *)entry + 2)};
+    *row = (struct text){entry + ENTRY_HEAD_BYTES, get_u16((const uint8_t *)entry)};
     return STATUS_OK;
 }
 
@@ -172,16 +193,17 @@ static enum status block_write(struct store_txn *txn)
 enum status changes_append(struct store_txn *txn, uint64_t number, struct text row)
 {
     struct changes *changes = txn->changes;
-    const uint64_t slice = (number - 1) / SLICE_ACCOUNTS;
+    assert(changes->total == 0 || changes->slots == txn->store->accounts.slots_count);
+    changes->slots = txn->store->accounts.slots_count;
+    const uint32_t slice = slice_of(changes, number);
     assert(slice < CHANGES_SLICES && row.size > 0 && row.size <= ACCOUNT_ROW_BYTES_MAX);
     const bool fits = slice == changes->slice &&
                       changes->size + ENTRY_HEAD_BYTES + row.size <= store_sizes.change_block_bytes;
     const enum status status = fits ? STATUS_OK : block_write(txn);
     uint8_t *entry = changes->block + changes->size;
-    put_u16(entry, (uint16_t)((number - 1) % SLICE_ACCOUNTS));
-    put_u16(entry + 2, (uint16_t)row.size);
+    put_u64(entry, number << ENTRY_SIZE_BITS | row.size);
     memcpy(entry + ENTRY_HEAD_BYTES, row.data, row.size);
-    changes->slice = (uint32_t)slice;
+    changes->slice = slice;
     changes->size += ENTRY_HEAD_BYTES + row.size;
     return status;
 }
@@ -203,7 +225,10 @@ enum status changes_drop(struct store_txn *txn, uint32_t slice)
 enum status changes_finish(struct store_txn *txn)
 {
     const enum status status = block_write(txn);
-    const struct text counts = {(const char *)txn->changes->blocks, sizeof(txn->changes->blocks)};
+    uint8_t bytes[COUNTS_BYTES];
+    put_u32(bytes, txn->store->accounts.slots_count);
+    memcpy(bytes + sizeof(uint32_t), txn->changes->blocks, sizeof(txn->changes->blocks));
+    const struct text counts = {(const char *)bytes, sizeof(bytes)};
     return status == STATUS_OK
                ? store_put(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&counts_key), counts, 0)
                : status;

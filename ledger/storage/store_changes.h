@@ -1,11 +1,12 @@
 /*
  * The account change log. In a large ledger, each changed account would rewrite a page of the table
  * `accounts`. A commit therefore appends the changed rows to a log, which has one sequence of
- * blocks for each slice of consecutive account numbers. From time to time the writer folds a slice:
+ * blocks for each slice of the account cache's slots. From time to time the writer folds a slice:
  * it writes the slice's accounts to the table and deletes its blocks.
  *
- * An account's current row is its last one in the log, or else the one in the table. The log is in
- * LMDB, so each transaction reads its own version of it and shares nothing with the writer.
+ * An account's current row is the log's last row for its slot, if that row is its own, or else the
+ * one in the table. The log is in LMDB, so each transaction reads its own version of it and shares
+ * nothing with the writer.
  */
 #ifndef LEDGER_STORE_CHANGES_H
 #define LEDGER_STORE_CHANGES_H
@@ -13,19 +14,25 @@
 #include "ledger/storage/store.h"
 #include "ledger/storage/store_sizes.h"
 
-enum { SLICE_ACCOUNTS = 4096, CHANGES_SLICES = 256 };
+enum { SLICE_SLOTS_MIN = 4096, CHANGES_SLICES = 256 };
 
 /* The log as one transaction sees it. */
 struct changes {
+    uint32_t slots; /* of the cache that wrote it; 0: none has */
     uint32_t total; /* blocks */
     uint16_t blocks[CHANGES_SLICES];
-    /* Of a reader: the last entry of each account, for the slices that it has used. */
+    /* Of a reader: the last entry of each slot, for the slices that it has used. */
     const char **entries[CHANGES_SLICES];
     /* Of the writer: the block that it is filling. */
     uint32_t slice;
     size_t size;
     uint8_t block[];
 };
+
+static inline uint32_t slice_slots(uint32_t slots)
+{
+    return slots / CHANGES_SLICES > SLICE_SLOTS_MIN ? slots / CHANGES_SLICES : SLICE_SLOTS_MIN;
+}
 
 /* *changes belongs to the transaction. */
 enum status MUST_CHECK changes_of(struct store_txn *txn, struct changes **changes);

@@ -45,7 +45,8 @@ struct store {
     struct store_damage damage;
     struct cache accounts; /* as the write transaction has them */
     struct cache currencies;
-    bool changes_cached; /* `accounts` has every account of the change log */
+    uint32_t slots_wanted; /* of `accounts`; 0: as the change log has them */
+    bool changes_cached;   /* `accounts` has every current row of the change log */
     struct key_index keys[KEY_INDEXES];
     /* A row of table `due` whose record is still to be written; size 0: none. */
     struct row_key due_unindexed;
@@ -165,7 +166,7 @@ void store_news_clear(struct store *store);
 
 /* ---- store_cache.c ------------------------------------------------------------------------- */
 
-void store_cache_init(struct store *store);
+void store_cache_init(struct store *store, uint32_t accounts);
 /* Forgets all, also what was not written: after an abort. */
 void store_cache_clear(struct store *store);
 /* Takes in the change log, if that was not done yet. The write transaction has just begun. */

@@ -339,6 +339,7 @@ static enum status top_read(struct judge *judge)
         status = admin_read(judge);
     }
     config->map_bytes = (uint64_t)value_number(judge, SECTION_TOP, "map_mb") * MEBIBYTE;
+    config->cached_accounts = (uint32_t)value_number(judge, SECTION_TOP, "cached_accounts");
     config->disk_reserve_bytes =
         (uint64_t)value_number(judge, SECTION_TOP, "disk_reserve_mb") * MEBIBYTE;
     config->workers = value_number(judge, SECTION_TOP, "workers");

@@ -39,6 +39,7 @@ struct config {
     char data[PATH_BYTES_MAX]; /* this node's data directory; absolute or as the file's path is */
     uint64_t map_bytes;        /* LMDB's map: the ledger never grows past it */
     uint64_t disk_reserve_bytes;
+    uint32_t cached_accounts;
     enum log_level log;
     enum log_format log_format;
     uint32_t log_requests; /* lines a second */

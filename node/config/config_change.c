@@ -74,6 +74,7 @@ void config_pending(const struct config *now, const struct config *fresh,
     text[0] = '\0';
     add(text, "data", strcmp(now->data, fresh->data) == 0);
     add(text, "map_mb", now->map_bytes == fresh->map_bytes);
+    add(text, "cached_accounts", now->cached_accounts == fresh->cached_accounts);
     add(text, "workers", now->workers == fresh->workers);
     add(text, "session_requests", now->session_requests_max == fresh->session_requests_max);
     add(text, "request_timeout_ms", now->request_timeout_ms == fresh->request_timeout_ms);

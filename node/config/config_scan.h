@@ -19,6 +19,7 @@
     STRING(cluster, NULL)                                                                          \
     STRING(data, NULL)                                                                             \
     NUMBER(map_mb, 65536, 16, 16777216)                                                            \
+    NUMBER(cached_accounts, ACCOUNTS_CACHED_DEFAULT, ACCOUNTS_CACHED_MIN, ACCOUNTS_CACHED_MAX)     \
     NUMBER(disk_reserve_mb, DISK_RESERVE_BYTES / MEBIBYTE, 0, 1048576)                             \
     STRING(log, "info")                                                                            \
     STRING(log_format, "text")                                                                     \

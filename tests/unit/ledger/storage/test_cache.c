@@ -47,7 +47,7 @@ static void test_empty_cache_holds_nothing(void **state)
     uint32_t at = 0;
     assert_null(cache_find(&cache, 0));
     assert_null(cache_find(&cache, 1));
-    assert_int_equal(cache_in_the_way(&cache, 1, &value), 0);
+    assert_int_equal(cache_occupant(&cache, 1, &value), 0);
     assert_int_equal(cache_next_dirty(&cache, &at, &value), 0);
     assert_int_equal(cache_named(&cache, TEXT("alice")), 0);
 }
@@ -69,7 +69,7 @@ static void test_a_clean_row_gives_way(void **state)
     (void)state;
     void *value = NULL;
     put(7, false);
-    assert_int_equal(cache_in_the_way(&cache, 7 + SLOTS, &value), 0);
+    assert_int_equal(cache_occupant(&cache, 7 + SLOTS, &value), 7);
     put(7 + SLOTS, false);
     check_held(7 + SLOTS);
     assert_null(cache_find(&cache, 7));
@@ -80,12 +80,12 @@ static void test_a_dirty_row_is_in_the_way_of_others_only(void **state)
     (void)state;
     void *value = NULL;
     put(7, true);
-    assert_int_equal(cache_in_the_way(&cache, 7, &value), 0);
-    assert_int_equal(cache_in_the_way(&cache, 8 + SLOTS, &value), 0);
-    assert_int_equal(cache_in_the_way(&cache, 7 + SLOTS, &value), 7);
+    assert_true(cache_is_dirty(&cache, 7) && !cache_is_dirty(&cache, 7 + SLOTS));
+    assert_int_equal(cache_occupant(&cache, 8 + SLOTS, &value), 0);
+    assert_int_equal(cache_occupant(&cache, 7 + SLOTS, &value), 7);
     assert_ptr_equal(value, cache_find(&cache, 7));
     cache_set_dirty(&cache, 7, false);
-    assert_int_equal(cache_in_the_way(&cache, 7 + SLOTS, &value), 0);
+    assert_false(cache_is_dirty(&cache, 7));
 }
 
 static void test_dirty_rows_come_in_the_order_of_their_numbers(void **state)

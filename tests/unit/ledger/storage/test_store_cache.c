@@ -107,7 +107,7 @@ static void an_abort_forgets_what_was_changed(void **state)
 static void two_accounts_in_one_place_both_keep_their_changes(void **state)
 {
     struct store_rig *rig = *state;
-    const uint64_t far = 1 + (uint64_t)ACCOUNTS_CACHED_MAX;
+    const uint64_t far = 1 + (uint64_t)ACCOUNTS_CACHED_DEFAULT;
     struct account alice = make(rig, 1, "alice", 5);
     struct account zoe = make(rig, far, "zoe", 7);
     struct store_txn *txn = write_begin(rig);

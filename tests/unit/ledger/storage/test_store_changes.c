@@ -117,13 +117,14 @@ static void readers_end(void)
     }
 }
 
-static void every_transaction_agrees_with_the_model(void **state)
+/* Returns the largest size of the log. */
+static uint32_t model_run(struct store_rig *rig, bool resizes)
 {
-    struct store_rig *rig = *state;
     uint64_t model[ACCOUNTS];
     uint64_t committed[ACCOUNTS];
     uint32_t blocks_max = 0;
     begin(rig, model);
+    store_sizes.accounts_per_block = resizes ? 1 : store_sizes.accounts_per_block;
     for (int round = 0; round < 400; round++) {
         memcpy(committed, model, sizeof(model));
         for (uint64_t i = below(12); i > 0; i--) {
@@ -135,6 +136,9 @@ static void every_transaction_agrees_with_the_model(void **state)
         if (end == 0) {
             readers_end();
             reopen(rig);
+            rig->store->slots_wanted = resizes ? (uint32_t)ACCOUNTS_CACHED_MIN
+                                                     << (below(3) == 0 ? below(20) : below(5))
+                                               : 0;
         } else if (end == 1) {
             store_write_abort(rig->store);
         } else {
@@ -146,10 +150,20 @@ static void every_transaction_agrees_with_the_model(void **state)
         reader_begin(rig, &readers[below(READERS)], model);
     }
     readers_end();
-    assert_in_range(blocks_max, 10, 17 + 11);
+    return blocks_max;
 }
 
-static void the_log_ends_when_accounts_share_slots(void **state)
+static void every_transaction_agrees_with_the_model(void **state)
+{
+    assert_in_range(model_run(*state, false), 10, 17 + 11);
+}
+
+static void so_it_does_with_shared_slots_and_a_changing_cache_size(void **state)
+{
+    assert_true(model_run(*state, true) > 0);
+}
+
+static void the_log_goes_on_when_accounts_share_slots(void **state)
 {
     struct store_rig *rig = *state;
     uint64_t model[ACCOUNTS];
@@ -160,12 +174,19 @@ static void the_log_ends_when_accounts_share_slots(void **state)
     assert_true(blocks(rig) > 0);
     put(rig, number_at(1), ++model[1], false);
     for (uint64_t at = 0; at < ACCOUNTS; at++) {
-        put(rig, ACCOUNTS_CACHED_MAX + number_at(at), 1, true);
+        put(rig, ACCOUNTS_CACHED_DEFAULT + number_at(at), 1, true);
         assert_int_equal(get(writer(rig), number_at(at)), model[at]);
     }
+    store_sizes.slice_blocks = CHANGES_SLICE_BLOCKS; /* no fold may hide a stale row */
+    commit(rig);
+    reader_begin(rig, &readers[1], model);
     change_all(rig, model);
     commit(rig);
-    assert_int_equal(blocks(rig), 0);
+    change_all(rig, model);
+    assert_int_equal(rig->store->rows_put[TABLE_ACCOUNTS], 0);
+    const uint32_t before = blocks(rig);
+    commit(rig);
+    assert_true(blocks(rig) > before);
     reader_begin(rig, &readers[0], model);
     readers_end();
 }
@@ -200,7 +221,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORE_TEST(every_transaction_agrees_with_the_model),
-        STORE_TEST(the_log_ends_when_accounts_share_slots),
+        STORE_TEST(so_it_does_with_shared_slots_and_a_changing_cache_size),
+        STORE_TEST(the_log_goes_on_when_accounts_share_slots),
         STORE_TEST(a_flipped_bit_never_hides_a_change),
     };
     dice = test_seed();
