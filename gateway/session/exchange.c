@@ -91,15 +91,11 @@ static void call_render(struct call *call)
 {
     struct exchange *exchange = call->exchange;
     struct session *session = exchange->session;
-    if (call->kind == CALL_SCAN && call->code == CODE_OK) {
-        if (call->rpc.clock_advances) {
-            render_immediate(call, &session->worker->options->backend,
-                             exchange_reply_begin(session));
-            request_told(session, &call->rpc, call, CODE_OK);
-            exchange_reply_end(exchange);
-            return;
-        }
-        worker_scan_call(call);
+    if (call->kind == CALL_SCAN && call->code == CODE_OK && call->rpc.clock_advances) {
+        render_immediate(call, &session->worker->options->backend, exchange_reply_begin(session));
+        request_told(session, &call->rpc, call, CODE_OK);
+        exchange_reply_end(exchange);
+        return;
     }
     const bool executed = call->kind == CALL_EXECUTE;
     request_trace(session, &call->rpc, call->code);
@@ -125,7 +121,7 @@ static void call_render(struct call *call)
     exchange_reply_code(exchange, &call->rpc, call, executed ? CODE_UNKNOWN : CODE_OVERLOADED);
 }
 
-/* Renders the answer of a call, which is done then. */
+/* Renders the answer of a call, which is done then, unless its scan needs another turn. */
 static void call_answer(struct call *call)
 {
     struct exchange *exchange = call->exchange;
@@ -142,6 +138,11 @@ static void call_answer(struct call *call)
     } else if (refusal != CODE_OK) {
         /* The state that was read may be later than the end of the key. */
         exchange_reply_code(exchange, &call->rpc, call, refusal);
+    } else if (call->kind == CALL_SCAN && call->code == CODE_OK && !call->rpc.clock_advances &&
+               !worker_scan_turn(call)) {
+        exchange->open++;
+        exchange_resume(exchange->session, call);
+        return;
     } else {
         call_render(call);
     }

@@ -36,3 +36,28 @@ void worker_scan_call(struct call *call)
         call->code = status == STATUS_NO_MEMORY ? CODE_OVERLOADED : CODE_INTERNAL;
     }
 }
+
+bool worker_scan_turn(struct call *call)
+{
+    worker_scan_call(call);
+    struct answer_head head;
+    struct reader reader = reader_of(call->answer.data, call->answer.size);
+    if (call->query.kind != QUERY_ID_LIST || call->code != CODE_OK ||
+        answer_head_read(&reader, &head) != STATUS_OK || head.code != CODE_READ_TIMEOUT) {
+        return true;
+    }
+    const struct gateway_options *options = call->worker->options;
+    const uint64_t now_ns = clock_monotonic_ns(options->clock);
+    if (now_ns >= call->deadline_ns) {
+        return true;
+    }
+    buffer_clear(&call->request);
+    write_bytes(&call->request, reader.at, reader_left(&reader));
+    buffer_clear(&call->answer);
+    call->code = call->request.failed ? CODE_OVERLOADED : CODE_OK;
+    call->query.bytes = text_in(&call->request);
+    call->query.resume_seq = head.cursor;
+    call->query.hurries =
+        call->deadline_ns - now_ns < options->request_timeout_ms * UINT64_C(1000000) / 2;
+    return false;
+}

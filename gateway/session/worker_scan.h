@@ -13,4 +13,7 @@ enum status MUST_CHECK worker_scan(struct gateway_worker *worker, const struct q
 /* The same for a call, with its objects as JSON. A failure sets the call's code. */
 void worker_scan_call(struct call *call);
 
+/* The same for a scan that may pause. False: call it again after other clients had their turn. */
+bool worker_scan_turn(struct call *call);
+
 #endif

@@ -82,6 +82,11 @@ struct query {
     /* Borrowed. SIMULATE: a request form, or nothing. SUM: the currency's code as a text, then
      * perhaps a struct sum to continue. */
     struct text bytes;
+    /* ID_LIST pauses among hidden payments with CODE_READ_TIMEOUT. To go on, the caller sets these
+     * from the answer: `resume_seq` from the head's cursor, and `bytes` from what follows the head.
+     */
+    uint64_t resume_seq;
+    bool hurries; /* a short page is better than another pause */
     /* EVENT_LIST */
     bool has_after; /* it goes on at this cursor, whatever `from` says */
     struct event_cursor after;

@@ -74,23 +74,32 @@ static bool spans_a_name(const struct query *query)
            query->id.bytes[VERSION_AT] == 0x80 && query->id_last.bytes[VERSION_AT] == 0x8f;
 }
 
-/*
- * The next that the asker sees, unless too many were looked at. A cursor never names another's
- * payment: whether a span takes it would spell its id out, digit by digit.
- */
-static enum status seen_next(struct run *run, struct row_key *place, uint64_t *seq)
+/* The payments of a page, and one more if another page follows. */
+struct matches {
+    uint32_t count;
+    uint64_t seqs[LIST_ITEMS_MAX + 1];
+    uint64_t last; /* the last payment that was looked at, which may be hidden */
+};
+
+/* Collects those that the asker sees. STATUS_NOT_FOUND: there are no more. STATUS_AGAIN: it has
+ * looked at too many. */
+static enum status matches_collect(struct run *run, struct row_key *place, struct matches *matches)
 {
-    enum status status = spanned_next(run, place, seq);
-    while (status == STATUS_OK && run->looked < LIST_RECORDS_MAX &&
-           run_sight(run, *seq) == SIGHT_NONE) {
-        if (spans_a_name(run->query)) {
+    for (uint32_t looked = 0; matches->count <= run->query->limit; looked++) {
+        const enum status status =
+            looked < LIST_RECORDS_MAX ? spanned_next(run, place, &matches->last) : STATUS_AGAIN;
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (run_sight(run, matches->last) != SIGHT_NONE) {
+            matches->seqs[matches->count++] = matches->last;
+        } else if (spans_a_name(run->query)) {
             run->head.code = CODE_NOT_ALLOWED;
+            matches->count = 0;
             return STATUS_NOT_FOUND;
         }
-        run->looked++;
-        status = spanned_next(run, place, seq);
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* The key after which the first page begins. */
@@ -109,13 +118,13 @@ static void first_place(const struct query *query, struct row_key *place)
     }
 }
 
-/* The key of the cursor's payment. STATUS_NOT_FOUND: no page of this list can have ended there. */
-static enum status cursor_place(struct run *run, struct row_key *place)
+/* The key of a payment. STATUS_NOT_FOUND: no page of this list can have ended there. */
+static enum status payment_place(struct run *run, uint64_t seq, struct row_key *place)
 {
     const struct query *query = run->query;
     struct record record;
     struct command command;
-    const enum status status = store_command(run->txn, query->cursor, &record, &command);
+    const enum status status = store_command(run->txn, seq, &record, &command);
     if (status != STATUS_OK || command.kind != COMMAND_PAYMENT) {
         return status == STATUS_OK ? STATUS_NOT_FOUND : status;
     }
@@ -128,37 +137,55 @@ static enum status cursor_place(struct run *run, struct row_key *place)
         row_key_set(place, reference_key(command.payment.reference, room));
         matches = reference_matches(query, row_key_text(place));
     }
-    return matches && run_sight(run, query->cursor) != SIGHT_NONE ? STATUS_OK : STATUS_NOT_FOUND;
+    return matches ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+/* A client's cursor never names another's payment: whether a span takes it would spell its id out,
+ * digit by digit. */
+static enum status begin_place(struct run *run, struct row_key *place)
+{
+    const struct query *query = run->query;
+    if (query->resume_seq != 0) {
+        return payment_place(run, query->resume_seq, place);
+    }
+    if (query->cursor == 0) {
+        first_place(query, place);
+        return STATUS_OK;
+    }
+    const enum status status = payment_place(run, query->cursor, place);
+    return status == STATUS_OK && run_sight(run, query->cursor) == SIGHT_NONE ? STATUS_NOT_FOUND
+                                                                              : status;
 }
 
 /* In the order of the index. The cursor is the seq of the last payment. */
 enum status run_id_list(struct run *run)
 {
+    const struct query *query = run->query;
     struct row_key place = {0};
-    uint64_t next = 0;
-    uint64_t listed = 0;
-    first_place(run->query, &place);
-    const enum status placed = run->query->cursor == 0 ? STATUS_OK : cursor_place(run, &place);
-    if (placed != STATUS_OK) {
+    enum status status = begin_place(run, &place);
+    if (status != STATUS_OK) {
         run->head.code = CODE_CURSOR_INVALID;
-        return placed == STATUS_NOT_FOUND ? STATUS_OK : placed;
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    const size_t empty = run->answer->size;
-    enum status status = seen_next(run, &place, &next);
-    while (status == STATUS_OK && !run_full(run)) {
-        listed = next;
-        status = run_payment_add(run, listed);
-        if (status == STATUS_OK) {
-            status = seen_next(run, &place, &next);
-        }
+    struct matches matches = {0};
+    struct reader earlier = reader_of(query->bytes.data, query->bytes.size);
+    while (reader_left(&earlier) > 0 && matches.count < query->limit) {
+        matches.seqs[matches.count++] = read_u64(&earlier);
     }
-    if (status == STATUS_OK && listed == 0) {
-        run->head.code = CODE_NOT_ALLOWED; /* no page could get past the others' */
+    status = matches_collect(run, &place, &matches);
+    if (status == STATUS_AGAIN && (matches.count == 0 || !query->hurries)) {
+        run->head.code = CODE_READ_TIMEOUT;
+        run->head.cursor = matches.last;
+        write_bytes(run->answer, matches.seqs, matches.count * sizeof(matches.seqs[0]));
+        return STATUS_OK;
     }
-    if (run->head.code != CODE_OK) {
-        buffer_truncate(run->answer, empty);
-        run->head.count = 0;
+    const bool ends = status == STATUS_NOT_FOUND;
+    status = ends || status == STATUS_AGAIN ? STATUS_OK : status;
+    uint32_t listed = 0;
+    while (status == STATUS_OK && listed < matches.count && !run_full(run)) {
+        run->head.cursor = matches.seqs[listed++];
+        status = run_payment_add(run, run->head.cursor);
     }
-    run->head.cursor = status == STATUS_OK ? listed : 0;
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    run->head.cursor = ends && listed == matches.count ? 0 : run->head.cursor;
+    return status;
 }

@@ -112,11 +112,18 @@ async def payments_are_found_by_a_prefix_of_their_reference(run):
 
 
 @case()
-async def a_reference_prefix_with_too_many_hidden_payments_is_rejected(run):
+async def hidden_payments_change_no_page_of_a_reference_prefix(run):
     _, ann, carol = await town(run)
+    for reference in ("order 0", "order 9"):
+        await ann.call("payment.create", payment("bank", "carol", 1, reference=reference))
+
+    async def pages():
+        replies = [await carol.call("payment.list", {"reference_prefix": prefix, "limit": limit})
+                   for prefix in ("order", "order 0", "order 0-") for limit in (1, 2, 100)]
+        return [(reply["payments"], reply["cursor"]) for reply in replies]
+    alone = await pages()
     await ann.call("payment.batch", {"mode": "independent", "items": [
-        payment("bank", "shop", 1, reference=f"order {number:04}") for number in range(4200)]})
-    await ann.call("payment.create", payment("bank", "carol", 1, reference="order 9"))
-    await carol.refused("payment.list", {"reference_prefix": "order"}, "not_allowed")
-    assert await found(carol, "order 9") == ["order 9"]
-    assert len(await found(ann, "order", limit=1000)) == 4201
+        payment("bank", "shop", 1, reference=f"order 0-{number}") for number in range(4200)]})
+    assert await pages() == alone
+    assert await found(carol, "order", limit=1) == ["order 0", "order 9"]
+    assert len(await found(ann, "order", limit=1000)) == 4202
