@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
+enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024, PAGE_BYTES = 4096 };
+/* The kernel may read no more than a step for one request. */
+enum { READ_AHEAD_BYTES = 1024 * 1024, READ_AHEAD_STEP_BYTES = 128 * 1024 };
 
 void memory_prefer_huge(void *memory, size_t size)
 {
@@ -55,4 +57,20 @@ bool memory_advise_random(const void *inside)
     free(line);
     (void)fclose(maps);
     return advised;
+}
+
+void memory_read_ahead(struct read_ahead *ahead, const void *address)
+{
+    const uintptr_t at = (uintptr_t)address;
+    const uintptr_t last = ahead->last;
+    ahead->last = at;
+    if (at / PAGE_BYTES <= last / PAGE_BYTES || at - last > READ_AHEAD_BYTES) {
+        return;
+    }
+    if (ahead->end < at || ahead->end > at + READ_AHEAD_BYTES + READ_AHEAD_STEP_BYTES) {
+        ahead->end = at / READ_AHEAD_STEP_BYTES * READ_AHEAD_STEP_BYTES;
+    }
+    for (; ahead->end < at + READ_AHEAD_BYTES; ahead->end += READ_AHEAD_STEP_BYTES) {
+        (void)madvise((void *)ahead->end, READ_AHEAD_STEP_BYTES, MADV_WILLNEED);
+    }
 }

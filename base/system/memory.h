@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 enum { MEMORY_LINE_BYTES = 64 }; /* of the processor's caches */
 
@@ -28,5 +29,14 @@ static inline void memory_warm(const void *memory, size_t size)
     }
     __asm__ volatile(""); /* else gcc removes the calls of functions that only prefetch */
 }
+
+/* One reader's way through such a mapping. It starts zeroed. */
+struct read_ahead {
+    uintptr_t last, end;
+};
+
+/* Notes that the reader is at this address. While it moves up in small steps, the kernel is asked
+ * to read what follows. */
+void memory_read_ahead(struct read_ahead *ahead, const void *address);
 
 #endif

@@ -4,6 +4,7 @@
 #ifndef LEDGER_STORE_INTERNAL_H
 #define LEDGER_STORE_INTERNAL_H
 
+#include "base/system/memory.h"
 #include "ledger/storage/cache.h"
 #include "ledger/storage/map.h"
 #include "ledger/storage/store.h"
@@ -28,6 +29,8 @@ struct store_txn {
     struct key_merge *merge;
     struct changes *changes;
     uint64_t records_read;
+    uint64_t last_seq; /* of the record that was read last */
+    struct read_ahead ahead;
 };
 
 enum { STORE_DAMAGE_BYTES = 256 };
@@ -57,6 +60,7 @@ struct store {
     struct map users_news;
     struct map keys_news;
     _Atomic uint64_t pages_reusable; /* as store_room last counted them */
+    _Atomic bool is_random;          /* the kernel reads nothing ahead by itself */
     bool read_only;
     bool records_only;
     uint32_t format;
@@ -180,5 +184,13 @@ enum status MUST_CHECK store_account_put(struct store_txn *txn, const struct acc
                                          bool is_new);
 enum status MUST_CHECK store_currency_put(struct store_txn *txn, const struct currency *currency,
                                           bool is_new);
+
+/* For each row of a reader that goes through a table in order. */
+static inline void store_read_ahead(struct store_txn *txn, const void *row)
+{
+    if (atomic_load(&txn->store->is_random) && txn != &txn->store->write) {
+        memory_read_ahead(&txn->ahead, row);
+    }
+}
 
 #endif

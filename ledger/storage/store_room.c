@@ -123,5 +123,8 @@ enum status store_index_bytes(struct store_txn *txn, uint64_t *bytes)
 bool store_advise_random(struct store_txn *txn)
 {
     struct store_row row;
-    return store_last(txn, TABLE_META, &row) == STATUS_OK && memory_advise_random(row.key.data);
+    const bool advised =
+        store_last(txn, TABLE_META, &row) == STATUS_OK && memory_advise_random(row.key.data);
+    atomic_store(&txn->store->is_random, advised);
+    return advised;
 }

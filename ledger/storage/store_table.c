@@ -46,7 +46,12 @@ enum status store_record_bytes(struct store_txn *txn, uint64_t seq, struct text 
         return draft_get(txn, TABLE_PAYMENTS, key_of_number(&seq), bytes);
     }
     txn->records_read++;
-    return store_get(txn, TABLE_PAYMENTS, store_number_key(&seq), bytes);
+    const enum status status = store_get(txn, TABLE_PAYMENTS, store_number_key(&seq), bytes);
+    if (status == STATUS_OK && seq == txn->last_seq + 1 && txn->walk == NULL) {
+        store_read_ahead(txn, bytes->data);
+    }
+    txn->last_seq = seq;
+    return status;
 }
 
 uint64_t store_records_read(const struct store_txn *txn)

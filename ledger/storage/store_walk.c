@@ -102,6 +102,7 @@ static enum status walk_plain(struct store_txn *txn, const struct store_walk *wa
             return store_failed(store, walk->table, NULL, result);
         }
     }
+    store_read_ahead(txn, key.mv_data);
     struct text checked;
     const enum status status = store_row_check(store, walk->table, key, value, &checked);
     if (status != STATUS_OK) {
@@ -194,6 +195,7 @@ enum status store_step(struct store_txn *txn, enum table table, struct store_row
     MDB_val key;
     MDB_val value;
     const int result = mdb_cursor_get(txn->cursors[table], &key, &value, MDB_NEXT);
+    store_read_ahead(txn, row->key.data);
     return result == MDB_SUCCESS ? row_take(txn, table, row->key, key, value, row)
                                  : store_failed(txn->store, table, NULL, result);
 }

@@ -1,12 +1,14 @@
 /* The gauges of a ledger's size, and the advice to the kernel. */
 #include "node/apply/size_watch.h"
 
+#include "ledger/engine/internal.h"
 #include "ledger/storage/store_sizes.h"
 #include "tests/support/driver_fixture.h"
 #include "tests/support/ledger_driver.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #define DAY_NS (INT64_C(86400) * 1000000000)
 
@@ -89,6 +91,42 @@ static void read_ahead_ends_when_the_ledger_outgrows_memory(void **state)
     }
 }
 
+static uint32_t requests_ahead;
+
+int advise_real(void *at, size_t size, int advice) __asm__("__real_madvise");
+int advise(void *at, size_t size, int advice) __asm__("__wrap_madvise");
+int advise(void *at, size_t size, int advice)
+{
+    requests_ahead += advice == MADV_WILLNEED ? 1 : 0;
+    return advise_real(at, size, advice);
+}
+
+/* Reads every record of the given step, or walks the journal for step 0. */
+static bool reads_ahead(uint64_t step)
+{
+    struct store_txn *txn = NULL;
+    struct store_walk walk = {.table = TABLE_PAYMENTS};
+    struct store_row row;
+    requests_ahead = 0;
+    check_ok(store_read_begin(driver.ledger->store, &txn));
+    for (uint64_t seq = 1; seq<driver_seq(&driver); seq += step> 0 ? step : 1) {
+        check_ok(step > 0 ? store_record_bytes(txn, seq, &row.value)
+                          : store_walk_next(txn, &walk, &row));
+    }
+    store_read_end(txn);
+    return requests_ahead > 0;
+}
+
+static void readers_in_order_keep_their_read_ahead(void **state)
+{
+    (void)state;
+    pay_until(500);
+    assert_false(reads_ahead(1));
+    assert_true(ledger_advise_random(driver.ledger));
+    assert_true(reads_ahead(1) && reads_ahead(0));
+    assert_false(reads_ahead(7));
+}
+
 int main(void)
 {
     store_sizes.small_run_keys = 4;
@@ -99,6 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(growth_is_the_share_of_the_last_week),
         TEST(the_index_grows_with_drained_ids),
+        TEST(readers_in_order_keep_their_read_ahead),
         TEST(read_ahead_ends_when_the_ledger_outgrows_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
