@@ -66,7 +66,8 @@ bool told_takes_part(const struct node *node)
 
 void node_pause_peers(struct node *node)
 {
-    consensus_pause(node->consensus, atomic_load(&node->admission.full) || !told_takes_part(node));
+    node->is_outside_raft = !told_takes_part(node);
+    consensus_pause(node->consensus, atomic_load(&node->admission.full) || node->is_outside_raft);
 }
 
 static void peers_noted_read(struct node *node)

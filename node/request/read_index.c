@@ -5,7 +5,6 @@
 #include "node/request/read_index.h"
 
 #include "base/mutant.h"
-#include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
 struct read_index {
@@ -30,7 +29,7 @@ void read_index_drain(struct node *node, struct list *jobs)
 
 struct term_confirmation read_index_confirmation(const struct node *node)
 {
-    if (!told_takes_part(node) && !MUTANT("read-confirmed-from-outside")) {
+    if (node->is_outside_raft && !MUTANT("read-confirmed-from-outside")) {
         return (struct term_confirmation){0};
     }
     return (struct term_confirmation){.raft_id = datadir_identity(node->dir)->raft_id,

@@ -136,6 +136,7 @@ struct node {
     uint32_t peers_count; /* without this node */
     bool votes;           /* this incarnation of the node is a voter */
     uint32_t voters;      /* in the members that this node knows; 0: it knows none */
+    bool is_outside_raft; /* it doubts its own disk, or has not heard its peers yet (told.c) */
     struct node_storage storage;
     uint64_t gossip_at_ns; /* the next status message; a module sets 0 to send it at once */
 
