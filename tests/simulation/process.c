@@ -391,10 +391,13 @@ static void ledger_begin_life(struct process *process)
 {
     struct node *node = process->node;
     char error[512];
-    struct ledger_options options = {.path = datadir_ledger_path(node->dir),
-                                     .map_bytes = process->config.map_bytes,
-                                     .metrics = &node->metrics,
-                                     .logs_checks = process->config.confirm_results};
+    struct ledger_options options = {
+        .path = datadir_ledger_path(node->dir),
+        .map_bytes = process->config.map_bytes,
+        /* In half of the starts, the oracle's accounts share slots. */
+        .cached_accounts = (node->run & 2) != 0 ? ACCOUNTS_CACHED_MIN : ACCOUNTS_CACHED_DEFAULT,
+        .metrics = &node->metrics,
+        .logs_checks = process->config.confirm_results};
     enum status status = ledger_open(&node->ledger, &options, error, sizeof(error));
     if (status == STATUS_CORRUPT) {
         damaged(node, error);
