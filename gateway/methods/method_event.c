@@ -20,6 +20,7 @@ enum {
     LIST_WAIT,
     LIST_LIMIT,
     LIST_CURSOR,
+    LIST_WITHOUT_ACCOUNTS,
     LIST_MIN_SEQ
 };
 
@@ -35,6 +36,7 @@ static const struct field_spec list_specs[] = {
     {"wait", TYPE_BOOLEAN, false, "true: long poll, which waits a few seconds for an event"},
     {"limit", TYPE_LIMIT, false, "events per page; default 100"},
     {"cursor", TYPE_CURSOR, false, "continue after this cursor, from an earlier page or an event"},
+    {"without_accounts", TYPE_BOOLEAN, false, "true: only events that name no account"},
     FIELDS_READ_MODE,
     FIELD_FINAL_SPEC,
 };
@@ -170,6 +172,13 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
     call_set_query(call, QUERY_EVENT_LIST);
     struct query *query = &call->query;
     filter_read(&fields, LIST_ACCOUNTS, LIST_TYPES, LIST_USER, call);
+    if (call->filter != NULL) {
+        fields_boolean(&fields, LIST_WITHOUT_ACCOUNTS, &call->filter->without_accounts);
+        if (call->filter->without_accounts && fields_has(&fields, LIST_ACCOUNTS)) {
+            fields_fail(&fields, LIST_WITHOUT_ACCOUNTS, CODE_FIELDS_EXCLUSIVE,
+                        "accounts and without_accounts cannot be used together");
+        }
+    }
     fields_point(&fields, LIST_FROM, &query->from);
     fields_point(&fields, LIST_TO, &query->to);
     fields_choice(&fields, LIST_ORDER, &order);

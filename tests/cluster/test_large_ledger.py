@@ -1,4 +1,5 @@
 """What must not cost the whole history: a restricted user's lists, and a restart of the scrub."""
+import json
 import os
 import re
 import shutil
@@ -15,6 +16,12 @@ async def others_pay(client, count, **more):
     for _ in range(count // 2000):
         await client.call("payment.batch", {"mode": "independent", "items": [
             payment("bank", "shop", 1, **more) for _ in range(2000)]})
+
+
+async def open_accounts(client, *names):
+    await client.call("currency.create", {"code": "EUR", "scale": 2})
+    for name in names:
+        await client.call("account.open", {"id": name, "currency": "EUR", "overdraft": "unlimited"})
 
 
 async def all_pages(client, method, params):
@@ -154,3 +161,33 @@ async def the_scrub_continues_on_the_same_file_and_growth_is_reported(run):
     await cluster.wait_leader()
     await wait_until("a pass through the new file", 30, passed)
     assert len(rows_continued(cluster)) == before
+
+
+@case(limit_s=60)
+async def erasure_and_rare_events_do_not_read_what_others_pay(run):
+    cluster = run.cluster(nodes=1)
+    cluster.format()
+    cluster.start()
+    client = await run.client(cluster, await cluster.wait_leader())
+    await open_accounts(client, "bank", "shop", "dora")
+    paid = payment("bank", "dora", 1, metadata={"name": "Dora"})
+    early = {"id": new_id(), "original": paid["id"], "metadata": {"name": "Dora"}}
+    await client.refused("payment.refund", early)
+    await others_pay(client, 2000)
+    closed = await client.call("period.set", {"closed_before": "2020-01-01T00:00:00Z"})
+    await client.refused("payment.create", payment("bank", "typo", 1))
+    await client.call("payment.create", paid)
+    await others_pay(client, 2000)
+    before = await cluster.metric_sum("payledger_records_read_total")
+    refusals = await seqs_seen(client, types=["payment.refused"])
+    assert len(refusals) == 2, refusals
+    assert await seqs_seen(client, types=["payment.refused"], without_accounts=True) == refusals[:1]
+    assert await seqs_seen(client, types=["period.set"]) == [closed["seq"]]
+    await client.refused("event.list", {"accounts": ["dora"], "without_accounts": True},
+                         "fields_exclusive")
+    await others_pay(client, 2000, currency="USD")  # all are refused
+    erased = cluster.tool("erase", "--account", "dora", "--yes", "--json", "--node",
+                          f"127.0.0.1:{cluster.nodes[1].client_port}")
+    assert json.loads(erased.stdout)["erased"] == 2, erased.stdout
+    count = await cluster.metric_sum("payledger_records_read_total") - before
+    assert count < 1000, count
