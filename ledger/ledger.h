@@ -68,6 +68,9 @@ enum status MUST_CHECK ledger_size(struct ledger *ledger, int64_t since_ns,
 /* From now on, a page fault reads one page and not its neighbours. False if that failed. Any
  * thread. */
 bool ledger_advise_random(struct ledger *ledger);
+/* Estimates the size of the ledger's file in this program's store format, from a sample of its
+ * records. `used_bytes` is its size in its own format. Any thread. */
+uint64_t ledger_converted_bytes(struct ledger *ledger, uint64_t used_bytes);
 
 /* The first damage that was met in the ledger's file, as a sentence that names table and key; ""
  * for none. Any thread; valid as long as the ledger. */

@@ -140,6 +140,11 @@ static uint64_t used_bytes(const struct next_ledger *next, struct ledger *ledger
     return next->map_bytes > room ? next->map_bytes - room : 0;
 }
 
+static uint64_t margin_bytes(uint64_t bytes)
+{
+    return bytes / 2 < PIECE_GROWTH_BYTES ? bytes / 2 : PIECE_GROWTH_BYTES;
+}
+
 /* The rest is estimated from the records left and from the bytes left. The lower figure counts,
  * because records differ in size, and so do store formats. */
 static enum status space_check(struct next_ledger *next, uint64_t source_bytes)
@@ -148,10 +153,8 @@ static enum status space_check(struct next_ledger *next, uint64_t source_bytes)
     const uint64_t by_records = (uint64_t)((u128)source_bytes * records / next->last);
     const uint64_t done = used_bytes(next, next->ledger);
     const uint64_t by_bytes = source_bytes > done ? source_bytes - done : 0;
-    const uint64_t margin =
-        source_bytes / 2 < PIECE_GROWTH_BYTES ? source_bytes / 2 : PIECE_GROWTH_BYTES;
-    const uint64_t needed =
-        (by_records < by_bytes ? by_records : by_bytes) + margin + next->reserve_bytes;
+    const uint64_t needed = (by_records < by_bytes ? by_records : by_bytes) +
+                            margin_bytes(source_bytes) + next->reserve_bytes;
     struct statvfs disk;
     if (statvfs(next->path, &disk) != 0 || (uint64_t)disk.f_bavail * disk.f_frsize >= needed) {
         return STATUS_OK;
@@ -166,10 +169,37 @@ static enum status space_check(struct next_ledger *next, uint64_t source_bytes)
     return STATUS_FULL;
 }
 
+enum status next_ledger_estimate(struct next_ledger *next, struct ledger *source,
+                                 uint64_t *megabytes)
+{
+    const uint64_t bytes = ledger_converted_bytes(source, used_bytes(next, source));
+    char path[NEXT_LEDGER_PATH_BYTES];
+    struct stat file;
+    struct statvfs disk;
+    (void)snprintf(path, sizeof(path), "%s.next/data.mdb", next->source_path);
+    const uint64_t done = stat(path, &file) == 0 ? (uint64_t)file.st_size : 0;
+    const uint64_t room = statvfs(next->source_path, &disk) == 0
+                              ? (uint64_t)disk.f_bavail * disk.f_frsize + done
+                              : UINT64_MAX;
+    const bool lacks_map = bytes > next->map_bytes;
+    *megabytes = bytes / BYTES_PER_MB + 1;
+    if (!lacks_map && bytes + margin_bytes(bytes) <= room) {
+        return STATUS_OK;
+    }
+    (void)snprintf(next->error, sizeof(next->error),
+                   "%s: the conversion to store format %u needs about %llu MB, but %s %llu MB: %s",
+                   next->source_path, ledger_store_format(),
+                   (unsigned long long)((bytes + margin_bytes(bytes)) / BYTES_PER_MB + 1),
+                   lacks_map ? "map_mb allows" : "the disk has room for",
+                   (unsigned long long)((lacks_map ? next->map_bytes : room) / BYTES_PER_MB),
+                   lacks_map ? "raise map_mb" : "free some space");
+    return lacks_map ? STATUS_MAP_FULL : STATUS_FULL;
+}
+
 static enum status records_replay(struct next_ledger *next, struct ledger *source)
 {
     const struct position end = ledger_written(source);
-    const uint64_t source_bytes = used_bytes(next, source);
+    const uint64_t source_bytes = ledger_converted_bytes(source, used_bytes(next, source));
     enum status status = STATUS_OK;
     next->last = end.seq;
     ledger_level_set(next->ledger, end.level);

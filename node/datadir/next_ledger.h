@@ -28,6 +28,11 @@ struct next_ledger {
     char error[2 * NEXT_LEDGER_PATH_BYTES];
 };
 
+/* Estimates the size of `source` after a conversion, also on failure. It needs no lock.
+ * STATUS_MAP_FULL, STATUS_FULL: the map or the disk is too small. */
+enum status MUST_CHECK next_ledger_estimate(struct next_ledger *next, struct ledger *source,
+                                            uint64_t *megabytes);
+
 /* Locks the directory, and creates it if `creates`. STATUS_AGAIN: another process has the lock.
  * STATUS_NOT_FOUND, STATUS_IO. */
 enum status MUST_CHECK next_ledger_lock(struct next_ledger *next, bool creates);

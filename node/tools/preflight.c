@@ -7,6 +7,8 @@
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/file_system.h"
+#include "node/datadir/next_ledger.h"
+#include "node/tools/live_ledger.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -53,6 +55,28 @@ static bool data_fits(const struct config *config, char *text, size_t size)
     return place != IDENTITY_COPIED;
 }
 
+/* Leaves *megabytes alone unless the ledger needs converting. A node repairs one that does not
+ * open. */
+static bool conversion_fits(const struct config *config, uint64_t *megabytes)
+{
+    char lock[PATH_BYTES_MAX + sizeof("/ledger/lock.mdb")];
+    struct live_ledger live;
+    (void)snprintf(lock, sizeof(lock), "%s/ledger/lock.mdb", config->data);
+    /* LMDB would create a missing lock file, perhaps for the wrong user. */
+    if (access(lock, W_OK) != 0 || !live_ledger_init(&live, config) ||
+        live_ledger_open(&live) != EXIT_DONE) {
+        return true;
+    }
+    struct next_ledger next = {.source_path = live.path, .map_bytes = config->map_bytes};
+    const bool fits = ledger_format(live.ledger) == ledger_store_format() ||
+                      next_ledger_estimate(&next, live.ledger, megabytes) == STATUS_OK;
+    ledger_close(live.ledger);
+    if (!fits) {
+        (void)fprintf(stderr, "payledgerd: %s\n", next.error);
+    }
+    return fits;
+}
+
 enum exit_status preflight_run(const struct config *config)
 {
     char text[DATADIR_ERROR_BYTES];
@@ -65,12 +89,20 @@ enum exit_status preflight_run(const struct config *config)
         (void)fprintf(stderr, "payledgerd: %s\n", text);
         return EXIT_CONFIG;
     }
+    uint64_t megabytes = 0;
+    if (!conversion_fits(config, &megabytes)) {
+        return EXIT_CONFIG;
+    }
     time_format(ends.own_s < TIME_NS_MAX / 1000000000 ? ends.own_s * 1000000000 : TIME_NS_MAX, end);
     (void)printf("%s is valid for node %u of \"%s\"\n"
                  "%s is valid until %.10s\n"
                  "%s\n",
                  config->path, config_self(config)->id, config->cluster, config->tls_cert, end,
                  text);
+    if (megabytes > 0) {
+        (void)printf("the ledger will take about %llu MB in store format %u\n",
+                     (unsigned long long)megabytes, ledger_store_format());
+    }
     return EXIT_DONE;
 }
 

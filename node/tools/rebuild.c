@@ -118,6 +118,12 @@ static enum exit_status ledger_prepare(struct rebuild *rebuild, bool fresh)
 {
     struct next_ledger *next = &rebuild->next;
     const uint64_t first_seq = rebuild->source.position.seq;
+    uint64_t megabytes = 0;
+    /* The replay checks the disk itself, before each piece. */
+    if (next_ledger_estimate(next, rebuild->source.ledger, &megabytes) == STATUS_MAP_FULL) {
+        (void)fprintf(stderr, "payledgerd: %s\n", next->error);
+        return EXIT_DISK;
+    }
     enum status status = next_ledger_lock(next, true);
     if (status == STATUS_OK) {
         status = fresh ? STATUS_NOT_FOUND : next_ledger_resume(next);

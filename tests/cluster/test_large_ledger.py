@@ -7,6 +7,7 @@ import shutil
 from client import new_id, payment
 from cluster import wait_until
 from harness import case
+from releases import CONFIG, THIRD, daemon, release_build
 from restricted_users import logged_in, pushed_until, town, user_params
 
 OTHERS = 6000  # more than a subscription reads without an index
@@ -172,7 +173,7 @@ async def erasure_and_rare_events_do_not_read_what_others_pay(run):
     await open_accounts(client, "bank", "shop", "dora")
     paid = payment("bank", "dora", 1, metadata={"name": "Dora"})
     early = {"id": new_id(), "original": paid["id"], "metadata": {"name": "Dora"}}
-    await client.refused("payment.refund", early)
+    await client.refused("refund.create", early)
     await others_pay(client, 2000)
     closed = await client.call("period.set", {"closed_before": "2020-01-01T00:00:00Z"})
     await client.refused("payment.create", payment("bank", "typo", 1))
@@ -191,3 +192,29 @@ async def erasure_and_rare_events_do_not_read_what_others_pay(run):
     assert json.loads(erased.stdout)["erased"] == 2, erased.stdout
     count = await cluster.metric_sum("payledger_records_read_total") - before
     assert count < 1000, count
+
+
+@case(limit_s=90)
+async def the_size_of_a_converted_ledger_with_dates_is_known_beforehand(run):
+    cluster = run.cluster(nodes=1)
+    new, cluster.build = cluster.build, release_build(THIRD)
+    cluster.format()
+    cluster.start()
+    cluster.build = new
+    client = await run.client(cluster, await cluster.wait_leader())
+    await open_accounts(client, "bank", "shop")
+    await others_pay(client, 30_000, effective_at="2020-01-01T00:00:00Z")
+    await client.call("account.list")  # the file now has all records
+    small = cluster.write_config(re.sub(r"map_mb = \d+", "map_mb = 16", cluster.config_text()),
+                                 f"{cluster.dir}/small.conf")
+    for verb, status in ("test", CONFIG), ("rebuild", 74):
+        done = cluster.daemon(verb, "--config", small, "--node", "1")
+        assert done.returncode == status and "raise map_mb" in done.stderr, done
+        assert not os.path.exists(f"{cluster.data_dir(1)}/ledger.next")
+    estimate = int(re.search(r"will take about (\d+) MB", daemon(cluster, "test"))[1]) * 1e6
+    cluster.kill(1)
+    cluster.start(1)
+    await cluster.wait_leader(40)
+    size = os.path.getsize(f"{cluster.data_dir(1)}/ledger/data.mdb")
+    assert size <= estimate <= 1.4 * size, (size, estimate)
+    assert "will take" not in daemon(cluster, "test")
