@@ -2761,6 +2761,8 @@ type EventListParams struct {
 	Limit int64 `json:"limit,omitempty"`
 	// Cursor: continue after this cursor, from an earlier page or an event
 	Cursor string `json:"cursor,omitempty"`
+	// WithoutAccounts: true: only events that name no account
+	WithoutAccounts *bool `json:"without_accounts,omitempty"`
 	// MinSeq: read a state that includes this seq
 	MinSeq int64 `json:"min_seq,omitempty"`
 	// Stale: read this node's local state, which may be stale

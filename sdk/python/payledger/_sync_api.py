@@ -397,6 +397,7 @@ class EventMethods:
         wait: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
+        without_accounts: bool | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
         final: bool | None = None,
@@ -414,6 +415,7 @@ class EventMethods:
             wait: true: long poll, which waits a few seconds for an event
             limit: rows in each page; default 1,000
             cursor: continue after this cursor, from an earlier page or an event
+            without_accounts: true: only events that name no account
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
             final: true: reject a point that the ledger has not reached
@@ -421,8 +423,9 @@ class EventMethods:
         fields = present(
             [],
             {"accounts": accounts, "types": types, "user": user, "from": from_, "to": to,
-             "order": order, "wait": wait, "limit": limit, "cursor": cursor, "min_seq": min_seq,
-             "stale": stale, "final": final})
+             "order": order, "wait": wait, "limit": limit, "cursor": cursor,
+             "without_accounts": without_accounts, "min_seq": min_seq, "stale": stale,
+             "final": final})
         result: Listing[t.Event, t.EventListResult]
         result = self._client._list("event.list", "events", fields, timeout)
         return result

@@ -2589,6 +2589,8 @@ export interface EventListParams {
   limit?: number | undefined
   /** continue after this cursor, from an earlier page or an event */
   cursor?: string | null | undefined
+  /** true: only events that name no account */
+  without_accounts?: boolean | undefined
   /** read a state that includes this seq */
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */

@@ -99,6 +99,12 @@ public final class EventListParams extends Params {
     return this;
   }
 
+  /** True: only events that name no account. */
+  public EventListParams withoutAccounts(boolean value) {
+    set("without_accounts", value);
+    return this;
+  }
+
   /** Read a state that includes this seq. */
   public EventListParams minSeq(long value) {
     set("min_seq", value);
