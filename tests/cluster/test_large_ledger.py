@@ -172,8 +172,8 @@ async def erasure_and_rare_events_do_not_read_what_others_pay(run):
     client = await run.client(cluster, await cluster.wait_leader())
     await open_accounts(client, "bank", "shop", "dora")
     paid = payment("bank", "dora", 1, metadata={"name": "Dora"})
-    early = {"id": new_id(), "original": paid["id"], "metadata": {"name": "Dora"}}
-    await client.refused("refund.create", early)
+    early = {"id": new_id(), "refund": paid["id"], "metadata": {"name": "Dora"}}
+    await client.refused("payment.create", early)
     await others_pay(client, 2000)
     closed = await client.call("period.set", {"closed_before": "2020-01-01T00:00:00Z"})
     await client.refused("payment.create", payment("bank", "typo", 1))
