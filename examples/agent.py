@@ -35,7 +35,7 @@ def hire(admin: Client, owner: str) -> str:
 
 def buy(nodes: list[str], key: str, owner: str, amount: int) -> tuple[str, str]:
     """Returns "posted" and the day, or the code and message of the refusal."""
-    with Client(nodes, key=key, timeout=TIMEOUT) as agent:  # each starts at a random node
+    with Client.with_key(key, nodes, timeout=TIMEOUT) as agent:  # each starts at a random node
         try:
             paid = agent.pay(id=new_id(), debit=owner, credit=f"{owner}:shop", amount=amount)
         except Refused as error:
@@ -62,7 +62,7 @@ def demonstrate(admin: Client, data: str, nodes: list[str]) -> None:
         print("killed the leader")
         outcomes.update(results)
     for (code, detail), count in outcomes.items():
-        print(f"{count} {code}: {detail}")
+        print(f"{count} {code}: {detail}".removesuffix(f" ({code})"))
     spent = -admin.account.get(id=owner)["posted"]
     print("spent:", format_amount(spent, SCALE))
 

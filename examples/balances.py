@@ -47,7 +47,7 @@ def main() -> None:
         try:
             copy(client, sqlite3.connect(args.database))
         except LedgerError as error:  # a revoked key or another ledger's cursor, never an outage
-            sys.exit(f"{error} ({error.code})")
+            sys.exit(str(error))
 
 
 if __name__ == "__main__":

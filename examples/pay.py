@@ -20,7 +20,7 @@ def main() -> None:
         try:
             paid = client.pay(id=args.id, debit=args.debit, credit=args.credit, amount=args.amount)
         except Refused as error:
-            sys.exit(f"refused: {error} ({error.code})")
+            sys.exit(f"refused: {error}")
         except Pending:
             sys.exit("not paid yet: the payment needs approval")
         except (OutcomeUnknown, Unavailable) as error:

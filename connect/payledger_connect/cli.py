@@ -176,6 +176,7 @@ def main() -> int:
     except LedgerError as error:
         text = "an API key is required" if error.code == "login_required" else \
             re.sub("If the nodes use TLS.*", "if the nodes use TLS, pass --ca", str(error))
+        text = text.removesuffix(f" ({error.code})")
         log(f"{text} ({error.code}){ADVICE.get(error.code, '')}")
         return UNREACHABLE if isinstance(error, Unavailable) else \
             INVALID if error.code.endswith("_invalid") else FAILED

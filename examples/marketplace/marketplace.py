@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from uuid import UUID
 
-from payledger import Client, format_amount, id_from, parse_amount
+from payledger import Client, Refused, format_amount, id_from, parse_amount
 from payledger.types import Leg
 
 CURRENCY, SCALE = "EUR", 2
@@ -90,16 +90,21 @@ class Marketplace:
     def reserve(self, order: Order, attempt: int = 1) -> bool:
         """Holds the price until the order ships. Returns False if that hold has since ended."""
         name = f"order {order.number} hold"
-        hold = self._client.hold(id=self._id(name, attempt), reference=name, legs=order.legs(),
+        try:
+            self._client.reserve(id=self._id(name, attempt), reference=name, legs=order.legs(),
                                  hold_seconds=HOLD_SECONDS)
-        return hold["status"] == "held"
+        except Refused as error:
+            if error.code != "hold_ended":
+                raise
+            return False
+        return True
 
     def ship(self, order: Order, item: str, attempt: int = 1) -> None:
         """Charges for one shipped item of a reserved order. The rest of the money stays held."""
         name = f"order {order.number} ship {item}"
         hold = self._client.payment.get(reference=f"order {order.number} hold")
-        self._client.capture(id=self._id(name, attempt), reference=name, capture=hold["id"],
-                             amounts=order.amounts([item]), keep=True)
+        self._client.capture_amount(id=self._id(name, attempt), reference=name, capture=hold["id"],
+                                    amounts=order.amounts([item]), keep=True)
 
     def cancel(self, order: Order, attempt: int = 1) -> None:
         """Frees the money that is still held for items that will not ship."""
@@ -116,9 +121,9 @@ class Marketplace:
         """
         name = f"order {order.number} refund {case}"
         charge = f"order {order.number}" + (f" ship {shipped}" if shipped else "")
-        self._client.refund(id=self._id(name, attempt), reference=name,
-                            refund=self._client.payment.get(reference=charge)["id"],
-                            amount=parse_amount(amount, SCALE))
+        self._client.refund_amount(id=self._id(name, attempt), reference=name,
+                                   refund=self._client.payment.get(reference=charge)["id"],
+                                   amount=parse_amount(amount, SCALE))
 
     def pay_out(self, seller: str, period: str, amount: str, attempt: int = 1) -> None:
         """Takes a payout from a seller's earnings. Send the bank transfer after this returns."""

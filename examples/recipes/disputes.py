@@ -21,5 +21,5 @@ def open_dispute(client: Client, namespace: UUID, case: str, seller: str, cents:
 def win_dispute(client: Client, namespace: UUID, case: str, attempt: int = 1) -> None:
     """A refund returns to the seller and to the reserve exactly what each paid, at most once."""
     name = f"dispute {case} won"
-    client.refund(id=id_from(namespace, f"{name}:{attempt}"), reference=name,
-                  refund=client.payment.get(reference=f"dispute {case}")["id"])
+    client.refund_all(id=id_from(namespace, f"{name}:{attempt}"), reference=name,
+                      refund=client.payment.get(reference=f"dispute {case}")["id"])

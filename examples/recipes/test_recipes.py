@@ -103,7 +103,8 @@ class RecipesTest(unittest.TestCase):
 
     def test_tenants_share_names_but_no_money(self) -> None:
         for name in ("acme", "acme-2"):
-            client = self.enterContext(Client(self.ledger.url, key=add_tenant(self.client, name)))
+            key = add_tenant(self.client, name)
+            client = self.enterContext(Client.with_key(key, self.ledger.url))
             tenant = Tenant(client, name, self.namespace)
             tenant.open("carol")
             tenant.pay("order 1", "bank", "carol", 100)

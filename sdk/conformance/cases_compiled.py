@@ -1,5 +1,6 @@
 """Go and Java as users get them, and what is particular to each language."""
 import re
+import zipfile
 
 import compiled
 from cases_packages import commit_copy, scratch
@@ -14,6 +15,10 @@ CONSUMER_POM = """<project><modelVersion>4.0.0</modelVersion>
 <artifactId>jackson-databind</artifactId><version>2.x</version></dependency></dependencies>
 <build><plugins><plugin><artifactId>maven-compiler-plugin</artifactId>
 <version>${{compiler.version}}</version></plugin></plugins></build></project>
+"""
+INTO_A_CLONE = """git init -q; git add .
+git -c user.name=test -c user.email=test@test -c commit.gpgsign=false commit -qm test
+git clone -q . "$PWD-clone"; cd "$PWD-clone"
 """
 
 
@@ -44,12 +49,16 @@ async def does_not_compile(t, project, command):
 
 async def install_go(t, top, repository):
     program = readme_program(t, "}\n").replace('"fmt"', '"errors"\n"fmt"')
+    archive = top / "payledger-go.tar.gz"
+    await run("git", "-C", repository, "archive", "-o", archive, "--prefix=payledger/",
+              "HEAD:sdk/go")
     for number, recipe in enumerate(readme(t, "sh")):
         project = top / f"project{number}"
         project.mkdir()
         (project / "main.go").write_text(program)
-        await prints_as_documented(t, program, f"go mod init shop\n{recipe}go mod tidy; go run .",
-                                   project, REPO=str(repository))
+        await prints_as_documented(
+            t, program, f"go mod init shop\n{recipe}go mod tidy\n{INTO_A_CLONE}"
+            "go build ./...; go run .", project, REPO=repository.as_uri(), ARCHIVE=str(archive))
     (project / "main.go").write_text(program.replace("Units(5000)", "Units(19.99)"))
     assert re.search("19.99.*int64", await does_not_compile(t, project, "go build"))
 
@@ -61,11 +70,14 @@ async def install_java(t, top, repository):
     source = top / "src/main/java/Shop.java"
     source.parent.mkdir(parents=True)
     source.write_text(program)
-    path = f"payledger-source/sdk/java/target/payledger-{version}.jar:{compiled.JACKSON}"
+    installed = f"{top}/maven/payledger/payledger/{version}/payledger-{version}"
+    path = f"{installed}.jar:{compiled.JACKSON}"
     await prints_as_documented(
         t, program, f'mvn() {{ "$REPO/sdk/java/mvn-debian" "$@"; }}\n{recipe}mvn --quiet compile\n'
         f"java $MAVEN_OPTS -cp target/classes:{path} Shop",
-        top, REPO=str(repository), MAVEN_REPO=str(top / "maven"))
+        top, REPO=str(repository), MAVEN_REPO=str(top / "maven"), TMPDIR=str(top))
+    with zipfile.ZipFile(f"{installed}-sources.jar") as sources:
+        assert "payledger/Client.java" in sources.namelist()
     source.write_text(program.replace("amount(5000)", "amount(19.99)"))
     assert "amount(double)" in await does_not_compile(t, top, f"javac -cp {path} {source}")
 
@@ -75,6 +87,12 @@ async def the_library_installs_and_its_readme_runs(t):
     top = scratch(t)
     install = install_go if t.target.language == "go" else install_java
     await install(t, top, await commit_copy(top))
+
+
+@case(lambda target: target.language == "go")
+async def the_example_service_passes_its_test(t):
+    await run("go", "test", "-count=1", "-vet=off", seconds=240,
+              cwd=SDK.parent / "examples/checkout", env=t.world.environment())
 
 
 @case(lambda target: target.compiled)

@@ -230,12 +230,20 @@ async def close_waits_for_calls_and_ends_follow(t):
 
 @case()
 async def at_most_64_requests_are_in_flight(t):
-    gate = Gate()
-    proxy, client = await t.behind(gate)
-    running = client.all([call("ledger.info", {"min_seq": 0})] * 64)
-    await proxy.saw(64)
-    failed(await client.one(call("ledger.digest", timeout=0.2)), "Unavailable", says="queued")
-    gate.open()
+    opened = asyncio.Event()
+
+    async def answer_later(_request, _forward):
+        await opened.wait()
+        return {"result": {"seq": 64}}
+    proxy, client = await t.behind(answer_later)
+    # The calls differ, so that the retry of a slow one does not count as another call.
+    running = client.all([call("ledger.info", {"min_seq": at + 1}) for at in range(64)])
+    await until("64 calls", lambda: len({one["params"]["min_seq"] for one in proxy.requests}) == 64)
+    late = {"code": "aborted"}
+    while late.get("code") == "aborted":  # in Go, a deadline can pass before the call starts
+        late = await client.one(call("ledger.digest", timeout=0.2))
+    failed(late, "Unavailable", says="queued")
+    opened.set()
     assert all("value" in outcome for outcome in await running)
     assert {request["method"] for request in proxy.requests} == {"ledger.info"}
 

@@ -319,7 +319,7 @@ async def tls_keys_and_hosts_fail_with_a_reason(t):
         value(await (await t.client(url.split("/")[2], ca=own, key=key)).one(t.pay()))
         await ca_comes_from_the_environment(t, private)
         await fails("Refused", "key is unknown", url, ca=own, key=new_key())
-        await fails("Refused", "key", url, ca=own, calls=1 if t.target.sync else 60)
+        await fails("Refused", "PAYLEDGER_KEY", url, ca=own, calls=1 if t.target.sync else 60)
     if t.target.sees_connects:
         await fails("Unavailable", "certificate rejected", url, ca=other, key=key)
         plain = t.ledger.urls(t.target.scheme + "s")[0]

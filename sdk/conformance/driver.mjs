@@ -4,6 +4,8 @@ import process from 'node:process'
 import { inspect } from 'node:util'
 import * as library from 'payledger'
 
+const warnings = []
+console.warn = (text) => warnings.push(text)
 const clients = new Map()
 const retries = new Map()
 const controllers = new Map()
@@ -20,7 +22,7 @@ function describe(error) {
   const kind = error instanceof RangeError ? 'ValueError'
     : error?.name === 'AbortError' ? 'Cancelled' : error?.name
   const { code, data, id, message, result, cause } = error
-  return { error: kind, code, data, id, message, result,
+  return { error: kind, code, data, id, message, result, printed: String(error),
     cause: cause instanceof library.LedgerError ? describe(cause) : undefined,
     leaks: /plk1_\w/.test(inspect(error, { depth: 9, showHidden: true })) }
 }
@@ -41,15 +43,16 @@ function invoke(client, { method, params, timeout, tag, raw, mutate }) {
   }
   if (raw) return client.call(method, params, options)
   const [group, name] = method.split('.')
-  const result = name ? client[group][name](params, options) : client[group](params, options)
+  const result = name ? client[group][name](params, options) : client[camel(group)](params, options)
   if (mutate) params.metadata.changed = true
   return result
 }
 
 const commands = {
-  open({ client, options: { timeout, fetch: useFetch, ...options } }) {
+  open({ client, options: { timeout, fetch: useFetch, ...options }, own }) {
+    const create = (all) => own ? library.Client.withKey(own[0], all) : new library.Client(all)
     retries.set(client, 0)
-    clients.set(client, new library.Client({ ...options, timeoutMs: milliseconds(timeout),
+    clients.set(client, create({ ...options, timeoutMs: milliseconds(timeout),
       fetch: useFetch ? fetch : undefined,
       onRetry() {
         retries.set(client, retries.get(client) + 1)
@@ -78,6 +81,7 @@ const commands = {
   scale: ({ client, code }) => clients.get(client).scale(code),
   cancel: ({ tags }) => tags.forEach((tag) => controllers.get(tag).abort()),
   close: ({ client }) => clients.get(client).close(),
+  warnings: () => warnings.splice(0),
   retries: ({ client }) => retries.get(client),
   apply: ({ name, inputs }) => Promise.all(inputs.map((input) =>
     outcome(() => library[camel(name)](...input)))),

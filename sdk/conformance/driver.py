@@ -15,7 +15,7 @@ import traceback
 import payledger
 
 ASYNC = sys.argv[1] == "async"
-clients, tagged, retries = {}, {}, []
+clients, tagged, retries, warnings = {}, {}, [], []
 
 
 def spelled(name):
@@ -32,7 +32,7 @@ def revive(value):
 
 def describe(error):
     shown = "".join(traceback.format_exception(type(error), error, error.__traceback__))
-    found = {"error": type(error).__name__, "message": str(error)}
+    found = {"error": type(error).__name__, "message": str(error), "printed": str(error)}
     if isinstance(error, payledger.LedgerError):
         shown += repr((error.cause, error.__context__, retries[-9:]))
         error = pickle.loads(pickle.dumps(error))
@@ -72,8 +72,9 @@ def invoke(client, call):
 
 
 class Commands:
-    def open(client, options):
-        clients[client] = (payledger.AsyncClient if ASYNC else payledger.Client)(**options)
+    def open(client, options, own=None):
+        kind = payledger.AsyncClient if ASYNC else payledger.Client
+        clients[client] = kind.with_key(*own, **options) if own else kind(**options)
         retries.clear()
         return repr(clients[client]) + repr(vars(clients[client]))
 
@@ -112,6 +113,9 @@ class Commands:
     def retries(client):
         return len(retries)
 
+    def warnings():
+        return [warnings.pop(0) for _ in list(warnings)]
+
     async def apply(name, inputs):
         return [await outcome(getattr(payledger, name), *one) for one in inputs]
 
@@ -123,7 +127,8 @@ async def answer(number, op, **arguments):
 
 async def main():
     handler = logging.Handler()
-    handler.emit = lambda record: retries.append(record.getMessage())
+    handler.emit = lambda record: (
+        warnings if record.levelno >= logging.WARNING else retries).append(record.getMessage())
     logging.getLogger("payledger").addHandler(handler)
     logging.getLogger("payledger").setLevel(logging.INFO)
     asyncio.get_running_loop().set_default_executor(concurrent.futures.ThreadPoolExecutor(256))

@@ -25,6 +25,20 @@ MUTANTS = {
          "python | _json.py | = int(one) | = int(float(one))"),
         ("metadata is not converted", "node-http | json.js | key !== 'metadata' | true",
          'python | _json.py | inner != "metadata" | True')],
+    "a_missing_amount_never_means_everything": [
+        ("a part needs its amount", "node-http | wrappers.js | name === 'refundAmount' | false",
+         'python | _wrappers.py | "amount" in fields | True')],
+    "a_reservation_succeeds_only_while_it_is_held": [
+        ("an ended hold fails", "node-http | wrappers.js | name === 'reserve' | false",
+         'python | _wrappers.py | name == "reserve" | False'),
+        ("a replayed raise reads its hold", "node-http | client.js | result.replayed | false",
+         'python | _wrappers.py | bool(result["replayed"]) | False')],
+    "a_batch_names_its_refused_and_pending_items": [
+        ("a batch is tallied", "node-http | wrappers.js | !batch.results | true",
+         'python | _wrappers.py | "results" in batch | False')],
+    "a_client_with_its_own_key_uses_no_other": [
+        ("an empty key is rejected", "node-http | client.js | key.trim() === '' | false",
+         "python | _settings.py | not key.strip() | False")],
     "bad_input_sends_nothing": [
         ("a float is no amount", "node-http | json.js | value !== 'unlimited' | false",
          'python | _json.py | value != "unlimited" | is_integer(value)'),

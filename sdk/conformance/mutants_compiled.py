@@ -6,7 +6,7 @@ MUTANTS = {
          "go-http | amount.go | if len(decimals) > scale { | "
          "if len(decimals) > scale { decimals = decimals[:scale] }; if false {",
          "java-http | Amounts.java | new BigDecimal(text) | "
-         "new BigDecimal(text).stripTrailingZeros()")],
+         "new BigDecimal(text).setScale(scale, java.math.RoundingMode.DOWN)")],
     "amounts_are_exact": [
         ("amounts are sent exactly",
          "go-http | amount.go | a.units.String() | big.NewInt(a.units.Int64()).String()",
@@ -14,8 +14,23 @@ MUTANTS = {
         ("metadata is read exactly", "go-http | json.go | decoder.UseNumber() | ",
          "java-http | Json.java | new BigDecimal(text) | Double.parseDouble(text)")],
     "wrappers_return_only_what_is_posted": [
-        ("pending is not paid", "go-http | client.go | result.Status != StatusPosted | false",
-         "java-http | Client.java | mode == Mode.POSTED | false")],
+        ("pending is not paid", "go-http | wrappers.go | result.Status != StatusPosted | false",
+         "java-http | Wrappers.java | mode == Api.Mode.POSTED | false")],
+    "a_missing_amount_never_means_everything": [
+        ("a part needs its amount", "go-http | wrappers.go | p.Amount == nil | false",
+         "java-http | Params.java | !hasAmount() | false")],
+    "a_reservation_succeeds_only_while_it_is_held": [
+        ("an ended hold fails",
+         "go-http | wrappers.go | (result, result.Status) | (result, StatusHeld)",
+         "java-http | Wrappers.java | requireHeld(paid, status); | "),
+        ("a replayed raise reads its hold", "go-http | wrappers.go | !result.Replayed | true",
+         "java-http | Client.java | raise.replayed() | false")],
+    "a_batch_names_its_refused_and_pending_items": [
+        ("a batch is tallied", "go-http | wrappers.go | i < len(batch.Results) | false",
+         "java-http | Client.java | mode == Mode.TALLIED | false")],
+    "a_client_with_its_own_key_uses_no_other": [
+        ("an empty key is rejected", 'go-http | client.go | TrimSpace(key) | TrimSpace("x")',
+         "java-http | Client.java | !key.isBlank() | true")],
     "lists_go_on_after_empty_pages": [
         ("an empty page is not the end",
          "go-http | list.go | = l.open(page) | = l.open(page); l.last = len(l.rows) == 0",

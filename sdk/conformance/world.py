@@ -348,13 +348,13 @@ class Trial:
     def url(self, port):
         return f"{self.target.scheme}://127.0.0.1:{port}"
 
-    async def open(self, *nodes, **options):
-        """Tries to create a client. A node is a URL or a proxy."""
+    async def open(self, *nodes, own=None, **options):
+        """Tries to create a client. A node is a URL or a proxy. `own`: [key] for with_key."""
         urls = [one if isinstance(one, str) else self.url(one.port) for one in nodes]
         client = Client(self.driver)
         options = {"nodes": urls or self.ledger.urls(self.target.scheme), "timeout": slow(60),
                    **self.target.options, **options}
-        return client, await client.send("open", options=options)
+        return client, await client.send("open", options=options, **({"own": own} if own else {}))
 
     async def client(self, *nodes, **options):
         client, opened = await self.open(*nodes, **options)

@@ -6,8 +6,11 @@ import sys
 from typing import Iterable, Iterator
 
 from .schema import (CONTINUED, METHODS, NOTICE, READS, TOP, VERSION, WRAPPERS, Schema,
-                     amount_names, fill, groups, is_named, members, named_schemas, parameters,
-                     pascal, resolve, row)
+                     amount_names, deprecation, fill, groups, is_named, lower_camel, members,
+                     named_schemas, parameters, pascal, resolve, row)
+
+# The client's function for each method that needs more than `call`.
+THROUGH = {"payment.batch": "tallied", **dict.fromkeys(CONTINUED, "finish")}
 
 
 def spell(schema: Schema, python: bool, given: bool, prefix: str = "") -> str:
@@ -81,11 +84,15 @@ export abstract class Api {
   protected abstract list<Row, Page>(method: string, member: string, params?: object,
     options?: CallOptions): Listing<Row, Page>
   protected abstract finish(method: string, params: object, options?: CallOptions): Promise<unknown>
+  protected abstract tallied(method: string, params: object, options?: CallOptions):
+  Promise<unknown>
 """
     for name, (_, _, _, summary) in WRAPPERS.items():
         if summary:
-            yield (f"\n{jsdoc(summary + '.', '  ')}  {name}(params: t.{pascal(name)}Params, "
-                   f"options?: CallOptions): Promise<t.PaymentCreateResult> {{\n"
+            why, name = deprecation(name, lower_camel), lower_camel(name)
+            yield "\n" + jsdoc(f"{summary}." + f" @deprecated {why}" * bool(why), "  ")
+            yield (f"  {name}(params: t.{name[0].upper()}{name[1:]}Params, "
+                   f"options?: CallOptions):\n  Promise<t.PaymentCreateResult> {{\n"
                    f"    return this.wrap('{name}', params, options)\n  }}\n")
     for group, names in groups().items():
         yield f"\n  readonly {group} = {{\n"
@@ -93,7 +100,7 @@ export abstract class Api {
             schema, result = parameters(name), f"t.{pascal(name)}Result"
             given = f"t.{pascal(name)}Params" if schema["properties"] else "Record<string, never>"
             returns = f"Promise<{result}>"
-            through = "finish" if name in CONTINUED else "call"
+            through = THROUGH.get(name, "call")
             body = f"this.{through}('{name}', params, options) as {returns}"
             if "x-rows" in METHODS[name]:
                 returns = f"Listing<{spell(row(name), False, False, 't.')}, {result}>"
@@ -114,7 +121,8 @@ def tables(python: bool) -> Iterator[str]:
         yield ("export const WRAPPERS: Record<string, "
                "{ posts: boolean, required: string[], allowed: string[] }> = {\n")
         for name, (required, optional, posts, _) in WRAPPERS.items():
-            yield fill(f"{name}: {{ posts: {json.dumps(posts)}, required: {required.split()}, "
+            yield fill(f"{lower_camel(name)}: {{ posts: {json.dumps(posts)}, "
+                       f"required: {required.split()}, "
                        f"allowed: {required.split() + optional.split()} }},", "  ", "  ")
         yield "}\n"
 
@@ -173,9 +181,9 @@ def python_method(name: str, asynchronous: bool) -> Iterator[str]:
         call = f'self._client._list("{name}", "{method["x-rows"]}", fields, timeout)'
     else:
         returns = f"Coroutine[Any, Any, {returns}]" if asynchronous else returns
-        through = "_finish" if name in CONTINUED else "_call"
+        through = "_" + THROUGH.get(name, "call")
         call = f'self._client.{through}("{name}", fields, timeout)' if method else \
-            f"self._pay(fields, timeout, {WRAPPERS[name][2]})"
+            f'self._pay("{name}", fields, timeout, {WRAPPERS[name][2]})'
     yield "\n    @takes_metadata" * ("metadata" in parameters(name)["properties"])
     yield f"\n    def {name.split('.')[-1]}{'_' * keyword.iskeyword(name)}(\n        self, *,\n"
     for argument, _, member, required, _ in fields:
@@ -183,6 +191,8 @@ def python_method(name: str, asynchronous: bool) -> Iterator[str]:
         yield python_line(f"{argument}: {kind}{' | None = None' * (not required)},", " " * 8)
     yield f"        timeout: float | None = None,\n    ) -> {returns}:\n"
     yield fill(f'"""{method.get("summary") or WRAPPERS[name][3]}.', " " * 8, "")
+    if why := deprecation(name, str):
+        yield "\n" + fill(f"Deprecated: {why}", " " * 8, "")
     yield "\n        Args:\n" if fields else ""
     yield from (fill(f"{one[0]}: {one[4]}", " " * 12) for one in fields)
     yield '        """\n        fields = present(\n'
@@ -207,7 +217,8 @@ def python_api(asynchronous: bool) -> Iterator[str]:
     for head in ("_call(self, method: str, fields: Fields, timeout: float | None)",
                  "_finish(self, method: str, fields: Fields, timeout: float | None)",
                  "_list(self, method: str, member: str, fields: Fields, timeout: float | None)",
-                 "_pay(self, fields: Fields, timeout: float | None, posts: bool)"):
+                 "_tallied(self, method: str, fields: Fields, timeout: float | None)",
+                 "_pay(self, name: str, fields: Fields, timeout: float | None, posts: bool)"):
         yield f"\n    def {head} -> Any:\n        raise NotImplementedError\n"
     for name in WRAPPERS:
         if name != "follow":

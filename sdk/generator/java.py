@@ -4,8 +4,9 @@ import re
 from typing import Iterable, Iterator
 
 from .schema import (CONTINUED, METHODS, NOTICE, READS, SCHEMAS, TOP, VERSION, WRAPPERS, Schema,
-                     fill, groups, members, named_schemas, pascal, row)
-from .typed import ENUMS, EVENTS, classify, describe, is_given, is_nullable, parameter_types
+                     deprecation, fill, groups, lower_camel, members, named_schemas, pascal, row)
+from .typed import (CHOICES, ENUMS, EVENTS, choices, classify, describe, foreign_fields, is_given,
+                    is_nullable, parameter_types, summarize)
 
 PACKAGE = "sdk/java/src/main/java/payledger"
 MODEL = f"{PACKAGE}/model"
@@ -13,6 +14,8 @@ PLAIN = {"string": "String", "uuid": "UUID", "integer": "Long", "scale": "Intege
          "boolean": "Boolean", "date-time": "Instant", "amount": "BigInteger", "any": "JsonNode",
          "overdraft": "Overdraft", "Metadata": "ObjectNode", **dict.fromkeys(ENUMS, "String")}
 PRIMITIVES = {"Long": "long", "Integer": "int", "Boolean": "boolean"}
+MODES = {"reserve": "HELD", "reserve_more": "RAISED", "hold": "WARNS", "payment.batch": "TALLIED",
+         **dict.fromkeys(CONTINUED, "CONTINUED")}
 IMPORTS = [f"{package}.{name}" for package, names in {
     "com.fasterxml.jackson.annotation": "JsonCreator JsonIgnore JsonInclude JsonProperty",
     "com.fasterxml.jackson.databind": "JsonNode node.ObjectNode",
@@ -22,13 +25,20 @@ IMPORTS = [f"{package}.{name}" for package, names in {
 
 
 def camel(name: str) -> str:
-    name = name[0] + pascal(name)[1:]
+    name = lower_camel(name)
     return {"final": "finalOnly", "wait": "waitForEvents"}.get(name, name)
 
 
-def javadoc(text: str, indent: str = "") -> str:
+def escaped(text: str) -> str:
     text = html.escape(text, False).replace("*/", "*&#47;").replace("@", "&#64;")
-    text = text.replace("\\", "&#92;")
+    return text.replace("\\", "&#92;")
+
+
+def javadoc(text: str, indent: str = "", tags: Iterable[str] = ()) -> str:
+    text = escaped(text)
+    if block := "".join(fill(f"@{escaped(tag)}", f"{indent} * ") for tag in tags):
+        first = fill(f"{text[0].upper()}{text[1:]}.", f"{indent} * ", "")
+        return f"{indent}/**\n{first}{indent} *\n{block}{indent} */\n"
     lines = fill(f"/** {text[0].upper()}{text[1:]}.\0*/", indent, " * ") if text else ""
     return lines.replace("\0", " ")
 
@@ -53,7 +63,9 @@ def record(name: str, summary: str, schema: Schema) -> Iterator[str]:
     for field, member, required, _ in members(schema):
         marks = f'@JsonProperty("{field}")' + " @JsonInclude" * (required and is_nullable(member))
         components.append(f"\n    {marks} {component(member, required)} {camel(field)}")
-    yield javadoc(summary + ". An absent member is null, or false for a flag")
+    yield javadoc(summary + ". An absent member is null, or false for a flag", tags=[
+        f"param {camel(field)} {describe(member)}" for field, member, _, text in members(schema)
+        if text])
     parent = " implements Event" * (name in EVENTS)
     yield f"public record {name}({','.join(components)}){parent} {{}}\n"
 
@@ -77,14 +89,20 @@ def setters(name: str, field: str, member: Schema) -> Iterator[str]:
                f'    {setter}("{field}", {value});\n    return this;\n  }}\n')
 
 
-def fluent(name: str, summary: str, schema: Schema) -> Iterator[str]:
+def fluent(name: str, summary: str, schema: Schema, method: str = "") -> Iterator[str]:
+    foreign = "".join(f', "{field}"' for field in foreign_fields(method))
     required = [field for field, _, needed, _ in members(schema) if needed]
     yield javadoc(summary + f". Required: {', '.join(map(camel, required))}" * bool(required))
     yield (f"public final class {name} extends Params {{\n  /** Starts without any field. */\n"
            f"  public {name}() {{\n    super({', '.join(map(quoted, required))});\n  }}\n\n"
            "  /** Restores what {@link #toJson} returned. */\n"
            "  @JsonCreator(mode = JsonCreator.Mode.DELEGATING)\n"
-           f"  public {name}(ObjectNode json) {{\n    this();\n    restore(json);\n  }}\n")
+           f"  public {name}(ObjectNode json) {{\n    this();\n"
+           f"    restore(json{foreign});\n  }}\n")
+    if foreign or method == "payment.create":
+        for item, user in (("BatchItem", "batch"), ("SimulatedItem", "simulation")):
+            yield (f"\n  /** Returns the payment as an item of a {user}. */\n"
+                   f"  public {item} to{item}() {{\n    return new {item}(toJson());\n  }}\n")
     for field, member, _, _ in members(schema):
         yield from setters(name, field, member)
         if name == "Condition" or field == "id":  # results contain conditions
@@ -101,7 +119,7 @@ def quoted(text: str) -> str:
 def constants(name: str) -> Iterator[str]:
     yield javadoc(f"The values of {name}. They are strings, because a newer server may send others")
     yield f"public final class {name} {{\n"
-    for value in ENUMS[name]:
+    for value in ENUMS.get(name) or choices(name):
         yield f'  public static final String {value.upper().replace(".", "_")} = "{value}";\n'
     yield f"\n  private {name}() {{}}\n}}\n"
 
@@ -130,14 +148,14 @@ def event() -> Iterator[str]:
 
 def methods(name: str, indent: str) -> Iterator[str]:
     protocol = name if name in METHODS else "payment.create"
-    verb, result = name.split(".")[-1], pascal(protocol) + "Result"
+    verb, result = lower_camel(name.split(".")[-1]), pascal(protocol) + "Result"
     summary = METHODS[name]["summary"] if name in METHODS else WRAPPERS[name][3]
     forms = [("", "null")]
     if name in parameter_types():
         kind, schema = parameter_types()[name]
         forms = forms * (not schema["required"]) + [(f"{kind} params", "params")]
-    mode = "CONTINUED" if name in CONTINUED else \
-        "POSTED" if name in WRAPPERS and WRAPPERS[name][2] else "PLAIN"
+    mode = "POSTED" if name in WRAPPERS and WRAPPERS[name][2] else MODES.get(name, "PLAIN")
+    tags = [f"deprecated {why}"] if (why := deprecation(name, lower_camel)) else []
     for given, passed in forms:
         arguments = f'"{protocol}", {passed}, {result}.class'
         blocking = (result, f"invoke({arguments}, Mode.{mode})", summary)
@@ -148,7 +166,8 @@ def methods(name: str, indent: str) -> Iterator[str]:
             later = "Fetches one page without blocking. Pass its cursor to get the next"
         future = (f"CompletableFuture<{result}>", f"invokeAsync({arguments}, Mode.{mode})", later)
         for suffix, (returns, body, text) in (("", blocking), ("Async", future)):
-            yield (f"\n{javadoc(text, indent)}{indent}public {returns} {verb}{suffix}({given}) {{\n"
+            yield f"\n{javadoc(text, indent, tags)}" + f"{indent}@Deprecated\n" * len(tags)
+            yield (f"{indent}public {returns} {verb}{suffix}({given}) {{\n"
                    f"{indent}  return {body};\n{indent}}}\n")
 
 
@@ -160,8 +179,16 @@ def api() -> Iterator[str]:
     yield ",".join(f'\n      Map.entry("{value}", {name}.class)' for name in EVENTS
                    for value in SCHEMAS[name]["properties"]["type"]["enum"]) + ");\n"
     yield """
-  /** POSTED: a payment that is not posted fails. CONTINUED: the cursor is followed to its end. */
-  enum Mode { PLAIN, POSTED, CONTINUED }
+  /** What happens to a result. */
+  enum Mode {
+    PLAIN,
+    POSTED, // a payment that is not posted fails
+    HELD, // a hold that is not held fails
+    RAISED, // a raise fails unless its hold is held
+    WARNS, // a hold that is not held gets a warning
+    TALLIED, // a batch gets its counts and its list of refusals
+    CONTINUED // the cursor is followed to its end
+  }
 
   Api() {}
 
@@ -231,14 +258,14 @@ def source(package: str, parts: Iterable[str], imports: list[str]) -> str:
 
 
 def outputs() -> dict[str, str]:
-    results = {pascal(name) + "Result": f"The result of {name}" for name in METHODS}
-    model = {name: constants(name) for name in ENUMS} | {"Event": event()}
+    model = {name: constants(name) for name in [*ENUMS, *CHOICES]} | {"Event": event()}
     for name, schema in named_schemas().items():
         if "properties" in schema:
-            write = fluent if is_given(schema) else record
-            model[name] = write(name, results.get(name, f"The protocol's {name}"), schema)
+            about = (name, summarize(name), schema)
+            model[name] = fluent(*about) if is_given(schema) else record(*about)
     for method, (name, schema) in parameter_types().items():
-        model[name] = fluent(name, f"The parameters of {method}", schema)
+        called = method if method in METHODS else lower_camel(method)
+        model[name] = fluent(name, f"The parameters of {called}", schema, method)
     files = {f"{MODEL}/{name}.java": source("payledger.model", parts, IMPORTS)
              for name, parts in model.items()}
     imports = IMPORTS + [f"payledger.model.{name}" for name in model]

@@ -4,7 +4,7 @@ import re
 import sys
 import textwrap
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 Schema = dict[str, Any]
 TOP = Path(__file__).resolve().parents[2]
@@ -29,8 +29,29 @@ WRAPPERS = {
                 "Posts a hold, in full by default, and releases the rest unless keep is set"),
     "raise": ("id raise", "amount amounts hold_seconds" + ANY_PAYMENT, False,
               "Adds to a hold, extends it, or both"),
+    "reserve": ("id hold_seconds", LEGS, False,
+                "Creates a hold. It fails with hold_ended if the hold of this id has ended"),
+    "reserve_more": ("id raise", "amount amounts hold_seconds" + ANY_PAYMENT, False,
+                     "Adds to a hold, extends it, or both. It fails with hold_ended if the hold "
+                     "has ended"),
+    "capture_amount": ("id capture", "amount amounts keep" + ANY_PAYMENT, True,
+                       "Posts part of a hold, and releases the rest unless keep is set. It needs "
+                       "amount or amounts"),
+    "capture_all": ("id capture", ANY_PAYMENT, True, "Posts all that is left of a hold"),
+    "refund_amount": ("id refund", "amount amounts force" + ANY_PAYMENT + " all_captures", True,
+                      "Refunds part of a payment. It needs amount or amounts"),
+    "refund_all": ("id refund", "force" + ANY_PAYMENT + " all_captures", True,
+                   "Refunds all that is left of a payment"),
     "release": ("id release", ANY_PAYMENT, False, "Releases a hold"),
     "follow": ("", "accounts types user from cursor limit", False, ""),
+}
+NEEDS_AMOUNT = ("capture_amount", "refund_amount")
+# name: (its danger, the wrappers that replace it)
+DEPRECATED = {
+    "refund": ("Without an amount, it refunds everything", "refund_amount refund_all"),
+    "capture": ("Without an amount, it captures everything", "capture_amount capture_all"),
+    "hold": ("A retry succeeds even if the hold has ended", "reserve"),
+    "raise": ("A retry succeeds even if the hold has ended", "reserve_more"),
 }
 # These methods return only a cursor until they have the whole result. The libraries follow it.
 CONTINUED = {"account.sum"}
@@ -38,6 +59,16 @@ CONTINUED = {"account.sum"}
 
 def pascal(name: str) -> str:
     return "".join(word.capitalize() for word in re.split(r"[._]", name))
+
+
+def lower_camel(name: str) -> str:
+    return name[0] + pascal(name)[1:]
+
+
+def deprecation(name: str, spell: Callable[[str], str]) -> str:
+    """Why a wrapper is deprecated and what replaces it, or an empty text."""
+    danger, successors = DEPRECATED.get(name, ("", ""))
+    return danger and f"{danger}. Use {' or '.join(map(spell, successors.split()))}."
 
 
 def is_named(schema: Schema) -> bool:
@@ -60,6 +91,10 @@ def parameters(name: str) -> Schema:
     if name in WRAPPERS:
         required = WRAPPERS[name][0].split()
         fields = {field: fields[field] for field in required + WRAPPERS[name][1].split()}
+    if name in NEEDS_AMOUNT:
+        fields["amount"] = {**fields["amount"], "description": "minor units, over all legs"}
+    if name == "refund_amount":
+        fields["refund"] = {**fields["refund"], "description": "id of a posted payment to refund"}
     return {"properties": fields, "required": required, "additionalProperties": False}
 
 
@@ -74,6 +109,9 @@ def members(schema: Schema) -> Iterator[tuple[str, Schema, bool, str]]:
 def named_schemas() -> dict[str, Schema]:
     results = {pascal(name) + "Result": resolve(method["result"]["schema"])
                for name, method in METHODS.items()}
+    # The libraries fill in these members of a batch's result, whichever results were asked for.
+    results["PaymentBatchResult"] = json.loads(
+        json.dumps(results["PaymentBatchResult"]).replace("with results=refused: ", ""))
     return {name: one for name, one in SCHEMAS.items() if is_named(one)} | results
 
 

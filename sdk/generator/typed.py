@@ -4,6 +4,43 @@ from .schema import METHODS, SCHEMAS, WRAPPERS, Schema, is_named, parameters, pa
 # The enumerations that get constants. Their members stay strings, so that newer values pass.
 ENUMS = {name: one["enum"] for name, one in SCHEMAS.items() if "enum" in one}
 EVENTS = [one["$ref"].split("/")[-1] for one in SCHEMAS["Event"]["oneOf"]]
+# More constants, for plain strings: the method and the parameter that list their values.
+CHOICES = {"AccountState": ("account.update", "state"), "NormalSide": ("account.open", "normal"),
+           "UserRole": ("user.create", "role"), "UserPermission": ("user.create", "may"),
+           "LimitPeriod": ("rule.create", "per"), "BatchMode": ("payment.batch", "mode")}
+# The fields that decide what kind of payment a request is, and how much it moves.
+DECISIVE = "hold_seconds refund capture release raise amount amounts keep".split()
+OBJECTS = {
+    "Account": "an account, with its settings and balances",
+    "AccountBalance": "the balance of an account after a payment",
+    "Approval": "the approvals that one rule requires, and the users who gave them",
+    "BatchItem": "one payment of a batch, with the fields of payment.create",
+    "BatchOutcome": "the result or the error of one item of a batch",
+    "BatchRefusal": "an item of a batch that failed, and why",
+    "BatchResult": "the result of an item of a batch that succeeded",
+    "Condition": "a test of an account that must pass, or the payment is refused",
+    "Currency": "a currency and its number of decimals",
+    "ErrorData": "the part of an error for programs: its code, details, and whether to retry",
+    "ErrorOriginal": "the earlier request that a request conflicts with",
+    "Key": "an API key of a user, without its secret",
+    "Leg": "one movement of a payment, from a debit account to a credit account",
+    "LegResult": "one movement of a payment, as the ledger recorded it",
+    "Mandate": "a permission for a user to pay from accounts that are not its own",
+    "NewestBackup": "the newest backup that is known",
+    "NodeClock": "the state of a node's clock",
+    "NodeStatus": "the state of one node of the cluster",
+    "Payment": "a recorded payment of any kind, with its current status",
+    "Problem": "a health problem of the cluster or a node",
+    "RecentErrors": "a summary of a node's recent errors",
+    "Rule": "a spending limit on accounts, above which payments are refused or need approval",
+    "RpcError": "an error as a node reports it",
+    "Simulated": "what one payment of a simulation would do",
+    "SimulatedItem": "one payment of a simulation, whose id is optional",
+    "StatementLine": "one line of an account's statement",
+    "Sums": "the summed balances of the accounts with one normal side",
+    "Total": "the totals of one currency",
+    "User": "a user, with its role, accounts and API keys",
+}
 
 
 def classify(schema: Schema) -> tuple[str, Schema]:
@@ -43,3 +80,28 @@ def describe(member: Schema) -> str:
     if len(values) > 1 and not all(value in text for value in values):
         text = f"{text}; " * bool(text) + "one of " + ", ".join(values)
     return text
+
+
+def summarize(name: str) -> str:
+    """What a named object is, as a noun phrase."""
+    for method, one in METHODS.items():
+        if name == pascal(method) + "Result":
+            return f"the result of {method}. {one['summary']}"
+    if name in EVENTS:
+        return "an event of the type " + " or ".join(SCHEMAS[name]["properties"]["type"]["enum"])
+    if name not in OBJECTS:
+        raise SystemExit(f"generate: describe {name} in OBJECTS of sdk/generator/typed.py")
+    return OBJECTS[name]
+
+
+def choices(name: str) -> list[str]:
+    method, field = CHOICES[name]
+    member = resolve(parameters(method)["properties"][field])
+    return list(resolve(member.get("items", member))["enum"])
+
+
+def foreign_fields(name: str) -> list[str]:
+    """The fields which show that stored JSON was not meant for this wrapper."""
+    if name not in WRAPPERS or name == "follow":
+        return []
+    return [field for field in DECISIVE if field not in parameters(name)["properties"]]

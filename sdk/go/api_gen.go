@@ -47,23 +47,62 @@ func (c *Client) Pay(ctx context.Context, params PayParams) (*PaymentCreateResul
 }
 
 // Refund refunds a payment, in full by default. It returns only once the refund is posted.
+//
+// Deprecated: Without an amount, it refunds everything. Use RefundAmount or RefundAll.
 func (c *Client) Refund(ctx context.Context, params RefundParams) (*PaymentCreateResult, error) {
 	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
 }
 
 // Hold reserves money. A replay reports the hold's current status.
+//
+// Deprecated: A retry succeeds even if the hold has ended. Use Reserve.
 func (c *Client) Hold(ctx context.Context, params HoldParams) (*PaymentCreateResult, error) {
-	return invoke[PaymentCreateResult](ctx, c, "payment.create", params)
+	return c.warnUnlessHeld(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
 }
 
 // Capture posts a hold, in full by default, and releases the rest unless keep is set.
+//
+// Deprecated: Without an amount, it captures everything. Use CaptureAmount or CaptureAll.
 func (c *Client) Capture(ctx context.Context, params CaptureParams) (*PaymentCreateResult, error) {
 	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
 }
 
 // Raise adds to a hold, extends it, or both.
+//
+// Deprecated: A retry succeeds even if the hold has ended. Use ReserveMore.
 func (c *Client) Raise(ctx context.Context, params RaiseParams) (*PaymentCreateResult, error) {
 	return invoke[PaymentCreateResult](ctx, c, "payment.create", params)
+}
+
+// Reserve creates a hold. It fails with hold_ended if the hold of this id has ended.
+func (c *Client) Reserve(ctx context.Context, params ReserveParams) (*PaymentCreateResult, error) {
+	return held(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
+}
+
+// ReserveMore adds to a hold, extends it, or both. It fails with hold_ended if the hold has ended.
+func (c *Client) ReserveMore(ctx context.Context, params ReserveMoreParams) (*PaymentCreateResult, error) {
+	return c.raiseHeld(ctx, params)
+}
+
+// CaptureAmount posts part of a hold, and releases the rest unless keep is set. It needs amount or
+// amounts.
+func (c *Client) CaptureAmount(ctx context.Context, params CaptureAmountParams) (*PaymentCreateResult, error) {
+	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
+}
+
+// CaptureAll posts all that is left of a hold.
+func (c *Client) CaptureAll(ctx context.Context, params CaptureAllParams) (*PaymentCreateResult, error) {
+	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
+}
+
+// RefundAmount refunds part of a payment. It needs amount or amounts.
+func (c *Client) RefundAmount(ctx context.Context, params RefundAmountParams) (*PaymentCreateResult, error) {
+	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
+}
+
+// RefundAll refunds all that is left of a payment.
+func (c *Client) RefundAll(ctx context.Context, params RefundAllParams) (*PaymentCreateResult, error) {
+	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
 }
 
 // Release releases a hold.
@@ -75,6 +114,8 @@ func (c *Client) Release(ctx context.Context, params ReleaseParams) (*PaymentCre
 type AccessService struct{ client *Client }
 
 // Set calls access.set. Makes authentication required or optional; safe to retry.
+//
+// Deprecated: Empty parameters turn authentication off. Use RequireKeys or AllowAnonymous.
 func (s AccessService) Set(ctx context.Context, params AccessSetParams) (*AccessSetResult, error) {
 	return invoke[AccessSetResult](ctx, s.client, "access.set", params)
 }
@@ -160,6 +201,8 @@ func (s ClusterService) Upgrade(ctx context.Context, params ClusterUpgradeParams
 type CurrencyService struct{ client *Client }
 
 // Create calls currency.create. Creates a currency; safe to retry.
+//
+// Deprecated: A forgotten Scale creates a currency without decimals. Use Define.
 func (s CurrencyService) Create(ctx context.Context, params CurrencyCreateParams) (*CurrencyCreateResult, error) {
 	return invoke[CurrencyCreateResult](ctx, s.client, "currency.create", params)
 }
@@ -254,7 +297,7 @@ func (s PaymentService) Approve(ctx context.Context, params PaymentApproveParams
 
 // Batch calls payment.batch. Posts many payments in one request.
 func (s PaymentService) Batch(ctx context.Context, params PaymentBatchParams) (*PaymentBatchResult, error) {
-	return invoke[PaymentBatchResult](ctx, s.client, "payment.batch", params)
+	return tallied(invoke[PaymentBatchResult](ctx, s.client, "payment.batch", params))
 }
 
 // Create calls payment.create. Posts a payment: all its legs or none.

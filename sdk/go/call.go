@@ -1,6 +1,7 @@
 package payledger
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -21,8 +22,9 @@ type call struct {
 	legs     int
 	write    bool
 	poll     bool
-	follows  bool // it belongs to Follow, so Close ends it
-	once     bool // it fails after the first attempt
+	follows  bool            // it belongs to Follow, so Close ends it
+	once     bool            // it fails after the first attempt
+	values   context.Context // the caller's, for Config.WrapTransport
 	started  time.Time
 	deadline time.Time // zero if there is none
 
@@ -91,6 +93,9 @@ func (c *call) refuse(e *RPCError) {
 		c.suspect()
 	}
 	err := &Error{Kind: ErrRefused, Code: e.Data.Code, Message: e.Message, Data: e.Data, ID: c.id}
+	if e.Data.Code == CodeLoginRequired {
+		err.Message = "an API key is required: set PAYLEDGER_KEY, or use NewWithKey"
+	}
 	switch {
 	case e.Data.Retryable:
 		c.last = e

@@ -13,6 +13,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 )
@@ -27,6 +28,7 @@ var timers = sync.Pool{New: func() any { return time.NewTimer(math.MaxInt64) }}
 type Client struct {
 	Services
 	config  Config
+	wrapped http.RoundTripper // nil without Config.WrapTransport
 	closing chan struct{}
 	running sync.WaitGroup
 	scales  sync.Map
@@ -49,7 +51,16 @@ type delay struct {
 	err *RPCError
 }
 
-// New returns a client, or ErrInvalid if the configuration is wrong.
+// NewWithKey returns a client that uses this API key and no other. An empty key is ErrInvalid.
+func NewWithKey(key string, config Config) (*Client, error) {
+	if strings.TrimSpace(key) == "" {
+		return nil, invalid("the key is empty; NewWithKey does not fall back to PAYLEDGER_KEY")
+	}
+	config.Key, config.Anonymous = key, false
+	return New(config)
+}
+
+// New returns a client with the key in PAYLEDGER_KEY, or ErrInvalid if the configuration is wrong.
 func New(config Config) (*Client, error) {
 	trust, err := config.complete()
 	if err != nil {
@@ -62,6 +73,11 @@ func New(config Config) (*Client, error) {
 	c.transport = &http.Transport{TLSClientConfig: trust, IdleConnTimeout: idleMax,
 		DialContext: (&net.Dialer{Timeout: attemptTimeMax}).DialContext, DisableCompression: true,
 		TLSHandshakeTimeout: attemptTimeMax, MaxIdleConnsPerHost: requestsMax + paymentRequestsMax}
+	if config.WrapTransport != nil {
+		if c.wrapped = config.WrapTransport(currentTransport{c}); c.wrapped == nil {
+			return nil, invalid("WrapTransport returned nil")
+		}
+	}
 	c.plain = &lane{client: c, free: requestsMax}
 	c.polls = &lane{client: c, free: math.MaxInt}
 	c.payments = &lane{client: c, free: paymentRequestsMax, coalesces: true, itemLimit: batchItemsMax}
@@ -102,7 +118,10 @@ func (c *Client) closed() bool {
 // into result with encoding/json. Either may be nil.
 func (c *Client) Call(ctx context.Context, method string, params, result any) error {
 	if method == "session.login" || method == "event.subscribe" || method == "event.unsubscribe" {
-		return invalid("%s cannot be called directly; use the option Key or Follow", method)
+		return invalid("%s cannot be called directly; use NewWithKey or Follow", method)
+	}
+	if err := c.checkOmissions(params); err != nil {
+		return err
 	}
 	one, err := newCall(method, params)
 	if err != nil {
@@ -138,19 +157,10 @@ func invoke[Result any](ctx context.Context, c *Client, method string, params an
 	return result, nil
 }
 
-// posted turns a payment that is not posted into ErrPending.
-func posted(result *PaymentCreateResult, err error) (*PaymentCreateResult, error) {
-	if err == nil && result.Status != StatusPosted {
-		return nil, &Error{Kind: ErrPending, Code: CodePending, ID: result.ID, Result: result,
-			Message: fmt.Sprintf("payment %s is %s, not posted: it needs approval", result.ID, result.Status)}
-	}
-	return result, err
-}
-
 // do runs a call to its end. The timeout applies unless it is 0, or the context's deadline does.
 func (c *Client) do(ctx context.Context, one *call, timeout time.Duration, result any) error {
 	var expired <-chan time.Time
-	one.started = time.Now()
+	one.started, one.values = time.Now(), ctx
 	if deadline, ok := ctx.Deadline(); ok && !one.follows {
 		one.deadline = deadline
 	} else if timeout > 0 {
@@ -171,7 +181,11 @@ func (c *Client) do(ctx context.Context, one *call, timeout time.Duration, resul
 	}
 	c.await(ctx, one, expired)
 	c.running.Done()
-	defer c.resume(one)
+	if _, own := result.(**PaymentCreateResult); own {
+		defer c.resume(one)
+	} else {
+		c.resume(one) // the caller's own UnmarshalJSON may block
+	}
 	if one.err != nil {
 		return one.err
 	}

@@ -41,7 +41,7 @@ func payment() payledger.PayParams {
 
 func start(t *testing.T) *payledgertest.Ledger {
 	ledger := payledgertest.New(t)
-	must(ledger.Client.Currency.Create(ctx, payledger.CurrencyCreateParams{Code: "EUR", Scale: 2}))
+	must(ledger.Client.Currency.Define(ctx, "EUR", 2))
 	for _, id := range []string{"bank", "shop"} {
 		must(ledger.Client.Account.Open(ctx, payledger.AccountOpenParams{ID: id, Currency: "EUR",
 			Overdraft: payledger.Unlimited}))

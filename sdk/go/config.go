@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log"
+	"net/http"
 	"net/url"
 	"os"
 	"regexp"
@@ -25,6 +26,8 @@ type Config struct {
 	// Nodes are http or https URLs, or HOST:PORT. The default is PAYLEDGER_NODES.
 	Nodes []string
 	// Key is the API key. The default is PAYLEDGER_KEY.
+	//
+	// Deprecated: An empty Key falls back to PAYLEDGER_KEY, which may allow more. Use NewWithKey.
 	Key string
 	// Anonymous sends no key, whatever Key and PAYLEDGER_KEY say.
 	Anonymous bool
@@ -35,11 +38,16 @@ type Config struct {
 	Timeout time.Duration
 	// DisableCoalescing sends each payment in a request of its own.
 	DisableCoalescing bool
-	// OnRetry is called before each retry, possibly by several goroutines at once.
+	// OnRetry is called before each retry, possibly by several goroutines at once. It should
+	// not block, because the retry waits for it.
 	OnRetry func(Retry)
 	// OnWarning gets each distinct warning, such as that of a provisional result. The default
 	// writes it to the standard logger.
 	OnWarning func(string)
+	// WrapTransport wraps the HTTP transport once, for example for tracing. A request for a single
+	// call has the values of that call's context. Requests contain the API key. The client cannot
+	// see what a wrapper has sent, so a write that fails to connect is then ErrOutcomeUnknown.
+	WrapTransport func(http.RoundTripper) http.RoundTripper
 }
 
 // Retry describes a failed attempt.
@@ -106,7 +114,7 @@ func (c *Config) complete() (*tls.Config, error) {
 
 func nodeURL(node string, secure bool) (string, error) {
 	if strings.Contains(node, "@") || strings.Contains(node, "plk1_") {
-		return "", invalid("a node address must not contain credentials; use Config.Key")
+		return "", invalid("a node address must not contain credentials; use NewWithKey")
 	}
 	text := node
 	if hostPort.MatchString(node) {

@@ -3,6 +3,7 @@ package payledger
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // Every error of this package matches exactly one of these with errors.Is.
@@ -45,7 +46,13 @@ type Error struct {
 	Cause error
 }
 
-func (e *Error) Error() string { return "payledger: " + e.Message }
+// Error returns the message with its code.
+func (e *Error) Error() string {
+	if code := "(" + string(e.Code) + ")"; e.Code != "" && !strings.Contains(e.Message, code) {
+		return "payledger: " + e.Message + " " + code
+	}
+	return "payledger: " + e.Message
+}
 
 // Is reports whether target is the error's Kind.
 func (e *Error) Is(target error) bool { return target == e.Kind }

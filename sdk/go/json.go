@@ -3,6 +3,7 @@ package payledger
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"reflect"
 	"time"
 )
@@ -47,22 +48,35 @@ func marshal(value any) ([]byte, error) {
 	encoder := json.NewEncoder(&buffer)
 	encoder.SetEscapeHTML(false)
 	err := encoder.Encode(value)
+	if err == nil && lostText(buffer.Bytes(), value) {
+		return nil, invalid("a string in the parameters is not valid UTF-8")
+	}
 	return bytes.TrimSpace(buffer.Bytes()), err
 }
 
 func encode(params any) ([]byte, error) {
 	data, err := marshal(params)
+	var own *Error
 	switch {
+	case errors.As(err, &own) && own.Kind == ErrInvalid:
+		return nil, own
 	case err != nil:
 		return nil, invalid("the parameters cannot be written as JSON: %v", err)
 	case string(data) == "null":
 		return []byte("{}"), nil
 	case len(data) > paramsBytesMax:
 		return nil, invalid("the parameters have %d bytes; the limit is 4 MiB", len(data))
-	case bytes.IndexByte(data, '\\') >= 0 &&
-		bytes.Contains(bytes.ReplaceAll(data, []byte(`\\`), nil), []byte(`\ufffd`)):
-		// encoding/json writes this escape only in place of an invalid byte.
-		return nil, invalid("a string in the parameters is not valid UTF-8")
 	}
 	return data, nil
+}
+
+// rejectForeign fails unless the field is empty. It also marks the field, so that a node rejects
+// the parameters if the caller ignores the error.
+func rejectForeign(field string, data []byte, found *bool) error {
+	if text := string(data); text == "null" || text == "false" || text == `""` {
+		return nil
+	}
+	*found = true
+	return invalid("the JSON has the field %s, so it is another kind of payment; "+
+		"restore it into the type that stored it", field)
 }

@@ -110,6 +110,42 @@ func (a *attempt) silence() string {
 	return "no connection"
 }
 
+// currentTransport is what Config.WrapTransport wraps. It follows the generations of connections.
+type currentTransport struct{ client *Client }
+
+func (t currentTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	t.client.mu.Lock()
+	transport := t.client.transport
+	t.client.mu.Unlock()
+	return transport.RoundTrip(request)
+}
+
+// withValues adds the values of a caller's context, but not its end.
+type withValues struct {
+	context.Context
+	values context.Context
+}
+
+func (w withValues) Value(key any) any {
+	if value := w.Context.Value(key); value != nil {
+		return value
+	}
+	return w.values.Value(key)
+}
+
+func (c *Client) roundTrip(request *http.Request, a *attempt, calls []*call) (*http.Response, error) {
+	if c.wrapped == nil {
+		return a.transport.RoundTrip(request)
+	}
+	if !a.state.CompareAndSwap(connecting, sent) { // a wrapper may send it by any route
+		return nil, context.Canceled
+	}
+	if len(calls) == 1 {
+		request = request.WithContext(withValues{request.Context(), calls[0].values})
+	}
+	return c.wrapped.RoundTrip(request)
+}
+
 // post sends one request. It follows no redirect, and never retries.
 func (c *Client) post(ctx context.Context, a *attempt, calls []*call) (*reply, *failure) {
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
@@ -128,7 +164,7 @@ func (c *Client) post(ctx context.Context, a *attempt, calls []*call) (*reply, *
 	if c.config.Key != "" {
 		request.Header.Set("Authorization", "Bearer "+c.config.Key)
 	}
-	response, err := a.transport.RoundTrip(request)
+	response, err := c.roundTrip(request, a, calls)
 	if err != nil {
 		return nil, networkFailure(err)
 	}

@@ -53,72 +53,145 @@ type ErrorCode string
 
 // The values of ErrorCode.
 const (
-	CodeMalformedJSON        ErrorCode = "malformed_json"
-	CodeDuplicateKey         ErrorCode = "duplicate_key"
-	CodeNestingTooDeep       ErrorCode = "nesting_too_deep"
-	CodeInvalidRequest       ErrorCode = "invalid_request"
-	CodeMethodNotFound       ErrorCode = "method_not_found"
-	CodeUnknownField         ErrorCode = "unknown_field"
-	CodeMissingField         ErrorCode = "missing_field"
-	CodeFieldInvalid         ErrorCode = "field_invalid"
-	CodeFieldsExclusive      ErrorCode = "fields_exclusive"
-	CodeIDInvalid            ErrorCode = "id_invalid"
-	CodeAmountNotString      ErrorCode = "amount_not_string"
-	CodeAmountInvalid        ErrorCode = "amount_invalid"
-	CodeAmountZero           ErrorCode = "amount_zero"
-	CodeAmountOutOfRange     ErrorCode = "amount_out_of_range"
-	CodeTimestampInvalid     ErrorCode = "timestamp_invalid"
-	CodeMetadataTooLarge     ErrorCode = "metadata_too_large"
-	CodeTooManyLegs          ErrorCode = "too_many_legs"
-	CodeTooManyItems         ErrorCode = "too_many_items"
-	CodeBatchTooLarge        ErrorCode = "batch_too_large"
-	CodeCursorInvalid        ErrorCode = "cursor_invalid"
-	CodeNotFound             ErrorCode = "not_found"
-	CodeIdempotencyMismatch  ErrorCode = "idempotency_mismatch"
-	CodeAlreadyExists        ErrorCode = "already_exists"
-	CodeCurrencyNotFound     ErrorCode = "currency_not_found"
-	CodeTooManyCurrencies    ErrorCode = "too_many_currencies"
-	CodeChangedMeanwhile     ErrorCode = "changed_meanwhile"
-	CodeCursorForeign        ErrorCode = "cursor_foreign"
-	CodeAccountNotEmpty      ErrorCode = "account_not_empty"
-	CodeLastAdmin            ErrorCode = "last_admin"
+	// CodeMalformedJSON: the message is not valid JSON
+	CodeMalformedJSON ErrorCode = "malformed_json"
+	// CodeDuplicateKey: an object has the same key twice
+	CodeDuplicateKey ErrorCode = "duplicate_key"
+	// CodeNestingTooDeep: the JSON is nested too deeply
+	CodeNestingTooDeep ErrorCode = "nesting_too_deep"
+	// CodeInvalidRequest: not a JSON-RPC 2.0 request
+	CodeInvalidRequest ErrorCode = "invalid_request"
+	// CodeMethodNotFound: unknown method; rpc.discover lists all methods
+	CodeMethodNotFound ErrorCode = "method_not_found"
+	// CodeUnknownField: unknown field
+	CodeUnknownField ErrorCode = "unknown_field"
+	// CodeMissingField: a required field is missing
+	CodeMissingField ErrorCode = "missing_field"
+	// CodeFieldInvalid: the field has a wrong type or value
+	CodeFieldInvalid ErrorCode = "field_invalid"
+	// CodeFieldsExclusive: these fields cannot be used together
+	CodeFieldsExclusive ErrorCode = "fields_exclusive"
+	// CodeIDInvalid: the id has an invalid format
+	CodeIDInvalid ErrorCode = "id_invalid"
+	// CodeAmountNotString: an amount must be a string of minor units, such as "1999" for 19.99 EUR
+	CodeAmountNotString ErrorCode = "amount_not_string"
+	// CodeAmountInvalid: an amount must be 1 to 38 digits without a leading zero
+	CodeAmountInvalid ErrorCode = "amount_invalid"
+	// CodeAmountZero: an amount must be greater than zero
+	CodeAmountZero ErrorCode = "amount_zero"
+	// CodeAmountOutOfRange: an amount must be below 2^112
+	CodeAmountOutOfRange ErrorCode = "amount_out_of_range"
+	// CodeTimestampInvalid: a time must be RFC 3339, ending in Z or an offset such as +01:00
+	CodeTimestampInvalid ErrorCode = "timestamp_invalid"
+	// CodeMetadataTooLarge: metadata must be at most 4096 bytes
+	CodeMetadataTooLarge ErrorCode = "metadata_too_large"
+	// CodeTooManyLegs: a payment must have 1 to 64 legs
+	CodeTooManyLegs ErrorCode = "too_many_legs"
+	// CodeTooManyItems: a batch must have 1 to 8192 items
+	CodeTooManyItems ErrorCode = "too_many_items"
+	// CodeBatchTooLarge: the atomic batch is too large for one log entry; split it
+	CodeBatchTooLarge ErrorCode = "batch_too_large"
+	// CodeCursorInvalid: invalid cursor: pass a cursor that this method returned
+	CodeCursorInvalid ErrorCode = "cursor_invalid"
+	// CodeNotFound: there is no such object
+	CodeNotFound ErrorCode = "not_found"
+	// CodeIdempotencyMismatch: the earlier payment with this id may be paid, and has different fields;
+	// look it up first
+	CodeIdempotencyMismatch ErrorCode = "idempotency_mismatch"
+	// CodeAlreadyExists: it already exists with different fields
+	CodeAlreadyExists ErrorCode = "already_exists"
+	// CodeCurrencyNotFound: there is no such currency
+	CodeCurrencyNotFound ErrorCode = "currency_not_found"
+	// CodeTooManyCurrencies: too many currencies: another can be created 10 minutes after the newest
+	CodeTooManyCurrencies ErrorCode = "too_many_currencies"
+	// CodeChangedMeanwhile: the object was changed after if_seq: read it again and retry
+	CodeChangedMeanwhile ErrorCode = "changed_meanwhile"
+	// CodeCursorForeign: the cursor belongs to another ledger, or to history that was lost in a restore
+	CodeCursorForeign ErrorCode = "cursor_foreign"
+	// CodeAccountNotEmpty: the account cannot be closed while it has a posted or held balance
+	CodeAccountNotEmpty ErrorCode = "account_not_empty"
+	// CodeLastAdmin: this would lock everyone out: first create another administrator with an API key that
+	// does not expire
+	CodeLastAdmin ErrorCode = "last_admin"
+	// CodeTooManySubscriptions: a connection can have at most 16 event subscriptions
 	CodeTooManySubscriptions ErrorCode = "too_many_subscriptions"
-	CodeLoginRequired        ErrorCode = "login_required"
-	CodeKeyUnknown           ErrorCode = "key_unknown"
-	CodeNotAllowed           ErrorCode = "not_allowed"
-	CodeTooMany              ErrorCode = "too_many"
-	CodePointNotReached      ErrorCode = "point_not_reached"
-	CodeNotErasable          ErrorCode = "not_erasable"
-	CodeAccountNotFound      ErrorCode = "account_not_found"
-	CodeCurrencyMismatch     ErrorCode = "currency_mismatch"
-	CodeSameAccount          ErrorCode = "same_account"
-	CodeReferenceConflict    ErrorCode = "reference_conflict"
-	CodePaymentExpired       ErrorCode = "payment_expired"
-	CodeOverflow             ErrorCode = "overflow"
-	CodeInsufficientFunds    ErrorCode = "insufficient_funds"
-	CodeBatchAborted         ErrorCode = "batch_aborted"
-	CodePaymentNotFound      ErrorCode = "payment_not_found"
-	CodeOriginalDiffers      ErrorCode = "original_differs"
-	CodeHoldEnded            ErrorCode = "hold_ended"
-	CodeExceedsOriginal      ErrorCode = "exceeds_original"
-	CodeAccountFrozen        ErrorCode = "account_frozen"
-	CodeAccountClosed        ErrorCode = "account_closed"
-	CodeLimitExceeded        ErrorCode = "limit_exceeded"
-	CodeApprovalNeeded       ErrorCode = "approval_needed"
-	CodeNotApproved          ErrorCode = "not_approved"
-	CodeConditionFailed      ErrorCode = "condition_failed"
-	CodePeriodClosed         ErrorCode = "period_closed"
-	CodeTooFarAhead          ErrorCode = "too_far_ahead"
-	CodeOverloaded           ErrorCode = "overloaded"
-	CodeNoLeader             ErrorCode = "no_leader"
-	CodeLeadershipLost       ErrorCode = "leadership_lost"
-	CodeStorageFull          ErrorCode = "storage_full"
-	CodeShuttingDown         ErrorCode = "shutting_down"
-	CodeReadTimeout          ErrorCode = "read_timeout"
-	CodeUnknown              ErrorCode = "unknown"
-	CodeInternal             ErrorCode = "internal"
-	CodeNotNow               ErrorCode = "not_now"
-	CodeNotSupportedYet      ErrorCode = "not_supported_yet"
+	// CodeLoginRequired: an API key is required: send the header `Authorization: Bearer KEY`, or call
+	// session.login on a WebSocket
+	CodeLoginRequired ErrorCode = "login_required"
+	// CodeKeyUnknown: the API key is unknown, revoked or expired, or its user is frozen
+	CodeKeyUnknown ErrorCode = "key_unknown"
+	// CodeNotAllowed: the user is not authorized to do this
+	CodeNotAllowed ErrorCode = "not_allowed"
+	// CodeTooMany: a limit is reached: 8 API keys or 64 mandates per user, 64 rules, or 64 administrators
+	CodeTooMany ErrorCode = "too_many"
+	// CodePointNotReached: the ledger has not reached this point, so the result would not be final
+	CodePointNotReached ErrorCode = "point_not_reached"
+	// CodeNotErasable: the record was written before feature level 3, so its metadata cannot be erased
+	CodeNotErasable ErrorCode = "not_erasable"
+	// CodeAccountNotFound: there is no such account
+	CodeAccountNotFound ErrorCode = "account_not_found"
+	// CodeCurrencyMismatch: the currency does not match the account's currency
+	CodeCurrencyMismatch ErrorCode = "currency_mismatch"
+	// CodeSameAccount: debit and credit are the same account
+	CodeSameAccount ErrorCode = "same_account"
+	// CodeReferenceConflict: another payment has this reference
+	CodeReferenceConflict ErrorCode = "reference_conflict"
+	// CodePaymentExpired: the payment expired before it was executed: valid_until has passed
+	CodePaymentExpired ErrorCode = "payment_expired"
+	// CodeOverflow: the payment would overflow a balance (the limit is 2^126)
+	CodeOverflow ErrorCode = "overflow"
+	// CodeInsufficientFunds: insufficient available funds
+	CodeInsufficientFunds ErrorCode = "insufficient_funds"
+	// CodeBatchAborted: another item of the atomic batch was refused
+	CodeBatchAborted ErrorCode = "batch_aborted"
+	// CodePaymentNotFound: there is no such payment
+	CodePaymentNotFound ErrorCode = "payment_not_found"
+	// CodeOriginalDiffers: the original payment is of the wrong kind, was refused, or has a different
+	// number of legs
+	CodeOriginalDiffers ErrorCode = "original_differs"
+	// CodeHoldEnded: the hold was already captured or released, or has expired
+	CodeHoldEnded ErrorCode = "hold_ended"
+	// CodeExceedsOriginal: the amount exceeds what is left of the original payment
+	CodeExceedsOriginal ErrorCode = "exceeds_original"
+	// CodeAccountFrozen: the account is frozen: it can receive but not send
+	CodeAccountFrozen ErrorCode = "account_frozen"
+	// CodeAccountClosed: the account is closed: it can neither send nor receive
+	CodeAccountClosed ErrorCode = "account_closed"
+	// CodeLimitExceeded: the payment exceeds the limit of a mandate or rule
+	CodeLimitExceeded ErrorCode = "limit_exceeded"
+	// CodeApprovalNeeded: a rule requires approval, which is not possible for a hold or an item of an
+	// atomic batch
+	CodeApprovalNeeded ErrorCode = "approval_needed"
+	// CodeNotApproved: the payment was rejected, was not approved in time, or its sender is no longer
+	// authorized
+	CodeNotApproved ErrorCode = "not_approved"
+	// CodeConditionFailed: a condition of the payment is not met
+	CodeConditionFailed ErrorCode = "condition_failed"
+	// CodePeriodClosed: effective_at is in a closed period: use a date in the open period
+	CodePeriodClosed ErrorCode = "period_closed"
+	// CodeTooFarAhead: effective_at is further in the future than the ledger allows: check the date
+	CodeTooFarAhead ErrorCode = "too_far_ahead"
+	// CodeOverloaded: too many requests in flight; retry later
+	CodeOverloaded ErrorCode = "overloaded"
+	// CodeNoLeader: no leader is known; retry later
+	CodeNoLeader ErrorCode = "no_leader"
+	// CodeLeadershipLost: the leader changed before the request was executed; retry it
+	CodeLeadershipLost ErrorCode = "leadership_lost"
+	// CodeStorageFull: on the leader or too many other nodes, the ledger is near map_mb or the disk is
+	// nearly full; cluster.status says which, and what to do
+	CodeStorageFull ErrorCode = "storage_full"
+	// CodeShuttingDown: the node is stopping; retry on another node
+	CodeShuttingDown ErrorCode = "shutting_down"
+	// CodeReadTimeout: the node did not catch up in time to serve the read; retry it
+	CodeReadTimeout ErrorCode = "read_timeout"
+	// CodeUnknown: the outcome is unknown: call payment.get, or send the request again with the same id
+	CodeUnknown ErrorCode = "unknown"
+	// CodeInternal: internal error
+	CodeInternal ErrorCode = "internal"
+	// CodeNotNow: the cluster cannot do this right now
+	CodeNotNow ErrorCode = "not_now"
+	// CodeNotSupportedYet: this requires a higher feature level: see `payledger cluster upgrade`
+	CodeNotSupportedYet ErrorCode = "not_supported_yet"
 )
 
 // EventType is one of the constants below, or a value of a newer server.
@@ -151,6 +224,51 @@ const (
 	EventPaymentRaised   EventType = "payment.raised"
 )
 
+// The values of State, as in account.update.
+const (
+	AccountStateOpen   = "open"
+	AccountStateFrozen = "frozen"
+	AccountStateClosed = "closed"
+)
+
+// The values of Normal, as in account.open.
+const (
+	NormalSideCredit = "credit"
+	NormalSideDebit  = "debit"
+)
+
+// The values of Role, as in user.create.
+const (
+	UserRoleRead    = "read"
+	UserRolePay     = "pay"
+	UserRoleOperate = "operate"
+	UserRoleAdmin   = "admin"
+)
+
+// The values of May, as in user.create.
+const (
+	UserPermissionClose    = "close"
+	UserPermissionFreeze   = "freeze"
+	UserPermissionUnfreeze = "unfreeze"
+	UserPermissionForce    = "force"
+	UserPermissionTier     = "tier"
+	UserPermissionPeriod   = "period"
+)
+
+// The values of Per, as in rule.create.
+const (
+	LimitPeriodPayment = "payment"
+	LimitPeriodDay     = "day"
+	LimitPeriodMonth   = "month"
+	LimitPeriodTotal   = "total"
+)
+
+// The values of Mode, as in payment.batch.
+const (
+	BatchModeIndependent = "independent"
+	BatchModeAtomic      = "atomic"
+)
+
 var reads = map[string]bool{
 	"account.get": true, "account.list": true, "account.statement": true, "account.sum": true,
 	"cluster.status": true, "currency.list": true, "event.list": true, "ledger.digest": true,
@@ -170,71 +288,116 @@ var eventTypes = map[EventType]bool{
 
 // Event is a change of the ledger. Its Type says which members are set.
 type Event struct {
-	Type     EventType `json:"type"`
-	Cursor   string    `json:"cursor"`
-	Code     string    `json:"code,omitempty"`
-	Scale    int       `json:"scale,omitempty"`
-	By       string    `json:"by,omitempty"`
-	Seq      int64     `json:"seq"`
-	Term     int64     `json:"term"`
+	Type EventType `json:"type"`
+	// Cursor: continues after this event
+	Cursor string `json:"cursor"`
+	// Code: code of the currency
+	Code string `json:"code,omitempty"`
+	// Scale: decimals of its minor unit
+	Scale int    `json:"scale,omitempty"`
+	By    string `json:"by,omitempty"`
+	// Seq: sequence number
+	Seq int64 `json:"seq"`
+	// Term: Raft term
+	Term int64 `json:"term"`
+	// Time: ledger time
 	Time     time.Time `json:"time"`
 	ID       string    `json:"id,omitempty"`
 	Currency string    `json:"currency,omitempty"`
-	// Normal: one of credit, debit
-	Normal            string        `json:"normal,omitempty"`
-	Overdraft         Overdraft     `json:"overdraft,omitempty"`
-	Metadata          Metadata      `json:"metadata,omitempty"`
-	MetadataErased    bool          `json:"metadata_erased,omitempty"`
-	Tier              *string       `json:"tier,omitempty"`
-	Kind              PaymentKind   `json:"kind,omitempty"`
-	Original          string        `json:"original,omitempty"`
-	Force             bool          `json:"force,omitempty"`
-	Keep              bool          `json:"keep,omitempty"`
-	AllCaptures       bool          `json:"all_captures,omitempty"`
-	PendingSeq        int64         `json:"pending_seq,omitempty"`
-	Approvals         []Approval    `json:"approvals,omitempty"`
-	EndsAt            *time.Time    `json:"ends_at,omitempty"`
-	OriginalReference string        `json:"original_reference,omitempty"`
-	Status            PaymentStatus `json:"status,omitempty"`
-	Legs              []LegResult   `json:"legs,omitempty"`
-	Error             *RPCError     `json:"error,omitempty"`
-	Total             *Amount       `json:"total,omitempty"`
-	Conditions        []Condition   `json:"conditions,omitempty"`
-	ValidUntil        *time.Time    `json:"valid_until,omitempty"`
-	EffectiveAt       *time.Time    `json:"effective_at,omitempty"`
-	Reference         string        `json:"reference,omitempty"`
-	To                int64         `json:"to,omitempty"`
-	// State: one of open, frozen, closed
+	// Normal: normal side: the side that increases the balance; default credit; one of credit, debit
+	Normal    string    `json:"normal,omitempty"`
+	Overdraft Overdraft `json:"overdraft,omitempty"`
+	Metadata  Metadata  `json:"metadata,omitempty"`
+	// MetadataErased: true in place of metadata that was erased
+	MetadataErased bool    `json:"metadata_erased,omitempty"`
+	Tier           *string `json:"tier,omitempty"`
+	// Kind: hold, capture, release, refund or raise; omitted for a plain payment
+	Kind PaymentKind `json:"kind,omitempty"`
+	// Original: capture, release, refund, raise: id of the original payment
+	Original string `json:"original,omitempty"`
+	// Force: true: a forced refund, which ignores freezes and overdraft limits
+	Force bool `json:"force,omitempty"`
+	// Keep: true: a capture that leaves the rest held
+	Keep bool `json:"keep,omitempty"`
+	// AllCaptures: true: a refund whose original is a hold
+	AllCaptures bool `json:"all_captures,omitempty"`
+	// PendingSeq: seq at which the payment became pending approval
+	PendingSeq int64 `json:"pending_seq,omitempty"`
+	// Approvals: per rule that required approval: rule, need, by
+	Approvals []Approval `json:"approvals,omitempty"`
+	// EndsAt: hold, raise or pending payment: when it expires
+	EndsAt *time.Time `json:"ends_at,omitempty"`
+	// OriginalReference: reference of the original payment; for a refund of a capture, that of the hold
+	OriginalReference string `json:"original_reference,omitempty"`
+	// Status: posted, refused or pending; for a hold: held, captured, released, expired
+	Status PaymentStatus `json:"status,omitempty"`
+	// Legs: per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+	// debit_entry, credit_entry; if not zero: refunded, or captured for a hold
+	Legs []LegResult `json:"legs,omitempty"`
+	// Error: refused: the recorded error
+	Error *RPCError `json:"error,omitempty"`
+	// Total: as given in the request
+	Total *Amount `json:"total,omitempty"`
+	// Conditions: as given, on the accounts that the user sees
+	Conditions []Condition `json:"conditions,omitempty"`
+	// ValidUntil: as given in the request
+	ValidUntil *time.Time `json:"valid_until,omitempty"`
+	// EffectiveAt: as given in the request
+	EffectiveAt *time.Time `json:"effective_at,omitempty"`
+	// Reference: as given in the request
+	Reference string `json:"reference,omitempty"`
+	// To: the target feature level; default: the highest that a node supports
+	To int64 `json:"to,omitempty"`
+	// State: open, frozen (cannot send) or closed (cannot send or receive)
 	State string `json:"state,omitempty"`
 	// Role: one of read, pay, operate, admin
-	Role        string     `json:"role,omitempty"`
-	Accounts    []string   `json:"accounts,omitempty"`
-	Fingerprint string     `json:"fingerprint,omitempty"`
-	Rate        int64      `json:"rate,omitempty"`
-	May         []string   `json:"may,omitempty"`
-	Frozen      bool       `json:"frozen,omitempty"`
-	User        string     `json:"user,omitempty"`
-	Until       *time.Time `json:"until,omitempty"`
-	Number      int64      `json:"number,omitempty"`
-	Closed      bool       `json:"closed,omitempty"`
-	Holder      string     `json:"holder,omitempty"`
-	Debit       string     `json:"debit,omitempty"`
-	Credit      string     `json:"credit,omitempty"`
-	Max         *Amount    `json:"max,omitempty"`
-	// Per: one of payment, day, month, total
-	Per                string     `json:"per,omitempty"`
-	Restores           bool       `json:"restores,omitempty"`
-	RestoresUnapproved bool       `json:"restores_unapproved,omitempty"`
-	Approvers          []string   `json:"approvers,omitempty"`
-	Need               int64      `json:"need,omitempty"`
-	WithinSeconds      int64      `json:"within_seconds,omitempty"`
-	ExemptForced       bool       `json:"exempt_forced,omitempty"`
-	Record             int64      `json:"record,omitempty"`
-	RecordTime         *time.Time `json:"record_time,omitempty"`
-	ClosedBefore       *time.Time `json:"closed_before,omitempty"`
-	WindowSeconds      int64      `json:"window_seconds,omitempty"`
-	Zone               string     `json:"zone,omitempty"`
-	FutureSeconds      int64      `json:"future_seconds,omitempty"`
+	Role        string   `json:"role,omitempty"`
+	Accounts    []string `json:"accounts,omitempty"`
+	Fingerprint string   `json:"fingerprint,omitempty"`
+	// Rate: requests per second at each node; 0: no limit
+	Rate int64    `json:"rate,omitempty"`
+	May  []string `json:"may,omitempty"`
+	// Frozen: true: disable the user's API keys
+	Frozen bool `json:"frozen,omitempty"`
+	// User: the user that the API key belongs to
+	User  string     `json:"user,omitempty"`
+	Until *time.Time `json:"until,omitempty"`
+	// Number: number of the API key
+	Number int64 `json:"number,omitempty"`
+	// Closed: true: require an API key for every request
+	Closed bool `json:"closed,omitempty"`
+	// Holder: the user who can pay with the mandate
+	Holder string  `json:"holder,omitempty"`
+	Debit  string  `json:"debit,omitempty"`
+	Credit string  `json:"credit,omitempty"`
+	Max    *Amount `json:"max,omitempty"`
+	// Per: the period that max applies to; days and months are in UTC; default payment; one of payment,
+	// day, month, total
+	Per string `json:"per,omitempty"`
+	// Restores: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
+	// Approvers: users who can approve payments above max, which are otherwise refused
+	Approvers []string `json:"approvers,omitempty"`
+	// Need: number of approvals required; default 1
+	Need int64 `json:"need,omitempty"`
+	// WithinSeconds: seconds allowed for approval; default 86400
+	WithinSeconds int64 `json:"within_seconds,omitempty"`
+	// ExemptForced: neither count nor refuse forced refunds
+	ExemptForced bool `json:"exempt_forced,omitempty"`
+	// Record: seq of the event whose metadata is erased
+	Record int64 `json:"record,omitempty"`
+	// RecordTime: time of that event
+	RecordTime *time.Time `json:"record_time,omitempty"`
+	// ClosedBefore: refuse payments with an earlier effective time
+	ClosedBefore *time.Time `json:"closed_before,omitempty"`
+	// WindowSeconds: how far from ledger time a restricted user can set effective_at; 0: no limit
+	WindowSeconds int64 `json:"window_seconds,omitempty"`
+	// Zone: the time zone in which clients read and show dates; empty: none
+	Zone *string `json:"zone,omitempty"`
+	// FutureSeconds: how far after ledger time any user can set effective_at; 0: no limit
+	FutureSeconds int64 `json:"future_seconds,omitempty"`
 	// Raw is the event as the ledger sent it, with any newer members.
 	Raw json.RawMessage `json:"-"`
 }
@@ -261,7 +424,7 @@ func (e Event) MarshalJSON() ([]byte, error) {
 	return marshal(plain(e))
 }
 
-// Leg is an object of the protocol.
+// Leg is one movement of a payment, from a debit account to a credit account.
 type Leg struct {
 	// Debit: account to debit
 	Debit string `json:"debit"`
@@ -275,7 +438,7 @@ type Leg struct {
 	UpTo bool `json:"up_to,omitempty"`
 }
 
-// Condition is an object of the protocol.
+// Condition is a test of an account that must pass, or the payment is refused.
 type Condition struct {
 	// Account: an account of the legs
 	Account string `json:"account"`
@@ -287,7 +450,7 @@ type Condition struct {
 	Entries *int64 `json:"entries,omitempty"`
 }
 
-// BatchItem is an object of the protocol.
+// BatchItem is one payment of a batch, with the fields of payment.create.
 type BatchItem struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id"`
@@ -353,7 +516,7 @@ func (p BatchItem) wire() any {
 	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)}
 }
 
-// AccountBalance is an object of the protocol.
+// AccountBalance is the balance of an account after a payment.
 type AccountBalance struct {
 	// Account: id of the account
 	Account string `json:"account"`
@@ -365,7 +528,7 @@ type AccountBalance struct {
 	Available *Amount `json:"available,omitempty"`
 }
 
-// LegResult is an object of the protocol.
+// LegResult is one movement of a payment, as the ledger recorded it.
 type LegResult struct {
 	// Debit: the debited account
 	Debit string `json:"debit"`
@@ -397,7 +560,7 @@ type LegResult struct {
 	Refunded *Amount `json:"refunded,omitempty"`
 }
 
-// Approval is an object of the protocol.
+// Approval is the approvals that one rule requires, and the users who gave them.
 type Approval struct {
 	// Rule: id of the rule that requires approval
 	Rule string `json:"rule"`
@@ -407,7 +570,7 @@ type Approval struct {
 	By []string `json:"by"`
 }
 
-// BatchOutcome is an object of the protocol.
+// BatchOutcome is the result or the error of one item of a batch.
 type BatchOutcome struct {
 	// Result: present unless the item failed
 	Result *BatchResult `json:"result,omitempty"`
@@ -415,7 +578,7 @@ type BatchOutcome struct {
 	Error *RPCError `json:"error,omitempty"`
 }
 
-// BatchRefusal is an object of the protocol.
+// BatchRefusal is an item of a batch that failed, and why.
 type BatchRefusal struct {
 	// Index: position of the item in the batch, from 0
 	Index int64 `json:"index"`
@@ -423,7 +586,7 @@ type BatchRefusal struct {
 	Error RPCError `json:"error"`
 }
 
-// StatementLine is an object of the protocol.
+// StatementLine is one line of an account's statement.
 type StatementLine struct {
 	// Seq: seq of the payment
 	Seq int64 `json:"seq"`
@@ -451,7 +614,7 @@ type StatementLine struct {
 	Counterpart string `json:"counterpart,omitempty"`
 }
 
-// Currency is an object of the protocol.
+// Currency is a currency and its number of decimals.
 type Currency struct {
 	// Code: code of the currency
 	Code string `json:"code"`
@@ -465,7 +628,7 @@ type Currency struct {
 	CreatedAt time.Time `json:"created_at"`
 }
 
-// Total is an object of the protocol.
+// Total is the totals of one currency.
 type Total struct {
 	// Currency: code of the currency
 	Currency string `json:"currency"`
@@ -483,7 +646,7 @@ type Total struct {
 	Accounts int64 `json:"accounts"`
 }
 
-// Sums is an object of the protocol.
+// Sums is the summed balances of the accounts with one normal side.
 type Sums struct {
 	// Accounts: number of accounts
 	Accounts int64 `json:"accounts"`
@@ -493,7 +656,7 @@ type Sums struct {
 	Held *Amount `json:"held"`
 }
 
-// Key is an object of the protocol.
+// Key is an API key of a user, without its secret.
 type Key struct {
 	// Number: number of the API key, for key.end
 	Number int64 `json:"number"`
@@ -501,7 +664,7 @@ type Key struct {
 	Until *time.Time `json:"until"`
 }
 
-// Problem is an object of the protocol.
+// Problem is a health problem of the cluster or a node.
 type Problem struct {
 	// Code: name of the health problem
 	Code string `json:"code"`
@@ -519,7 +682,7 @@ type Problem struct {
 	Help string `json:"help"`
 }
 
-// RecentErrors is an object of the protocol.
+// RecentErrors is a summary of a node's recent errors.
 type RecentErrors struct {
 	// All: requests that were not served
 	All int64 `json:"all"`
@@ -529,7 +692,7 @@ type RecentErrors struct {
 	Unknown int64 `json:"unknown"`
 }
 
-// NewestBackup is an object of the protocol.
+// NewestBackup is the newest backup that is known.
 type NewestBackup struct {
 	// Node: the node that was backed up
 	Node int64 `json:"node"`
@@ -541,7 +704,7 @@ type NewestBackup struct {
 	AgeSeconds int64 `json:"age_seconds"`
 }
 
-// NodeStatus is an object of the protocol.
+// NodeStatus is the state of one node of the cluster.
 type NodeStatus struct {
 	// ID: number of the node
 	ID int64 `json:"id"`
@@ -585,7 +748,7 @@ type NodeStatus struct {
 	Counters map[string]int64 `json:"counters"`
 }
 
-// NodeClock is an object of the protocol.
+// NodeClock is the state of a node's clock.
 type NodeClock struct {
 	// ID: number of the node
 	ID int64 `json:"id"`
@@ -595,7 +758,7 @@ type NodeClock struct {
 	OffsetMS int64 `json:"offset_ms"`
 }
 
-// RPCError is an object of the protocol.
+// RPCError is an error as a node reports it.
 type RPCError struct {
 	// Code: the JSON-RPC class of the error
 	Code int64 `json:"code"`
@@ -605,7 +768,7 @@ type RPCError struct {
 	Data ErrorData `json:"data"`
 }
 
-// ErrorData is an object of the protocol.
+// ErrorData is the part of an error for programs: its code, details, and whether to retry.
 type ErrorData struct {
 	// Code: name of the error
 	Code ErrorCode `json:"code"`
@@ -661,7 +824,7 @@ type ErrorData struct {
 	Trace string `json:"trace,omitempty"`
 }
 
-// ErrorOriginal is an object of the protocol.
+// ErrorOriginal is the earlier request that a request conflicts with.
 type ErrorOriginal struct {
 	// Status: its status
 	Status PaymentStatus `json:"status"`
@@ -671,7 +834,7 @@ type ErrorOriginal struct {
 	Time time.Time `json:"time"`
 }
 
-// Account is an object of the protocol.
+// Account is an account, with its settings and balances.
 type Account struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -717,7 +880,7 @@ type Account struct {
 	OpenedAt time.Time `json:"opened_at"`
 }
 
-// User is an object of the protocol.
+// User is a user, with its role, accounts and API keys.
 type User struct {
 	// ID: id of the user
 	ID string `json:"id"`
@@ -739,7 +902,7 @@ type User struct {
 	ChangedSeq int64 `json:"changed_seq"`
 }
 
-// Mandate is an object of the protocol.
+// Mandate is a permission for a user to pay from accounts that are not its own.
 type Mandate struct {
 	// ID: id of the mandate
 	ID string `json:"id"`
@@ -773,7 +936,7 @@ type Mandate struct {
 	CreatedSeq int64 `json:"created_seq"`
 }
 
-// Rule is an object of the protocol.
+// Rule is a spending limit on accounts, above which payments are refused or need approval.
 type Rule struct {
 	// ID: id of the rule
 	ID string `json:"id"`
@@ -811,7 +974,7 @@ type Rule struct {
 	CreatedSeq int64 `json:"created_seq"`
 }
 
-// Payment is an object of the protocol.
+// Payment is a recorded payment of any kind, with its current status.
 type Payment struct {
 	// ID: id of the payment
 	ID string `json:"id"`
@@ -866,7 +1029,7 @@ type Payment struct {
 	MetadataErased bool `json:"metadata_erased,omitempty"`
 }
 
-// BatchResult is an object of the protocol.
+// BatchResult is the result of an item of a batch that succeeded.
 type BatchResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
@@ -902,7 +1065,7 @@ type BatchResult struct {
 	Legs []LegResult `json:"legs,omitempty"`
 }
 
-// SimulatedItem is an object of the protocol.
+// SimulatedItem is one payment of a simulation, whose id is optional.
 type SimulatedItem struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id,omitempty"`
@@ -968,7 +1131,7 @@ func (p SimulatedItem) wire() any {
 	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)}
 }
 
-// Simulated is an object of the protocol.
+// Simulated is what one payment of a simulation would do.
 type Simulated struct {
 	// Would: the status that it would have
 	Would PaymentStatus `json:"would"`
@@ -996,7 +1159,7 @@ type Simulated struct {
 	Legs []LegResult `json:"legs,omitempty"`
 }
 
-// CurrencyCreateResult is the result of currency.create.
+// CurrencyCreateResult is the result of currency.create. Creates a currency; safe to retry.
 type CurrencyCreateResult struct {
 	// Code: code of the currency
 	Code string `json:"code"`
@@ -1012,7 +1175,7 @@ type CurrencyCreateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// AccountOpenResult is the result of account.open.
+// AccountOpenResult is the result of account.open. Opens an account; safe to retry.
 type AccountOpenResult struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -1066,7 +1229,7 @@ type AccountOpenResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// PaymentCreateResult is the result of payment.create.
+// PaymentCreateResult is the result of payment.create. Posts a payment: all its legs or none.
 type PaymentCreateResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
@@ -1102,7 +1265,8 @@ type PaymentCreateResult struct {
 	Legs []LegResult `json:"legs,omitempty"`
 }
 
-// ClusterUpgradeResult is the result of cluster.upgrade.
+// ClusterUpgradeResult is the result of cluster.upgrade. Raises the feature level once all nodes
+// support it; cannot be undone.
 type ClusterUpgradeResult struct {
 	// Level: the ledger's feature level after this request
 	Level int64 `json:"level"`
@@ -1116,7 +1280,8 @@ type ClusterUpgradeResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// AccountUpdateResult is the result of account.update.
+// AccountUpdateResult is the result of account.update. Changes an account's state, overdraft, metadata
+// or tier; safe to retry.
 type AccountUpdateResult struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -1170,7 +1335,7 @@ type AccountUpdateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// UserCreateResult is the result of user.create.
+// UserCreateResult is the result of user.create. Creates a user; safe to retry.
 type UserCreateResult struct {
 	// ID: id of the user
 	ID string `json:"id"`
@@ -1200,7 +1365,8 @@ type UserCreateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// UserUpdateResult is the result of user.update.
+// UserUpdateResult is the result of user.update. Changes a user's permissions or frozen state; safe to
+// retry.
 type UserUpdateResult struct {
 	// ID: id of the user
 	ID string `json:"id"`
@@ -1230,7 +1396,7 @@ type UserUpdateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// KeyCreateResult is the result of key.create.
+// KeyCreateResult is the result of key.create. Adds an API key to a user; safe to retry.
 type KeyCreateResult struct {
 	// ID: id of the user
 	ID string `json:"id"`
@@ -1260,7 +1426,7 @@ type KeyCreateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// KeyEndResult is the result of key.end.
+// KeyEndResult is the result of key.end. Revokes an API key permanently; safe to retry.
 type KeyEndResult struct {
 	// ID: id of the user
 	ID string `json:"id"`
@@ -1290,7 +1456,8 @@ type KeyEndResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// AccessSetResult is the result of access.set.
+// AccessSetResult is the result of access.set. Makes authentication required or optional; safe to
+// retry.
 type AccessSetResult struct {
 	// Closed: true: every request requires an API key
 	Closed bool `json:"closed"`
@@ -1310,7 +1477,8 @@ type AccessSetResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// MandateCreateResult is the result of mandate.create.
+// MandateCreateResult is the result of mandate.create. Lets a user pay from accounts that it does not
+// own; safe to retry.
 type MandateCreateResult struct {
 	// ID: id of the mandate
 	ID string `json:"id"`
@@ -1352,7 +1520,7 @@ type MandateCreateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// MandateEndResult is the result of mandate.end.
+// MandateEndResult is the result of mandate.end. Ends a mandate permanently; safe to retry.
 type MandateEndResult struct {
 	// ID: id of the mandate
 	ID string `json:"id"`
@@ -1394,7 +1562,8 @@ type MandateEndResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// RuleCreateResult is the result of rule.create.
+// RuleCreateResult is the result of rule.create. Sets a spending limit or approval requirement on
+// accounts; safe to retry.
 type RuleCreateResult struct {
 	// ID: id of the rule
 	ID string `json:"id"`
@@ -1440,7 +1609,7 @@ type RuleCreateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// RuleEndResult is the result of rule.end.
+// RuleEndResult is the result of rule.end. Ends a rule permanently; safe to retry.
 type RuleEndResult struct {
 	// ID: id of the rule
 	ID string `json:"id"`
@@ -1486,7 +1655,8 @@ type RuleEndResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// MetadataEraseResult is the result of metadata.erase.
+// MetadataEraseResult is the result of metadata.erase. Erases the metadata of a record permanently;
+// safe to retry.
 type MetadataEraseResult struct {
 	// Record: as given in the request
 	Record int64 `json:"record"`
@@ -1502,7 +1672,8 @@ type MetadataEraseResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// PeriodSetResult is the result of period.set.
+// PeriodSetResult is the result of period.set. Closes or reopens a period, or limits dates; safe to
+// retry.
 type PeriodSetResult struct {
 	// ClosedBefore: payments with an earlier effective time are refused; null: no period is closed
 	ClosedBefore *time.Time `json:"closed_before"`
@@ -1513,7 +1684,7 @@ type PeriodSetResult struct {
 	// FutureSeconds: how far after ledger time any user can set effective_at; omitted: no limit
 	FutureSeconds int64 `json:"future_seconds,omitempty"`
 	// Zone: the time zone in which clients read and show dates; omitted if there is none
-	Zone string `json:"zone,omitempty"`
+	Zone *string `json:"zone,omitempty"`
 	// ZoneSeq: seq of the latest change of the zone; omitted if there never was a zone
 	ZoneSeq int64 `json:"zone_seq,omitempty"`
 	// Seq: sequence number
@@ -1526,7 +1697,7 @@ type PeriodSetResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// CurrencyListResult is the result of currency.list.
+// CurrencyListResult is the result of currency.list. Lists currencies, page by page.
 type CurrencyListResult struct {
 	// Currencies: currencies with code, scale, accounts, created_seq, created_at
 	Currencies []Currency `json:"currencies"`
@@ -1540,7 +1711,7 @@ type CurrencyListResult struct {
 	Time time.Time `json:"time"`
 }
 
-// UserListResult is the result of user.list.
+// UserListResult is the result of user.list. Lists users with their API keys, page by page.
 type UserListResult struct {
 	// Users: users as returned by user.create, in order of creation
 	Users []User `json:"users"`
@@ -1554,7 +1725,7 @@ type UserListResult struct {
 	Time time.Time `json:"time"`
 }
 
-// MandateListResult is the result of mandate.list.
+// MandateListResult is the result of mandate.list. Lists active mandates with their remaining limits.
 type MandateListResult struct {
 	// Mandates: mandates as returned by mandate.create, oldest first
 	Mandates []Mandate `json:"mandates"`
@@ -1568,7 +1739,8 @@ type MandateListResult struct {
 	Time time.Time `json:"time"`
 }
 
-// RuleListResult is the result of rule.list.
+// RuleListResult is the result of rule.list. Lists active rules, or those of one account with their
+// remaining limits.
 type RuleListResult struct {
 	// Rules: rules as returned by rule.create, oldest first
 	Rules []Rule `json:"rules"`
@@ -1582,7 +1754,8 @@ type RuleListResult struct {
 	Time time.Time `json:"time"`
 }
 
-// PeriodGetResult is the result of period.get.
+// PeriodGetResult is the result of period.get. Returns the period close, the time zone and the limits
+// for effective_at.
 type PeriodGetResult struct {
 	// ClosedBefore: payments with an earlier effective time are refused; null: no period is closed
 	ClosedBefore *time.Time `json:"closed_before"`
@@ -1593,7 +1766,7 @@ type PeriodGetResult struct {
 	// FutureSeconds: how far after ledger time any user can set effective_at; omitted: no limit
 	FutureSeconds int64 `json:"future_seconds,omitempty"`
 	// Zone: the time zone in which clients read and show dates; omitted if there is none
-	Zone string `json:"zone,omitempty"`
+	Zone *string `json:"zone,omitempty"`
 	// ZoneSeq: seq of the latest change of the zone; omitted if there never was a zone
 	ZoneSeq int64 `json:"zone_seq,omitempty"`
 	// Seq: sequence number
@@ -1604,7 +1777,7 @@ type PeriodGetResult struct {
 	Time time.Time `json:"time"`
 }
 
-// AccountGetResult is the result of account.get.
+// AccountGetResult is the result of account.get. Returns one account with its balances.
 type AccountGetResult struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -1660,7 +1833,7 @@ type AccountGetResult struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// AccountListResult is the result of account.list.
+// AccountListResult is the result of account.list. Lists accounts, page by page.
 type AccountListResult struct {
 	// Accounts: accounts as returned by account.get, in order of opening
 	Accounts []Account `json:"accounts"`
@@ -1678,7 +1851,8 @@ type AccountListResult struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// AccountStatementResult is the result of account.statement.
+// AccountStatementResult is the result of account.statement. Returns an account's payments in a
+// period, oldest first, with the balance after each.
 type AccountStatementResult struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -1707,7 +1881,8 @@ type AccountStatementResult struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// AccountSumResult is the result of account.sum.
+// AccountSumResult is the result of account.sum. Adds up the balances of many accounts, now or at a
+// point in the past.
 type AccountSumResult struct {
 	// Cursor: if not null, the sums are missing: call again with it
 	Cursor string `json:"cursor"`
@@ -1731,17 +1906,17 @@ type AccountSumResult struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// PaymentBatchResult is the result of payment.batch.
+// PaymentBatchResult is the result of payment.batch. Posts many payments in one request.
 type PaymentBatchResult struct {
 	// Results: per item, in order: {result} as returned by payment.create, or {error}
 	Results []BatchOutcome `json:"results,omitempty"`
-	// Refused: with results=refused: {index, error} of each refused item
+	// Refused: {index, error} of each refused item
 	Refused []BatchRefusal `json:"refused,omitempty"`
-	// Pending: with results=refused: indexes of the items that are pending approval, if any
+	// Pending: indexes of the items that are pending approval, if any
 	Pending []int64 `json:"pending,omitempty"`
-	// Posted: with results=refused: number of posted items
+	// Posted: number of posted items
 	Posted int64 `json:"posted,omitempty"`
-	// Replayed: with results=refused: number of posted items that were idempotent replays
+	// Replayed: number of posted items that were idempotent replays
 	Replayed int64 `json:"replayed,omitempty"`
 	// Seq: seq of the state after the batch
 	Seq int64 `json:"seq,omitempty"`
@@ -1751,7 +1926,8 @@ type PaymentBatchResult struct {
 	Time *time.Time `json:"time,omitempty"`
 }
 
-// PaymentSimulateResult is the result of payment.simulate.
+// PaymentSimulateResult is the result of payment.simulate. Shows what payments would do, and changes
+// nothing.
 type PaymentSimulateResult struct {
 	// Results: what each item would do, in order
 	Results []Simulated `json:"results"`
@@ -1763,7 +1939,8 @@ type PaymentSimulateResult struct {
 	Time time.Time `json:"time"`
 }
 
-// PaymentApproveResult is the result of payment.approve.
+// PaymentApproveResult is the result of payment.approve. Approves a pending payment; the last required
+// approval posts it.
 type PaymentApproveResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
@@ -1799,7 +1976,7 @@ type PaymentApproveResult struct {
 	Legs []LegResult `json:"legs,omitempty"`
 }
 
-// PaymentRejectResult is the result of payment.reject.
+// PaymentRejectResult is the result of payment.reject. Rejects a pending payment and frees its money.
 type PaymentRejectResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
@@ -1817,7 +1994,7 @@ type PaymentRejectResult struct {
 	Error RPCError `json:"error"`
 }
 
-// PaymentGetResult is the result of payment.get.
+// PaymentGetResult is the result of payment.get. Returns one payment, posted or refused.
 type PaymentGetResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
@@ -1872,7 +2049,8 @@ type PaymentGetResult struct {
 	MetadataErased bool `json:"metadata_erased,omitempty"`
 }
 
-// PaymentListResult is the result of payment.list.
+// PaymentListResult is the result of payment.list. Lists payments by account, original payment,
+// status, or a prefix of id or reference.
 type PaymentListResult struct {
 	// Payments: payments as returned by payment.get
 	Payments []Payment `json:"payments"`
@@ -1890,7 +2068,7 @@ type PaymentListResult struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// EventListResult is the result of event.list.
+// EventListResult is the result of event.list. Lists events, one for each seq.
 type EventListResult struct {
 	// Events: per event: cursor, type, seq, term, time, and the affected object
 	Events []Event `json:"events"`
@@ -1910,7 +2088,8 @@ type EventListResult struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// LedgerTotalsResult is the result of ledger.totals.
+// LedgerTotalsResult is the result of ledger.totals. Returns the sums over all accounts for each
+// currency, paged only if limit or cursor is given; debits equal credits.
 type LedgerTotalsResult struct {
 	// Totals: per currency: currency, scale, debits_posted, credits_posted, debits_held, credits_held,
 	// accounts
@@ -1925,7 +2104,8 @@ type LedgerTotalsResult struct {
 	Time time.Time `json:"time"`
 }
 
-// LedgerInfoResult is the result of ledger.info.
+// LedgerInfoResult is the result of ledger.info. Returns the numbers of accounts, payments and
+// currencies.
 type LedgerInfoResult struct {
 	// Accounts: accounts opened
 	Accounts int64 `json:"accounts"`
@@ -1943,7 +2123,8 @@ type LedgerInfoResult struct {
 	Time time.Time `json:"time"`
 }
 
-// LedgerDigestResult is the result of ledger.digest.
+// LedgerDigestResult is the result of ledger.digest. Returns the responding node's digest, which is
+// equal on all nodes at the same seq.
 type LedgerDigestResult struct {
 	// Digest: the responding node's own digest of the state at seq
 	Digest string `json:"digest"`
@@ -1959,7 +2140,8 @@ type LedgerDigestResult struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// ClusterStatusResult is the result of cluster.status.
+// ClusterStatusResult is the result of cluster.status. Returns cluster health as seen by the
+// responding node.
 type ClusterStatusResult struct {
 	// Cluster: name of the cluster
 	Cluster string `json:"cluster"`
@@ -2007,7 +2189,7 @@ type ClusterStatusResult struct {
 	Backup *NewestBackup `json:"backup,omitempty"`
 }
 
-// ClusterClockResult is the result of cluster.clock.
+// ClusterClockResult is the result of cluster.clock. Returns ledger time and each node's clock offset.
 type ClusterClockResult struct {
 	// State: none, sure, held or guess
 	State ClockState `json:"state"`
@@ -2021,7 +2203,8 @@ type ClusterClockResult struct {
 	Nodes []NodeClock `json:"nodes"`
 }
 
-// ClusterAddResult is the result of cluster.add.
+// ClusterAddResult is the result of cluster.add. Adds running nodes that were prepared with payledgerd
+// join.
 type ClusterAddResult struct {
 	// Members: numbers of the voting nodes
 	Members []int64 `json:"members"`
@@ -2031,7 +2214,7 @@ type ClusterAddResult struct {
 	Changed bool `json:"changed"`
 }
 
-// ClusterRemoveResult is the result of cluster.remove.
+// ClusterRemoveResult is the result of cluster.remove. Removes nodes from the cluster.
 type ClusterRemoveResult struct {
 	// Members: numbers of the voting nodes
 	Members []int64 `json:"members"`
@@ -2041,7 +2224,7 @@ type ClusterRemoveResult struct {
 	Changed bool `json:"changed"`
 }
 
-// ClusterLeadResult is the result of cluster.lead.
+// ClusterLeadResult is the result of cluster.lead. Transfers leadership to a node.
 type ClusterLeadResult struct {
 	// Members: numbers of the voting nodes
 	Members []int64 `json:"members"`
@@ -2051,7 +2234,7 @@ type ClusterLeadResult struct {
 	Changed bool `json:"changed"`
 }
 
-// RPCDiscoverResult is the result of rpc.discover.
+// RPCDiscoverResult is the result of rpc.discover. Returns this OpenRPC document.
 type RPCDiscoverResult struct {
 	// Openrpc: version of the OpenRPC specification
 	Openrpc string `json:"openrpc"`
@@ -2063,7 +2246,7 @@ type RPCDiscoverResult struct {
 	Components map[string]any `json:"components"`
 }
 
-// CurrencyCreateParams has the parameters of currency.create.
+// CurrencyCreateParams has the parameters of currency.create. Creates a currency; safe to retry.
 type CurrencyCreateParams struct {
 	// Code: code of the currency
 	Code string `json:"code"`
@@ -2071,7 +2254,7 @@ type CurrencyCreateParams struct {
 	Scale int `json:"scale"`
 }
 
-// AccountOpenParams has the parameters of account.open.
+// AccountOpenParams has the parameters of account.open. Opens an account; safe to retry.
 type AccountOpenParams struct {
 	// ID: id of the new account
 	ID string `json:"id"`
@@ -2100,7 +2283,7 @@ func (p AccountOpenParams) wire() any {
 	}{plain(p), unlessZero(p.Metadata)}
 }
 
-// PaymentCreateParams has the parameters of payment.create.
+// PaymentCreateParams has the parameters of payment.create. Posts a payment: all its legs or none.
 type PaymentCreateParams struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id"`
@@ -2166,13 +2349,15 @@ func (p PaymentCreateParams) wire() any {
 	}{plain(p), unlessZero(p.Legs), unlessZero(p.ValidUntil), unlessZero(p.EffectiveAt), unlessZero(p.Metadata), unlessZero(p.Amounts), unlessZero(p.Conditions)}
 }
 
-// ClusterUpgradeParams has the parameters of cluster.upgrade.
+// ClusterUpgradeParams has the parameters of cluster.upgrade. Raises the feature level once all nodes
+// support it; cannot be undone.
 type ClusterUpgradeParams struct {
 	// To: the target feature level; default: the highest that a node supports
 	To *int64 `json:"to,omitempty"`
 }
 
-// AccountUpdateParams has the parameters of account.update.
+// AccountUpdateParams has the parameters of account.update. Changes an account's state, overdraft,
+// metadata or tier; safe to retry.
 type AccountUpdateParams struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -2201,7 +2386,7 @@ func (p AccountUpdateParams) wire() any {
 	}{plain(p), unlessZero(p.Metadata)}
 }
 
-// UserCreateParams has the parameters of user.create.
+// UserCreateParams has the parameters of user.create. Creates a user; safe to retry.
 type UserCreateParams struct {
 	// ID: id of the new user
 	ID string `json:"id"`
@@ -2231,7 +2416,8 @@ func (p UserCreateParams) wire() any {
 	}{plain(p), unlessZero(p.Accounts), unlessZero(p.May)}
 }
 
-// UserUpdateParams has the parameters of user.update.
+// UserUpdateParams has the parameters of user.update. Changes a user's permissions or frozen state;
+// safe to retry.
 type UserUpdateParams struct {
 	// ID: id of the user
 	ID string `json:"id"`
@@ -2263,7 +2449,7 @@ func (p UserUpdateParams) wire() any {
 	}{plain(p), unlessZero(p.Accounts), unlessZero(p.May)}
 }
 
-// KeyCreateParams has the parameters of key.create.
+// KeyCreateParams has the parameters of key.create. Adds an API key to a user; safe to retry.
 type KeyCreateParams struct {
 	// User: the user that the API key belongs to
 	User string `json:"user"`
@@ -2286,7 +2472,7 @@ func (p KeyCreateParams) wire() any {
 	}{plain(p), unlessZero(p.Until)}
 }
 
-// KeyEndParams has the parameters of key.end.
+// KeyEndParams has the parameters of key.end. Revokes an API key permanently; safe to retry.
 type KeyEndParams struct {
 	// User: the user that the API key belongs to
 	User string `json:"user"`
@@ -2294,13 +2480,15 @@ type KeyEndParams struct {
 	Number int64 `json:"number"`
 }
 
-// AccessSetParams has the parameters of access.set.
+// AccessSetParams has the parameters of access.set. Makes authentication required or optional; safe to
+// retry.
 type AccessSetParams struct {
 	// Closed: true: require an API key for every request
 	Closed bool `json:"closed"`
 }
 
-// MandateCreateParams has the parameters of mandate.create.
+// MandateCreateParams has the parameters of mandate.create. Lets a user pay from accounts that it does
+// not own; safe to retry.
 type MandateCreateParams struct {
 	// ID: id of the new mandate
 	ID string `json:"id"`
@@ -2322,7 +2510,7 @@ type MandateCreateParams struct {
 	// Restores: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
 	// RestoresUnapproved: a pending payment that ends unpaid returns to the period that counted it
-	RestoresUnapproved *bool `json:"restores_unapproved,omitempty"`
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2338,13 +2526,14 @@ func (p MandateCreateParams) wire() any {
 	}{plain(p), unlessZero(p.Until)}
 }
 
-// MandateEndParams has the parameters of mandate.end.
+// MandateEndParams has the parameters of mandate.end. Ends a mandate permanently; safe to retry.
 type MandateEndParams struct {
 	// ID: the id that it was created with
 	ID string `json:"id"`
 }
 
-// RuleCreateParams has the parameters of rule.create.
+// RuleCreateParams has the parameters of rule.create. Sets a spending limit or approval requirement on
+// accounts; safe to retry.
 type RuleCreateParams struct {
 	// ID: id of the new rule
 	ID string `json:"id"`
@@ -2372,7 +2561,7 @@ type RuleCreateParams struct {
 	// Tier: limit only accounts of this tier; empty: those without one
 	Tier *string `json:"tier,omitempty"`
 	// RestoresUnapproved: a pending payment that ends unpaid returns to the period that counted it
-	RestoresUnapproved *bool `json:"restores_unapproved,omitempty"`
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2388,13 +2577,14 @@ func (p RuleCreateParams) wire() any {
 	}{plain(p), unlessZero(p.Approvers)}
 }
 
-// RuleEndParams has the parameters of rule.end.
+// RuleEndParams has the parameters of rule.end. Ends a rule permanently; safe to retry.
 type RuleEndParams struct {
 	// ID: the id that it was created with
 	ID string `json:"id"`
 }
 
-// MetadataEraseParams has the parameters of metadata.erase.
+// MetadataEraseParams has the parameters of metadata.erase. Erases the metadata of a record
+// permanently; safe to retry.
 type MetadataEraseParams struct {
 	// Record: seq of the event whose metadata is erased
 	Record int64 `json:"record"`
@@ -2415,7 +2605,8 @@ func (p MetadataEraseParams) wire() any {
 	}{plain(p), unlessZero(p.RecordTime)}
 }
 
-// PeriodSetParams has the parameters of period.set.
+// PeriodSetParams has the parameters of period.set. Closes or reopens a period, or limits dates; safe
+// to retry.
 type PeriodSetParams struct {
 	// ClosedBefore: refuse payments with an earlier effective time
 	ClosedBefore time.Time `json:"closed_before,omitempty"`
@@ -2424,7 +2615,7 @@ type PeriodSetParams struct {
 	// IfSeq: the changed_seq that you last read; required to reopen
 	IfSeq *int64 `json:"if_seq,omitempty"`
 	// Zone: the time zone in which clients read and show dates; empty: none
-	Zone string `json:"zone,omitempty"`
+	Zone *string `json:"zone,omitempty"`
 	// FutureSeconds: how far after ledger time any user can set effective_at; 0: no limit
 	FutureSeconds *int64 `json:"future_seconds,omitempty"`
 }
@@ -2442,7 +2633,7 @@ func (p PeriodSetParams) wire() any {
 	}{plain(p), unlessZero(p.ClosedBefore)}
 }
 
-// CurrencyListParams has the parameters of currency.list.
+// CurrencyListParams has the parameters of currency.list. Lists currencies, page by page.
 type CurrencyListParams struct {
 	// Limit: rows in each page; default 1,000
 	Limit int64 `json:"limit,omitempty"`
@@ -2454,7 +2645,7 @@ type CurrencyListParams struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// UserListParams has the parameters of user.list.
+// UserListParams has the parameters of user.list. Lists users with their API keys, page by page.
 type UserListParams struct {
 	// Limit: rows in each page; default 1,000
 	Limit int64 `json:"limit,omitempty"`
@@ -2466,7 +2657,8 @@ type UserListParams struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// MandateListParams has the parameters of mandate.list.
+// MandateListParams has the parameters of mandate.list. Lists active mandates with their remaining
+// limits.
 type MandateListParams struct {
 	// Holder: list only the mandates that this user holds
 	Holder string `json:"holder,omitempty"`
@@ -2480,7 +2672,8 @@ type MandateListParams struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// RuleListParams has the parameters of rule.list.
+// RuleListParams has the parameters of rule.list. Lists active rules, or those of one account with
+// their remaining limits.
 type RuleListParams struct {
 	// Limit: rows in each page; default 1,000
 	Limit int64 `json:"limit,omitempty"`
@@ -2494,7 +2687,8 @@ type RuleListParams struct {
 	Account string `json:"account,omitempty"`
 }
 
-// PeriodGetParams has the parameters of period.get.
+// PeriodGetParams has the parameters of period.get. Returns the period close, the time zone and the
+// limits for effective_at.
 type PeriodGetParams struct {
 	// MinSeq: read a state that includes this seq
 	MinSeq int64 `json:"min_seq,omitempty"`
@@ -2502,7 +2696,7 @@ type PeriodGetParams struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// AccountGetParams has the parameters of account.get.
+// AccountGetParams has the parameters of account.get. Returns one account with its balances.
 type AccountGetParams struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -2531,7 +2725,7 @@ func (p AccountGetParams) wire() any {
 	}{plain(p), unlessZero(p.EffectiveBefore)}
 }
 
-// AccountListParams has the parameters of account.list.
+// AccountListParams has the parameters of account.list. Lists accounts, page by page.
 type AccountListParams struct {
 	// Prefix: list only accounts with this id prefix, sorted by id
 	Prefix string `json:"prefix,omitempty"`
@@ -2564,7 +2758,8 @@ func (p AccountListParams) wire() any {
 	}{plain(p), unlessZero(p.EffectiveBefore)}
 }
 
-// AccountStatementParams has the parameters of account.statement.
+// AccountStatementParams has the parameters of account.statement. Returns an account's payments in a
+// period, oldest first, with the balance after each.
 type AccountStatementParams struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -2604,7 +2799,8 @@ func (p AccountStatementParams) wire() any {
 	}{plain(p), unlessZero(p.EffectiveFrom), unlessZero(p.EffectiveBefore)}
 }
 
-// AccountSumParams has the parameters of account.sum.
+// AccountSumParams has the parameters of account.sum. Adds up the balances of many accounts, now or at
+// a point in the past.
 type AccountSumParams struct {
 	// Currency: only accounts in this currency
 	Currency string `json:"currency"`
@@ -2637,7 +2833,7 @@ func (p AccountSumParams) wire() any {
 	}{plain(p), unlessZero(p.EffectiveBefore)}
 }
 
-// PaymentBatchParams has the parameters of payment.batch.
+// PaymentBatchParams has the parameters of payment.batch. Posts many payments in one request.
 type PaymentBatchParams struct {
 	// Mode: independent: each item succeeds or fails alone; atomic: all or none
 	Mode string `json:"mode"`
@@ -2660,7 +2856,8 @@ func (p PaymentBatchParams) wire() any {
 	}{plain(p), unlessZero(p.Items)}
 }
 
-// PaymentSimulateParams has the parameters of payment.simulate.
+// PaymentSimulateParams has the parameters of payment.simulate. Shows what payments would do, and
+// changes nothing.
 type PaymentSimulateParams struct {
 	// Mode: as in payment.batch; one of independent, atomic
 	Mode string `json:"mode"`
@@ -2685,19 +2882,21 @@ func (p PaymentSimulateParams) wire() any {
 	}{plain(p), unlessZero(p.Items)}
 }
 
-// PaymentApproveParams has the parameters of payment.approve.
+// PaymentApproveParams has the parameters of payment.approve. Approves a pending payment; the last
+// required approval posts it.
 type PaymentApproveParams struct {
 	// ID: id of the pending payment
 	ID string `json:"id"`
 }
 
-// PaymentRejectParams has the parameters of payment.reject.
+// PaymentRejectParams has the parameters of payment.reject. Rejects a pending payment and frees its
+// money.
 type PaymentRejectParams struct {
 	// ID: id of the pending payment
 	ID string `json:"id"`
 }
 
-// PaymentGetParams has the parameters of payment.get.
+// PaymentGetParams has the parameters of payment.get. Returns one payment, posted or refused.
 type PaymentGetParams struct {
 	// ID: id of the payment
 	ID string `json:"id,omitempty"`
@@ -2709,7 +2908,8 @@ type PaymentGetParams struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// PaymentListParams has the parameters of payment.list.
+// PaymentListParams has the parameters of payment.list. Lists payments by account, original payment,
+// status, or a prefix of id or reference.
 type PaymentListParams struct {
 	// Account: list this account's history; alternatives: original, status, prefix, reference_prefix
 	Account string `json:"account,omitempty"`
@@ -2741,7 +2941,7 @@ type PaymentListParams struct {
 	Final bool `json:"final,omitempty"`
 }
 
-// EventListParams has the parameters of event.list.
+// EventListParams has the parameters of event.list. Lists events, one for each seq.
 type EventListParams struct {
 	// Accounts: only events that involve these accounts
 	Accounts []string `json:"accounts,omitempty"`
@@ -2785,7 +2985,8 @@ func (p EventListParams) wire() any {
 	}{plain(p), unlessZero(p.Accounts), unlessZero(p.Types)}
 }
 
-// LedgerTotalsParams has the parameters of ledger.totals.
+// LedgerTotalsParams has the parameters of ledger.totals. Returns the sums over all accounts for each
+// currency, paged only if limit or cursor is given; debits equal credits.
 type LedgerTotalsParams struct {
 	// Limit: rows in each page; default 1,000
 	Limit int64 `json:"limit,omitempty"`
@@ -2797,7 +2998,8 @@ type LedgerTotalsParams struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// LedgerInfoParams has the parameters of ledger.info.
+// LedgerInfoParams has the parameters of ledger.info. Returns the numbers of accounts, payments and
+// currencies.
 type LedgerInfoParams struct {
 	// MinSeq: read a state that includes this seq
 	MinSeq int64 `json:"min_seq,omitempty"`
@@ -2805,7 +3007,8 @@ type LedgerInfoParams struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// LedgerDigestParams has the parameters of ledger.digest.
+// LedgerDigestParams has the parameters of ledger.digest. Returns the responding node's digest, which
+// is equal on all nodes at the same seq.
 type LedgerDigestParams struct {
 	// At: the digest at this point; default: now
 	At Point `json:"at,omitempty"`
@@ -2817,7 +3020,8 @@ type LedgerDigestParams struct {
 	Final bool `json:"final,omitempty"`
 }
 
-// ClusterClockParams has the parameters of cluster.clock.
+// ClusterClockParams has the parameters of cluster.clock. Returns ledger time and each node's clock
+// offset.
 type ClusterClockParams struct {
 	// Set: true: let ledger time jump forward to the clocks of a quorum
 	Set bool `json:"set,omitempty"`
@@ -2838,7 +3042,8 @@ func (p ClusterClockParams) wire() any {
 	}{plain(p), unlessZero(p.AdvanceTo)}
 }
 
-// ClusterAddParams has the parameters of cluster.add.
+// ClusterAddParams has the parameters of cluster.add. Adds running nodes that were prepared with
+// payledgerd join.
 type ClusterAddParams struct {
 	// Nodes: node numbers
 	Nodes []int64 `json:"nodes"`
@@ -2857,7 +3062,7 @@ func (p ClusterAddParams) wire() any {
 	}{plain(p), unlessZero(p.Nodes)}
 }
 
-// ClusterRemoveParams has the parameters of cluster.remove.
+// ClusterRemoveParams has the parameters of cluster.remove. Removes nodes from the cluster.
 type ClusterRemoveParams struct {
 	// Nodes: node numbers
 	Nodes []int64 `json:"nodes"`
@@ -2876,13 +3081,13 @@ func (p ClusterRemoveParams) wire() any {
 	}{plain(p), unlessZero(p.Nodes)}
 }
 
-// ClusterLeadParams has the parameters of cluster.lead.
+// ClusterLeadParams has the parameters of cluster.lead. Transfers leadership to a node.
 type ClusterLeadParams struct {
 	// Node: number of the node
 	Node int64 `json:"node"`
 }
 
-// PayParams has the parameters of pay.
+// PayParams has the parameters of Client.Pay.
 type PayParams struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id"`
@@ -2910,6 +3115,8 @@ type PayParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notPayParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2929,7 +3136,7 @@ func (p PayParams) wire() any {
 	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
-// RefundParams has the parameters of refund.
+// RefundParams has the parameters of Client.Refund.
 type RefundParams struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id"`
@@ -2951,6 +3158,8 @@ type RefundParams struct {
 	ValidUntil time.Time `json:"valid_until,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
+
+	notRefundParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2969,7 +3178,7 @@ func (p RefundParams) wire() any {
 	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
-// HoldParams has the parameters of hold.
+// HoldParams has the parameters of Client.Hold.
 type HoldParams struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id"`
@@ -2999,6 +3208,8 @@ type HoldParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notHoldParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3018,7 +3229,7 @@ func (p HoldParams) wire() any {
 	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
-// CaptureParams has the parameters of capture.
+// CaptureParams has the parameters of Client.Capture.
 type CaptureParams struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id"`
@@ -3038,6 +3249,8 @@ type CaptureParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notCaptureParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3056,7 +3269,7 @@ func (p CaptureParams) wire() any {
 	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
-// RaiseParams has the parameters of raise.
+// RaiseParams has the parameters of Client.Raise.
 type RaiseParams struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id"`
@@ -3076,6 +3289,8 @@ type RaiseParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notRaiseParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3094,7 +3309,250 @@ func (p RaiseParams) wire() any {
 	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
-// ReleaseParams has the parameters of release.
+// ReserveParams has the parameters of Client.Reserve.
+type ReserveParams struct {
+	// ID: id of the payment and its idempotency key
+	ID string `json:"id"`
+	// HoldSeconds: create a hold that expires after this many seconds
+	HoldSeconds int64 `json:"hold_seconds"`
+	// Debit: short form: account to debit
+	Debit string `json:"debit,omitempty"`
+	// Credit: short form: account to credit
+	Credit string `json:"credit,omitempty"`
+	// Amount: short form: minor units
+	Amount *Amount `json:"amount,omitempty"`
+	// Currency: short form: must be the currency of both accounts
+	Currency string `json:"currency,omitempty"`
+	// Legs: 1 to 64 legs instead of the short form
+	Legs []Leg `json:"legs,omitempty"`
+	// UpTo: short form: amount is a ceiling; take what the source has
+	UpTo bool `json:"up_to,omitempty"`
+	// Total: with up_to legs: the exact sum of all legs
+	Total *Amount `json:"total,omitempty"`
+	// Conditions: 1 to 8 tests of accounts that must all pass
+	Conditions []Condition `json:"conditions,omitempty"`
+	// Reference: your own identifier, unique among payments
+	Reference string `json:"reference,omitempty"`
+	// Metadata: any JSON object, stored as given
+	Metadata Metadata `json:"metadata,omitempty"`
+	// EffectiveAt: the time at which reports by effective time count it
+	EffectiveAt time.Time `json:"effective_at,omitempty"`
+	// ValidUntil: the payment is refused if ledger time is past this time
+	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notReserveParams
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p ReserveParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p ReserveParams) wire() any {
+	type plain ReserveParams
+	return struct {
+		plain
+		Legs        any `json:"legs,omitempty"`
+		Conditions  any `json:"conditions,omitempty"`
+		Metadata    any `json:"metadata,omitempty"`
+		EffectiveAt any `json:"effective_at,omitempty"`
+		ValidUntil  any `json:"valid_until,omitempty"`
+	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
+}
+
+// ReserveMoreParams has the parameters of Client.ReserveMore.
+type ReserveMoreParams struct {
+	// ID: id of the payment and its idempotency key
+	ID string `json:"id"`
+	// Raise: id of a hold: adds amounts to it, or extends it by hold_seconds
+	Raise string `json:"raise"`
+	// Amount: short form: minor units
+	Amount *Amount `json:"amount,omitempty"`
+	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	Amounts []*Amount `json:"amounts,omitempty"`
+	// HoldSeconds: create a hold that expires after this many seconds
+	HoldSeconds *int64 `json:"hold_seconds,omitempty"`
+	// Reference: your own identifier, unique among payments
+	Reference string `json:"reference,omitempty"`
+	// Metadata: any JSON object, stored as given
+	Metadata Metadata `json:"metadata,omitempty"`
+	// EffectiveAt: the time at which reports by effective time count it
+	EffectiveAt time.Time `json:"effective_at,omitempty"`
+	// ValidUntil: the payment is refused if ledger time is past this time
+	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notReserveMoreParams
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p ReserveMoreParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p ReserveMoreParams) wire() any {
+	type plain ReserveMoreParams
+	return struct {
+		plain
+		Amounts     any `json:"amounts,omitempty"`
+		Metadata    any `json:"metadata,omitempty"`
+		EffectiveAt any `json:"effective_at,omitempty"`
+		ValidUntil  any `json:"valid_until,omitempty"`
+	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
+}
+
+// CaptureAmountParams has the parameters of Client.CaptureAmount.
+type CaptureAmountParams struct {
+	// ID: id of the payment and its idempotency key
+	ID string `json:"id"`
+	// Capture: id of a hold to capture; the remainder is released
+	Capture string `json:"capture"`
+	// Amount: minor units, over all legs
+	Amount *Amount `json:"amount,omitempty"`
+	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	Amounts []*Amount `json:"amounts,omitempty"`
+	// Keep: with capture and an amount: the rest stays held
+	Keep bool `json:"keep,omitempty"`
+	// Reference: your own identifier, unique among payments
+	Reference string `json:"reference,omitempty"`
+	// Metadata: any JSON object, stored as given
+	Metadata Metadata `json:"metadata,omitempty"`
+	// EffectiveAt: the time at which reports by effective time count it
+	EffectiveAt time.Time `json:"effective_at,omitempty"`
+	// ValidUntil: the payment is refused if ledger time is past this time
+	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notCaptureAmountParams
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p CaptureAmountParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p CaptureAmountParams) wire() any {
+	type plain CaptureAmountParams
+	return struct {
+		plain
+		Amounts     any `json:"amounts,omitempty"`
+		Metadata    any `json:"metadata,omitempty"`
+		EffectiveAt any `json:"effective_at,omitempty"`
+		ValidUntil  any `json:"valid_until,omitempty"`
+	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
+}
+
+// CaptureAllParams has the parameters of Client.CaptureAll.
+type CaptureAllParams struct {
+	// ID: id of the payment and its idempotency key
+	ID string `json:"id"`
+	// Capture: id of a hold to capture; the remainder is released
+	Capture string `json:"capture"`
+	// Reference: your own identifier, unique among payments
+	Reference string `json:"reference,omitempty"`
+	// Metadata: any JSON object, stored as given
+	Metadata Metadata `json:"metadata,omitempty"`
+	// EffectiveAt: the time at which reports by effective time count it
+	EffectiveAt time.Time `json:"effective_at,omitempty"`
+	// ValidUntil: the payment is refused if ledger time is past this time
+	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notCaptureAllParams
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p CaptureAllParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p CaptureAllParams) wire() any {
+	type plain CaptureAllParams
+	return struct {
+		plain
+		Metadata    any `json:"metadata,omitempty"`
+		EffectiveAt any `json:"effective_at,omitempty"`
+		ValidUntil  any `json:"valid_until,omitempty"`
+	}{plain(p), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
+}
+
+// RefundAmountParams has the parameters of Client.RefundAmount.
+type RefundAmountParams struct {
+	// ID: id of the payment and its idempotency key
+	ID string `json:"id"`
+	// Refund: id of a posted payment to refund
+	Refund string `json:"refund"`
+	// Amount: minor units, over all legs
+	Amount *Amount `json:"amount,omitempty"`
+	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	Amounts []*Amount `json:"amounts,omitempty"`
+	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+	Force bool `json:"force,omitempty"`
+	// Reference: your own identifier, unique among payments
+	Reference string `json:"reference,omitempty"`
+	// Metadata: any JSON object, stored as given
+	Metadata Metadata `json:"metadata,omitempty"`
+	// EffectiveAt: the time at which reports by effective time count it
+	EffectiveAt time.Time `json:"effective_at,omitempty"`
+	// ValidUntil: the payment is refused if ledger time is past this time
+	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// AllCaptures: with refund: it names a hold, and refunds from all its captures
+	AllCaptures bool `json:"all_captures,omitempty"`
+
+	notRefundAmountParams
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p RefundAmountParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p RefundAmountParams) wire() any {
+	type plain RefundAmountParams
+	return struct {
+		plain
+		Amounts     any `json:"amounts,omitempty"`
+		Metadata    any `json:"metadata,omitempty"`
+		EffectiveAt any `json:"effective_at,omitempty"`
+		ValidUntil  any `json:"valid_until,omitempty"`
+	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
+}
+
+// RefundAllParams has the parameters of Client.RefundAll.
+type RefundAllParams struct {
+	// ID: id of the payment and its idempotency key
+	ID string `json:"id"`
+	// Refund: id of a posted payment to refund; default amount: all that is not yet refunded
+	Refund string `json:"refund"`
+	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+	Force bool `json:"force,omitempty"`
+	// Reference: your own identifier, unique among payments
+	Reference string `json:"reference,omitempty"`
+	// Metadata: any JSON object, stored as given
+	Metadata Metadata `json:"metadata,omitempty"`
+	// EffectiveAt: the time at which reports by effective time count it
+	EffectiveAt time.Time `json:"effective_at,omitempty"`
+	// ValidUntil: the payment is refused if ledger time is past this time
+	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// AllCaptures: with refund: it names a hold, and refunds from all its captures
+	AllCaptures bool `json:"all_captures,omitempty"`
+
+	notRefundAllParams
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p RefundAllParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p RefundAllParams) wire() any {
+	type plain RefundAllParams
+	return struct {
+		plain
+		Metadata    any `json:"metadata,omitempty"`
+		EffectiveAt any `json:"effective_at,omitempty"`
+		ValidUntil  any `json:"valid_until,omitempty"`
+	}{plain(p), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
+}
+
+// ReleaseParams has the parameters of Client.Release.
 type ReleaseParams struct {
 	// ID: id of the payment and its idempotency key
 	ID string `json:"id"`
@@ -3108,6 +3566,8 @@ type ReleaseParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	notReleaseParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3125,7 +3585,7 @@ func (p ReleaseParams) wire() any {
 	}{plain(p), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
-// FollowParams has the parameters of follow.
+// FollowParams has the parameters of Client.Follow.
 type FollowParams struct {
 	// Accounts: only events that involve these accounts
 	Accounts []string `json:"accounts,omitempty"`
@@ -3157,6 +3617,409 @@ func (p FollowParams) wire() any {
 	}{plain(p), unlessZero(p.Accounts), unlessZero(p.Types)}
 }
 
+// notPayParams makes json.Unmarshal reject another kind of payment.
+type notPayParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
+	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
+	ForeignRelease     foreignRelease     `json:"release,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
+	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
+}
+
+// notRefundParams makes json.Unmarshal reject another kind of payment.
+type notRefundParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
+	ForeignRelease     foreignRelease     `json:"release,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
+}
+
+// notHoldParams makes json.Unmarshal reject another kind of payment.
+type notHoldParams struct {
+	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
+	ForeignCapture foreignCapture `json:"capture,omitempty"`
+	ForeignRelease foreignRelease `json:"release,omitempty"`
+	ForeignRaise   foreignRaise   `json:"raise,omitempty"`
+	ForeignAmounts foreignAmounts `json:"amounts,omitempty"`
+	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
+}
+
+// notCaptureParams makes json.Unmarshal reject another kind of payment.
+type notCaptureParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
+	ForeignRelease     foreignRelease     `json:"release,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+}
+
+// notRaiseParams makes json.Unmarshal reject another kind of payment.
+type notRaiseParams struct {
+	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
+	ForeignCapture foreignCapture `json:"capture,omitempty"`
+	ForeignRelease foreignRelease `json:"release,omitempty"`
+	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
+}
+
+// notReserveParams makes json.Unmarshal reject another kind of payment.
+type notReserveParams struct {
+	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
+	ForeignCapture foreignCapture `json:"capture,omitempty"`
+	ForeignRelease foreignRelease `json:"release,omitempty"`
+	ForeignRaise   foreignRaise   `json:"raise,omitempty"`
+	ForeignAmounts foreignAmounts `json:"amounts,omitempty"`
+	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
+}
+
+// notReserveMoreParams makes json.Unmarshal reject another kind of payment.
+type notReserveMoreParams struct {
+	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
+	ForeignCapture foreignCapture `json:"capture,omitempty"`
+	ForeignRelease foreignRelease `json:"release,omitempty"`
+	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
+}
+
+// notCaptureAmountParams makes json.Unmarshal reject another kind of payment.
+type notCaptureAmountParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
+	ForeignRelease     foreignRelease     `json:"release,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+}
+
+// notCaptureAllParams makes json.Unmarshal reject another kind of payment.
+type notCaptureAllParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
+	ForeignRelease     foreignRelease     `json:"release,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignAmount      foreignAmount      `json:"amount,omitempty"`
+	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
+	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
+}
+
+// notRefundAmountParams makes json.Unmarshal reject another kind of payment.
+type notRefundAmountParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
+	ForeignRelease     foreignRelease     `json:"release,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
+}
+
+// notRefundAllParams makes json.Unmarshal reject another kind of payment.
+type notRefundAllParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
+	ForeignRelease     foreignRelease     `json:"release,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignAmount      foreignAmount      `json:"amount,omitempty"`
+	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
+	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
+}
+
+// notReleaseParams makes json.Unmarshal reject another kind of payment.
+type notReleaseParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
+	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignAmount      foreignAmount      `json:"amount,omitempty"`
+	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
+	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
+}
+
+type foreignHoldSeconds bool
+
+func (f *foreignHoldSeconds) UnmarshalJSON(data []byte) error {
+	return rejectForeign("hold_seconds", data, (*bool)(f))
+}
+
+type foreignRefund bool
+
+func (f *foreignRefund) UnmarshalJSON(data []byte) error {
+	return rejectForeign("refund", data, (*bool)(f))
+}
+
+type foreignCapture bool
+
+func (f *foreignCapture) UnmarshalJSON(data []byte) error {
+	return rejectForeign("capture", data, (*bool)(f))
+}
+
+type foreignRelease bool
+
+func (f *foreignRelease) UnmarshalJSON(data []byte) error {
+	return rejectForeign("release", data, (*bool)(f))
+}
+
+type foreignRaise bool
+
+func (f *foreignRaise) UnmarshalJSON(data []byte) error {
+	return rejectForeign("raise", data, (*bool)(f))
+}
+
+type foreignAmount bool
+
+func (f *foreignAmount) UnmarshalJSON(data []byte) error {
+	return rejectForeign("amount", data, (*bool)(f))
+}
+
+type foreignAmounts bool
+
+func (f *foreignAmounts) UnmarshalJSON(data []byte) error {
+	return rejectForeign("amounts", data, (*bool)(f))
+}
+
+type foreignKeep bool
+
+func (f *foreignKeep) UnmarshalJSON(data []byte) error {
+	return rejectForeign("keep", data, (*bool)(f))
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p PaymentCreateParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Debit:       p.Debit,
+		Credit:      p.Credit,
+		Amount:      p.Amount,
+		Currency:    p.Currency,
+		Legs:        p.Legs,
+		ValidUntil:  p.ValidUntil,
+		EffectiveAt: p.EffectiveAt,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		Refund:      p.Refund,
+		Amounts:     p.Amounts,
+		HoldSeconds: p.HoldSeconds,
+		Capture:     p.Capture,
+		Release:     p.Release,
+		Force:       p.Force,
+		UpTo:        p.UpTo,
+		Total:       p.Total,
+		Conditions:  p.Conditions,
+		Keep:        p.Keep,
+		Raise:       p.Raise,
+		AllCaptures: p.AllCaptures,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p PaymentCreateParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p PayParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Debit:       p.Debit,
+		Credit:      p.Credit,
+		Amount:      p.Amount,
+		Currency:    p.Currency,
+		Legs:        p.Legs,
+		UpTo:        p.UpTo,
+		Total:       p.Total,
+		Conditions:  p.Conditions,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p PayParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p HoldParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		HoldSeconds: &p.HoldSeconds,
+		Debit:       p.Debit,
+		Credit:      p.Credit,
+		Amount:      p.Amount,
+		Currency:    p.Currency,
+		Legs:        p.Legs,
+		UpTo:        p.UpTo,
+		Total:       p.Total,
+		Conditions:  p.Conditions,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p HoldParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p RaiseParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Raise:       p.Raise,
+		Amount:      p.Amount,
+		Amounts:     p.Amounts,
+		HoldSeconds: p.HoldSeconds,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p RaiseParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p ReserveParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		HoldSeconds: &p.HoldSeconds,
+		Debit:       p.Debit,
+		Credit:      p.Credit,
+		Amount:      p.Amount,
+		Currency:    p.Currency,
+		Legs:        p.Legs,
+		UpTo:        p.UpTo,
+		Total:       p.Total,
+		Conditions:  p.Conditions,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p ReserveParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p ReserveMoreParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Raise:       p.Raise,
+		Amount:      p.Amount,
+		Amounts:     p.Amounts,
+		HoldSeconds: p.HoldSeconds,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p ReserveMoreParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p CaptureAmountParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Capture:     p.Capture,
+		Amount:      neverAll(p.Amount, p.Amounts),
+		Amounts:     p.Amounts,
+		Keep:        p.Keep,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p CaptureAmountParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p CaptureAllParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Capture:     p.Capture,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p CaptureAllParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p RefundAmountParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Refund:      p.Refund,
+		Amount:      neverAll(p.Amount, p.Amounts),
+		Amounts:     p.Amounts,
+		Force:       p.Force,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+		AllCaptures: p.AllCaptures,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p RefundAmountParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p RefundAllParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Refund:      p.Refund,
+		Force:       p.Force,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+		AllCaptures: p.AllCaptures,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p RefundAllParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
+func (p ReleaseParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          p.ID,
+		Release:     p.Release,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p ReleaseParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
 // unwrap returns the value to encode. For a typed payment, it bypasses MarshalJSON, whose output
 // encoding/json would parse again, and also returns the traits.
 func unwrap(params any) (value any, t traits, typed bool) {
@@ -3173,6 +4036,18 @@ func unwrap(params any) (value any, t traits, typed bool) {
 		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
 	case RaiseParams:
 		return p.wire(), traits{ID: p.ID, Raise: p.Raise}, true
+	case ReserveParams:
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs))}, true
+	case ReserveMoreParams:
+		return p.wire(), traits{ID: p.ID, Raise: p.Raise}, true
+	case CaptureAmountParams:
+		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
+	case CaptureAllParams:
+		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
+	case RefundAmountParams:
+		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true
+	case RefundAllParams:
+		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true
 	case ReleaseParams:
 		return p.wire(), traits{ID: p.ID, Release: p.Release}, true
 	}

@@ -144,7 +144,7 @@ async def the_source_and_the_libraries_carry_the_license_text(_run):
         assert done.returncode == 0, done
         found = {path.name: [text in one for one in licenses_in(path)]
                  for path in Path(folder).iterdir() if path.suffix != ".pom"}
-        assert list(found.values()) == [[True]] * 5, found
+        assert list(found.values()) == [[True]] * 6, found
 
 
 @case(600)

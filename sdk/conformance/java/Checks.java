@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.util.RawValue;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -43,6 +44,8 @@ final class Checks {
     badInputSendsNothing(client);
     aStoredPaymentIsReplayed(client);
     callbacksMayBlock(client);
+    restoringRejectsAnotherKind();
+    decimalsAreNeverRounded();
     tasksOfTheCommonPoolMayBlock(client.withTimeout(Duration.ofSeconds(20)));
     callersThatLeaveHoldUpNoOthers(client);
     aLackOfThreadsFailsOnlyItsCall(client);
@@ -56,7 +59,7 @@ final class Checks {
     try (TestLedger other = TestLedger.start()) {
       String key = Ids.newKey();
       other.client().user().create(
-          new UserCreateParams().id("a").role("admin").accounts("*").fingerprint(Ids.fingerprint(key)));
+          new UserCreateParams().id("a").role(UserRole.ADMIN).accounts("*").fingerprint(Ids.fingerprint(key)));
       equal(0L, Client.builder().nodes(other.url()).key(key).build().ledger().info().payments());
     }
   }
@@ -84,7 +87,7 @@ final class Checks {
   private static void badInputSendsNothing(Client client) {
     Class<?> bad = IllegalArgumentException.class;
     fails(bad, "field id", () -> client.pay(payment().id(null)));
-    fails(bad, "hold_seconds", () -> client.hold(new HoldParams(payment().toJson())));
+    fails(bad, "hold_seconds", () -> client.reserve(new ReserveParams(payment().toJson())));
     fails(bad, "4 MiB", () -> client.payAsync(payment().reference("x".repeat(4 << 20))));
     fails(bad, "UUID", () -> client.call("payment.create", payment().toJson().put("id", "order")));
     fails(bad, "option key", () -> client.call("session.login", payment().toJson()));
@@ -106,6 +109,25 @@ final class Checks {
     ObjectNode stored = (ObjectNode) new ObjectMapper().readTree(params.toJson().toString());
     equal(true, client.pay(new PayParams(stored)).replayed());
     equal(List.of(condition), client.payment().get(new PaymentGetParams().id(params.id())).conditions());
+  }
+
+  private static void restoringRejectsAnotherKind() {
+    Class<?> bad = IllegalArgumentException.class;
+    RefundAmountParams refund = new RefundAmountParams().id(Ids.newId()).refund(Ids.newId());
+    fails(bad, "needs an amount", refund::toBatchItem);
+    ObjectNode stored = refund.amount(5).toJson();
+    equal(stored, new RefundAmountParams(stored).toSimulatedItem().toJson());
+    fails(bad, "field refund", () -> new PayParams(stored));
+    fails(bad, "field amount", () -> new RefundAllParams(stored));
+    fails(bad, "field hold_seconds", () -> new PayParams(payment().toJson().put("hold_seconds", 9)));
+  }
+
+  private static void decimalsAreNeverRounded() {
+    Class<?> bad = IllegalArgumentException.class;
+    equal(BigInteger.valueOf(100_000), Amounts.fromDecimal(new BigDecimal("1E+3"), 2));
+    equal(new BigDecimal("19.90"), Amounts.toDecimal(BigInteger.valueOf(1990), 2));
+    fails(bad, "decimals", () -> Amounts.fromDecimal(new BigDecimal(19.99), 2));
+    fails(bad, "too large", () -> Amounts.fromDecimal(new BigDecimal("1E+999999999"), 2));
   }
 
   private static void callbacksMayBlock(Client client) {

@@ -18,10 +18,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import payledger.model.Event;
@@ -33,12 +35,13 @@ final class Driver {
   private static final Map<String, Client> CLIENTS = new HashMap<>();
   private static final Map<String, AtomicInteger> RETRIES = new HashMap<>();
   private static final Map<String, List<CompletableFuture<?>>> TAGGED = new HashMap<>();
+  private static final BlockingQueue<String> WARNINGS = new LinkedBlockingQueue<>();
 
   private Driver() {}
 
   public static void main(String[] arguments) throws Exception {
     java.util.logging.Logger.getLogger("").getHandlers()[0].setFilter(
-        record -> !record.getMessage().contains("a faulty hook"));
+        record -> !WARNINGS.add(record.getMessage()));
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String line; (line = input.readLine()) != null; ) {
       JsonNode command = Json.MAPPER.readTree(line);
@@ -56,11 +59,16 @@ final class Driver {
     Client client = CLIENTS.get(name);
     try {
       return switch (command.get("op").asText()) {
-        case "open" -> open(name, command.get("options"))::toString;
+        case "open" -> open(name, command.get("options"), command.get("own"))::toString;
         case "calls" -> calls(client, command.get("calls"), command.get("width").asInt());
         case "iterate" -> () -> iterate(client, command);
         case "scale" -> () -> client.scale(command.get("code").asText());
         case "retries" -> RETRIES.get(name)::get;
+        case "warnings" -> () -> {
+          List<String> found = new ArrayList<>();
+          WARNINGS.drainTo(found);
+          return found;
+        };
         case "close" -> java.util.concurrent.Executors.callable(client::close);
         case "cancel" -> {
           command.get("tags").forEach(tag -> TAGGED.get(tag.asText()).forEach(f -> f.cancel(true)));
@@ -85,11 +93,13 @@ final class Driver {
     return Duration.ofMillis(Math.round(count.asDouble() * 1000));
   }
 
-  private static Client open(String name, JsonNode options) {
+  private static Client open(String name, JsonNode options, JsonNode own) {
     AtomicInteger count = new AtomicInteger();
     RETRIES.put(name, count);
-    CLIENTS.put(name, Client.builder().nodes(Json.read(options.get("nodes"), String[].class))
-        .key(options.path("key").asText()).ca(options.path("ca").textValue())
+    ClientBuilder builder = own == null ? Client.builder().key(options.path("key").asText())
+        : Client.withKey(own.get(0).textValue());
+    CLIENTS.put(name, builder.nodes(Json.read(options.get("nodes"), String[].class))
+        .ca(options.path("ca").textValue())
         .timeout(seconds(options.get("timeout"))).coalesce(options.path("coalesce").asBoolean(true))
         .onRetry(retry -> {
           count.incrementAndGet();
@@ -143,7 +153,7 @@ final class Driver {
     }
     String[] words = method.split("\\.");
     Object target = words.length == 1 ? client : Client.class.getMethod(words[0]).invoke(client);
-    String name = words[words.length - 1] + suffix;
+    String name = camel(words[words.length - 1]) + suffix;
     if (fields.isEmpty()) {
       return target.getClass().getMethod(name).invoke(target);
     }
@@ -200,6 +210,7 @@ final class Driver {
     StringWriter shown = new StringWriter();
     error.printStackTrace(new PrintWriter(shown));
     ObjectNode found = Json.object().put("message", String.valueOf(error.getMessage()))
+        .put("printed", error.toString())
         .put("leaks", Pattern.compile("plk1_\\w").matcher(shown.toString()).find());
     if (error instanceof LedgerException failed) {
       found.put("code", failed.code()).putPOJO("data", failed.data()).putPOJO("id", failed.id());

@@ -9,12 +9,13 @@ from typing import Any, Coroutine, Mapping, Sequence
 
 from ._async_api import Api
 from ._call import Call
-from ._errors import Refused
+from ._errors import LedgerError, Refused
 from ._flight import REQUESTS_MAX, Route
 from ._json import Fields, present
 from ._lanes import Lane, PaymentLane
 from ._listing import AsyncListing, Query
-from ._settings import TIMEOUT_DEFAULT, Settings
+from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
+from ._wrappers import check_fields, check_items, check_result, needs_look_up, require_held, tallied
 from .types import Event, EventListResult, EventType
 
 
@@ -25,14 +26,15 @@ class AsyncClient(Api):
 
     Args:
         nodes: http, https, ws or wss URLs, or HOST:PORT. Default: PAYLEDGER_NODES.
-        key: the API key. Default: PAYLEDGER_KEY. An empty string sends no key.
+        key: the API key. Default: PAYLEDGER_KEY. An empty string sends no key. Prefer `with_key`.
         ca: PEM text of the CA that signed the nodes' certificates. With it, HOST:PORT means HTTPS.
             Default: the file in PAYLEDGER_CA, unless a node is an http or ws URL.
         timeout: the deadline of each call in seconds, including all retries.
         coalesce: whether concurrent payments travel in one request.
     """
 
-    def __init__(self, nodes: str | Sequence[str] | None = None, *, key: str | None = None,
+    def __init__(self, nodes: str | Sequence[str] | None = None, *,
+                 key: str | None = KEY_OMITTED,
                  ca: str | None = None, timeout: float = TIMEOUT_DEFAULT,
                  coalesce: bool = True) -> None:
         super().__init__()
@@ -50,6 +52,12 @@ class AsyncClient(Api):
         self._scales: dict[str, int] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._closed = False
+
+    @classmethod
+    def with_key(cls, key: str, nodes: str | Sequence[str] | None = None,
+                 **options: Any) -> AsyncClient:
+        """A client that uses this API key and no other. None or an empty key raises."""
+        return cls(nodes, key=required_key(key), **options)
 
     def __repr__(self) -> str:
         return f"payledger.AsyncClient({self._settings.nodes})"
@@ -121,10 +129,29 @@ class AsyncClient(Api):
         query = Query(method, member, fields, self._limit(timeout))
         return AsyncListing(query, self._run, lambda: self._closed)
 
-    def _pay(self, fields: Fields, timeout: float | None, posts: bool) -> Any:
+    def _tallied(self, method: str, fields: Fields, timeout: float | None) -> Any:
+        check_items(fields["items"], self._route.warn)
+
+        async def run(call: Call) -> Any:
+            return tallied(await self._run(call))
+        return run(Call(method, fields, self._limit(timeout)))
+
+    def _pay(self, name: str, fields: Fields, timeout: float | None, posts: bool) -> Any:
+        check_fields(name, fields, self._route.warn)
         call = Call("payment.create", fields, self._limit(timeout))
         call.posts = posts
-        return self._run(call)
+        return self._run(call) if posts else self._run_checked(name, call)
+
+    async def _run_checked(self, name: str, call: Call) -> Any:
+        result = await self._run(call)
+        check_result(name, result, self._route.warn)
+        if needs_look_up(name, result):
+            try:
+                hold = await self.payment.get(id=result["original"], timeout=call.timeout)
+            except LedgerError as error:
+                raise call.unknown(error) from error
+            require_held(result, hold["status"])
+        return result
 
     def _own_loop(self) -> asyncio.AbstractEventLoop:
         loop = asyncio.get_running_loop()

@@ -696,7 +696,7 @@ class PaymentMethods:
             ["mode", "items"],
             {"mode": mode, "items": items, "results": results})
         result: Coroutine[Any, Any, t.PaymentBatchResult]
-        result = self._client._call("payment.batch", fields, timeout)
+        result = self._client._tallied("payment.batch", fields, timeout)
         return result
 
     @takes_metadata
@@ -1152,7 +1152,10 @@ class Api:
     def _list(self, method: str, member: str, fields: Fields, timeout: float | None) -> Any:
         raise NotImplementedError
 
-    def _pay(self, fields: Fields, timeout: float | None, posts: bool) -> Any:
+    def _tallied(self, method: str, fields: Fields, timeout: float | None) -> Any:
+        raise NotImplementedError
+
+    def _pay(self, name: str, fields: Fields, timeout: float | None, posts: bool) -> Any:
         raise NotImplementedError
 
     @takes_metadata
@@ -1197,7 +1200,7 @@ class Api:
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
              "valid_until": valid_until})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
-        result = self._pay(fields, timeout, True)
+        result = self._pay("pay", fields, timeout, True)
         return result
 
     @takes_metadata
@@ -1217,6 +1220,8 @@ class Api:
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Refunds a payment, in full by default. It returns only once the refund is posted.
 
+        Deprecated: Without an amount, it refunds everything. Use refund_amount or refund_all.
+
         Args:
             id: id of the payment and its idempotency key
             refund: id of a posted payment to refund; default amount: all that is not yet refunded
@@ -1235,7 +1240,7 @@ class Api:
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
              "valid_until": valid_until, "all_captures": all_captures})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
-        result = self._pay(fields, timeout, True)
+        result = self._pay("refund", fields, timeout, True)
         return result
 
     @takes_metadata
@@ -1258,6 +1263,8 @@ class Api:
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Reserves money. A replay reports the hold's current status.
+
+        Deprecated: A retry succeeds even if the hold has ended. Use reserve.
 
         Args:
             id: id of the payment and its idempotency key
@@ -1282,7 +1289,7 @@ class Api:
              "conditions": conditions, "reference": reference, "metadata": metadata,
              "effective_at": effective_at, "valid_until": valid_until})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
-        result = self._pay(fields, timeout, False)
+        result = self._pay("hold", fields, timeout, False)
         return result
 
     @takes_metadata
@@ -1301,6 +1308,8 @@ class Api:
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Posts a hold, in full by default, and releases the rest unless keep is set.
 
+        Deprecated: Without an amount, it captures everything. Use capture_amount or capture_all.
+
         Args:
             id: id of the payment and its idempotency key
             capture: id of a hold to capture; the remainder is released
@@ -1318,7 +1327,7 @@ class Api:
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
              "valid_until": valid_until})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
-        result = self._pay(fields, timeout, True)
+        result = self._pay("capture", fields, timeout, True)
         return result
 
     @takes_metadata
@@ -1337,6 +1346,8 @@ class Api:
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Adds to a hold, extends it, or both.
 
+        Deprecated: A retry succeeds even if the hold has ended. Use reserve_more.
+
         Args:
             id: id of the payment and its idempotency key
             raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
@@ -1354,7 +1365,228 @@ class Api:
              "hold_seconds": hold_seconds, "reference": reference, "metadata": metadata,
              "effective_at": effective_at, "valid_until": valid_until})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
-        result = self._pay(fields, timeout, False)
+        result = self._pay("raise", fields, timeout, False)
+        return result
+
+    @takes_metadata
+    def reserve(
+        self, *,
+        id: str | UUID,
+        hold_seconds: int,
+        debit: str | None = None,
+        credit: str | None = None,
+        amount: int | None = None,
+        currency: str | None = None,
+        legs: Sequence[t.Leg] | None = None,
+        up_to: bool | None = None,
+        total: int | None = None,
+        conditions: Sequence[t.Condition] | None = None,
+        reference: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        effective_at: str | datetime | None = None,
+        valid_until: str | datetime | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
+        """Creates a hold. It fails with hold_ended if the hold of this id has ended.
+
+        Args:
+            id: id of the payment and its idempotency key
+            hold_seconds: create a hold that expires after this many seconds
+            debit: short form: account to debit
+            credit: short form: account to credit
+            amount: short form: minor units
+            currency: short form: must be the currency of both accounts
+            legs: 1 to 64 legs instead of the short form
+            up_to: short form: amount is a ceiling; take what the source has
+            total: with up_to legs: the exact sum of all legs
+            conditions: 1 to 8 tests of accounts that must all pass
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: the time at which reports by effective time count it
+            valid_until: the payment is refused if ledger time is past this time
+        """
+        fields = present(
+            ["id", "hold_seconds"],
+            {"id": id, "hold_seconds": hold_seconds, "debit": debit, "credit": credit,
+             "amount": amount, "currency": currency, "legs": legs, "up_to": up_to, "total": total,
+             "conditions": conditions, "reference": reference, "metadata": metadata,
+             "effective_at": effective_at, "valid_until": valid_until})
+        result: Coroutine[Any, Any, t.PaymentCreateResult]
+        result = self._pay("reserve", fields, timeout, False)
+        return result
+
+    @takes_metadata
+    def reserve_more(
+        self, *,
+        id: str | UUID,
+        raise_: str | UUID,
+        amount: int | None = None,
+        amounts: Sequence[int] | None = None,
+        hold_seconds: int | None = None,
+        reference: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        effective_at: str | datetime | None = None,
+        valid_until: str | datetime | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
+        """Adds to a hold, extends it, or both. It fails with hold_ended if the hold has ended.
+
+        Args:
+            id: id of the payment and its idempotency key
+            raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
+            amount: short form: minor units
+            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            hold_seconds: create a hold that expires after this many seconds
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: the time at which reports by effective time count it
+            valid_until: the payment is refused if ledger time is past this time
+        """
+        fields = present(
+            ["id", "raise"],
+            {"id": id, "raise": raise_, "amount": amount, "amounts": amounts,
+             "hold_seconds": hold_seconds, "reference": reference, "metadata": metadata,
+             "effective_at": effective_at, "valid_until": valid_until})
+        result: Coroutine[Any, Any, t.PaymentCreateResult]
+        result = self._pay("reserve_more", fields, timeout, False)
+        return result
+
+    @takes_metadata
+    def capture_amount(
+        self, *,
+        id: str | UUID,
+        capture: str | UUID,
+        amount: int | None = None,
+        amounts: Sequence[int] | None = None,
+        keep: bool | None = None,
+        reference: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        effective_at: str | datetime | None = None,
+        valid_until: str | datetime | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
+        """Posts part of a hold, and releases the rest unless keep is set. It needs amount or
+        amounts.
+
+        Args:
+            id: id of the payment and its idempotency key
+            capture: id of a hold to capture; the remainder is released
+            amount: minor units, over all legs
+            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            keep: with capture and an amount: the rest stays held
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: the time at which reports by effective time count it
+            valid_until: the payment is refused if ledger time is past this time
+        """
+        fields = present(
+            ["id", "capture"],
+            {"id": id, "capture": capture, "amount": amount, "amounts": amounts, "keep": keep,
+             "reference": reference, "metadata": metadata, "effective_at": effective_at,
+             "valid_until": valid_until})
+        result: Coroutine[Any, Any, t.PaymentCreateResult]
+        result = self._pay("capture_amount", fields, timeout, True)
+        return result
+
+    @takes_metadata
+    def capture_all(
+        self, *,
+        id: str | UUID,
+        capture: str | UUID,
+        reference: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        effective_at: str | datetime | None = None,
+        valid_until: str | datetime | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
+        """Posts all that is left of a hold.
+
+        Args:
+            id: id of the payment and its idempotency key
+            capture: id of a hold to capture; the remainder is released
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: the time at which reports by effective time count it
+            valid_until: the payment is refused if ledger time is past this time
+        """
+        fields = present(
+            ["id", "capture"],
+            {"id": id, "capture": capture, "reference": reference, "metadata": metadata,
+             "effective_at": effective_at, "valid_until": valid_until})
+        result: Coroutine[Any, Any, t.PaymentCreateResult]
+        result = self._pay("capture_all", fields, timeout, True)
+        return result
+
+    @takes_metadata
+    def refund_amount(
+        self, *,
+        id: str | UUID,
+        refund: str | UUID,
+        amount: int | None = None,
+        amounts: Sequence[int] | None = None,
+        force: bool | None = None,
+        reference: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        effective_at: str | datetime | None = None,
+        valid_until: str | datetime | None = None,
+        all_captures: bool | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
+        """Refunds part of a payment. It needs amount or amounts.
+
+        Args:
+            id: id of the payment and its idempotency key
+            refund: id of a posted payment to refund
+            amount: minor units, over all legs
+            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: the time at which reports by effective time count it
+            valid_until: the payment is refused if ledger time is past this time
+            all_captures: with refund: it names a hold, and refunds from all its captures
+        """
+        fields = present(
+            ["id", "refund"],
+            {"id": id, "refund": refund, "amount": amount, "amounts": amounts, "force": force,
+             "reference": reference, "metadata": metadata, "effective_at": effective_at,
+             "valid_until": valid_until, "all_captures": all_captures})
+        result: Coroutine[Any, Any, t.PaymentCreateResult]
+        result = self._pay("refund_amount", fields, timeout, True)
+        return result
+
+    @takes_metadata
+    def refund_all(
+        self, *,
+        id: str | UUID,
+        refund: str | UUID,
+        force: bool | None = None,
+        reference: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        effective_at: str | datetime | None = None,
+        valid_until: str | datetime | None = None,
+        all_captures: bool | None = None,
+        timeout: float | None = None,
+    ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
+        """Refunds all that is left of a payment.
+
+        Args:
+            id: id of the payment and its idempotency key
+            refund: id of a posted payment to refund; default amount: all that is not yet refunded
+            force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: the time at which reports by effective time count it
+            valid_until: the payment is refused if ledger time is past this time
+            all_captures: with refund: it names a hold, and refunds from all its captures
+        """
+        fields = present(
+            ["id", "refund"],
+            {"id": id, "refund": refund, "force": force, "reference": reference,
+             "metadata": metadata, "effective_at": effective_at, "valid_until": valid_until,
+             "all_captures": all_captures})
+        result: Coroutine[Any, Any, t.PaymentCreateResult]
+        result = self._pay("refund_all", fields, timeout, True)
         return result
 
     @takes_metadata
@@ -1383,5 +1615,5 @@ class Api:
             {"id": id, "release": release, "reference": reference, "metadata": metadata,
              "effective_at": effective_at, "valid_until": valid_until})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
-        result = self._pay(fields, timeout, False)
+        result = self._pay("release", fields, timeout, False)
         return result

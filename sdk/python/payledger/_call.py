@@ -84,6 +84,8 @@ class Call:
         """Handles an error reply. The call stays open if it is to be sent again."""
         message, data = error["message"], error["data"]
         code = data["code"]
+        if code == "login_required":
+            message = "an API key is required: set PAYLEDGER_KEY, or use with_key"
         if not isinstance(data.get("recorded"), bool):
             self.suspect()
         if data.get("retryable"):
@@ -109,11 +111,14 @@ class Call:
     def _fail(self, error: LedgerError) -> None:
         """Ends the call with an error that says nothing about its earlier attempts."""
         if self.doubt:
-            subject = f"{self.method} {self.id}" if self.id else self.method
-            error = OutcomeUnknown(
-                f"the outcome of {subject} is unknown; send it again unchanged, never with a new "
-                f"id. Cause: {error}", error.code, {"recorded": None}, self.id, error)
+            error = self.unknown(error)
         self.end(None, error)
+
+    def unknown(self, cause: LedgerError) -> OutcomeUnknown:
+        subject = f"{self.method} {self.id}" if self.id else self.method
+        return OutcomeUnknown(
+            f"the outcome of {subject} is unknown; send it again unchanged, never with a new "
+            f"id. Cause: {cause}", cause.code, {"recorded": None}, self.id, cause)
 
 
 def retry_after(error: Fields) -> float:

@@ -20,7 +20,7 @@ class LedgerError(Exception):
 
     def __init__(self, message: str, code: str, data: dict[str, Any] | None = None,
                  id: str | None = None, cause: BaseException | None = None) -> None:
-        super().__init__(message)
+        super().__init__(message if f"({code})" in str(message) else f"{message} ({code})")
         self.code = code
         self.data = data or {}
         self.id = id

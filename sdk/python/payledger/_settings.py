@@ -1,16 +1,24 @@
 """The options of a client, and their validation."""
 from __future__ import annotations
 
+import logging
 import os
 import re
 import ssl
 from pathlib import Path
-from typing import Sequence
+from typing import Any, Sequence
 from urllib.parse import urlsplit
 
 from ._tables import VERSION
 
 TIMEOUT_DEFAULT = 15.0
+KEY_OMITTED: Any = ...  # unlike None, which may be the result of a failed look-up
+
+
+def required_key(key: str | None) -> str:
+    if key is None or isinstance(key, str) and not key.strip():
+        raise ValueError("the key is empty; with_key does not fall back to PAYLEDGER_KEY")
+    return key
 
 
 def check_timeout(timeout: float) -> float:
@@ -56,6 +64,10 @@ def _environment_ca() -> str | None:
 class Settings:
     def __init__(self, nodes: str | Sequence[str] | None, key: str | None, ca: str | None,
                  timeout: float) -> None:
+        if key is None and os.environ.get("PAYLEDGER_KEY"):
+            logging.getLogger("payledger").warning(
+                "key=None falls back to PAYLEDGER_KEY; omit the key, or use with_key")
+        key = None if key is KEY_OMITTED else key
         for name, value in (("key", key), ("ca", ca)):
             if value is not None and not isinstance(value, str):
                 raise TypeError(f"{name} must be a str, not {type(value).__name__}")

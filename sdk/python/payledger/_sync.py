@@ -11,14 +11,15 @@ from datetime import datetime
 from typing import Any, Mapping, Sequence
 
 from ._call import Call
-from ._errors import Refused
+from ._errors import LedgerError, Refused
 from ._flight import REQUESTS_MAX, Flight, Route
 from ._http import Pool
 from ._json import Fields, present
 from ._listing import Listing, Query
-from ._settings import TIMEOUT_DEFAULT, Settings
+from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
 from ._sync_api import Api
 from ._transport import Attempt, Failure, to_failure
+from ._wrappers import check_fields, check_items, check_result, needs_look_up, require_held, tallied
 from .types import Event, EventListResult, EventType
 
 
@@ -40,13 +41,14 @@ class Client(Api):
 
     Args:
         nodes: http or https URLs, or HOST:PORT. Default: PAYLEDGER_NODES.
-        key: the API key. Default: PAYLEDGER_KEY. An empty string sends no key.
+        key: the API key. Default: PAYLEDGER_KEY. An empty string sends no key. Prefer `with_key`.
         ca: PEM text of the CA that signed the nodes' certificates. With it, HOST:PORT means HTTPS.
             Default: the file in PAYLEDGER_CA, unless a node is an http or ws URL.
         timeout: the deadline of each call in seconds, including all retries.
     """
 
-    def __init__(self, nodes: str | Sequence[str] | None = None, *, key: str | None = None,
+    def __init__(self, nodes: str | Sequence[str] | None = None, *,
+                 key: str | None = KEY_OMITTED,
                  ca: str | None = None, timeout: float = TIMEOUT_DEFAULT) -> None:
         super().__init__()
         self._settings = Settings(nodes, key, ca, timeout)
@@ -56,6 +58,12 @@ class Client(Api):
         self._process = _Process(self._settings)
         self._scales: dict[str, int] = {}
         self._closed = False
+
+    @classmethod
+    def with_key(cls, key: str, nodes: str | Sequence[str] | None = None,
+                 **options: Any) -> Client:
+        """A client that uses this API key and no other. None or an empty key raises."""
+        return cls(nodes, key=required_key(key), **options)
 
     def __repr__(self) -> str:
         return f"payledger.Client({self._settings.nodes})"
@@ -124,10 +132,23 @@ class Client(Api):
         query = Query(method, member, fields, self._limit(timeout))
         return Listing(query, self._run, lambda: self._closed)
 
-    def _pay(self, fields: Fields, timeout: float | None, posts: bool) -> Any:
+    def _tallied(self, method: str, fields: Fields, timeout: float | None) -> Any:
+        check_items(fields["items"], self._route.warn)
+        return tallied(self.call(method, fields, timeout=timeout))
+
+    def _pay(self, name: str, fields: Fields, timeout: float | None, posts: bool) -> Any:
+        check_fields(name, fields, self._route.warn)
         call = Call("payment.create", fields, self._limit(timeout))
         call.posts = posts
-        return self._run(call)
+        result = self._run(call)
+        check_result(name, result, self._route.warn)
+        if needs_look_up(name, result):
+            try:
+                hold = self.payment.get(id=result["original"], timeout=call.timeout)
+            except LedgerError as error:
+                raise call.unknown(error) from error
+            require_held(result, hold["status"])
+        return result
 
     def _here(self) -> _Process:
         inherited = self._process

@@ -31,6 +31,7 @@ def parse_amount(text: str, scale: int) -> int:
     if not re.fullmatch(r"-?[0-9]+(\.[0-9]+)?", text):
         raise ValueError(f"{text!r} is not a decimal amount such as '19.99'")
     whole, _, decimals = text.partition(".")
+    decimals = decimals.rstrip("0")
     if len(decimals) > scale:
         raise ValueError(f"{text} has more than {scale} decimals")
     return int(whole + decimals.ljust(scale, "0"))

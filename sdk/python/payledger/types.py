@@ -1990,13 +1990,13 @@ class AccountSumResult(_AccountSumResult, total=False):
 class PaymentBatchResult(TypedDict, total=False):
     #: per item, in order: {result} as returned by payment.create, or {error}
     results: List[BatchOutcome]
-    #: with results=refused: {index, error} of each refused item
+    #: {index, error} of each refused item
     refused: List[BatchRefusal]
-    #: with results=refused: indexes of the items that are pending approval, if any
+    #: indexes of the items that are pending approval, if any
     pending: List[int]
-    #: with results=refused: number of posted items
+    #: number of posted items
     posted: int
-    #: with results=refused: number of posted items that were idempotent replays
+    #: number of posted items that were idempotent replays
     replayed: int
     #: seq of the state after the batch
     seq: int

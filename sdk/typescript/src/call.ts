@@ -66,7 +66,9 @@ export class Call {
 
   /** Handles an error reply. The call stays open if it is to be sent again. */
   refuse(error: RpcError): void {
-    const { message, data } = error
+    const { data } = error
+    const message = data.code === 'login_required'
+      ? 'an API key is required: set PAYLEDGER_KEY, or use Client.withKey' : error.message
     if (data.recorded !== true && data.recorded !== false) this.suspect()
     const details = { code: data.code, data, id: this.id }
     if (data.retryable) {
@@ -100,9 +102,13 @@ export class Call {
   }
 
   private unknown(reason: string, code: Code, cause: unknown): OutcomeUnknown {
-    const subject = this.id ? `${this.method} ${this.id}` : this.method
-    return new OutcomeUnknown(`the outcome of ${subject} is unknown; send it again unchanged, ` +
-      `never with a new id. Cause: ${reason}`,
-    { code, data: { recorded: null }, id: this.id, cause })
+    return outcomeUnknown(this, reason, code, cause)
   }
+}
+
+export function outcomeUnknown({ method, id }: Pick<Call, 'method' | 'id'>, reason: string,
+  code: Code, cause: unknown): OutcomeUnknown {
+  const subject = id ? `${method} ${id}` : method
+  return new OutcomeUnknown(`the outcome of ${subject} is unknown; send it again unchanged, ` +
+    `never with a new id. Cause: ${reason}`, { code, data: { recorded: null }, id, cause })
 }

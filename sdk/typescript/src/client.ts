@@ -1,16 +1,17 @@
-import { Call } from './call.js'
-import { Pending, Refused, Unavailable } from './errors.js'
+import { Call, outcomeUnknown } from './call.js'
+import { LedgerError, Pending, Refused, Unavailable } from './errors.js'
 import { Route } from './flight.js'
 import { Api } from './generated/api.js'
 import { WRAPPERS } from './generated/tables.js'
 import type * as types from './generated/types.js'
-import { encode } from './json.js'
+import { encode, isObject } from './json.js'
 import type { Fields } from './json.js'
 import { Lane, PaymentLane } from './lanes.js'
 import { Listing } from './listing.js'
 import { checkCallOptions, readSettings } from './options.js'
 import type { CallOptions, ClientOptions } from './options.js'
 import type { Platform, Transport } from './transport.js'
+import { checkFields, checkItems, checkResult, requireHeld, tally } from './wrappers.js'
 
 const REQUESTS_MAX = 64 // in flight, not counting coalesced payments and polls
 const PAGE_ROWS = 1_000
@@ -56,6 +57,16 @@ export class BaseClient extends Api {
     const plain = new Lane(this.#route, REQUESTS_MAX)
     const payments = settings.coalesce === false ? plain : new PaymentLane(this.#route)
     this.#lanes = { plain, payments, polls: new Lane(this.#route, Infinity) }
+  }
+
+  /** A client that uses this API key and no other. A missing or empty key throws. */
+  static withKey<T>(this: new (options: ClientOptions) => T, key: string,
+    options: Omit<ClientOptions, 'key'> = {}): T {
+    if (typeof key !== 'string' || key.trim() === '') {
+      throw new RangeError('the key is empty; withKey does not fall back to PAYLEDGER_KEY')
+    }
+    if (!isObject(options)) throw new TypeError('the options must be an object')
+    return new this({ ...options, key })
   }
 
   /** Calls any method, including one that is newer than this library. */
@@ -111,9 +122,24 @@ export class BaseClient extends Api {
   protected async wrap(name: string, params: object, options?: CallOptions):
   Promise<types.PaymentCreateResult> {
     const fields = this.#fieldsOf(name, params)
+    checkFields(name, fields, this.#route)
     const result = await this.#start('payment.create', fields, options) as types.PaymentCreateResult
     if (WRAPPERS[name].posts && result.status !== 'posted') throw new Pending(result)
+    checkResult(name, result, this.#route)
+    if (name === 'reserveMore' && result.replayed) { // a replay says nothing about the hold
+      const hold = await this.payment.get({ id: result.original }, options)
+        .catch((error: unknown) => {
+          throw outcomeUnknown({ method: 'payment.create', id: result.id }, String(error),
+            error instanceof LedgerError ? error.code : 'aborted', error)
+        })
+      requireHeld(result, hold.status)
+    }
     return result
+  }
+
+  protected async tallied(method: string, params: object, options?: CallOptions): Promise<unknown> {
+    if (isObject(params)) checkItems(params, this.#route)
+    return tally(await this.call(method, params, options) as types.PaymentBatchResult)
   }
 
   protected list<Row, Page>(method: string, member: string, params: object = {},

@@ -20,7 +20,8 @@ export class LedgerError extends Error {
   readonly id: string | undefined
 
   constructor(message: string, { code, data = {}, id, cause }: ErrorDetails) {
-    super(message, cause === undefined ? undefined : { cause })
+    super(message.includes(`(${code})`) ? message : `${message} (${code})`,
+      cause === undefined ? undefined : { cause })
     this.code = code
     this.data = data
     this.id = id

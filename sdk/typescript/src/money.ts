@@ -16,7 +16,8 @@ export function parseAmount(text: string, scale: number): bigint {
   if (!/^-?[0-9]+(\.[0-9]+)?$/.test(text)) {
     throw new RangeError(`${JSON.stringify(text)} is not a decimal amount such as '19.99'`)
   }
-  const [whole, decimals = ''] = text.split('.')
+  const [whole, written = ''] = text.split('.')
+  const decimals = /^0*$/.test(written.slice(scale)) ? written.slice(0, scale) : written
   if (decimals.length > scale) throw new RangeError(`${text} has more than ${scale} decimals`)
   return BigInt(whole + decimals.padEnd(scale, '0'))
 }

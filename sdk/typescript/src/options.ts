@@ -4,7 +4,7 @@ import { isObject } from './json.js'
 export interface ClientOptions {
   /** URLs (`http`, `https`, `ws`, `wss`) or `HOST:PORT`. Default: `PAYLEDGER_NODES`. */
   nodes?: string | readonly string[] | undefined
-  /** The API key. Default: `PAYLEDGER_KEY`. An empty string sends no key. */
+  /** The API key. Default: `PAYLEDGER_KEY`. An empty string sends no key. Prefer `withKey`. */
   key?: string | undefined
   /** PEM text of the CA that signed the nodes' certificates. With it, `HOST:PORT` means HTTPS.
    * Default: the file in `PAYLEDGER_CA`, unless a node is an `http` or `ws` URL. */
@@ -125,6 +125,9 @@ export function readSettings(options: ClientOptions, readFile?: ReadFile): Setti
   if (!Array.isArray(list)) throw new TypeError('nodes must be a string or an array of strings')
   if (list.length === 0) throw new RangeError('no nodes: pass nodes or set PAYLEDGER_NODES')
   const key = (options.key ?? environment('PAYLEDGER_KEY')).trim()
+  if ('key' in options && options.key === undefined && key !== '') {
+    console.warn('payledger: an undefined key falls back to PAYLEDGER_KEY; omit it, or use withKey')
+  }
   if (key !== '' && !/^plk1_[\w-]{43}$/.test(key)) {
     throw new RangeError('the key is malformed: an API key is plk1_ followed by 43 characters')
   }

@@ -33,7 +33,7 @@ type command struct {
 	Pages                  bool
 	Call                   call
 	Calls                  []call
-	Tags                   []string
+	Tags, Own              []string
 	Inputs                 [][]json.RawMessage
 	Options                struct {
 		Nodes    []string
@@ -44,12 +44,13 @@ type command struct {
 }
 
 var (
-	clients = map[string]*payledger.Client{}
-	retries = map[string]*atomic.Int64{}
-	tagged  = map[string][]context.CancelFunc{}
-	lock    sync.Mutex // guards tagged and the output
-	anyKey  = regexp.MustCompile(`plk1_\w`)
-	kinds   = map[error]string{payledger.ErrRefused: "Refused", payledger.ErrPending: "Pending",
+	clients  = map[string]*payledger.Client{}
+	retries  = map[string]*atomic.Int64{}
+	tagged   = map[string][]context.CancelFunc{}
+	warnings = []string{}
+	lock     sync.Mutex // guards tagged, warnings and the output
+	anyKey   = regexp.MustCompile(`plk1_\w`)
+	kinds    = map[error]string{payledger.ErrRefused: "Refused", payledger.ErrPending: "Pending",
 		payledger.ErrUnavailable: "Unavailable", payledger.ErrOutcomeUnknown: "OutcomeUnknown",
 		payledger.ErrInvalid: "ValueError"}
 )
@@ -84,7 +85,7 @@ func outcome(value any, err error) object {
 		kind = "Cancelled"
 	}
 	found := object{"error": kind, "message": failed.Message, "code": failed.Code,
-		"data": failed.Data, "result": failed.Result,
+		"data": failed.Data, "result": failed.Result, "printed": err.Error(),
 		"leaks": anyKey.MatchString(fmt.Sprintf("%v %#v %v", err, err, failed.Cause))}
 	if failed.ID != "" {
 		found["id"] = failed.ID
@@ -93,6 +94,19 @@ func outcome(value any, err error) object {
 		found["cause"] = outcome(nil, cause)
 	}
 	return found
+}
+
+func exported(name string) (text string) {
+	for _, word := range strings.Split(name, "_") {
+		text += strings.ToUpper(word[:1]) + word[1:]
+	}
+	return text
+}
+
+func warn(text string) {
+	lock.Lock()
+	defer lock.Unlock()
+	warnings = append(warnings, text)
 }
 
 // invoke calls the generated method with its own type of parameters.
@@ -105,11 +119,11 @@ func invoke(ctx context.Context, client *payledger.Client, c call) (any, error) 
 	target := reflect.ValueOf(client)
 	group, name, grouped := strings.Cut(c.Method, ".")
 	if grouped {
-		target = target.Elem().FieldByName(strings.ToUpper(group[:1]) + group[1:])
+		target = target.Elem().FieldByName(exported(group))
 	} else {
 		name = group
 	}
-	method := target.MethodByName(strings.ToUpper(name[:1]) + name[1:])
+	method := target.MethodByName(exported(name))
 	arguments := []reflect.Value{reflect.ValueOf(ctx)}
 	if method.Type().NumIn() == 2 {
 		params := reflect.New(method.Type().In(1))
@@ -223,11 +237,17 @@ func begin(c command) func() (any, error) {
 		count, o := new(atomic.Int64), c.Options
 		config := payledger.Config{Nodes: o.Nodes, Key: o.Key, Timeout: seconds(o.Timeout),
 			DisableCoalescing: o.Coalesce != nil && !*o.Coalesce,
+			OnWarning:         warn,
 			OnRetry:           func(payledger.Retry) { count.Add(1) }}
 		if o.CA != "" {
 			config.CA = []byte(o.CA)
 		}
-		if client, err = payledger.New(config); err == nil {
+		if c.Own != nil {
+			client, err = payledger.NewWithKey(c.Own[0], config)
+		} else {
+			client, err = payledger.New(config)
+		}
+		if err == nil {
 			clients[c.Client], retries[c.Client] = client, count
 			value = fmt.Sprintf("%+v %#v %+v %#v", client, client, config, config)
 		}
@@ -241,6 +261,10 @@ func begin(c command) func() (any, error) {
 		return func() (any, error) { return nil, client.Close() }
 	case "retries":
 		value = retries[c.Client].Load()
+	case "warnings":
+		lock.Lock()
+		value, warnings = warnings, []string{}
+		lock.Unlock()
 	case "cancel":
 		lock.Lock()
 		for _, tag := range c.Tags {

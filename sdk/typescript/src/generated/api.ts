@@ -10,34 +10,82 @@ export abstract class Api {
   protected abstract list<Row, Page>(method: string, member: string, params?: object,
     options?: CallOptions): Listing<Row, Page>
   protected abstract finish(method: string, params: object, options?: CallOptions): Promise<unknown>
+  protected abstract tallied(method: string, params: object, options?: CallOptions):
+  Promise<unknown>
 
   /** Posts a payment. It returns only once the payment is posted. */
-  pay(params: t.PayParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
+  pay(params: t.PayParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
     return this.wrap('pay', params, options)
   }
 
-  /** Refunds a payment, in full by default. It returns only once the refund is posted. */
-  refund(params: t.RefundParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
+  /** Refunds a payment, in full by default. It returns only once the refund is posted. @deprecated
+   * Without an amount, it refunds everything. Use refundAmount or refundAll. */
+  refund(params: t.RefundParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
     return this.wrap('refund', params, options)
   }
 
-  /** Reserves money. A replay reports the hold's current status. */
-  hold(params: t.HoldParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
+  /** Reserves money. A replay reports the hold's current status. @deprecated A retry succeeds even
+   * if the hold has ended. Use reserve. */
+  hold(params: t.HoldParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
     return this.wrap('hold', params, options)
   }
 
-  /** Posts a hold, in full by default, and releases the rest unless keep is set. */
-  capture(params: t.CaptureParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
+  /** Posts a hold, in full by default, and releases the rest unless keep is set. @deprecated
+   * Without an amount, it captures everything. Use captureAmount or captureAll. */
+  capture(params: t.CaptureParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
     return this.wrap('capture', params, options)
   }
 
-  /** Adds to a hold, extends it, or both. */
-  raise(params: t.RaiseParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
+  /** Adds to a hold, extends it, or both. @deprecated A retry succeeds even if the hold has ended.
+   * Use reserveMore. */
+  raise(params: t.RaiseParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
     return this.wrap('raise', params, options)
   }
 
+  /** Creates a hold. It fails with hold_ended if the hold of this id has ended. */
+  reserve(params: t.ReserveParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
+    return this.wrap('reserve', params, options)
+  }
+
+  /** Adds to a hold, extends it, or both. It fails with hold_ended if the hold has ended. */
+  reserveMore(params: t.ReserveMoreParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
+    return this.wrap('reserveMore', params, options)
+  }
+
+  /** Posts part of a hold, and releases the rest unless keep is set. It needs amount or amounts. */
+  captureAmount(params: t.CaptureAmountParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
+    return this.wrap('captureAmount', params, options)
+  }
+
+  /** Posts all that is left of a hold. */
+  captureAll(params: t.CaptureAllParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
+    return this.wrap('captureAll', params, options)
+  }
+
+  /** Refunds part of a payment. It needs amount or amounts. */
+  refundAmount(params: t.RefundAmountParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
+    return this.wrap('refundAmount', params, options)
+  }
+
+  /** Refunds all that is left of a payment. */
+  refundAll(params: t.RefundAllParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
+    return this.wrap('refundAll', params, options)
+  }
+
   /** Releases a hold. */
-  release(params: t.ReleaseParams, options?: CallOptions): Promise<t.PaymentCreateResult> {
+  release(params: t.ReleaseParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
     return this.wrap('release', params, options)
   }
 
@@ -177,7 +225,7 @@ export abstract class Api {
     /** Posts many payments in one request. */
     batch: (params: t.PaymentBatchParams, options?: CallOptions):
     Promise<t.PaymentBatchResult> =>
-      this.call('payment.batch', params, options) as Promise<t.PaymentBatchResult>,
+      this.tallied('payment.batch', params, options) as Promise<t.PaymentBatchResult>,
     /** Posts a payment: all its legs or none. */
     create: (params: t.PaymentCreateParams, options?: CallOptions):
     Promise<t.PaymentCreateResult> =>

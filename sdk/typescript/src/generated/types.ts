@@ -1828,13 +1828,13 @@ export interface AccountSumResult {
 export interface PaymentBatchResult {
   /** per item, in order: {result} as returned by payment.create, or {error} */
   results?: BatchOutcome[]
-  /** with results=refused: {index, error} of each refused item */
+  /** {index, error} of each refused item */
   refused?: BatchRefusal[]
-  /** with results=refused: indexes of the items that are pending approval, if any */
+  /** indexes of the items that are pending approval, if any */
   pending?: number[]
-  /** with results=refused: number of posted items */
+  /** number of posted items */
   posted?: number
-  /** with results=refused: number of posted items that were idempotent replays */
+  /** number of posted items that were idempotent replays */
   replayed?: number
   /** seq of the state after the batch */
   seq?: number
@@ -2773,6 +2773,136 @@ export interface RaiseParams {
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
+}
+
+export interface ReserveParams {
+  /** id of the payment and its idempotency key */
+  id: string
+  /** create a hold that expires after this many seconds */
+  hold_seconds: number
+  /** short form: account to debit */
+  debit?: string | undefined
+  /** short form: account to credit */
+  credit?: string | undefined
+  /** short form: minor units */
+  amount?: bigint | undefined
+  /** short form: must be the currency of both accounts */
+  currency?: string | undefined
+  /** 1 to 64 legs instead of the short form */
+  legs?: readonly Leg[] | undefined
+  /** short form: amount is a ceiling; take what the source has */
+  up_to?: boolean | undefined
+  /** with up_to legs: the exact sum of all legs */
+  total?: bigint | undefined
+  /** 1 to 8 tests of accounts that must all pass */
+  conditions?: readonly Condition[] | undefined
+  /** your own identifier, unique among payments */
+  reference?: string | undefined
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown> | undefined
+  /** the time at which reports by effective time count it */
+  effective_at?: string | Date | undefined
+  /** the payment is refused if ledger time is past this time */
+  valid_until?: string | Date | undefined
+}
+
+export interface ReserveMoreParams {
+  /** id of the payment and its idempotency key */
+  id: string
+  /** id of a hold: adds amounts to it, or extends it by hold_seconds */
+  raise: string
+  /** short form: minor units */
+  amount?: bigint | undefined
+  /** with refund or capture: an amount for each leg of the original, "0" allowed */
+  amounts?: readonly bigint[] | undefined
+  /** create a hold that expires after this many seconds */
+  hold_seconds?: number | undefined
+  /** your own identifier, unique among payments */
+  reference?: string | undefined
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown> | undefined
+  /** the time at which reports by effective time count it */
+  effective_at?: string | Date | undefined
+  /** the payment is refused if ledger time is past this time */
+  valid_until?: string | Date | undefined
+}
+
+export interface CaptureAmountParams {
+  /** id of the payment and its idempotency key */
+  id: string
+  /** id of a hold to capture; the remainder is released */
+  capture: string
+  /** minor units, over all legs */
+  amount?: bigint | undefined
+  /** with refund or capture: an amount for each leg of the original, "0" allowed */
+  amounts?: readonly bigint[] | undefined
+  /** with capture and an amount: the rest stays held */
+  keep?: boolean | undefined
+  /** your own identifier, unique among payments */
+  reference?: string | undefined
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown> | undefined
+  /** the time at which reports by effective time count it */
+  effective_at?: string | Date | undefined
+  /** the payment is refused if ledger time is past this time */
+  valid_until?: string | Date | undefined
+}
+
+export interface CaptureAllParams {
+  /** id of the payment and its idempotency key */
+  id: string
+  /** id of a hold to capture; the remainder is released */
+  capture: string
+  /** your own identifier, unique among payments */
+  reference?: string | undefined
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown> | undefined
+  /** the time at which reports by effective time count it */
+  effective_at?: string | Date | undefined
+  /** the payment is refused if ledger time is past this time */
+  valid_until?: string | Date | undefined
+}
+
+export interface RefundAmountParams {
+  /** id of the payment and its idempotency key */
+  id: string
+  /** id of a posted payment to refund */
+  refund: string
+  /** minor units, over all legs */
+  amount?: bigint | undefined
+  /** with refund or capture: an amount for each leg of the original, "0" allowed */
+  amounts?: readonly bigint[] | undefined
+  /** with refund: ignore freezes and overdraft limits; needs admin, or force in may */
+  force?: boolean | undefined
+  /** your own identifier, unique among payments */
+  reference?: string | undefined
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown> | undefined
+  /** the time at which reports by effective time count it */
+  effective_at?: string | Date | undefined
+  /** the payment is refused if ledger time is past this time */
+  valid_until?: string | Date | undefined
+  /** with refund: it names a hold, and refunds from all its captures */
+  all_captures?: boolean | undefined
+}
+
+export interface RefundAllParams {
+  /** id of the payment and its idempotency key */
+  id: string
+  /** id of a posted payment to refund; default amount: all that is not yet refunded */
+  refund: string
+  /** with refund: ignore freezes and overdraft limits; needs admin, or force in may */
+  force?: boolean | undefined
+  /** your own identifier, unique among payments */
+  reference?: string | undefined
+  /** any JSON object, stored as given */
+  metadata?: Record<string, unknown> | undefined
+  /** the time at which reports by effective time count it */
+  effective_at?: string | Date | undefined
+  /** the payment is refused if ledger time is past this time */
+  valid_until?: string | Date | undefined
+  /** with refund: it names a hold, and refunds from all its captures */
+  all_captures?: boolean | undefined
 }
 
 export interface ReleaseParams {

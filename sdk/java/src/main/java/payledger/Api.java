@@ -24,6 +24,8 @@ import payledger.model.AccountSumResult;
 import payledger.model.AccountUpdateParams;
 import payledger.model.AccountUpdateResult;
 import payledger.model.AccountUpdatedEvent;
+import payledger.model.CaptureAllParams;
+import payledger.model.CaptureAmountParams;
 import payledger.model.CaptureParams;
 import payledger.model.ClusterAddParams;
 import payledger.model.ClusterAddResult;
@@ -94,8 +96,12 @@ import payledger.model.PeriodGetResult;
 import payledger.model.PeriodSetParams;
 import payledger.model.PeriodSetResult;
 import payledger.model.RaiseParams;
+import payledger.model.RefundAllParams;
+import payledger.model.RefundAmountParams;
 import payledger.model.RefundParams;
 import payledger.model.ReleaseParams;
+import payledger.model.ReserveMoreParams;
+import payledger.model.ReserveParams;
 import payledger.model.RpcDiscoverResult;
 import payledger.model.Rule;
 import payledger.model.RuleCreateParams;
@@ -149,8 +155,16 @@ public abstract class Api {
       Map.entry("metadata.erased", MetadataErasedEvent.class),
       Map.entry("period.changed", PeriodChangedEvent.class));
 
-  /** POSTED: a payment that is not posted fails. CONTINUED: the cursor is followed to its end. */
-  enum Mode { PLAIN, POSTED, CONTINUED }
+  /** What happens to a result. */
+  enum Mode {
+    PLAIN,
+    POSTED, // a payment that is not posted fails
+    HELD, // a hold that is not held fails
+    RAISED, // a raise fails unless its hold is held
+    WARNS, // a hold that is not held gets a warning
+    TALLIED, // a batch gets its counts and its list of refusals
+    CONTINUED // the cursor is followed to its end
+  }
 
   Api() {}
 
@@ -172,44 +186,144 @@ public abstract class Api {
     return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
   }
 
-  /** Refunds a payment, in full by default. It returns only once the refund is posted. */
+  /**
+   * Refunds a payment, in full by default. It returns only once the refund is posted.
+   *
+   * @deprecated Without an amount, it refunds everything. Use refundAmount or refundAll.
+   */
+  @Deprecated
   public PaymentCreateResult refund(RefundParams params) {
     return invoke("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
   }
 
-  /** Like refund, without blocking. */
+  /**
+   * Like refund, without blocking.
+   *
+   * @deprecated Without an amount, it refunds everything. Use refundAmount or refundAll.
+   */
+  @Deprecated
   public CompletableFuture<PaymentCreateResult> refundAsync(RefundParams params) {
     return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
   }
 
-  /** Reserves money. A replay reports the hold's current status. */
+  /**
+   * Reserves money. A replay reports the hold's current status.
+   *
+   * @deprecated A retry succeeds even if the hold has ended. Use reserve.
+   */
+  @Deprecated
   public PaymentCreateResult hold(HoldParams params) {
-    return invoke("payment.create", params, PaymentCreateResult.class, Mode.PLAIN);
+    return invoke("payment.create", params, PaymentCreateResult.class, Mode.WARNS);
   }
 
-  /** Like hold, without blocking. */
+  /**
+   * Like hold, without blocking.
+   *
+   * @deprecated A retry succeeds even if the hold has ended. Use reserve.
+   */
+  @Deprecated
   public CompletableFuture<PaymentCreateResult> holdAsync(HoldParams params) {
-    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.PLAIN);
+    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.WARNS);
   }
 
-  /** Posts a hold, in full by default, and releases the rest unless keep is set. */
+  /**
+   * Posts a hold, in full by default, and releases the rest unless keep is set.
+   *
+   * @deprecated Without an amount, it captures everything. Use captureAmount or captureAll.
+   */
+  @Deprecated
   public PaymentCreateResult capture(CaptureParams params) {
     return invoke("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
   }
 
-  /** Like capture, without blocking. */
+  /**
+   * Like capture, without blocking.
+   *
+   * @deprecated Without an amount, it captures everything. Use captureAmount or captureAll.
+   */
+  @Deprecated
   public CompletableFuture<PaymentCreateResult> captureAsync(CaptureParams params) {
     return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
   }
 
-  /** Adds to a hold, extends it, or both. */
+  /**
+   * Adds to a hold, extends it, or both.
+   *
+   * @deprecated A retry succeeds even if the hold has ended. Use reserveMore.
+   */
+  @Deprecated
   public PaymentCreateResult raise(RaiseParams params) {
     return invoke("payment.create", params, PaymentCreateResult.class, Mode.PLAIN);
   }
 
-  /** Like raise, without blocking. */
+  /**
+   * Like raise, without blocking.
+   *
+   * @deprecated A retry succeeds even if the hold has ended. Use reserveMore.
+   */
+  @Deprecated
   public CompletableFuture<PaymentCreateResult> raiseAsync(RaiseParams params) {
     return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.PLAIN);
+  }
+
+  /** Creates a hold. It fails with hold_ended if the hold of this id has ended. */
+  public PaymentCreateResult reserve(ReserveParams params) {
+    return invoke("payment.create", params, PaymentCreateResult.class, Mode.HELD);
+  }
+
+  /** Like reserve, without blocking. */
+  public CompletableFuture<PaymentCreateResult> reserveAsync(ReserveParams params) {
+    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.HELD);
+  }
+
+  /** Adds to a hold, extends it, or both. It fails with hold_ended if the hold has ended. */
+  public PaymentCreateResult reserveMore(ReserveMoreParams params) {
+    return invoke("payment.create", params, PaymentCreateResult.class, Mode.RAISED);
+  }
+
+  /** Like reserveMore, without blocking. */
+  public CompletableFuture<PaymentCreateResult> reserveMoreAsync(ReserveMoreParams params) {
+    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.RAISED);
+  }
+
+  /** Posts part of a hold, and releases the rest unless keep is set. It needs amount or amounts. */
+  public PaymentCreateResult captureAmount(CaptureAmountParams params) {
+    return invoke("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
+  }
+
+  /** Like captureAmount, without blocking. */
+  public CompletableFuture<PaymentCreateResult> captureAmountAsync(CaptureAmountParams params) {
+    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
+  }
+
+  /** Posts all that is left of a hold. */
+  public PaymentCreateResult captureAll(CaptureAllParams params) {
+    return invoke("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
+  }
+
+  /** Like captureAll, without blocking. */
+  public CompletableFuture<PaymentCreateResult> captureAllAsync(CaptureAllParams params) {
+    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
+  }
+
+  /** Refunds part of a payment. It needs amount or amounts. */
+  public PaymentCreateResult refundAmount(RefundAmountParams params) {
+    return invoke("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
+  }
+
+  /** Like refundAmount, without blocking. */
+  public CompletableFuture<PaymentCreateResult> refundAmountAsync(RefundAmountParams params) {
+    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
+  }
+
+  /** Refunds all that is left of a payment. */
+  public PaymentCreateResult refundAll(RefundAllParams params) {
+    return invoke("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
+  }
+
+  /** Like refundAll, without blocking. */
+  public CompletableFuture<PaymentCreateResult> refundAllAsync(RefundAllParams params) {
+    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
   }
 
   /** Releases a hold. */
@@ -675,12 +789,12 @@ public abstract class Api {
 
     /** Posts many payments in one request. */
     public PaymentBatchResult batch(PaymentBatchParams params) {
-      return invoke("payment.batch", params, PaymentBatchResult.class, Mode.PLAIN);
+      return invoke("payment.batch", params, PaymentBatchResult.class, Mode.TALLIED);
     }
 
     /** Like batch, without blocking. */
     public CompletableFuture<PaymentBatchResult> batchAsync(PaymentBatchParams params) {
-      return invokeAsync("payment.batch", params, PaymentBatchResult.class, Mode.PLAIN);
+      return invokeAsync("payment.batch", params, PaymentBatchResult.class, Mode.TALLIED);
     }
 
     /** Posts a payment: all its legs or none. */

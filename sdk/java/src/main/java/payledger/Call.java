@@ -150,6 +150,9 @@ final class Call {
     } else if (Boolean.TRUE.equals(data.recorded())
         || data.code().equals(ErrorCode.IDEMPOTENCY_MISMATCH)) {
       end(null, new RefusedException(error.message(), data.code(), data, id, null));
+    } else if (data.code().equals(ErrorCode.LOGIN_REQUIRED)) {
+      fail(new RefusedException("an API key is required: set PAYLEDGER_KEY, or use Client.withKey",
+          data.code(), data, id, null));
     } else {
       fail(new RefusedException(error.message(), data.code(), data, id, null));
     }

@@ -11,11 +11,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
+import payledger.model.CaptureParams;
 import payledger.model.ErrorCode;
 import payledger.model.Event;
 import payledger.model.EventListResult;
 import payledger.model.FollowParams;
 import payledger.model.PaymentCreateResult;
+import payledger.model.PaymentGetParams;
+import payledger.model.RefundParams;
 
 /**
  * A thread-safe client of one cluster. Create one and share it, because only the payments of one
@@ -41,6 +44,13 @@ public final class Client extends Api implements AutoCloseable {
   /** Starts with the options in PAYLEDGER_NODES, PAYLEDGER_KEY and PAYLEDGER_CA. */
   public static ClientBuilder builder() {
     return new ClientBuilder();
+  }
+
+  /** Like {@link #builder}, with this API key. A null or empty key is rejected. */
+  public static ClientBuilder withKey(String key) {
+    check(key != null && !key.isBlank(),
+        "the key is empty; withKey does not fall back to PAYLEDGER_KEY");
+    return builder().key(key);
   }
 
   /** A view of this client with another deadline for each call. Closing either closes both. */
@@ -110,6 +120,9 @@ public final class Client extends Api implements AutoCloseable {
     while (true) {
       Call call = new Call(method, fields, timeout);
       T result = await(call, type, mode);
+      if (mode == Mode.RAISED && result instanceof PaymentCreateResult raise && raise.replayed()) {
+        confirm(raise);
+      }
       if (mode != Mode.CONTINUED || !advance(call, fields)) {
         return result;
       }
@@ -138,13 +151,28 @@ public final class Client extends Api implements AutoCloseable {
     }, rows, () -> false);
   }
 
+  /** Looks the hold up after the replay of a raise, whose result says nothing about the hold. */
+  private void confirm(PaymentCreateResult raise) {
+    String status;
+    try {
+      status = payment().get(new PaymentGetParams().id(raise.original())).status();
+    } catch (LedgerException e) {
+      throw new OutcomeUnknownException("payment.create", raise.id(), e);
+    }
+    Wrappers.requireHeld(raise, status);
+  }
+
   /** A call serialises its fields at once, so only further pages need a copy. */
-  private static ObjectNode fields(Params params, Mode mode) {
+  private ObjectNode fields(Params params, Mode mode) {
     ObjectNode fields = params == null ? Json.object() : params.checked();
+    if ((params instanceof RefundParams || params instanceof CaptureParams) && !params.hasAmount()) {
+      engine.warn("%1$s without an amount %1$ss everything; use %1$sAmount or %1$sAll"
+          .formatted(params instanceof RefundParams ? "refund" : "capture"));
+    }
     return mode == Mode.CONTINUED ? fields.deepCopy() : fields;
   }
 
-  private static ObjectNode paged(Params params) {
+  private ObjectNode paged(Params params) {
     return Json.object().put("limit", PAGE_ROWS).setAll(fields(params, Mode.CONTINUED));
   }
 
@@ -202,6 +230,10 @@ public final class Client extends Api implements AutoCloseable {
         T result = outcome(call, type, mode);
         if (mode == Mode.CONTINUED && advance(call, fields)) {
           later(new Call(call.method, fields, timeout), type, mode, future, fields);
+        } else if (mode == Mode.RAISED && result instanceof PaymentCreateResult raise
+            && raise.replayed()) {
+          confirm(raise); // a task of Threads.callBack may block
+          future.complete(result);
         } else {
           future.complete(result);
         }
@@ -221,7 +253,8 @@ public final class Client extends Api implements AutoCloseable {
   private <T> T outcome(Call call, Class<T> type, Mode mode) {
     T result;
     try {
-      result = Json.read(call.done.join(), type);
+      JsonNode json = call.done.join();
+      result = Json.read(mode == Mode.TALLIED ? Wrappers.tallied(json) : json, type);
     } catch (CompletionException e) {
       throw (LedgerException) e.getCause();
     } catch (RuntimeException e) {
@@ -231,9 +264,8 @@ public final class Client extends Api implements AutoCloseable {
     if (call.warns && call.done.join().path("provisional").asBoolean()) {
       engine.warn(call.method + ": " + call.done.join().path("warning").asText());
     }
-    if (mode == Mode.POSTED && result instanceof PaymentCreateResult paid
-        && !"posted".equals(paid.status())) {
-      throw new PendingException(paid);
+    if (result instanceof PaymentCreateResult paid) {
+      Wrappers.check(mode, paid, engine);
     }
     return result;
   }

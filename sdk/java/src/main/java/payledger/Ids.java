@@ -27,6 +27,8 @@ public final class Ids {
    * that you keep private, because anyone who can guess an id can consume it.
    */
   public static UUID idFrom(UUID namespace, String name) {
+    // getBytes would write a question mark, so different names would get one id.
+    ClientBuilder.check(UTF_8.newEncoder().canEncode(name), "the name contains a lone surrogate");
     byte[] text = name.getBytes(UTF_8);
     ByteBuffer hash = ByteBuffer.wrap(digest("SHA-1", ByteBuffer.allocate(16 + text.length)
         .putLong(namespace.getMostSignificantBits()).putLong(namespace.getLeastSignificantBits())

@@ -13,7 +13,8 @@ public abstract sealed class LedgerException extends RuntimeException
   private final UUID id;
 
   LedgerException(String message, String code, ErrorData data, UUID id, Throwable cause) {
-    super(message, cause);
+    super(message != null && message.contains("(" + code + ")")
+        ? message : message + " (" + code + ")", cause);
     this.code = code;
     this.data = data;
     this.id = id;

@@ -1,11 +1,14 @@
 package payledger;
 
 import com.fasterxml.jackson.annotation.JsonValue;
+import com.fasterxml.jackson.databind.node.BooleanNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigInteger;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import payledger.model.CaptureAmountParams;
+import payledger.model.RefundAmountParams;
 
 /**
  * The parameters of a call. Setting a field to null removes it, but an amount must not be null.
@@ -33,7 +36,25 @@ public abstract class Params {
         throw new IllegalArgumentException(getClass().getSimpleName() + " needs the field " + name);
       }
     }
+    if ((this instanceof RefundAmountParams || this instanceof CaptureAmountParams) && !hasAmount()) {
+      throw new IllegalArgumentException(getClass().getSimpleName()
+          + " needs an amount; for everything, use refundAll or captureAll");
+    }
     return fields;
+  }
+
+  final boolean hasAmount() {
+    return fields.hasNonNull("amount") || fields.hasNonNull("amounts");
+  }
+
+  /** Rejects JSON with one of the foreign fields, which only other kinds of payment have. */
+  protected final void restore(ObjectNode json, String... foreign) {
+    for (String name : foreign) {
+      ClientBuilder.check(!json.hasNonNull(name) || json.get(name).equals(BooleanNode.FALSE),
+          "the JSON has the field %s, so it is another kind of payment; restore it into the class "
+          + "that stored it", name);
+    }
+    restore(json);
   }
 
   protected final void restore(ObjectNode json) {

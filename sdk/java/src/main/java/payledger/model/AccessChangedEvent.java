@@ -4,7 +4,17 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's AccessChangedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type access.changed. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param closed true: require an API key for every request
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record AccessChangedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

@@ -5,7 +5,19 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of access.set. An absent member is null, or false for a flag. */
+/**
+ * The result of access.set. Makes authentication required or optional; safe to retry. An absent
+ * member is null, or false for a flag.
+ *
+ * @param closed true: every request requires an API key
+ * @param admins ids of all administrators
+ * @param mandates ids of the oldest 1000 active mandates that were created without authentication
+ * @param mandatesCount total number of such mandates
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed true if the request changed nothing
+ */
 public record AccessSetResult(
     @JsonProperty("closed") boolean closed,
     @JsonProperty("admins") List<String> admins,

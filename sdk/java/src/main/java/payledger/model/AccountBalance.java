@@ -4,7 +4,14 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.math.BigInteger;
 
-/** The protocol's AccountBalance. An absent member is null, or false for a flag. */
+/**
+ * The balance of an account after a payment. An absent member is null, or false for a flag.
+ *
+ * @param account id of the account
+ * @param posted its balance after the payment
+ * @param held its outgoing holds; omitted in replays and reads
+ * @param available null: unlimited; omitted in replays and reads
+ */
 public record AccountBalance(
     @JsonProperty("account") String account,
     @JsonProperty("posted") BigInteger posted,

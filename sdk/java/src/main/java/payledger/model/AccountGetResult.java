@@ -7,7 +7,37 @@ import java.math.BigInteger;
 import java.time.Instant;
 import payledger.Overdraft;
 
-/** The result of account.get. An absent member is null, or false for a flag. */
+/**
+ * The result of account.get. Returns one account with its balances. An absent member is null, or
+ * false for a flag.
+ *
+ * @param id id of the account
+ * @param currency its currency
+ * @param scale decimals of the currency
+ * @param normal normal side: the side that increases the balance; one of credit, debit
+ * @param state open, frozen or closed
+ * @param overdraft overdraft limit
+ * @param tier selects the rules with this tier; omitted if it has none
+ * @param posted balance on the normal side
+ * @param held outgoing holds; omitted with effective_before
+ * @param available posted - held + overdraft; null: unlimited
+ * @param debitsPosted sum of all debits
+ * @param creditsPosted sum of all credits
+ * @param debitsHeld debits on hold
+ * @param creditsHeld credits on hold
+ * @param entries number of entries in the account's history; omitted with effective_before
+ * @param changedSeq seq of the latest change to its state, overdraft or tier
+ * @param metadataSeq seq of the latest change of its metadata
+ * @param metadata as given; omitted if it is empty
+ * @param metadataErased true in place of metadata that was erased
+ * @param openedSeq seq of its opening
+ * @param openedAt ledger time of its opening
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param provisional true: a point is not reached or a period is open, so the result can change
+ * @param warning with provisional: the reason, for people
+ */
 public record AccountGetResult(
     @JsonProperty("id") String id,
     @JsonProperty("currency") String currency,

@@ -6,7 +6,18 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of account.list. An absent member is null, or false for a flag. */
+/**
+ * The result of account.list. Lists accounts, page by page. An absent member is null, or false for
+ * a flag.
+ *
+ * @param accounts accounts as returned by account.get, in order of opening
+ * @param cursor cursor of the next page; null on the last page
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param provisional true: a point is not reached or a period is open, so the result can change
+ * @param warning with provisional: the reason, for people
+ */
 public record AccountListResult(
     @JsonProperty("accounts") List<Account> accounts,
     @JsonProperty("cursor") @JsonInclude String cursor,

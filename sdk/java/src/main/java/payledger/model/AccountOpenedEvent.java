@@ -6,7 +6,24 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import payledger.Overdraft;
 
-/** The protocol's AccountOpenedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type account.opened. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param id id of the new account
+ * @param currency the account's currency
+ * @param normal normal side: the side that increases the balance; default credit; one of credit,
+ *     debit
+ * @param overdraft how far the balance may fall below zero; default "0"
+ * @param metadata any JSON object, stored as given
+ * @param metadataErased true in place of metadata that was erased
+ * @param tier selects the rules with this tier; default: none
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record AccountOpenedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

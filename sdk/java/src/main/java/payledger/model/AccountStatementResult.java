@@ -7,7 +7,24 @@ import java.math.BigInteger;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of account.statement. An absent member is null, or false for a flag. */
+/**
+ * The result of account.statement. Returns an account's payments in a period, oldest first, with
+ * the balance after each. An absent member is null, or false for a flag.
+ *
+ * @param id id of the account
+ * @param currency its currency
+ * @param scale decimals of the currency
+ * @param opening balance at the start of the whole period
+ * @param closing balance at the end of the whole period
+ * @param lines per payment: seq, time, payment, kind, original, original_reference, reference,
+ *     debits, credits, posted, counterpart
+ * @param cursor cursor of the next page; null on the last page
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param provisional true: a point is not reached or a period is open, so the result can change
+ * @param warning with provisional: the reason, for people
+ */
 public record AccountStatementResult(
     @JsonProperty("id") String id,
     @JsonProperty("currency") String currency,

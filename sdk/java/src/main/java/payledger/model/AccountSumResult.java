@@ -5,7 +5,21 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The result of account.sum. An absent member is null, or false for a flag. */
+/**
+ * The result of account.sum. Adds up the balances of many accounts, now or at a point in the past.
+ * An absent member is null, or false for a flag.
+ *
+ * @param cursor if not null, the sums are missing: call again with it
+ * @param currency code of the currency
+ * @param scale decimals of its minor unit
+ * @param creditNormal sums of the credit-normal accounts
+ * @param debitNormal sums of the debit-normal accounts
+ * @param seq all balances are those at this seq
+ * @param term Raft term at seq
+ * @param time ledger time at seq
+ * @param provisional true: a point is not reached or a period is open, so the result can change
+ * @param warning with provisional: the reason, for people
+ */
 public record AccountSumResult(
     @JsonProperty("cursor") @JsonInclude String cursor,
     @JsonProperty("currency") String currency,

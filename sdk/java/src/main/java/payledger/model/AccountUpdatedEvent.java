@@ -6,7 +6,22 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import payledger.Overdraft;
 
-/** The protocol's AccountUpdatedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type account.updated. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param id id of the account
+ * @param state open, frozen (cannot send) or closed (cannot send or receive)
+ * @param overdraft how far the balance may fall below zero
+ * @param metadata replaces all of its metadata; {} removes it
+ * @param metadataErased true in place of metadata that was erased
+ * @param tier selects the rules with this tier; empty: none
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record AccountUpdatedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

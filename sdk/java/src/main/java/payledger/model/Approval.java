@@ -4,7 +4,14 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.List;
 
-/** The protocol's Approval. An absent member is null, or false for a flag. */
+/**
+ * The approvals that one rule requires, and the users who gave them. An absent member is null, or
+ * false for a flag.
+ *
+ * @param rule id of the rule that requires approval
+ * @param need how many approvals the rule requires
+ * @param by the users who have approved
+ */
 public record Approval(
     @JsonProperty("rule") String rule,
     @JsonProperty("need") long need,

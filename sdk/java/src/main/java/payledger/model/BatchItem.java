@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.UUID;
 import payledger.Params;
 
-/** The protocol's BatchItem. Required: id. */
+/** One payment of a batch, with the fields of payment.create. Required: id. */
 public final class BatchItem extends Params {
   /** Starts without any field. */
   public BatchItem() {

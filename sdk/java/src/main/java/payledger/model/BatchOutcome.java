@@ -3,7 +3,12 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 
-/** The protocol's BatchOutcome. An absent member is null, or false for a flag. */
+/**
+ * The result or the error of one item of a batch. An absent member is null, or false for a flag.
+ *
+ * @param result present unless the item failed
+ * @param error present if the item failed
+ */
 public record BatchOutcome(
     @JsonProperty("result") BatchResult result,
     @JsonProperty("error") RpcError error) {}

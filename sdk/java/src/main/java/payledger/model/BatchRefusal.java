@@ -3,7 +3,12 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 
-/** The protocol's BatchRefusal. An absent member is null, or false for a flag. */
+/**
+ * An item of a batch that failed, and why. An absent member is null, or false for a flag.
+ *
+ * @param index position of the item in the batch, from 0
+ * @param error why the item failed
+ */
 public record BatchRefusal(
     @JsonProperty("index") long index,
     @JsonProperty("error") RpcError error) {}

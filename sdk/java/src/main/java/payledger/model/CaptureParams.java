@@ -21,7 +21,17 @@ public final class CaptureParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public CaptureParams(ObjectNode json) {
     this();
-    restore(json);
+    restore(json, "hold_seconds", "refund", "release", "raise");
+  }
+
+  /** Returns the payment as an item of a batch. */
+  public BatchItem toBatchItem() {
+    return new BatchItem(toJson());
+  }
+
+  /** Returns the payment as an item of a simulation. */
+  public SimulatedItem toSimulatedItem() {
+    return new SimulatedItem(toJson());
   }
 
   /** Id of the payment and its idempotency key. */

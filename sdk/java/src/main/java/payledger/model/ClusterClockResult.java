@@ -6,7 +6,16 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of cluster.clock. An absent member is null, or false for a flag. */
+/**
+ * The result of cluster.clock. Returns ledger time and each node's clock offset. An absent member
+ * is null, or false for a flag.
+ *
+ * @param state none, sure, held or guess
+ * @param time the current ledger time; null: not established yet
+ * @param aheadMs how far the last recorded ledger time is ahead of the clock
+ * @param refusedMs how far a quorum of clocks is ahead, if too far to follow automatically
+ * @param nodes per node: id, reachable, offset_ms (its clock minus ledger time)
+ */
 public record ClusterClockResult(
     @JsonProperty("state") String state,
     @JsonProperty("time") @JsonInclude Instant time,

@@ -5,7 +5,14 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.List;
 
-/** The result of cluster.remove. An absent member is null, or false for a flag. */
+/**
+ * The result of cluster.remove. Removes nodes from the cluster. An absent member is null, or false
+ * for a flag.
+ *
+ * @param members numbers of the voting nodes
+ * @param leader the leader known to the responding node; null: none
+ * @param changed true: in progress, so call again; false: complete
+ */
 public record ClusterRemoveResult(
     @JsonProperty("members") List<Long> members,
     @JsonProperty("leader") @JsonInclude Long leader,

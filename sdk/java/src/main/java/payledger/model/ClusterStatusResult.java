@@ -6,7 +6,34 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.List;
 import java.util.Map;
 
-/** The result of cluster.status. An absent member is null, or false for a flag. */
+/**
+ * The result of cluster.status. Returns cluster health as seen by the responding node. An absent
+ * member is null, or false for a flag.
+ *
+ * @param cluster name of the cluster
+ * @param clusterId id of the cluster
+ * @param version software version of the responding node
+ * @param level feature level of the ledger
+ * @param levelKnown the highest feature level that the responding node supports
+ * @param node the responding node
+ * @param leader the current leader; null: none is known
+ * @param term the term of that leader
+ * @param ready the responding node can serve requests
+ * @param reason why the node is not ready; empty if it is ready
+ * @param summary one sentence: whether payments are running, and how many nodes may fail
+ * @param paymentsAccepted the cluster accepts payments
+ * @param members number of voting nodes
+ * @param up number of voting nodes that are up
+ * @param spare number of nodes that can fail without stopping payments
+ * @param closed true: every request requires an API key
+ * @param problems each: code, node, severity, since, over, text, help
+ * @param errorsLastMinute requests not served: all, overloaded, unknown
+ * @param nodes per node: id, role, term, seq, index, digest, votes, reachable, clock_offset_ns,
+ *     client, version, level_known, heard, behind_seconds, disk_free_bytes, memory_bytes,
+ *     memory_limit_bytes, certificate_ends, started, counters
+ * @param counters counters of the responding node
+ * @param backup the newest complete backup, if one is recorded: node, seq, time, age_seconds
+ */
 public record ClusterStatusResult(
     @JsonProperty("cluster") String cluster,
     @JsonProperty("cluster_id") String clusterId,

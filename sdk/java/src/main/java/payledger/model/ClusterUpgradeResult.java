@@ -4,7 +4,16 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The result of cluster.upgrade. An absent member is null, or false for a flag. */
+/**
+ * The result of cluster.upgrade. Raises the feature level once all nodes support it; cannot be
+ * undone. An absent member is null, or false for a flag.
+ *
+ * @param level the ledger's feature level after this request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed the ledger was already at this level
+ */
 public record ClusterUpgradeResult(
     @JsonProperty("level") long level,
     @JsonProperty("seq") long seq,

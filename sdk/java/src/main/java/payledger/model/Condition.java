@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigInteger;
 import payledger.Params;
 
-/** The protocol's Condition. Required: account. */
+/** A test of an account that must pass, or the payment is refused. Required: account. */
 public final class Condition extends Params {
   /** Starts without any field. */
   public Condition() {

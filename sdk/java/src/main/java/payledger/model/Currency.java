@@ -4,7 +4,15 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's Currency. An absent member is null, or false for a flag. */
+/**
+ * A currency and its number of decimals. An absent member is null, or false for a flag.
+ *
+ * @param code code of the currency
+ * @param scale decimals of its minor unit
+ * @param accounts number of accounts; needs read access to all accounts
+ * @param createdSeq seq of its creation
+ * @param createdAt ledger time of its creation
+ */
 public record Currency(
     @JsonProperty("code") String code,
     @JsonProperty("scale") int scale,

@@ -4,7 +4,17 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The result of currency.create. An absent member is null, or false for a flag. */
+/**
+ * The result of currency.create. Creates a currency; safe to retry. An absent member is null, or
+ * false for a flag.
+ *
+ * @param code code of the currency
+ * @param scale decimals of its minor unit
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed it already existed with the same fields
+ */
 public record CurrencyCreateResult(
     @JsonProperty("code") String code,
     @JsonProperty("scale") int scale,

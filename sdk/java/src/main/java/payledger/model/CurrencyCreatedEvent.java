@@ -4,7 +4,18 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's CurrencyCreatedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type currency.created. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param code code of the currency
+ * @param scale decimals of its minor unit
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record CurrencyCreatedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

@@ -6,7 +6,16 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of currency.list. An absent member is null, or false for a flag. */
+/**
+ * The result of currency.list. Lists currencies, page by page. An absent member is null, or false
+ * for a flag.
+ *
+ * @param currencies currencies with code, scale, accounts, created_seq, created_at
+ * @param cursor cursor of the next page; null on the last page
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record CurrencyListResult(
     @JsonProperty("currencies") List<Currency> currencies,
     @JsonProperty("cursor") @JsonInclude String cursor,

@@ -7,7 +7,37 @@ import java.math.BigInteger;
 import java.time.Instant;
 import java.util.UUID;
 
-/** The protocol's ErrorData. An absent member is null, or false for a flag. */
+/**
+ * The part of an error for programs: its code, details, and whether to retry. An absent member is
+ * null, or false for a flag.
+ *
+ * @param code name of the error
+ * @param param path of the parameter at fault
+ * @param retryable the same request may succeed later
+ * @param recorded the id is consumed; null: the outcome is unknown
+ * @param account the account that caused the error
+ * @param by not_approved: the user who rejected the payment
+ * @param method not_allowed: the method
+ * @param changedSeq changed_meanwhile: seq of the latest change
+ * @param posted account_not_empty: the balance
+ * @param held account_not_empty: the amount on hold
+ * @param currency currency of available and needed
+ * @param available what is left of the funds, the limit or the original
+ * @param needed what the payment needs
+ * @param sweep true: available is what all sources of a sweep have together
+ * @param mandate the mandate that refused the payment
+ * @param rule the rule that refused the payment
+ * @param resetsAt limit_exceeded: when the limit resets; null: never
+ * @param status status of the payment that the request names
+ * @param payment another payment that caused the error
+ * @param original the earlier request that it conflicts with
+ * @param seq seq of the recorded refusal, or of the state that was read
+ * @param term Raft term at seq
+ * @param time ledger time at seq
+ * @param replayed the refusal was recorded before this request
+ * @param retryAfterMs how long to wait before a retry
+ * @param trace identifies the request in the node's log
+ */
 public record ErrorData(
     @JsonProperty("code") String code,
     @JsonProperty("param") String param,

@@ -4,7 +4,13 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's ErrorOriginal. An absent member is null, or false for a flag. */
+/**
+ * The earlier request that a request conflicts with. An absent member is null, or false for a flag.
+ *
+ * @param status its status
+ * @param seq its seq
+ * @param time its ledger time
+ */
 public record ErrorOriginal(
     @JsonProperty("status") String status,
     @JsonProperty("seq") long seq,

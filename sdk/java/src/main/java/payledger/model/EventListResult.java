@@ -6,7 +6,19 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of event.list. An absent member is null, or false for a flag. */
+/**
+ * The result of event.list. Lists events, one for each seq. An absent member is null, or false for
+ * a flag.
+ *
+ * @param events per event: cursor, type, seq, term, time, and the affected object
+ * @param cursor cursor of the next page; null on the last page in newest-first order
+ * @param end true: there are no more events yet
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param provisional true: a point is not reached or a period is open, so the result can change
+ * @param warning with provisional: the reason, for people
+ */
 public record EventListResult(
     @JsonProperty("events") List<Event> events,
     @JsonProperty("cursor") @JsonInclude String cursor,

@@ -5,7 +5,12 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's Key. An absent member is null, or false for a flag. */
+/**
+ * An API key of a user, without its secret. An absent member is null, or false for a flag.
+ *
+ * @param number number of the API key, for key.end
+ * @param until when the key expires; null: never
+ */
 public record Key(
     @JsonProperty("number") long number,
     @JsonProperty("until") @JsonInclude Instant until) {}

@@ -5,7 +5,24 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of key.create. An absent member is null, or false for a flag. */
+/**
+ * The result of key.create. Adds an API key to a user; safe to retry. An absent member is null, or
+ * false for a flag.
+ *
+ * @param id id of the user
+ * @param role the user's role; one of read, pay, operate, admin
+ * @param accounts accounts to pay from
+ * @param may further permissions; omitted if there are none
+ * @param frozen true: the user's API keys are disabled
+ * @param rate requests per second at each node; 0: no limit
+ * @param maker the parent user, who created this user and may hold its API keys
+ * @param keys API keys that are not revoked: number, until (null: never expires)
+ * @param changedSeq seq of the latest change to the user or its API keys
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed true if the request changed nothing
+ */
 public record KeyCreateResult(
     @JsonProperty("id") String id,
     @JsonProperty("role") String role,

@@ -4,7 +4,19 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's KeyCreatedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type key.created. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param user the user that the API key belongs to
+ * @param fingerprint SHA-256 of the API key
+ * @param until when the API key expires
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record KeyCreatedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

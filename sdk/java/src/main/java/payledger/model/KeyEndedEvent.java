@@ -4,7 +4,18 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's KeyEndedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type key.ended. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param user the user that the API key belongs to
+ * @param number number of the API key
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record KeyEndedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

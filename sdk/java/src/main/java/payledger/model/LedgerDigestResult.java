@@ -4,7 +4,17 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The result of ledger.digest. An absent member is null, or false for a flag. */
+/**
+ * The result of ledger.digest. Returns the responding node's digest, which is equal on all nodes at
+ * the same seq. An absent member is null, or false for a flag.
+ *
+ * @param digest the responding node's own digest of the state at seq
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param provisional true: a point is not reached or a period is open, so the result can change
+ * @param warning with provisional: the reason, for people
+ */
 public record LedgerDigestResult(
     @JsonProperty("digest") String digest,
     @JsonProperty("seq") long seq,

@@ -4,7 +4,18 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The result of ledger.info. An absent member is null, or false for a flag. */
+/**
+ * The result of ledger.info. Returns the numbers of accounts, payments and currencies. An absent
+ * member is null, or false for a flag.
+ *
+ * @param accounts accounts opened
+ * @param payments payments recorded, refused ones included
+ * @param currencies currencies created
+ * @param digest digest of the state at seq
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record LedgerInfoResult(
     @JsonProperty("accounts") long accounts,
     @JsonProperty("payments") long payments,

@@ -6,7 +6,17 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of ledger.totals. An absent member is null, or false for a flag. */
+/**
+ * The result of ledger.totals. Returns the sums over all accounts for each currency, paged only if
+ * limit or cursor is given; debits equal credits. An absent member is null, or false for a flag.
+ *
+ * @param totals per currency: currency, scale, debits_posted, credits_posted, debits_held,
+ *     credits_held, accounts
+ * @param cursor cursor of the next page; null on the last page
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record LedgerTotalsResult(
     @JsonProperty("totals") List<Total> totals,
     @JsonProperty("cursor") @JsonInclude String cursor,

@@ -6,7 +6,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigInteger;
 import payledger.Params;
 
-/** The protocol's Leg. Required: debit, credit, amount. */
+/** One movement of a payment, from a debit account to a credit account. Required: debit, credit,
+ * amount. */
 public final class Leg extends Params {
   /** Starts without any field. */
   public Leg() {

@@ -4,7 +4,25 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.math.BigInteger;
 
-/** The protocol's LegResult. An absent member is null, or false for a flag. */
+/**
+ * One movement of a payment, as the ledger recorded it. An absent member is null, or false for a
+ * flag.
+ *
+ * @param debit the debited account
+ * @param credit the credited account
+ * @param amount minor units
+ * @param currency currency of both accounts
+ * @param debitBalance balance of the debited account after this leg
+ * @param creditBalance balance of the credited account after this leg
+ * @param debitEntry number of this entry in the debited account
+ * @param creditEntry number of this entry in the credited account
+ * @param debitHeld in events: what the debited account has on hold
+ * @param creditHeld in events: what the credited account has on hold
+ * @param asked the ceiling of an up_to leg
+ * @param raised the sum of the raises of a hold
+ * @param captured the part of a hold that was captured
+ * @param refunded the part that has been refunded; of a hold, from all its captures
+ */
 public record LegResult(
     @JsonProperty("debit") String debit,
     @JsonProperty("credit") String credit,

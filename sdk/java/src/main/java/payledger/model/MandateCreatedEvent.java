@@ -5,7 +5,28 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.math.BigInteger;
 import java.time.Instant;
 
-/** The protocol's MandateCreatedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type mandate.created. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param id id of the new mandate
+ * @param holder the user who can pay with the mandate
+ * @param debit accounts to pay from: an id, or a pattern such as customer:*
+ * @param credit accounts to pay to; default: all credit-normal accounts
+ * @param currency allow only this currency
+ * @param max spending limit; requires currency; default: no limit
+ * @param per the period that max applies to; days and months are in UTC; default payment; one of
+ *     payment, day, month, total
+ * @param until when the mandate expires
+ * @param restores what a hold releases returns to the period that counted it
+ * @param restoresUnapproved a pending payment that ends unpaid returns to the period that counted
+ *     it
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record MandateCreatedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

@@ -6,7 +6,31 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.math.BigInteger;
 import java.time.Instant;
 
-/** The result of mandate.end. An absent member is null, or false for a flag. */
+/**
+ * The result of mandate.end. Ends a mandate permanently; safe to retry. An absent member is null,
+ * or false for a flag.
+ *
+ * @param id id of the mandate
+ * @param holder the user who can pay with the mandate
+ * @param debit accounts to pay from
+ * @param credit accounts to pay to
+ * @param currency the currency that it applies to
+ * @param max the spending limit
+ * @param per the period that max applies to; one of payment, day, month, total
+ * @param restores true: what a hold releases returns to the period that counted it
+ * @param restoresUnapproved true: a pending payment that ends unpaid returns to the period that
+ *     counted it
+ * @param giver the user who delegated the permission; omitted if an administrator granted it
+ * @param until when it expires; null: never
+ * @param available the remaining limit; null: no limit
+ * @param resetsAt when the limit resets; null: never
+ * @param ended true: it is no longer active
+ * @param createdSeq seq of its creation
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed true if the request changed nothing
+ */
 public record MandateEndResult(
     @JsonProperty("id") String id,
     @JsonProperty("holder") String holder,

@@ -4,7 +4,17 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's MandateEndedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type mandate.ended. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param id the id that it was created with
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record MandateEndedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

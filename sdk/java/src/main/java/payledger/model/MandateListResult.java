@@ -6,7 +6,16 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of mandate.list. An absent member is null, or false for a flag. */
+/**
+ * The result of mandate.list. Lists active mandates with their remaining limits. An absent member
+ * is null, or false for a flag.
+ *
+ * @param mandates mandates as returned by mandate.create, oldest first
+ * @param cursor cursor of the next page; null on the last page
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record MandateListResult(
     @JsonProperty("mandates") List<Mandate> mandates,
     @JsonProperty("cursor") @JsonInclude String cursor,

@@ -4,7 +4,17 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The result of metadata.erase. An absent member is null, or false for a flag. */
+/**
+ * The result of metadata.erase. Erases the metadata of a record permanently; safe to retry. An
+ * absent member is null, or false for a flag.
+ *
+ * @param record as given in the request
+ * @param recordTime as given in the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed always false: a repeated erasure takes a new seq
+ */
 public record MetadataEraseResult(
     @JsonProperty("record") long record,
     @JsonProperty("record_time") Instant recordTime,

@@ -4,7 +4,18 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's MetadataErasedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type metadata.erased. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param record seq of the event whose metadata is erased
+ * @param recordTime time of that event
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record MetadataErasedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

@@ -4,7 +4,14 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's NewestBackup. An absent member is null, or false for a flag. */
+/**
+ * The newest backup that is known. An absent member is null, or false for a flag.
+ *
+ * @param node the node that was backed up
+ * @param seq the seq that the backup reaches
+ * @param time when the run began
+ * @param ageSeconds the time since then
+ */
 public record NewestBackup(
     @JsonProperty("node") long node,
     @JsonProperty("seq") long seq,

@@ -3,7 +3,13 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 
-/** The protocol's NodeClock. An absent member is null, or false for a flag. */
+/**
+ * The state of a node's clock. An absent member is null, or false for a flag.
+ *
+ * @param id number of the node
+ * @param reachable the responding node can reach it
+ * @param offsetMs its clock minus the ledger's
+ */
 public record NodeClock(
     @JsonProperty("id") long id,
     @JsonProperty("reachable") boolean reachable,

@@ -6,7 +6,30 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.Map;
 
-/** The protocol's NodeStatus. An absent member is null, or false for a flag. */
+/**
+ * The state of one node of the cluster. An absent member is null, or false for a flag.
+ *
+ * @param id number of the node
+ * @param role its Raft role, or unknown
+ * @param term its Raft term
+ * @param seq the last seq that it has applied
+ * @param index the last Raft index that it has applied
+ * @param digest digest of its state at seq
+ * @param votes it is a voting member
+ * @param reachable the responding node can reach it
+ * @param clockOffsetNs its clock minus the ledger's
+ * @param client the address that it advertises to clients
+ * @param version version of its program
+ * @param levelKnown the highest feature level that its program supports
+ * @param heard when the responding node last heard from it
+ * @param behindSeconds its replication lag
+ * @param diskFreeBytes free space for its data directory
+ * @param memoryBytes memory that it uses
+ * @param memoryLimitBytes memory that it may use
+ * @param certificateEnds when its certificate expires
+ * @param started when its process started
+ * @param counters its counters
+ */
 public record NodeStatus(
     @JsonProperty("id") long id,
     @JsonProperty("role") String role,

@@ -8,7 +8,38 @@ import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 
-/** The protocol's Payment. An absent member is null, or false for a flag. */
+/**
+ * A recorded payment of any kind, with its current status. An absent member is null, or false for a
+ * flag.
+ *
+ * @param id id of the payment
+ * @param kind hold, capture, release, refund or raise; omitted for a plain payment
+ * @param original capture, release, refund, raise: id of the original payment
+ * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param keep true: a capture that leaves the rest held
+ * @param allCaptures true: a refund whose original is a hold
+ * @param pendingSeq seq at which the payment became pending approval
+ * @param approvals per rule that required approval: rule, need, by
+ * @param endsAt hold, raise or pending payment: when it expires
+ * @param originalReference reference of the original payment; for a refund of a capture, that of
+ *     the hold
+ * @param status posted, refused or pending; for a hold: held, captured, released, expired
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param legs per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+ *     debit_entry, credit_entry; if not zero: refunded, or captured for a hold
+ * @param by the sender; shown to the sender and to users who can read all accounts
+ * @param balances posted: per account: account, posted
+ * @param error refused: the recorded error
+ * @param total as given in the request
+ * @param conditions as given, on the accounts that the user sees
+ * @param validUntil as given in the request
+ * @param effectiveAt as given in the request
+ * @param reference as given in the request
+ * @param metadata as given in the request
+ * @param metadataErased true in place of metadata that was erased
+ */
 public record Payment(
     @JsonProperty("id") UUID id,
     @JsonProperty("kind") String kind,

@@ -6,7 +6,27 @@ import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 
-/** The result of payment.approve. An absent member is null, or false for a flag. */
+/**
+ * The result of payment.approve. Approves a pending payment; the last required approval posts it.
+ * An absent member is null, or false for a flag.
+ *
+ * @param id id of the payment
+ * @param kind hold, capture, release, refund or raise; omitted for a plain payment
+ * @param original capture, release, refund, raise: id of the original payment
+ * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param keep true: a capture that leaves the rest held
+ * @param allCaptures true: a refund whose original is a hold
+ * @param pendingSeq seq at which the payment became pending approval
+ * @param approvals per rule that required approval: rule, need, by
+ * @param endsAt hold, raise or pending payment: when it expires
+ * @param status posted, or pending if more approvals are required
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed this request changed nothing
+ * @param balances as returned by payment.create
+ * @param legs refund: per leg: debit, credit, amount, currency
+ */
 public record PaymentApproveResult(
     @JsonProperty("id") UUID id,
     @JsonProperty("kind") String kind,

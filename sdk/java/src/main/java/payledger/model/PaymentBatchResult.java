@@ -5,7 +5,19 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of payment.batch. An absent member is null, or false for a flag. */
+/**
+ * The result of payment.batch. Posts many payments in one request. An absent member is null, or
+ * false for a flag.
+ *
+ * @param results per item, in order: {result} as returned by payment.create, or {error}
+ * @param refused {index, error} of each refused item
+ * @param pending indexes of the items that are pending approval, if any
+ * @param posted number of posted items
+ * @param replayed number of posted items that were idempotent replays
+ * @param seq seq of the state after the batch
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record PaymentBatchResult(
     @JsonProperty("results") List<BatchOutcome> results,
     @JsonProperty("refused") List<BatchRefusal> refused,

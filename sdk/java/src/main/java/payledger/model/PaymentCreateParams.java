@@ -24,6 +24,16 @@ public final class PaymentCreateParams extends Params {
     restore(json);
   }
 
+  /** Returns the payment as an item of a batch. */
+  public BatchItem toBatchItem() {
+    return new BatchItem(toJson());
+  }
+
+  /** Returns the payment as an item of a simulation. */
+  public SimulatedItem toSimulatedItem() {
+    return new SimulatedItem(toJson());
+  }
+
   /** Id of the payment and its idempotency key. */
   public PaymentCreateParams id(UUID value) {
     set("id", value);

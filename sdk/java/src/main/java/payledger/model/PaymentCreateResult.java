@@ -6,7 +6,28 @@ import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 
-/** The result of payment.create. An absent member is null, or false for a flag. */
+/**
+ * The result of payment.create. Posts a payment: all its legs or none. An absent member is null, or
+ * false for a flag.
+ *
+ * @param id id of the payment
+ * @param kind hold, capture, release, refund or raise; omitted for a plain payment
+ * @param original capture, release, refund, raise: id of the original payment
+ * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param keep true: a capture that leaves the rest held
+ * @param allCaptures true: a refund whose original is a hold
+ * @param pendingSeq seq at which the payment became pending approval
+ * @param approvals per rule that required approval: rule, need, by
+ * @param endsAt hold, raise or pending payment: when it expires
+ * @param status posted or pending; for a hold: held, captured, released or expired
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed true for an idempotent replay of an earlier outcome
+ * @param balances per account: account, posted, held, available; a replay has no held and available
+ * @param legs capture, release, refund, raise, or with up_to: per leg: debit, credit, amount,
+ *     currency
+ */
 public record PaymentCreateResult(
     @JsonProperty("id") UUID id,
     @JsonProperty("kind") String kind,

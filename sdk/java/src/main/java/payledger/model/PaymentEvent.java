@@ -8,7 +8,41 @@ import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 
-/** The protocol's PaymentEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type payment.posted or payment.held or payment.released or payment.expired or
+ * payment.refused or payment.pending or payment.approved or payment.raised. An absent member is
+ * null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened; one of payment.posted, payment.held, payment.released,
+ *     payment.expired, payment.refused, payment.pending, payment.approved, payment.raised
+ * @param id id of the payment
+ * @param kind hold, capture, release, refund or raise; omitted for a plain payment
+ * @param original capture, release, refund, raise: id of the original payment
+ * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param keep true: a capture that leaves the rest held
+ * @param allCaptures true: a refund whose original is a hold
+ * @param pendingSeq seq at which the payment became pending approval
+ * @param approvals per rule that required approval: rule, need, by
+ * @param endsAt hold, raise or pending payment: when it expires
+ * @param originalReference reference of the original payment; for a refund of a capture, that of
+ *     the hold
+ * @param status posted, refused or pending; for a hold: held, captured, released, expired
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param legs per leg: debit, credit, amount, currency; if posted: debit_balance, credit_balance,
+ *     debit_entry, credit_entry; if not zero: refunded, or captured for a hold
+ * @param by the sender; shown to the sender and to users who can read all accounts
+ * @param error refused: the recorded error
+ * @param total as given in the request
+ * @param conditions as given, on the accounts that the user sees
+ * @param validUntil as given in the request
+ * @param effectiveAt as given in the request
+ * @param reference as given in the request
+ * @param metadata as given in the request
+ * @param metadataErased true in place of metadata that was erased
+ */
 public record PaymentEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

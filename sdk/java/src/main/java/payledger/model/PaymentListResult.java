@@ -6,7 +6,18 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of payment.list. An absent member is null, or false for a flag. */
+/**
+ * The result of payment.list. Lists payments by account, original payment, status, or a prefix of
+ * id or reference. An absent member is null, or false for a flag.
+ *
+ * @param payments payments as returned by payment.get
+ * @param cursor cursor of the next page; null on the last page
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param provisional true: a point is not reached or a period is open, so the result can change
+ * @param warning with provisional: the reason, for people
+ */
 public record PaymentListResult(
     @JsonProperty("payments") List<Payment> payments,
     @JsonProperty("cursor") @JsonInclude String cursor,

@@ -5,7 +5,18 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.UUID;
 
-/** The result of payment.reject. An absent member is null, or false for a flag. */
+/**
+ * The result of payment.reject. Rejects a pending payment and frees its money. An absent member is
+ * null, or false for a flag.
+ *
+ * @param id id of the payment
+ * @param status refused
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed the payment was already refused
+ * @param error the error that a retry of the payment now returns
+ */
 public record PaymentRejectResult(
     @JsonProperty("id") UUID id,
     @JsonProperty("status") String status,

@@ -5,7 +5,15 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of payment.simulate. An absent member is null, or false for a flag. */
+/**
+ * The result of payment.simulate. Shows what payments would do, and changes nothing. An absent
+ * member is null, or false for a flag.
+ *
+ * @param results what each item would do, in order
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record PaymentSimulateResult(
     @JsonProperty("results") List<Simulated> results,
     @JsonProperty("seq") long seq,

@@ -4,7 +4,20 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's PeriodChangedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type period.changed. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param closedBefore refuse payments with an earlier effective time
+ * @param windowSeconds how far from ledger time a restricted user can set effective_at; 0: no limit
+ * @param zone the time zone in which clients read and show dates; empty: none
+ * @param futureSeconds how far after ledger time any user can set effective_at; 0: no limit
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record PeriodChangedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

@@ -5,7 +5,22 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The result of period.set. An absent member is null, or false for a flag. */
+/**
+ * The result of period.set. Closes or reopens a period, or limits dates; safe to retry. An absent
+ * member is null, or false for a flag.
+ *
+ * @param closedBefore payments with an earlier effective time are refused; null: no period is
+ *     closed
+ * @param windowSeconds how far from ledger time a restricted user can set effective_at; 0: no limit
+ * @param changedSeq seq of the latest change to these settings; 0: none
+ * @param futureSeconds how far after ledger time any user can set effective_at; omitted: no limit
+ * @param zone the time zone in which clients read and show dates; omitted if there is none
+ * @param zoneSeq seq of the latest change of the zone; omitted if there never was a zone
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ * @param replayed true if the request changed nothing
+ */
 public record PeriodSetResult(
     @JsonProperty("closed_before") @JsonInclude Instant closedBefore,
     @JsonProperty("window_seconds") long windowSeconds,

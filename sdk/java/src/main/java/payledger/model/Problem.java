@@ -5,7 +5,17 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
-/** The protocol's Problem. An absent member is null, or false for a flag. */
+/**
+ * A health problem of the cluster or a node. An absent member is null, or false for a flag.
+ *
+ * @param code name of the health problem
+ * @param node the affected node; 0: the whole cluster
+ * @param severity how urgent it is; one of error, notice
+ * @param since when it began; null: not known
+ * @param over it has ended recently
+ * @param text what is wrong
+ * @param help what to do
+ */
 public record Problem(
     @JsonProperty("code") String code,
     @JsonProperty("node") long node,

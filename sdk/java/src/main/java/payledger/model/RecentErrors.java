@@ -3,7 +3,13 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 
-/** The protocol's RecentErrors. An absent member is null, or false for a flag. */
+/**
+ * A summary of a node's recent errors. An absent member is null, or false for a flag.
+ *
+ * @param all requests that were not served
+ * @param overloaded those that failed with overloaded
+ * @param unknown those whose outcome is unknown
+ */
 public record RecentErrors(
     @JsonProperty("all") long all,
     @JsonProperty("overloaded") long overloaded,

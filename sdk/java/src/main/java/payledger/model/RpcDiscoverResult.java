@@ -6,7 +6,15 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 
-/** The result of rpc.discover. An absent member is null, or false for a flag. */
+/**
+ * The result of rpc.discover. Returns this OpenRPC document. An absent member is null, or false for
+ * a flag.
+ *
+ * @param openrpc version of the OpenRPC specification
+ * @param info title and version
+ * @param methods all methods with their params and results
+ * @param components schemas and errors
+ */
 public record RpcDiscoverResult(
     @JsonProperty("openrpc") String openrpc,
     @JsonProperty("info") Map<String, JsonNode> info,

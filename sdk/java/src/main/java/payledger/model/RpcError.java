@@ -3,7 +3,13 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 
-/** The protocol's RpcError. An absent member is null, or false for a flag. */
+/**
+ * An error as a node reports it. An absent member is null, or false for a flag.
+ *
+ * @param code the JSON-RPC class of the error
+ * @param message for people; programs use data.code
+ * @param data for programs
+ */
 public record RpcError(
     @JsonProperty("code") long code,
     @JsonProperty("message") String message,

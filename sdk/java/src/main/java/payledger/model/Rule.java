@@ -6,7 +6,29 @@ import java.math.BigInteger;
 import java.time.Instant;
 import java.util.List;
 
-/** The protocol's Rule. An absent member is null, or false for a flag. */
+/**
+ * A spending limit on accounts, above which payments are refused or need approval. An absent member
+ * is null, or false for a flag.
+ *
+ * @param id id of the rule
+ * @param debit accounts to pay from
+ * @param credit accounts to pay to
+ * @param currency the currency that it applies to
+ * @param max the spending limit
+ * @param per the period that max applies to; one of payment, day, month, total
+ * @param approvers users who can approve payments above max
+ * @param need number of approvals required
+ * @param withinSeconds seconds allowed for approval
+ * @param restores true: what a hold releases returns to the period that counted it
+ * @param restoresUnapproved true: a pending payment that ends unpaid returns to the period that
+ *     counted it
+ * @param exemptForced true: it neither counts nor refuses forced refunds
+ * @param tier it limits only accounts of this tier; empty: those without one
+ * @param available rule.list with account: the remaining limit of that account
+ * @param resetsAt rule.list with account: when the limit resets; null: never
+ * @param ended true: it is no longer active
+ * @param createdSeq seq of its creation
+ */
 public record Rule(
     @JsonProperty("id") String id,
     @JsonProperty("debit") String debit,

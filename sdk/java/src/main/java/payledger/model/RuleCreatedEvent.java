@@ -6,7 +6,31 @@ import java.math.BigInteger;
 import java.time.Instant;
 import java.util.List;
 
-/** The protocol's RuleCreatedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type rule.created. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param id id of the new rule
+ * @param debit accounts to limit, each counted separately
+ * @param currency limit only payments in this currency
+ * @param max the spending limit
+ * @param credit limit only payments to these accounts; default: all
+ * @param per the period that max applies to; days and months are in UTC; default payment; one of
+ *     payment, day, month, total
+ * @param approvers users who can approve payments above max, which are otherwise refused
+ * @param need number of approvals required; default 1
+ * @param withinSeconds seconds allowed for approval; default 86400
+ * @param restores what a hold releases returns to the period that counted it
+ * @param exemptForced neither count nor refuse forced refunds
+ * @param tier limit only accounts of this tier; empty: those without one
+ * @param restoresUnapproved a pending payment that ends unpaid returns to the period that counted
+ *     it
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record RuleCreatedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

@@ -6,7 +6,16 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of rule.list. An absent member is null, or false for a flag. */
+/**
+ * The result of rule.list. Lists active rules, or those of one account with their remaining limits.
+ * An absent member is null, or false for a flag.
+ *
+ * @param rules rules as returned by rule.create, oldest first
+ * @param cursor cursor of the next page; null on the last page
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record RuleListResult(
     @JsonProperty("rules") List<Rule> rules,
     @JsonProperty("cursor") @JsonInclude String cursor,

@@ -6,7 +6,23 @@ import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 
-/** The protocol's Simulated. An absent member is null, or false for a flag. */
+/**
+ * What one payment of a simulation would do. An absent member is null, or false for a flag.
+ *
+ * @param would the status that it would have
+ * @param error why it would be refused
+ * @param kind hold, capture, release, refund or raise; omitted for a plain payment
+ * @param original capture, release, refund, raise: id of the original payment
+ * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param keep true: a capture that leaves the rest held
+ * @param allCaptures true: a refund whose original is a hold
+ * @param approvals per rule that required approval: rule, need, by
+ * @param endsAt hold, raise or pending payment: when it expires
+ * @param replayed true for an idempotent replay of an earlier outcome
+ * @param balances per account: account, posted, held, available; a replay has no held and available
+ * @param legs capture, release, refund, raise, or with up_to: per leg: debit, credit, amount,
+ *     currency
+ */
 public record Simulated(
     @JsonProperty("would") String would,
     @JsonProperty("error") RpcError error,

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.UUID;
 import payledger.Params;
 
-/** The protocol's SimulatedItem. */
+/** One payment of a simulation, whose id is optional. */
 public final class SimulatedItem extends Params {
   /** Starts without any field. */
   public SimulatedItem() {

@@ -6,7 +6,22 @@ import java.math.BigInteger;
 import java.time.Instant;
 import java.util.UUID;
 
-/** The protocol's StatementLine. An absent member is null, or false for a flag. */
+/**
+ * One line of an account's statement. An absent member is null, or false for a flag.
+ *
+ * @param seq seq of the payment
+ * @param time ledger time of the payment
+ * @param effectiveAt with effective_before: effective time of the payment
+ * @param payment id of the payment
+ * @param kind omitted for a plain payment
+ * @param original the captured hold or the refunded payment
+ * @param originalReference reference of the original
+ * @param reference reference of the payment
+ * @param debits sum of the payment's debits to this account
+ * @param credits sum of the payment's credits to this account
+ * @param posted balance after the payment
+ * @param counterpart the other account, if there is exactly one
+ */
 public record StatementLine(
     @JsonProperty("seq") long seq,
     @JsonProperty("time") Instant time,

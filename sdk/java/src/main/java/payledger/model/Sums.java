@@ -4,7 +4,14 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.math.BigInteger;
 
-/** The protocol's Sums. An absent member is null, or false for a flag. */
+/**
+ * The summed balances of the accounts with one normal side. An absent member is null, or false for
+ * a flag.
+ *
+ * @param accounts number of accounts
+ * @param posted sum of their balances
+ * @param held sum of their outgoing holds; omitted with effective_before
+ */
 public record Sums(
     @JsonProperty("accounts") long accounts,
     @JsonProperty("posted") BigInteger posted,

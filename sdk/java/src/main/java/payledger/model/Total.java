@@ -4,7 +4,17 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.math.BigInteger;
 
-/** The protocol's Total. An absent member is null, or false for a flag. */
+/**
+ * The totals of one currency. An absent member is null, or false for a flag.
+ *
+ * @param currency code of the currency
+ * @param scale decimals of its minor unit
+ * @param debitsPosted sum of all posted debits
+ * @param creditsPosted sum of all posted credits
+ * @param debitsHeld sum of all debits on hold
+ * @param creditsHeld sum of all credits on hold
+ * @param accounts number of accounts
+ */
 public record Total(
     @JsonProperty("currency") String currency,
     @JsonProperty("scale") int scale,

@@ -4,7 +4,19 @@ package payledger.model;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.List;
 
-/** The protocol's User. An absent member is null, or false for a flag. */
+/**
+ * A user, with its role, accounts and API keys. An absent member is null, or false for a flag.
+ *
+ * @param id id of the user
+ * @param role the user's role; one of read, pay, operate, admin
+ * @param accounts accounts to pay from
+ * @param may further permissions; omitted if there are none
+ * @param frozen true: the user's API keys are disabled
+ * @param rate requests per second at each node; 0: no limit
+ * @param maker the parent user, who created this user and may hold its API keys
+ * @param keys API keys that are not revoked: number, until (null: never expires)
+ * @param changedSeq seq of the latest change to the user or its API keys
+ */
 public record User(
     @JsonProperty("id") String id,
     @JsonProperty("role") String role,

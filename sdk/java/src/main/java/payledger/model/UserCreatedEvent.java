@@ -5,7 +5,22 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The protocol's UserCreatedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type user.created. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param id id of the new user
+ * @param role read, pay, operate or admin; default pay
+ * @param accounts accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:*
+ * @param fingerprint SHA-256 of the user's first API key
+ * @param rate requests per second at each node; 0: no limit
+ * @param may further permissions; all but period need the role pay
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record UserCreatedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

@@ -6,7 +6,16 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The result of user.list. An absent member is null, or false for a flag. */
+/**
+ * The result of user.list. Lists users with their API keys, page by page. An absent member is null,
+ * or false for a flag.
+ *
+ * @param users users as returned by user.create, in order of creation
+ * @param cursor cursor of the next page; null on the last page
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record UserListResult(
     @JsonProperty("users") List<User> users,
     @JsonProperty("cursor") @JsonInclude String cursor,

@@ -5,7 +5,22 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 
-/** The protocol's UserUpdatedEvent. An absent member is null, or false for a flag. */
+/**
+ * An event of the type user.updated. An absent member is null, or false for a flag.
+ *
+ * @param cursor continues after this event
+ * @param type what happened
+ * @param id id of the user
+ * @param role read, pay, operate or admin
+ * @param accounts replaces the accounts that the user can pay from
+ * @param frozen true: disable the user's API keys
+ * @param rate requests per second at each node; 0: no limit
+ * @param may replaces the further permissions; empty: none
+ * @param by the user who sent the request
+ * @param seq sequence number
+ * @param term Raft term
+ * @param time ledger time
+ */
 public record UserUpdatedEvent(
     @JsonProperty("cursor") String cursor,
     @JsonProperty("type") String type,

@@ -1,0 +1,152 @@
+"""Ordinary slips: no omission selects the strongest action, and success means that it is so."""
+from cases_values import apply
+from proxy import error, instead, passing
+from world import call, case, failed, new_id, new_key, once_a_language, scripted, value
+
+
+def about(earlier, method, **more):
+    """A call that refunds, captures, releases or raises the payment of an earlier call."""
+    field = "raise" if method == "reserve_more" else method.partition("_")[0]
+    return call(method, {"id": new_id(), field: earlier["params"]["id"], **more})
+
+
+async def rejected(t, client, one, says):
+    """Calls in sequence, because only then does the Java driver report what a call throws."""
+    outcome, _ = await client.all([one, call("ledger.info")], 1)
+    failed(outcome, "ValueError" if t.target.compiled else "TypeError", says=says)
+
+
+async def warnings(t):
+    return [text for text in value(await t.driver.send("warnings")) if "; use " in text]
+
+
+@case()
+async def a_missing_amount_never_means_everything(t):
+    client = await t.client()
+    sale, hold = t.pay(amount=500), call("reserve", t.fields(amount=500, hold_seconds=600))
+    await client.all([sale, hold])
+    await warnings(t)
+    for earlier, verb, more in ((sale, "refund", {}), (hold, "capture", {"keep": True})):
+        await rejected(t, client, about(earlier, f"{verb}_amount"), "needs an amount")
+        if t.target.language != "java":  # there, these two cannot be written
+            await rejected(t, client, about(earlier, f"{verb}_amount", amount=None), "an amount")
+            await rejected(t, client, about(earlier, f"{verb}_all", amount=5), "amount")
+        steps = [about(earlier, f"{verb}_amount", amount=5, **more),
+                 about(earlier, f"{verb}_amount", amounts=[6], **more),
+                 about(earlier, f"{verb}_all")]
+        assert [value(one)["legs"][0]["amount"] for one in await client.all(steps, 1)] == \
+            [5, 6, 489]
+    assert not await warnings(t)
+
+
+@case()
+async def deprecated_methods_work_and_warn(t):
+    client, hold = await t.client(), call("hold", t.fields(amount=500, hold_seconds=600))
+    await warnings(t)
+    capture = about(hold, "capture")
+    steps = [hold, capture, about(capture, "refund"), hold, hold]
+    results = [value(one) for one in await client.all(steps, 1)]
+    assert [one["legs"][0]["amount"] for one in results[1:3]] == [500, 500]
+    assert results[3]["status"] == "captured"
+    assert [text.split("; use ")[1][:6].lower() for text in await warnings(t)] == \
+        ["captur", "refund", "reserv"]
+
+
+@case(scripted)
+async def an_item_with_a_null_amount_gets_a_warning(t):
+    client = await t.client()
+    await warnings(t)
+    for more, count in (({}, 0), ({"amount": None, "amounts": [1]}, 0), ({"amount": None}, 1)):
+        value(await client.one(call("payment.batch", {
+            "mode": "independent", "items": [{"id": new_id(), "refund": new_id(), **more}]})))
+        assert len(await warnings(t)) == count, more
+
+
+@case()
+async def a_reservation_succeeds_only_while_it_is_held(t):
+    client = await t.client()
+    for ending, status in (("release", "released"), ("capture_all", "captured")):
+        hold = call("reserve", t.fields(hold_seconds=600))
+        more = about(hold, "reserve_more", amount=1)
+        steps = [hold, more, hold, more, about(hold, ending)]
+        assert [value(one)["status"] for one in await client.all(steps, 1)][:4] == \
+            ["held", "raised"] * 2
+        for width in (1, 2):
+            for one, outcome in zip((hold, more), await client.all([hold, more], width)):
+                failed(outcome, "Refused", "hold_ended", says=status)
+                assert (outcome["data"]["status"], outcome["id"]) == (status, one["params"]["id"])
+    brief = call("reserve", t.fields(hold_seconds=1))
+    await client.one(brief)
+    value(await client.iterate(
+        call("follow", {"from": 0, "accounts": [t.shop], "types": ["payment.expired"]}), take=1))
+    failed(await client.one(brief), "Refused", "hold_ended", says="expired")
+
+    async def no_reads(request, forward):
+        rule = instead(error("key_unknown")) if request["method"] == "payment.get" else passing
+        return await rule(request, forward)
+    _, blind = await t.behind(no_reads)
+    assert failed(await blind.one(more), "OutcomeUnknown")["id"] == more["params"]["id"]
+
+
+@case()
+async def a_batch_names_its_refused_and_pending_items(t):
+    client, paid = await t.client(), t.fields()
+    value(await client.one(call("pay", paid)))
+    approver, _ = await t.user()
+    await t.ledger.ask("rule.create", id=t.prefix, debit=t.bank, currency="EUR", max="50",
+                       approvers=[approver])
+
+    async def summary(mode, results, *items):
+        batch = value(await client.one(
+            call("payment.batch", {"mode": mode, "results": results, "items": items})))
+        return ([(one["index"], one["error"]["data"]["code"]) for one in batch.get("refused", [])],
+                batch.get("pending", []), batch.get("posted", 0), min(batch.get("replayed", 0), 1))
+    for results in ("all", "refused"):
+        assert await summary("atomic", results, t.fields(), t.fields(credit="nobody")) == \
+            ([(0, "batch_aborted"), (1, "account_not_found")], [], 0, 0)
+        assert await summary("independent", results, t.fields(credit="nobody"), t.fields(amount=99),
+                             t.fields(), paid) == ([(0, "account_not_found")], [1], 2, 1)
+    await t.ledger.ask("rule.end", id=t.prefix)
+
+
+@case()
+async def an_error_has_its_code_and_the_fate_of_a_used_id(t):
+    client = await t.client()
+    for fields, fate in ((t.fields(), "was paid"), (t.fields(credit="nobody"), "was not paid"),
+                         (t.fields(hold_seconds=600), "is on hold")):
+        _, outcome = await client.all(
+            [call("payment.create", {**fields, "amount": amount}) for amount in (1, 2)], 1)
+        failed(outcome, "Refused", says=f"the earlier payment with this id {fate}")
+        assert outcome["printed"].count("(idempotency_mismatch)") == 1, outcome
+    outcome = await (await t.client(t.url(t.world.dead_port))).one(t.pay(timeout=0.2))
+    assert outcome["printed"].count(f"({outcome['code']})") == 1, outcome
+
+
+@case()
+async def a_client_with_its_own_key_uses_no_other(t):
+    for key in (None, "", " "):
+        failed((await t.open(own=[key]))[1], "ValueError", says="key is empty")
+    _, key = await t.user(role="read")
+    failed(await (await t.client(own=[key])).one(t.pay()), "Refused", "not_allowed")
+
+
+@case(once_a_language)
+async def a_key_that_falls_back_gets_a_warning(t):
+    program = """
+import logging, sys
+from payledger import Client
+logging.basicConfig(stream=sys.stdout)
+Client(), Client(key=""), Client(key={}.get("tenant"))
+""" if t.target.python else """
+import { Client } from 'payledger'
+console.warn = console.log
+for (const options of [{}, { key: '' }, { key: undefined }]) new Client(options)
+"""
+    assert (await t.script(program, PAYLEDGER_KEY=new_key())).count("falls back") == 1
+
+
+@case(lambda target: target.language != "go")  # slips_test.go has the same for invalid UTF-8
+async def malformed_text_is_never_replaced(t):
+    failed(await (await t.client()).one(t.pay(reference=f"{t.prefix} \ud83d x")), "Refused")
+    (outcome,) = await apply(t, "id_from", [[new_id(), "order \ud83d"]])
+    assert "surrogate" in outcome.get("message", ""), outcome

@@ -1,0 +1,137 @@
+package payledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// Define creates a currency with so many decimals, which can never be changed.
+func (s CurrencyService) Define(ctx context.Context, code string, scale int) (*CurrencyCreateResult, error) {
+	return invoke[CurrencyCreateResult](ctx, s.client, "currency.create",
+		map[string]any{"code": code, "scale": scale})
+}
+
+// RequireKeys turns authentication on: every request then needs an API key.
+func (s AccessService) RequireKeys(ctx context.Context) (*AccessSetResult, error) {
+	return invoke[AccessSetResult](ctx, s.client, "access.set", map[string]bool{"closed": true})
+}
+
+// AllowAnonymous turns authentication off: anyone who reaches a node can then move money.
+func (s AccessService) AllowAnonymous(ctx context.Context) (*AccessSetResult, error) {
+	return invoke[AccessSetResult](ctx, s.client, "access.set", map[string]bool{"closed": false})
+}
+
+// checkOmissions handles a missing field that would select the strongest action. The deprecated
+// methods only warn about it.
+func (c *Client) checkOmissions(params any) error {
+	switch p := params.(type) {
+	case RefundAmountParams:
+		if p.Amount == nil && p.Amounts == nil {
+			return invalid("RefundAmount needs an amount; to refund everything, use RefundAll")
+		}
+	case CaptureAmountParams:
+		if p.Amount == nil && p.Amounts == nil {
+			return invalid("CaptureAmount needs an amount; to capture everything, use CaptureAll")
+		}
+	case RefundParams:
+		if p.Amount == nil && p.Amounts == nil {
+			c.warn("Refund without an amount refunds everything; use RefundAmount or RefundAll")
+		}
+	case CaptureParams:
+		if p.Amount == nil && p.Amounts == nil {
+			c.warn("Capture without an amount captures everything; use CaptureAmount or CaptureAll")
+		}
+	case CurrencyCreateParams:
+		if p.Scale == 0 {
+			c.warn("Currency.Create without a Scale creates a currency without decimals; use Currency.Define")
+		}
+	case AccessSetParams:
+		if !p.Closed {
+			c.warn("Access.Set without Closed turns authentication off; use RequireKeys or AllowAnonymous")
+		}
+	}
+	return nil
+}
+
+// neverAll replaces a missing amount with zero, which the node rejects.
+func neverAll(amount *Amount, amounts []*Amount) *Amount {
+	if amount == nil && amounts == nil {
+		return Units(0)
+	}
+	return amount
+}
+
+func pending(result *PaymentCreateResult) error {
+	return &Error{Kind: ErrPending, Code: CodePending, ID: result.ID, Result: result,
+		Message: fmt.Sprintf("payment %s is %s, not posted: it needs approval", result.ID, result.Status)}
+}
+
+// posted turns a payment that is not posted into ErrPending.
+func posted(result *PaymentCreateResult, err error) (*PaymentCreateResult, error) {
+	if err == nil && result.Status != StatusPosted {
+		return nil, pending(result)
+	}
+	return result, err
+}
+
+// held turns a hold that reserves nothing into an error.
+func held(result *PaymentCreateResult, err error) (*PaymentCreateResult, error) {
+	if err != nil {
+		return nil, err
+	}
+	return whileHeld(result, result.Status)
+}
+
+func whileHeld(result *PaymentCreateResult, hold PaymentStatus) (*PaymentCreateResult, error) {
+	switch hold {
+	case StatusHeld:
+		return result, nil
+	case StatusPending:
+		return nil, pending(result)
+	}
+	return nil, &Error{Kind: ErrRefused, Code: CodeHoldEnded, ID: result.ID,
+		Message: fmt.Sprintf("the hold is already %s, so nothing is reserved", hold),
+		Data:    ErrorData{Code: CodeHoldEnded, Recorded: Ptr(true), Status: hold}}
+}
+
+func (c *Client) warnUnlessHeld(result *PaymentCreateResult, err error) (*PaymentCreateResult, error) {
+	if err == nil && result.Status != StatusHeld {
+		c.warn(fmt.Sprintf("Hold returned a hold that is %s, so nothing is reserved; use Reserve", result.Status))
+	}
+	return result, err
+}
+
+// raiseHeld looks the hold up after a replay, whose result says nothing about the hold.
+func (c *Client) raiseHeld(ctx context.Context, params ReserveMoreParams) (*PaymentCreateResult, error) {
+	result, err := invoke[PaymentCreateResult](ctx, c, "payment.create", params)
+	if err == nil && result.Status == StatusPending {
+		return nil, pending(result)
+	} else if err != nil || !result.Replayed {
+		return result, err
+	}
+	hold, err := c.Payment.Get(ctx, PaymentGetParams{ID: params.Raise})
+	var failed *Error
+	if errors.As(err, &failed) {
+		return nil, (&call{method: "payment.create", id: result.ID}).unknown(failed)
+	}
+	return whileHeld(result, hold.Status)
+}
+
+// tallied adds the members that a node sends only in place of Results.
+func tallied(batch *PaymentBatchResult, err error) (*PaymentBatchResult, error) {
+	for i := 0; err == nil && i < len(batch.Results); i++ {
+		switch item := batch.Results[i]; {
+		case item.Error != nil:
+			batch.Refused = append(batch.Refused, BatchRefusal{Index: int64(i), Error: *item.Error})
+		case item.Result == nil: // a form of a newer node
+		case item.Result.Status == StatusPending:
+			batch.Pending = append(batch.Pending, int64(i))
+		default:
+			if batch.Posted++; item.Result.Replayed {
+				batch.Replayed++
+			}
+		}
+	}
+	return batch, err
+}

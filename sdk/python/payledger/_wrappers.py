@@ -1,0 +1,64 @@
+"""What the payment methods add to the protocol, so that omissions and successes are safe."""
+from __future__ import annotations
+
+from typing import Any, Callable
+
+from ._errors import Pending, Refused
+from ._json import Fields
+
+
+def check_fields(name: str, fields: Fields, warn: Callable[[str], None]) -> None:
+    if "amount" in fields or "amounts" in fields:
+        return
+    verb = name.partition("_")[0]
+    if name in ("refund_amount", "capture_amount"):
+        raise TypeError(f"{name} needs an amount; to {verb} everything, use {verb}_all")
+    if name in ("refund", "capture"):
+        warn(f"{name} without an amount {verb}s everything; use {verb}_amount or {verb}_all")
+
+
+def check_items(items: object, warn: Callable[[str], None]) -> None:
+    """An amount of None, unlike an omitted one, is probably a value that went missing."""
+    for item in items if isinstance(items, (list, tuple)) else ():
+        if isinstance(item, dict) and (item.get("refund") or item.get("capture")):
+            given = [item[name] for name in ("amount", "amounts") if name in item]
+            if given and all(one is None for one in given):
+                warn("an item whose amount is None refunds or captures everything; use a number, "
+                     "or omit the field")
+
+
+def check_result(name: str, result: Any, warn: Callable[[str], None]) -> None:
+    status = result.get("status")
+    if name in ("reserve", "reserve_more") and status == "pending":
+        raise Pending(result)
+    if name == "reserve":
+        require_held(result, status)
+    if name == "hold" and status != "held":
+        warn(f"hold returned a hold that is {status}, so nothing is reserved; use reserve")
+
+
+def needs_look_up(name: str, result: Fields) -> bool:
+    """The replay of a raise says nothing about its hold."""
+    return name == "reserve_more" and bool(result["replayed"])
+
+
+def require_held(result: Fields, status: str) -> None:
+    if status != "held":
+        data = {"code": "hold_ended", "retryable": False, "recorded": True, "status": status}
+        raise Refused(f"the hold is already {status}, so nothing is reserved", "hold_ended", data,
+                      result["id"])
+
+
+def tallied(batch: Fields) -> Fields:
+    """Adds the members that a node sends only in place of `results`."""
+    if "results" in batch:
+        batch.update(refused=[], posted=0, replayed=0)
+        for index, item in enumerate(batch["results"]):
+            if "error" in item:
+                batch["refused"].append({"index": index, "error": item["error"]})
+            elif item["result"].get("status") == "pending":
+                batch.setdefault("pending", []).append(index)
+            else:
+                batch["posted"] += 1
+                batch["replayed"] += item["result"].get("replayed", False)
+    return batch

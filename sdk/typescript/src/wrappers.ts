@@ -1,0 +1,63 @@
+// What the payment methods add to the protocol, so that omissions and successes are safe.
+import { Pending, Refused } from './errors.js'
+import type { PaymentBatchResult, PaymentCreateResult, PaymentStatus } from './generated/types.js'
+import { isObject } from './json.js'
+import type { Fields } from './json.js'
+
+interface Warner { warn(message: string): void }
+
+export function checkFields(name: string, fields: Fields, warner: Warner): void {
+  if ((fields.amount ?? fields.amounts ?? null) !== null) return
+  if (name === 'refundAmount' || name === 'captureAmount') {
+    const verb = name.replace('Amount', '')
+    throw new TypeError(`${name} needs an amount; to ${verb} everything, use ${verb}All`)
+  }
+  if (name === 'refund' || name === 'capture') {
+    warner.warn(`${name} without an amount ${name}s everything; use ${name}Amount or ${name}All`)
+  }
+}
+
+/** An amount that is null or undefined, unlike an omitted one, probably went missing. */
+export function checkItems({ items }: Fields, warner: Warner): void {
+  for (const item of Array.isArray(items) ? items : []) {
+    if (isObject(item) && (item.refund ?? item.capture) &&
+      ('amount' in item || 'amounts' in item) && (item.amount ?? item.amounts ?? null) === null) {
+      warner.warn('an item whose amount is null or undefined refunds or captures everything; ' +
+        'use a bigint, or omit the field')
+    }
+  }
+}
+
+export function checkResult(name: string, result: PaymentCreateResult, warner: Warner): void {
+  const { status } = result
+  if (name.startsWith('reserve') && status === 'pending') throw new Pending(result)
+  if (name === 'reserve') requireHeld(result, status)
+  if (name === 'hold' && status !== 'held') {
+    warner.warn(`hold returned a hold that is ${status}, so nothing is reserved; use reserve`)
+  }
+}
+
+export function requireHeld({ id }: PaymentCreateResult, status: PaymentStatus): void {
+  if (status === 'held') return
+  const code = 'hold_ended'
+  throw new Refused(`the hold is already ${status}, so nothing is reserved`,
+    { code, id, data: { code, retryable: false, recorded: true, status } })
+}
+
+/** Adds the members that a node sends only in place of `results`. */
+export function tally(batch: PaymentBatchResult): PaymentBatchResult {
+  if (!batch.results) return batch
+  batch.refused = []
+  batch.posted = batch.replayed = 0
+  for (const [index, { result, error }] of batch.results.entries()) {
+    if (error) {
+      batch.refused.push({ index, error })
+    } else if (result?.status === 'pending') {
+      (batch.pending ??= []).push(index)
+    } else {
+      batch.posted++
+      if (result?.replayed) batch.replayed++
+    }
+  }
+  return batch
+}
