@@ -183,7 +183,7 @@ async def erasure_and_rare_events_do_not_read_what_others_pay(run):
     refusals = await seqs_seen(client, types=["payment.refused"])
     assert len(refusals) == 2, refusals
     assert await seqs_seen(client, types=["payment.refused"], without_accounts=True) == refusals[:1]
-    assert await seqs_seen(client, types=["period.set"]) == [closed["seq"]]
+    assert await seqs_seen(client, types=["period.changed"]) == [closed["seq"]]
     await client.refused("event.list", {"accounts": ["dora"], "without_accounts": True},
                          "fields_exclusive")
     await others_pay(client, 2000, currency="USD")  # all are refused
