@@ -2,7 +2,7 @@
 
 "json request" is sent to the cluster, and the "json reply" after it is compared with the response.
 In a reply, "..." stands for any value. A member "...": "..." allows more members, and a last
-element "..." allows more elements.
+element "..." allows more elements. In a request, "<name>" is that member of the previous result.
 
 "console" has shell commands after "$ ", each followed by its output. A line "..." stands for any
 lines. Ids, times, keys and spacing are not compared. A command without output must succeed. With
@@ -142,13 +142,15 @@ async def replay(page, shell, client=None):
     text = updated = page_text(page)
     document = await client.call("rpc.discover") if client else None
     faults = document_faults(document) if client else []
-    count, request = 0, None
+    count, request, got = 0, None, {}
     for block in BLOCK.finditer(text):
         kind, body = block.groups()
         found = []
         assert (kind == "json reply") == (request is not None), f"{page}: unpaired block {body}"
         if kind == "json request":
             request = body
+            for name in re.findall(r'"<(\w+)>"', body):
+                request = request.replace(f'"<{name}>"', json.dumps(got["result"][name]))
         elif kind == "json reply":
             before = len(client.strays)
             await client.socket.send(request.strip())

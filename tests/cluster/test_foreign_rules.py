@@ -101,7 +101,7 @@ class Walk:
                 value = self.id(value)
             fields[name] = (int(value) if name in INTEGERS else
                             value == "true" if name == "up_to" else
-                            self.seqs[value] if name in ("from", "to") else value)
+                            self.seqs[value] if name in ("from", "to", "at") else value)
         return fields
 
     def payment(self, words):
@@ -140,7 +140,8 @@ class Walk:
         elif "error" in reply:
             said = got["code"]
         else:
-            said = "replayed" if got.get("replayed") else got.get("status") or got["state"]
+            state = got.get("status") or got.get("state", "ok")
+            said = "replayed" if got.get("replayed") else state
         assert said == outcome, f"{step}: {said}, {got}"
         self.compare(step, got, facts)
 
