@@ -77,7 +77,7 @@ async def coalesced_outcomes_equal_lone_ones(t):
         return found, await client.retries()
     alone, retried = await t.world.once("alone", lambda: outcomes(1))
     coalesced, retries = await outcomes(50)
-    dropped = {"time", "term", "ends_at", "printed"}  # each language prints in its own way
+    dropped = {"time", "term", "ends_at"}
     if retried or retries:  # a busy machine turned some answers into replays
         dropped |= {"replayed", "held", "available", "status", "message"}
     assert len({one.get("code") for one in alone}) > 10

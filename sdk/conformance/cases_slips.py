@@ -117,9 +117,9 @@ async def an_error_has_its_code_and_the_fate_of_a_used_id(t):
         _, outcome = await client.all(
             [call("payment.create", {**fields, "amount": amount}) for amount in (1, 2)], 1)
         failed(outcome, "Refused", says=f"the earlier payment with this id {fate}")
-        assert outcome["printed"].count("(idempotency_mismatch)") == 1, outcome
+        assert outcome["message"].count("(idempotency_mismatch)") == 1, outcome
     outcome = await (await t.client(t.url(t.world.dead_port))).one(t.pay(timeout=0.2))
-    assert outcome["printed"].count(f"({outcome['code']})") == 1, outcome
+    assert outcome["message"].count(f"({outcome['code']})") == 1, outcome
 
 
 @case()

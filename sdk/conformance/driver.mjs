@@ -22,7 +22,7 @@ function describe(error) {
   const kind = error instanceof RangeError ? 'ValueError'
     : error?.name === 'AbortError' ? 'Cancelled' : error?.name
   const { code, data, id, message, result, cause } = error
-  return { error: kind, code, data, id, message, result, printed: String(error),
+  return { error: kind, code, data, id, message, result,
     cause: cause instanceof library.LedgerError ? describe(cause) : undefined,
     leaks: /plk1_\w/.test(inspect(error, { depth: 9, showHidden: true })) }
 }

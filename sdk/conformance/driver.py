@@ -32,7 +32,7 @@ def revive(value):
 
 def describe(error):
     shown = "".join(traceback.format_exception(type(error), error, error.__traceback__))
-    found = {"error": type(error).__name__, "message": str(error), "printed": str(error)}
+    found = {"error": type(error).__name__, "message": str(error)}
     if isinstance(error, payledger.LedgerError):
         shown += repr((error.cause, error.__context__, retries[-9:]))
         error = pickle.loads(pickle.dumps(error))

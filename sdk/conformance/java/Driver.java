@@ -210,7 +210,6 @@ final class Driver {
     StringWriter shown = new StringWriter();
     error.printStackTrace(new PrintWriter(shown));
     ObjectNode found = Json.object().put("message", String.valueOf(error.getMessage()))
-        .put("printed", error.toString())
         .put("leaks", Pattern.compile("plk1_\\w").matcher(shown.toString()).find());
     if (error instanceof LedgerException failed) {
       found.put("code", failed.code()).putPOJO("data", failed.data()).putPOJO("id", failed.id());

@@ -84,8 +84,8 @@ func outcome(value any, err error) object {
 	if kind == "Unavailable" && errors.Is(err, context.Canceled) {
 		kind = "Cancelled"
 	}
-	found := object{"error": kind, "message": failed.Message, "code": failed.Code,
-		"data": failed.Data, "result": failed.Result, "printed": err.Error(),
+	found := object{"error": kind, "message": strings.TrimPrefix(err.Error(), "payledger: "),
+		"code": failed.Code, "data": failed.Data, "result": failed.Result,
 		"leaks": anyKey.MatchString(fmt.Sprintf("%v %#v %v", err, err, failed.Cause))}
 	if failed.ID != "" {
 		found["id"] = failed.ID
