@@ -14,6 +14,7 @@ from typing import Any, NoReturn
 
 from payledger import Client, LedgerError, Unavailable, __version__
 
+from .ledger import zone_in_use
 from .text import FAILED, INVALID, UNREACHABLE, Failure, log
 from .zones import parse_zone
 
@@ -51,7 +52,8 @@ def parser() -> Parser:
     commands = top.add_subparsers(required=True, metavar="COMMAND")
     many: dict[str, Any] = {"action": "append", "default": []}
     zone: dict[str, Any] = {"type": parse_zone, "metavar": "ZONE",
-                            "help": "the zone of dates: Europe/Berlin or +01:00 (default: UTC)"}
+                            "help": "the zone of dates: Europe/Berlin or +01:00 "
+                                    "(default: the ledger's, or UTC)"}
     original: dict[str, Any] = {"action": "store_true",
                                 "help": "add the original's reference to captures and refunds"}
 
@@ -60,6 +62,7 @@ def parser() -> Parser:
     add("--secret-file", type=Path, required=True, metavar="FILE", help="one whsec_ secret a line")
     add("--state", type=Path, required=True, metavar="FILE", help="where to keep the position")
     add("--from", dest="start", metavar="0|now|TIME", help="where to start if there is no state")
+    add("--tz", **zone)
     add("--account", **many, metavar="PATTERN", help="only events of these accounts; repeatable")
     add("--type", **many, help="only events of this type; repeatable")
     add("--skip", **many, metavar="ID", help="pass over the event with this webhook-id")
@@ -78,6 +81,7 @@ def parser() -> Parser:
         add = command(formats, name, "export", text)
         add("--from", dest="start", default="0", metavar="POINT", help="a seq, date or time")
         add("--to", dest="end", metavar="POINT", help="a seq, date or time (default: now)")
+        add("--month", metavar="YYYY-MM", help="the period is this month")
         add("--tz", **zone)
         add("--original-reference", **original)
         add("--effective", action="store_true",
@@ -160,7 +164,10 @@ def run() -> int:
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, lambda *_: sys.exit(0))
     module = importlib.import_module(f".{options.module}", __package__)
-    status: int = module.run(connect(vars(options)), options)
+    client = connect(vars(options))
+    if options.module not in FOLLOWERS:
+        options.tz = zone_in_use(client, options.tz)
+    status: int = module.run(client, options)
     sys.stdout.flush()
     return status
 

@@ -13,7 +13,7 @@ from payledger.types import Account, PaymentEvent
 
 from . import ledger
 from .text import Failure, log, masked, quoted, text_cell, write_row
-from .zones import UTC, local, midnight
+from .zones import UTC, local, midnight, parse_month
 
 # In a description, `;` would start a comment and `|` would end the payee.
 DESCRIPTION = str.maketrans(";|", ",/")
@@ -154,6 +154,12 @@ def write_hledger(client: Client, start: int, end: int, options: Namespace) -> N
 
 
 def run(client: Client, options: Namespace) -> int:
+    if options.month is not None:
+        if options.start != "0" or options.end is not None:
+            raise Failure("--month excludes --from and --to")
+        if options.format != "csv" and options.effective:
+            raise Failure("--effective excludes --month. Select the month with hledger --date2")
+        options.start, options.end = map(str, parse_month(options.month))
     if options.format == "csv" and options.effective:
         days = effective_days(client, options)  # first, so that a closed period is complete
         write_csv(client, 0, ledger.now(client)[0], options, days)

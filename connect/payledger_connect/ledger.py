@@ -6,11 +6,11 @@ import time
 from datetime import date, datetime, tzinfo
 from typing import Callable, Iterator, TypeVar
 
-from payledger import Client, Refused, Unavailable
+from payledger import Client, LedgerError, Refused, Unavailable
 from payledger.types import EventListResult, LegResult
 
 from .text import FAILED, Failure, log, quoted
-from .zones import UTC, midnight
+from .zones import UTC, local, midnight, parse_zone
 
 PAGE_EVENTS = 1000
 POLL_SECONDS_MAX = 20  # a node ends a long poll much earlier
@@ -23,6 +23,30 @@ def now(client: Client) -> tuple[int, str]:
     """The newest seq and the ledger time. Any key may read them."""
     page = next(client.currency.list(limit=1).pages())
     return page["seq"], page["time"]
+
+
+def zone_in_use(client: Client, given: tzinfo | None) -> tzinfo | None:
+    """The zone of --tz, or else the ledger's. Warns if the close is not at midnight there."""
+    try:
+        settings = client.period.get()
+    except LedgerError as error:
+        if error.code != "method_not_found":  # a release before 0.3.0
+            raise
+        return given
+    name, closed = settings.get("zone"), settings["closed_before"]
+    if name and given:
+        return given
+    try:
+        zone = parse_zone(name) if name else given
+    except Failure:
+        raise Failure(f"this machine does not know the ledger's time zone {name}. Install or "
+                      "update the package tzdata, or pass --tz") from None
+    if closed:
+        shown = local(closed, zone or UTC)
+        if closed[:19] != midnight(date.fromisoformat(shown[:10]), zone or UTC)[:19]:
+            log(f"warning: the books are closed before {shown[:16]} in {zone or UTC}, which is "
+                "not midnight, so a date can fall into the wrong period")
+    return zone
 
 
 def offset_at(moment: str, zone: tzinfo | None, option: str) -> str:

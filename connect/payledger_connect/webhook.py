@@ -187,7 +187,9 @@ def send(client: Client, options: Namespace, endpoint: Endpoint, secrets: Secret
                       "--from now or --from TIME")
     seq = ledger.now(client)[0]
     if not state.cursor:
-        seq = seq if options.start == "now" else ledger.seq_at(client, options.start, "--from")
+        if options.start != "now":
+            zone = None if options.start.isdigit() else ledger.zone_in_use(client, options.tz)
+            seq = ledger.seq_at(client, options.start, "--from", zone)
         empty = client.call("event.list", {**state.filters, "from": seq, "to": seq})
         state.cursor = empty["cursor"]
         state.save()

@@ -54,6 +54,32 @@ class EffectiveCsv(Case):
             self.assertEqual(self.connect("export", "csv", "--effective", *wrong, status=2).out, "")
 
 
+class LedgerZone(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.share_ledger()
+        open_books(cls.client)
+
+    def test_dates_are_in_the_zone_of_the_ledger(self):
+        def december(*more):
+            done = self.connect("export", "csv", "--effective", "--month", "2020-12", *more)
+            return [row["reference"] for row in done.rows()], "not midnight" in done.err
+
+        pay(self.client, reference="first", effective_at="2020-12-01T04:00:00Z")
+        pay(self.client, reference="last", effective_at="2021-01-01T04:00:00Z")
+        self.client.period.set(closed_before="2021-01-01T05:00:00Z")
+        self.assertEqual(december(), (["first"], True))
+        self.assertEqual(december("--tz", "-05:00"), (["last"], False))
+        self.client.period.set(zone="America/New_York")
+        self.assertEqual(december(), (["last"], False))
+        self.assertIn("2020-12-01T00:00:00-05:00",
+                      self.connect("export", "camt053", "bank", "--month", "2020-12").out)
+        self.connect("export", "hledger", "--month", "2020-12", "--to", "5", status=2)
+        self.client.period.set(zone="Mars/Olympus")
+        self.assertIn("Mars/Olympus", self.connect("export", "csv", status=2).err)
+        self.assertEqual(december("--tz", "UTC"), (["first"], False))
+
+
 class Quick(ExportCase):
     def test_csv_adds_up_to_every_balance(self):
         sums, rows = Counter(), self.connect("export", "csv").rows()
