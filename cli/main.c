@@ -2,6 +2,7 @@
 #include "cli/commands/verbs.h"
 
 #include "base/check.h"
+#include "cli/console/date_options.h"
 #include "cli/console/point.h"
 #include "ledger/model/level.h"
 
@@ -98,7 +99,9 @@ static enum client_exit run(const struct verb *verb, int count, char *const *arg
                              console.args.words[verb->words_max]);
     }
     char times[CLIENT_OPTIONS_MAX][TIME_TEXT_BYTES];
+    struct date_options dates;
     enum client_exit end = console_open(&console, verb);
+    end = end == CLIENT_DONE ? date_options_prepare(&console, &dates) : end;
     end = end == CLIENT_DONE ? points_check(&console, times) : end;
     if (end == CLIENT_DONE) {
         end = verb->run(&console);

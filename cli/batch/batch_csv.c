@@ -161,7 +161,12 @@ static enum status cell_amount(struct batch_parser *parser, struct text amount,
 
 static bool effective_read(const struct batch_parser *parser, struct text text, int64_t *time_ns)
 {
-    return zone_time_read(&parser->options->zone, parser->options->zoned, text, time_ns);
+    const struct batch_options *options = parser->options;
+    struct zone zone = {0};
+    bool zoned = false;
+    return (options->zone == NULL || !time_is_local(text) ||
+            options->zone(options->data, &zone, &zoned)) &&
+           zone_time_read(&zone, zoned, text, time_ns);
 }
 
 static enum status values_check(struct batch_parser *parser, const struct text values[COLUMN_COUNT])
@@ -336,6 +341,7 @@ enum status batch_csv_line(struct batch_parser *parser)
     }
     if (effective_read(parser, values[COLUMN_EFFECTIVE_AT], &item.effective_at_ns)) {
         json_field_time(&writer, "effective_at", item.effective_at_ns);
+        item.effective_is_local = time_is_local(values[COLUMN_EFFECTIVE_AT]);
     }
     json_object_close(&writer);
     return batch_item_end(parser, &item);

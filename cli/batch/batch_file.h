@@ -30,10 +30,11 @@ struct batch_item {
     size_t metadata;       /* of one whose ids are derived: where it stands in batch_file.json */
     size_t metadata_size;  /* 0: there is none */
     int64_t effective_at_ns;
-    uint32_t number; /* of the lines before it so many are equal */
-    uint32_t equals; /* so many are equal in all, this one counted */
-    uint32_t group;  /* index of the first of them */
-    size_t offset;   /* of its JSON in batch_file.json */
+    bool effective_is_local; /* it was read in a time zone, and batch_dates.h has not settled it */
+    uint32_t number;         /* of the lines before it so many are equal */
+    uint32_t equals;         /* so many are equal in all, this one counted */
+    uint32_t group;          /* index of the first of them */
+    size_t offset;           /* of its JSON in batch_file.json */
     size_t size;
 };
 
@@ -83,8 +84,9 @@ struct batch_layout {
 
 struct batch_options {
     struct batch_layout layout;
-    struct zone zone; /* of dates in the column effective_at */
-    bool zoned;       /* the user has named it */
+    /* The zone of the column effective_at, as zone_time_read takes it; false after a message. It is
+     * called only for a cell that needs a zone. NULL: UTC. */
+    bool (*zone)(void *data, struct zone *zone, bool *zoned);
     const char *name; /* for derived ids: no payment has its own; NULL: every payment has */
     /* The scale of a currency; false after a message. */
     bool (*scale)(void *data, struct text currency, uint8_t *scale);

@@ -213,7 +213,6 @@ static void notes_read(const struct value *root, struct batch_item *item)
         item->metadata = item->offset + (size_t)(source.data - value_source(root).data);
         item->metadata_size = source.size;
     }
-    (void)time_parse(member_text(root, "effective_at"), &item->effective_at_ns);
 }
 
 static enum status line_parse(struct batch_parser *parser, struct text text,
@@ -278,6 +277,7 @@ static enum status line_take(struct batch_parser *parser, const struct value *ro
     } else {
         notes_read(root, &item);
     }
+    (void)time_parse(member_text(root, "effective_at"), &item.effective_at_ns);
     const struct text source = value_source(root);
     write_bytes(&parser->file->json, source.data, source.size);
     status = batch_item_end(parser, &item);

@@ -4,6 +4,7 @@
 #include "base/text/amount.h"
 #include "base/text/encoding.h"
 #include "base/text/plain_form.h"
+#include "cli/batch/batch_dates.h"
 #include "cli/batch/batch_edits.h"
 #include "cli/batch/batch_send.h"
 #include "cli/commands/dry_run.h"
@@ -99,7 +100,22 @@ struct asker {
     enum client_exit end;
     struct account_currency *accounts; /* ACCOUNTS_KNOWN_MAX, by a hash of their ids */
     struct batch_old old;
+    bool zone_asked;
+    enum client_exit zone_end;
+    struct zone zone;
 };
+
+static bool zone_ask(void *data, struct zone *zone, bool *zoned)
+{
+    struct asker *asker = data;
+    if (!asker->zone_asked) {
+        asker->zone_asked = true;
+        asker->zone_end = books_for_dates(asker->console, &asker->zone);
+    }
+    *zone = asker->zone;
+    *zoned = books_zoned(asker->console);
+    return asker->zone_end == CLIENT_DONE;
+}
 
 static bool scale_ask(void *data, struct text currency, uint8_t *scale)
 {
@@ -174,14 +190,13 @@ static enum client_exit batch_parse(struct asker *asker, struct batch_file *file
     const char *path = console->args.words[0];
     char error[BATCH_ERROR_BYTES];
     struct batch_options options = {.name = name[0] != '\0' ? name : NULL,
+                                    .zone = zone_ask,
                                     .scale = scale_ask,
                                     .currency = currency_ask,
                                     .is_old = name[0] != '\0' ? old_ask : NULL,
                                     .is_prefix = prefix_ask,
                                     .data = asker};
-    options.zoned = args_has(&console->args, "--tz");
-    if (layout_read(console, &options.layout) != CLIENT_DONE ||
-        point_zone(console, &options.zone) != CLIENT_DONE) {
+    if (layout_read(console, &options.layout) != CLIENT_DONE) {
         return CLIENT_USAGE;
     }
     asker->accounts = calloc(ACCOUNTS_KNOWN_MAX, sizeof(*asker->accounts));
@@ -190,6 +205,7 @@ static enum client_exit batch_parse(struct asker *asker, struct batch_file *file
     }
     enum status status = batch_file_parse(file, asker->old.bytes, &options, error);
     free(asker->accounts);
+    asker->end = asker->zone_end != CLIENT_DONE ? asker->zone_end : asker->end;
     if (status != STATUS_OK && asker->end != CLIENT_DONE) {
         return asker->end;
     }
@@ -515,6 +531,7 @@ enum client_exit batch_run(struct console *console)
         return end;
     }
     end = batch_notice(console, &file);
+    end = end == CLIENT_DONE ? batch_dates_check(console, &file) : end;
     if (end == CLIENT_DONE && name[0] != '\0' && !args_has(&console->args, "--as-new")) {
         end = batch_edits_find(console, &file, name);
     }

@@ -81,13 +81,10 @@ enum client_exit notes_write(struct console *console, struct json_writer *writer
         json_key(writer, "metadata");
         json_raw(writer, text_of(metadata));
     }
-    if (!args_has(args, "--effective-at")) {
-        return CLIENT_DONE;
+    if (args_has(args, "--effective-at")) { /* date_options_prepare has made it a time in UTC */
+        json_field_string(writer, "effective_at", args_value(args, "--effective-at", 0));
     }
-    int64_t effective_ns = 0;
-    const enum client_exit end = point_time(console, "--effective-at", false, &effective_ns);
-    json_field_time(writer, "effective_at", effective_ns);
-    return end;
+    return CLIENT_DONE;
 }
 
 static enum client_exit pay_shape(struct console *console, struct pay *pay)

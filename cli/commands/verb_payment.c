@@ -1,10 +1,13 @@
 /* payment get, payment list, holds, waiting: payments, what became of them, and what is held. */
 #include "base/text/amount.h"
 #include "cli/commands/verbs.h"
+#include "cli/console/books.h"
 #include "cli/console/escape.h"
 #include "cli/console/list.h"
 #include "cli/console/table.h"
 #include "ledger/model/reference.h"
+
+#include <stdlib.h>
 
 enum { LEG_CELLS = 4 }; /* that leg_cells adds */
 
@@ -205,6 +208,7 @@ enum client_exit payment_get_run(struct console *console)
     struct reply reply;
     struct uuid id;
     enum client_exit end = console_currencies(console);
+    end = end == CLIENT_DONE && !console->json ? books_read(console) : end;
     if (end == CLIENT_DONE) {
         end = payment_look(console, console->args.words[0], &reply);
     }
@@ -217,10 +221,11 @@ enum client_exit payment_get_run(struct console *console)
     const bool captured = payment_captured(reply.result);
     payment_print(&shown, reply.result);
     legs_print(&shown, reply.result);
-    const struct text effective = member_time(reply.result, "effective_at");
+    const struct text effective = member_text(reply.result, "effective_at");
     if (effective.size > 0) {
-        (void)fprintf(console->out, "effective at: %.*s UTC\n", (int)effective.size,
-                      effective.data);
+        char time[ZONE_TIME_BYTES];
+        (void)fprintf(console->out, "effective at: %s\n",
+                      books_time_text(console, effective, time));
     }
     const struct text by = member_text(reply.result, "by");
     if (by.size > 0) {
@@ -306,6 +311,26 @@ enum client_exit payment_list_run(struct console *console)
 
 /* ---- holds, waiting ------------------------------------------------------------------------ */
 
+static void notes_cells(struct shown *shown, const struct value *payment)
+{
+    char time[ZONE_TIME_BYTES];
+    struct buffer metadata;
+    table_string(&shown->table,
+                 books_time_text(shown->console, member_text(payment, "effective_at"), time));
+    buffer_init(&metadata, METADATA_BYTES_MAX);
+    metadata_line(payment, &metadata);
+    char *escaped = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&escaped, &size);
+    if (out != NULL) {
+        escape_json(out, text_in(&metadata));
+        (void)fclose(out);
+    }
+    table_string(&shown->table, escaped != NULL ? escaped : "(out of memory)");
+    free(escaped);
+    buffer_deinit(&metadata);
+}
+
 static void hold_row(void *data, const struct value *hold)
 {
     struct shown *shown = data;
@@ -319,6 +344,7 @@ static void hold_row(void *data, const struct value *hold)
             char approvals[APPROVALS_TEXT_BYTES];
             table_string(&shown->table, approvals_text(hold, approvals));
             table_cell(&shown->table, member_text(hold, "by"));
+            notes_cells(shown, hold);
         }
     }
 }
@@ -342,9 +368,11 @@ static enum client_exit due_run(struct console *console, bool waiting)
                               .row = hold_row,
                               .data = &shown};
     enum client_exit end = console_currencies(console);
+    end = end == CLIENT_DONE && waiting && !console->json ? books_read(console) : end;
     if (end == CLIENT_DONE) {
         table_init(&shown.table,
-                   waiting ? "ends (UTC)|from|to|>amount|currency|id|reference|approvals|sent by"
+                   waiting ? "ends (UTC)|from|to|>amount|currency|id|reference|approvals|sent "
+                             "by|effective|metadata"
                            : "ends (UTC)|from|to|>amount|currency|id|reference");
         end = list_print(console, &list, &shown.table);
     }

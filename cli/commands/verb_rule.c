@@ -79,14 +79,16 @@ static void approvers_cell(struct table *table, const struct value *rule)
 
 static void options_cell(struct table *table, const struct value *rule)
 {
-    char text[TIER_BYTES_MAX + sizeof(", tier , restores, exempts forced refunds")];
+    char text[TIER_BYTES_MAX +
+              sizeof(", tier , restores, restores unapproved, exempts forced refunds")];
     const struct text tier = member_text(rule, "tier");
-    (void)snprintf(text, sizeof(text), "%s%.*s%s%s",
+    (void)snprintf(text, sizeof(text), "%s%.*s%s%s%s",
                    tier.size > 0                  ? ", tier "
                    : member(rule, "tier") != NULL ? ", no tier"
                                                   : "",
                    (int)tier.size, tier.size > 0 ? tier.data : "",
                    member_boolean(rule, "restores") ? ", restores" : "",
+                   member_boolean(rule, "restores_unapproved") ? ", restores unapproved" : "",
                    member_boolean(rule, "exempt_forced") ? ", exempts forced refunds" : "");
     table_string(table, text[0] != '\0' ? text + strlen(", ") : "");
 }
@@ -218,6 +220,9 @@ static struct json_writer params_begin(struct console *console, const char *id,
     }
     if (args_has(&console->args, "--restores")) {
         json_field_boolean(&writer, "restores", true);
+    }
+    if (args_has(&console->args, "--restores-unapproved")) {
+        json_field_boolean(&writer, "restores_unapproved", true);
     }
     if (args_has(&console->args, "--exempt-forced")) {
         json_field_boolean(&writer, "exempt_forced", true);

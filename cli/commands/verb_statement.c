@@ -19,7 +19,7 @@ static const char *const heads[2][2] = {
 struct statement {
     struct table table;
     struct zone zone;
-    bool zoned;     /* by --tz */
+    bool zoned;     /* times have an offset */
     bool effective; /* a column with the effective time follows the kind */
     uint8_t scale;
     char currency[CURRENCY_CODE_BYTES_MAX + 1];
@@ -86,27 +86,10 @@ static void statement_line(void *data, const struct value *line)
     table_cell(table, member_text(line, "original_reference"));
 }
 
-static enum client_exit span_write(struct console *console, const struct zone *zone,
-                                   struct json_writer *writer)
-{
-    const char *month = args_value(&console->args, "--month", 0);
-    if (month == NULL) {
-        const enum client_exit end = point_option(console, writer, "--from", "from");
-        return end == CLIENT_DONE ? point_option(console, writer, "--to", "to") : end;
-    }
-    if (args_has(&console->args, "--from") || args_has(&console->args, "--to")) {
-        return console_usage(console, "--month cannot be used with --from or --to");
-    }
-    return month_write(writer, zone, month, args_has(&console->args, "--effective"))
-               ? point_known(console, writer)
-               : console_usage(console, "--month %.40s: must be like 2026-12, " TIME_RANGE, month);
-}
-
 enum client_exit statement_run(struct console *console)
 {
     const char *id = console->args.words[0];
-    struct statement statement = {.zoned = args_has(&console->args, "--tz"),
-                                  .effective = args_has(&console->args, "--effective")};
+    struct statement statement = {.effective = args_has(&console->args, "--effective")};
     struct buffer params;
     if (!account_id_valid(text_of(id))) {
         return console_usage(console, "ACCOUNT %.80s: must be 1-64 of [A-Za-z0-9:._-]", id);
@@ -114,8 +97,12 @@ enum client_exit statement_run(struct console *console)
     buffer_init(&params, MESSAGE_BYTES_MAX);
     struct json_writer writer = json_writer_of(&params);
     json_field_string(&writer, "id", id);
-    enum client_exit end = point_zone(console, &statement.zone);
-    end = end == CLIENT_DONE ? span_write(console, &statement.zone, &writer) : end;
+    enum client_exit end = point_option(console, &writer, "--from", "from");
+    end = end == CLIENT_DONE ? point_option(console, &writer, "--to", "to") : end;
+    end = end == CLIENT_DONE ? books_read(console) : end;
+    end = end == CLIENT_DONE ? books_zone(console, &statement.zone) : end;
+    statement.zoned =
+        args_has(&console->args, "--tz") || strcmp(books_zone_name(console), "UTC") != 0;
     if (end == CLIENT_DONE) {
         const struct list list = {.method = "account.statement",
                                   .rows = "lines",

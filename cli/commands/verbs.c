@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "cli/commands/pay_legs.h"
+#include "cli/commands/report_options.h"
 #include "cli/console/point.h"
 #include "ledger/model/commands.h"
 
@@ -63,63 +64,6 @@ static const struct option due_options[] = {
     CONSOLE_READ_OPTIONS,
     OPTIONS_END};
 
-static const struct option get_options[] = {
-    {"--at", POINT_VALUE, false, "show the state at this point; a date means the end of that day"},
-    EFFECTIVE_OPTIONS,
-    FINAL_OPTION,
-    ZONE_OPTION,
-    CONSOLE_READ_OPTIONS,
-    OPTIONS_END};
-
-static const struct option accounts_options[] = {
-    {"--prefix", "TEXT", false, "list only accounts with this id prefix, sorted by id"},
-    {"--at", POINT_VALUE, false, "show the state at this point: 2026-12-31 means the end of 2026"},
-    EFFECTIVE_OPTIONS,
-    FINAL_OPTION,
-    ZONE_OPTION,
-    {"--csv", NULL, false, "print all accounts as CSV"},
-    {"--limit", "N", false, "maximum number of rows (default: all)"},
-    CONSOLE_READ_OPTIONS,
-    OPTIONS_END};
-
-#define SPAN_OPTIONS                                                                               \
-    {"--from", POINT_VALUE, false, "start after this point (default: the account's opening)"},     \
-    {                                                                                              \
-        "--to", POINT_VALUE, false, "end at this point; a date includes that day (default: now)"   \
-    }
-
-static const struct option history_options[] = {
-    SPAN_OPTIONS,
-    FINAL_OPTION,
-    {"--limit", "N", false, "maximum number of rows (default: all)"},
-    CONSOLE_READ_OPTIONS,
-    OPTIONS_END};
-
-static const struct option statement_options[] = {
-    {"--month", "YYYY-MM", false, "cover one calendar month"},
-    SPAN_OPTIONS,
-    EFFECTIVE_OPTIONS,
-    FINAL_OPTION,
-    ZONE_OPTION,
-    {"--csv", NULL, false, "print all lines as CSV"},
-    {"--limit", "N", false, "maximum number of lines (default: all)"},
-    CONSOLE_READ_OPTIONS,
-    OPTIONS_END};
-
-static const struct option events_options[] = {
-    {"--follow", NULL, false, "keep printing new events as they happen"},
-    {"--from", "AGE|" POINT_VALUE, false, "start after this point, such as 2h or 2026-12-01"},
-    {"--to", POINT_VALUE, false, "end at this point; a date includes that day (default: now)"},
-    FINAL_OPTION,
-    {"--cursor", "CURSOR", false, "resume after this event; overrides --from unless it is \"\""},
-    {"--account", "PATTERN", true,
-     "show only events of this account, or of a pattern such as customer:*"},
-    {"--user", "USER", false, "show only events of requests sent by this user"},
-    {"--type", "TYPE", true, "show only this event type, such as payment.refused"},
-    {"--limit", "N", false,
-     "maximum number of events (default: all, or the last 20 without a start point)"},
-    OPTIONS_END};
-
 static const struct option erase_options[] = {
     {"--account", "PATTERN", false, "erase every record that names this account or pattern"},
     {"--payment", "PAYMENT", false, "erase this payment (id or reference) and its approvals"},
@@ -128,16 +72,6 @@ static const struct option erase_options[] = {
     ZONE_OPTION,
     {"--dry-run", NULL, false, "list the records, and erase nothing"},
     {"--yes", NULL, false, "do not ask for confirmation"},
-    OPTIONS_END};
-
-static const struct option totals_options[] = {
-    {"--prefix", "TEXT", false, "add up the balances of accounts whose ids start with TEXT"},
-    {"--at", POINT_VALUE, false, "add up the balances at that point; a date means its end"},
-    EFFECTIVE_OPTIONS,
-    FINAL_OPTION,
-    ZONE_OPTION,
-    {"--limit", "N", false, "show at most N currencies (all)"},
-    CONSOLE_READ_OPTIONS,
     OPTIONS_END};
 
 #define DRY_RUN_OPTION                                                                             \
@@ -275,7 +209,7 @@ static const struct option user_options[] = {
      "accounts the user can pay from: 'bank,customer:*' (default: ID and ID:*)"},
     {"--rate", "N", false, "requests per second at each node (default: no limit)"},
     {"--may", "WORD,...", false,
-     "further permissions on its own accounts: close, freeze, unfreeze, force, tier"},
+     "further permissions: close, freeze, unfreeze, force, tier (own accounts), period"},
     KEY_OPTIONS,
     OPTIONS_END};
 
@@ -289,6 +223,7 @@ static const struct option mandate_options[] = {
     {"--for", "SPAN", false, "expire the mandate after this time, such as 30m, 8h or 7d"},
     {"--until", "TIME", false, "expire the mandate at this time (RFC 3339)"},
     {"--restores", NULL, false, "return what a hold releases to the period that counted it"},
+    {"--restores-unapproved", NULL, false, "return a pending payment that ends unpaid likewise"},
     {"--id", "ID", false, "mandate id (default: generated)"},
     {"--maker", "USER", false,
      "confirm that the holder's parent user, who can act as the holder, is trusted too"},
@@ -309,6 +244,7 @@ static const struct option rule_options[] = {
     {"--need", "N", false, "number of approvals required (default 1)"},
     {"--within", "SPAN", false, "time allowed for approval: 30m, 8h, 7d (default 24h)"},
     {"--restores", NULL, false, "return what a hold releases to the period that counted it"},
+    {"--restores-unapproved", NULL, false, "return a pending payment that ends unpaid likewise"},
     {"--exempt-forced", NULL, false, "neither count nor refuse forced refunds"},
     {"--tier", "TIER", false, "limit only accounts of this tier; '' means those without one"},
     OPTIONS_END};
@@ -369,7 +305,7 @@ static const struct verb verbs[] = {
     {"payment get", "PAYMENT", "show a payment and its status",
      "PAYMENT is an id or a reference. Linked refunds, captures and releases are listed after the\n"
      "payment, newest first.\n",
-     list_options, 1, 1, payment_get_run},
+     payment_options, 1, 1, payment_get_run},
     {"payment list", "--reference-prefix TEXT", "find payments by a prefix",
      "Give either --reference-prefix or --prefix. Only --prefix finds refused payments.\n",
      prefix_options, 0, 0, payment_list_run},
@@ -379,7 +315,7 @@ static const struct verb verbs[] = {
      "An approver sees all payments that await its approval. --account requires read access to "
      "the\n"
      "account. The sender is shown only to users who can read all accounts.\n",
-     due_options, 0, 0, waiting_run},
+     waiting_options, 0, 0, waiting_run},
     {"approve", "ID", "approve a pending payment",
      "The last required approval posts the payment. `payledger waiting` shows the ids.\n",
      no_options, 1, 1, approve_run},
@@ -422,14 +358,24 @@ static const struct verb verbs[] = {
      erase_options, 0, 0, erase_run},
     {"totals", "[--prefix TEXT] [--at DATE]", "show the sums of all accounts, by currency", "",
      totals_options, 0, 0, totals_run},
+    {"trial-balance", "--month YYYY-MM | --year YYYY [--csv]",
+     "show opening balances, changes and closing balances by prefix",
+     "Opening, change and closing are debits minus credits. The columns debit and credit repeat\n"
+     "the closing balance on its side. Exit status 1 means that the books do not balance.\n",
+     trial_options, 0, 0, trial_run},
     {"period close", "PERIOD", "refuse payments dated up to the end of a period",
      "PERIOD is a month such as 2026-12, a date or a time.\n", period_options, 1, 1, period_run},
     {"period reopen", "PERIOD", "accept payments dated from the start of a period on", "",
      period_options, 1, 1, period_run},
     {"period window", "SPAN|off", "limit how far restricted users can date a payment, such as 3d",
      "", period_options, 1, 1, period_run},
-    {"period show", "", "show the period close and the window", "", period_options, 0, 0,
+    {"period future", "SPAN|off", "limit how far ahead any user can date a payment, such as 35d",
+     "", period_options, 1, 1, period_run},
+    {"period zone", "ZONE|off", "set the time zone of the books, such as America/New_York",
+     "All commands then read dates in that zone, unless --tz names another.\n", no_options, 1, 1,
      period_run},
+    {"period show", "", "show the period close, the limits on dates and the time zone", "",
+     period_options, 0, 0, period_run},
     {"status", "", "show cluster health and problems",
      "Shows whether payments are running and how many nodes may fail, then the health problems "
      "and\n"

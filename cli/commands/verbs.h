@@ -84,7 +84,8 @@ enum client_exit erase_run(struct console *console);
 enum client_exit totals_run(struct console *console);
 /* totals with --prefix or --at */
 enum client_exit sums_run(struct console *console);
-/* period close, reopen, window and show */
+enum client_exit trial_run(struct console *console);
+/* period close, reopen, window, future, zone and show */
 enum client_exit period_run(struct console *console);
 enum client_exit status_run(struct console *console);
 enum client_exit cluster_clock_run(struct console *console);

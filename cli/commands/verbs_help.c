@@ -29,7 +29,7 @@ static const struct {
     {"payments",
      {"pay", "payment", "refund", "hold", "capture", "raise", "release", "holds", "batch"}},
     {"accounts and currencies", {"account", "currency"}},
-    {"reports", {"history", "statement", "totals", "events", "period"}},
+    {"reports", {"history", "statement", "totals", "trial-balance", "events", "period"}},
     {"limits and approvals", {"waiting", "approve", "reject", "mandate", "rule"}},
     {"users and API keys", {"whoami", "user", "key", "access"}},
     {"cluster and certificates", {"status", "cluster", "pki"}},

@@ -191,6 +191,12 @@ static enum client_exit refused_print(struct console *console, const struct repl
                   reply->code.data, reply->param.size > 0 ? ", " : "", (int)reply->param.size,
                   reply->param.data,
                   again ? "; this id stays refused: to try again, use a new id" : "");
+    if (text_equal(reply->code, TEXT("idempotency_mismatch")) &&
+        text_equal(reply->param, TEXT("effective_at"))) {
+        (void)fprintf(console->errors,
+                      "warning: if this is a retry, a new id could pay again. Use the "
+                      "first attempt's --tz, or check with payledger payment get\n");
+    }
     return CLIENT_REFUSED;
 }
 
@@ -353,6 +359,21 @@ enum client_exit console_find(struct console *console, const char *method, struc
         return end;
     }
     return console_end(console, sent, reply);
+}
+
+enum client_exit console_sees_all(struct console *console, bool *sees_all)
+{
+    struct reply reply;
+    enum call_end sent = CALL_REFUSED;
+    struct json_writer writer = console_params(console);
+    json_object_close(&writer);
+    const enum client_exit end = console_send(console, "ledger.info", &sent, &reply);
+    *sees_all = sent == CALL_DONE;
+    if (end != CLIENT_DONE ||
+        (sent == CALL_REFUSED && text_equal(reply.code, TEXT("not_allowed")))) {
+        return end;
+    }
+    return console_end(console, sent, &reply);
 }
 
 enum client_exit console_position(struct console *console, struct reply *reply)

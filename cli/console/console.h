@@ -40,6 +40,14 @@ struct currency_scale {
     uint8_t scale;
 };
 
+/* The ledger's period settings. They are all zero until books_read (books.h) has run. */
+struct books {
+    bool known;
+    struct period_settings settings;
+    int64_t seq;    /* at which they were read */
+    int64_t now_ns; /* the later of ledger time and this machine's clock */
+};
+
 struct console {
     const struct verb *verb;
     struct args args;
@@ -53,6 +61,7 @@ struct console {
     struct buffer params;     /* for the command's use */
     struct buffer currencies; /* struct currency_scale, fetched once */
     bool currencies_known;
+    struct books books;
     bool point_warned; /* that a point is not reached, which is said once */
 };
 
@@ -93,6 +102,9 @@ enum client_exit console_call(struct console *console, const char *method, struc
 
 /* As console_call, but not_found is no failure: it gives CLIENT_DONE and a result of NULL. */
 enum client_exit console_find(struct console *console, const char *method, struct reply *reply);
+
+/* Asks whether the API key sees all accounts. */
+enum client_exit console_sees_all(struct console *console, bool *sees_all);
 
 /* Makes a cheap read, whose result has the ledger's seq and time. */
 enum client_exit console_position(struct console *console, struct reply *reply);

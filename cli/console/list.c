@@ -68,7 +68,8 @@ static void head_take(struct progress *progress, const struct list *list,
 static void page_take(struct console *console, const struct list *list, struct progress *progress,
                       const struct value *result)
 {
-    if (!progress->first_done && console->json) {
+    const bool json = console->json && !list->is_input;
+    if (!progress->first_done && json) {
         head_take(progress, list, result);
     } else if (!progress->first_done && list->begin != NULL) {
         list->begin(list->data, result);
@@ -76,7 +77,7 @@ static void page_take(struct console *console, const struct list *list, struct p
     for (const struct value *row = value_first(member(result, list->rows)); row != NULL;
          row = value_next(row)) {
         progress->left -= progress->left > 0 ? 1 : 0;
-        if (!console->json) {
+        if (!json) {
             list->row(list->data, row);
             continue;
         }
@@ -154,7 +155,7 @@ enum client_exit list_run(struct console *console, const struct list *list)
     buffer_init(&progress.rows, CLIENT_TABLE_BYTES_MAX);
     buffer_init(&progress.head, MESSAGE_BYTES_MAX);
     enum client_exit end = list_read(console, list, &progress);
-    if (end == CLIENT_DONE && console->json) {
+    if (end == CLIENT_DONE && console->json && !list->is_input) {
         list_print_json(console->out, list, &progress);
     } else if (end == CLIENT_DONE && progress.cursor[0] != '\0') {
         (void)fprintf(console->errors, "more rows exist beyond --limit %s\n",

@@ -18,7 +18,8 @@ struct list {
     /* Takes one row of a table; not called with --json. */
     void (*row)(void *data, const struct value *row);
     void *data;
-    int64_t *seq; /* gets that of the first page: no row is of an older state; may be NULL */
+    bool is_input; /* the rows are not the command's output, so --json does not apply */
+    int64_t *seq;  /* gets that of the first page: no row is of an older state; may be NULL */
 };
 
 /*

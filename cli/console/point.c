@@ -12,17 +12,6 @@
 
 enum { DATE_BYTES = 10, MONTH_BYTES = 7, TYPED_BYTES = 64, YEAR_DIGITS = 4 };
 
-enum client_exit point_zone(struct console *console, struct zone *zone)
-{
-    const char *name = args_value(&console->args, "--tz", 0);
-    return zone_open(zone, name != NULL ? name : "UTC")
-               ? CLIENT_DONE
-               : console_usage(console,
-                               "--tz %.60s: unknown time zone. Use a name from the tzdata package, "
-                               "such as Europe/Berlin, or an offset such as +01:00",
-                               name);
-}
-
 /* Reads `value` followed by `suffix`. */
 static bool completed_read(const char *value, const char *suffix, int64_t *time_ns)
 {
@@ -47,7 +36,7 @@ static enum client_exit moment_read(struct console *console, const char *option,
                                     const char *others, bool ends, int64_t *time_ns)
 {
     struct zone zone;
-    const enum client_exit end = point_zone(console, &zone);
+    const enum client_exit end = books_zone(console, &zone);
     if (end != CLIENT_DONE || time_read(text_of(value), time_ns)) {
         return end;
     }
@@ -60,7 +49,7 @@ static enum client_exit moment_read(struct console *console, const char *option,
                              "%s %.60s: must be a date like 2026-12-31, %sor a time " TIME_FORMS,
                              option, value, others);
     }
-    const bool zoned = args_has(&console->args, "--tz");
+    const bool zoned = books_zoned(console);
     if (!zoned || !zone_to_utc(&zone, *time_ns, time_ns)) {
         return console_usage(console, "%s %.60s: %s: add Z for UTC, or an offset such as +01:00",
                              option, value,
@@ -84,16 +73,15 @@ enum client_exit point_period(struct console *console, const struct zone *zone, 
                : moment_read(console, "PERIOD", period, "a month like 2026-12, ", ends, time_ns);
 }
 
-/* Appends `final` if --final is given. */
-static void point_final(const struct console *console, struct json_writer *writer)
+void point_final(const struct console *console, struct json_writer *writer)
 {
     if (args_has(&console->args, "--final")) {
         json_field_boolean(writer, "final", true);
     }
 }
 
-static enum client_exit point_write(struct console *console, struct json_writer *writer,
-                                    const char *option, const char *field)
+enum client_exit point_write(struct console *console, struct json_writer *writer,
+                             const char *option, const char *field)
 {
     const char *value = args_value(&console->args, option, 0);
     int64_t time_ns = 0;
@@ -181,19 +169,6 @@ enum client_exit span_option(struct console *console, uint64_t *seconds)
                                "--for %.80s: must be like 7d, 36h, 90m or 30s, at most 400d", span);
 }
 
-bool month_write(struct json_writer *writer, const struct zone *zone, const char *month,
-                 bool effective)
-{
-    int64_t from_ns = 0;
-    int64_t to_ns = 0;
-    if (!month_read(zone, month, &from_ns, &to_ns)) {
-        return false;
-    }
-    json_field_time(writer, effective ? "effective_from" : "from", from_ns);
-    json_field_time(writer, effective ? "effective_before" : "to", to_ns);
-    return true;
-}
-
 /* ---- points that are valid, and probably not what was meant --------------------------------- */
 
 static bool is_date(const char *year, const char *month, const char *day)
@@ -279,22 +254,19 @@ static enum client_exit point_check(struct console *console, const struct args_o
     const bool closes =
         strcmp(name, "--at") == 0 ||
         (strcmp(name, "--to") == 0 && strcmp(console->verb->name, "statement") == 0);
-    int64_t from_ns = 0;
     int64_t end_ns = 0;
     uint64_t seq = 0;
-    struct zone zone;
     enum client_exit end = CLIENT_DONE;
     if (args_has(&console->args, "--effective") && strcmp(name, "--known-at") != 0) {
         return CLIENT_DONE; /* the node warns of an open period, and a seq is rejected later */
     }
-    if (strcmp(name, "--month") == 0) {
-        end = point_zone(console, &zone);
-        (void)month_read(&zone, given->value, &from_ns, &end_ns);
-    } else if (strstr(given->option->value, POINT_VALUE) == NULL) {
+    if (strstr(given->option->value, POINT_VALUE) == NULL) {
         return CLIENT_DONE;
-    } else if (number_parse(given->value, SEQ_MAX, &seq)) {
+    }
+    if (number_parse(given->value, SEQ_MAX, &seq)) {
         return seq_check(console, given, seq);
-    } else if (closes) {
+    }
+    if (closes) {
         end = moment_read(console, name, given->value, "a seq, ", true, &end_ns);
     }
     return end == CLIENT_DONE ? ending_check(console, end_ns) : end;

@@ -1,19 +1,19 @@
 /*
  * Moments as people write them: 2026-12-01, 2026-12-01T08:00:00+01:00, or a seq. Dates and months
- * are in the zone of --tz, or else in UTC.
+ * are in the zone in use (books.h).
  */
 #ifndef CLIENT_POINT_H
 #define CLIENT_POINT_H
 
-#include "cli/console/console.h"
-#include "cli/console/zone.h"
+#include "cli/console/books.h"
 
 /* What options that take one show in help. */
 #define POINT_VALUE "DATE|TIME|SEQ"
 
 #define ZONE_OPTION                                                                                \
     {                                                                                              \
-        "--tz", "ZONE", false, "time zone of dates, such as Europe/Berlin or +01:00 (default UTC)" \
+        "--tz", "ZONE", false,                                                                     \
+            "time zone of dates, such as Europe/Berlin or +01:00 (default: the ledger's, or UTC)"  \
     }
 
 #define FINAL_OPTION                                                                               \
@@ -30,9 +30,6 @@
 #define EFFECTIVE_AT_OPTIONS                                                                       \
     {"--effective-at", "DATE|TIME", false, "effective time; a date means the start of that day"},  \
         ZONE_OPTION
-
-/* The zone of --tz. Prints what is wrong. */
-enum client_exit point_zone(struct console *console, struct zone *zone);
 
 /* Both read a date or a time, and the second also a month. They take its start, or with `ends` its
  * end. The option must be given. */
@@ -54,9 +51,11 @@ enum client_exit point_effective(struct console *console, struct json_writer *wr
 enum client_exit point_option(struct console *console, struct json_writer *writer,
                               const char *option, const char *field);
 
-/* "2026-12": `from` and `to` of that month. False where it is none. */
-bool month_write(struct json_writer *writer, const struct zone *zone, const char *month,
-                 bool effective);
+/* Appends the option, if it is given, as a seq or a ledger time. */
+enum client_exit point_write(struct console *console, struct json_writer *writer,
+                             const char *option, const char *field);
+/* Appends `final` if --final is given. */
+void point_final(const struct console *console, struct json_writer *writer);
 
 /*
  * Checks a command's options before it runs. Each TIME is replaced by its text in UTC, which is

@@ -105,6 +105,41 @@ bool zone_time_read(const struct zone *zone, bool zoned, struct text text, int64
     return time_read(text_of(full), time_ns) && (zone_to_utc(zone, *time_ns, time_ns) || is_date);
 }
 
+bool time_is_local(struct text text)
+{
+    int64_t ignored_ns = 0;
+    return !time_read(text, &ignored_ns) &&
+           zone_time_read(&(struct zone){0}, true, text, &ignored_ns);
+}
+
+/* What the zone's clocks show, as if it were UTC. */
+static int64_t reading_s(const struct zone *zone, int64_t seconds)
+{
+    return seconds + offset_at(zone, seconds);
+}
+
+bool zone_day_starts(const struct zone *zone, int64_t time_ns)
+{
+    const int64_t seconds = time_ns / SECOND_NS;
+    return time_ns % SECOND_NS == 0 && (reading_s(zone, seconds) + DAY_S) / DAY_S >
+                                           (reading_s(zone, seconds - 1) + DAY_S) / DAY_S;
+}
+
+bool zone_same_reading(const struct zone *zone, int64_t time_ns, int64_t other_ns)
+{
+    enum { WEST_S_MAX = 12 * 3600, EAST_S_MAX = 14 * 3600 };
+    int64_t local_s = reading_s(zone, time_ns / SECOND_NS);
+    if (zone_day_starts(zone, time_ns)) {
+        if (zone_day_starts(zone, other_ns)) {
+            return other_ns == time_ns; /* near the date line, another day would fit an offset */
+        }
+        local_s -= local_s % DAY_S;
+    }
+    const int64_t offset_s = local_s - other_ns / SECOND_NS;
+    return time_ns % SECOND_NS == other_ns % SECOND_NS && offset_s % QUARTER_HOUR_S == 0 &&
+           offset_s >= -WEST_S_MAX && offset_s <= EAST_S_MAX;
+}
+
 void zone_format(const struct zone *zone, int64_t time_ns, char text[ZONE_TIME_BYTES])
 {
     const int64_t offset_s = offset_at(zone, time_ns / SECOND_NS);

@@ -9,6 +9,8 @@
 /* What a message says of a time that time_read rejects. */
 #define TIME_FORMS                                                                                 \
     "like 2026-11-23T10:15:30Z, or with a UTC offset like 2026-11-23T11:15:30+01:00, " TIME_RANGE
+#define ZONE_FORMS                                                                                 \
+    "Use a name from the tzdata package, such as Europe/Berlin, or an offset such as +01:00"
 #define TIME_RANGE "in the years 1970 to 2261"
 
 /*
@@ -16,6 +18,8 @@
  * +01, +0100 or UTC. A time without an offset is rejected.
  */
 bool time_read(struct text text, int64_t *time_ns);
+
+enum { QUARTER_HOUR_S = 900 }; /* the offsets of all present zones are multiples of it */
 
 /* Zeroed: UTC. */
 struct zone {
@@ -37,6 +41,16 @@ bool zone_to_utc(const struct zone *zone, int64_t local_ns, int64_t *time_ns);
  * an offset, unless the zone's clocks skip or repeat it.
  */
 bool zone_time_read(const struct zone *zone, bool zoned, struct text text, int64_t *time_ns);
+
+/* Whether the text is a date, or a time without an offset, so that its meaning depends on a zone.
+ */
+bool time_is_local(struct text text);
+
+/* Whether a day starts at this instant. Where the clocks skip midnight, they do not show 00:00. */
+bool zone_day_starts(const struct zone *zone, int64_t time_ns);
+
+/* Whether the date or time that means `time_ns` in this zone can mean `other_ns` in another. */
+bool zone_same_reading(const struct zone *zone, int64_t time_ns, int64_t other_ns);
 
 enum { ZONE_TIME_BYTES = TIME_TEXT_BYTES + 8 };
 

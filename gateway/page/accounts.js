@@ -1,8 +1,9 @@
 // The list of accounts, and the page of one account.
 import { freezeButton } from './actions.js'
 import { read, scan, session } from './api.js'
-import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, timeSwitch,
-  zoned, zoneOf, zoneSelect } from './calendar.js'
+import { keepView, zoneWarning } from './books.js'
+import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, statementLink,
+  timeSwitch, zoned, zoneOf, zoneSelect } from './calendar.js'
 import { chart } from './chart.js'
 import { downloadBar, statementCsv } from './csv.js'
 import { badge, facts, heading, link, make, metadata, paged, part, update } from './dom.js'
@@ -90,7 +91,7 @@ async function statement(account, period, { query, signal }) {
         zone})`,
       empty: 'No money moved in this period.',
       rows: (page) => page.lines.map((line) => [paymentName({ ...line, id: line.payment }),
-        line.counterpart ? link('account', line.counterpart) : 'several accounts',
+        line.counterpart ? statementLink(line.counterpart, query) : 'several accounts',
         ...[line.debits, line.credits].map((one) => one !== '0' && money(one, account)),
         money(line.posted, account), ...[...effective ? [line.effective_at] : [], line.time]
           .map((time) => time && moment(zoned(time, zone)))]) })]
@@ -183,6 +184,7 @@ let drawn = { of: '', chart: make('div', '') }
 /** @param {Route} route */
 export async function accountView(route) {
   const { id, query, signal } = route
+  await keepView(`account/${id}`, query, signal)
   const [zone, address] = [zoneOf(query), addresses(`account/${id}`, query)]
   const [from, to, wanted] = ['from', 'to', 'tab'].map((name) => query.get(name) ?? '')
   const account = await read('account.get', { id })
@@ -218,7 +220,10 @@ export async function accountView(route) {
     account.state === 'frozen' && frozenNote(account, zone, signal),
     facts('figures', { Balance: money(account.posted, account), Held: money(account.held, account),
       Available: available(account) }),
-    periodForm(query, address), !(tab === 'statement' && byEffective(query)) && drawn.chart,
+    periodForm(query, address), (from || to || tab === 'statement') && zoneWarning(zone),
+    (from || to) && byEffective(query) && tab !== 'statement'
+      && make('p', 'soft', 'This tab selects by ledger time. The statement uses effective time.'),
+    !(tab === 'statement' && byEffective(query)) && drawn.chart,
     make('nav', { className: 'tabs', ariaLabel: 'Account' }, ...Object.keys(tabs).map((name) =>
       make('a', { id: `tab-${name}`, href: address({ tab: name }), ariaCurrent: `${name === tab}` },
         name))), part(tabs[tab])]

@@ -1,8 +1,9 @@
 // What the console can change: approvals, and whether an account is frozen. Each action needs a
 // confirmation by the person at the browser. No address triggers one, and a frame offers none.
 import { codeOf, read, session, write } from './api.js'
-import { byId, facts, failure, make, table, update } from './dom.js'
-import { moment, money, reason, total } from './format.js'
+import { effectiveFact } from './books.js'
+import { byId, facts, failure, make, metadata, table, update } from './dom.js'
+import { money, reason, total } from './format.js'
 /** @import { Account, Child, Payment } from './types.js' */
 
 /** A double click, also one that began in another site's window, must not confirm. */
@@ -60,10 +61,11 @@ const actionButtons = (signal, ...actions) => !FRAMED && make('span', 'buttons',
     onclick: () => askToConfirm(action, signal) }, action.verb)))
 
 /** @param {Payment} payment */
-const paymentSummary = ({ id, legs, reference, by, force, effective_at: effective }) => [
+const paymentSummary = ({ id, legs, reference, by, force, ...rest }) => [
   table('From|To|=Amount', legs.map((leg) => [leg.debit, leg.credit, money(leg.amount, leg)])),
   facts('details', { Reference: reference && make('bdi', '', reference), 'Sent by': by,
-    'Effective (UTC)': moment(effective), Forced: force && 'Yes', Id: make('code', '', id) })]
+    ...effectiveFact(rest), Forced: force && 'Yes', Id: make('code', '', id),
+    Metadata: metadata(rest) })]
 
 /** @param {Payment} payment @returns {Action} */
 const approval = (payment) => ({ verb: 'Approve', title: `Approve ${total(payment.legs)}?`,

@@ -45,7 +45,8 @@ async function call(method, params) {
   for (let attempt = 1; ; attempt++) {
     const { status, text } = await request('/v1', body)
     if (!text.startsWith('{')) throw new Error(`HTTP status ${status}. ${text.slice(0, 200)}`)
-    const { result, error } = JSON.parse(text, method.endsWith('.get') ? exact : undefined)
+    const showsMetadata = method.endsWith('.get') || Reflect.get(params, 'status') === 'pending'
+    const { result, error } = JSON.parse(text, showsMetadata ? exact : undefined)
     if (!error) return result
     if (error.data.code !== 'overloaded' || attempt === ATTEMPTS_MAX) {
       throw Object.assign(new Error(error.message, { cause: error.data.code }),

@@ -1,6 +1,6 @@
 // Dates and times in a chosen time zone, and the forms that choose them.
 import { read } from './api.js'
-import { make } from './dom.js'
+import { link, make } from './dom.js'
 
 const DATES = { min: '1970-01-01', max: '2260-12-31' }
 const OFFSET_SECONDS_MAX = 16 * 3600 // more than that of any zone
@@ -18,14 +18,19 @@ function offsetAt(ms, timeZone) {
   return Number(`${sign}1000`) * (3600 * +hours + 60 * +minutes + +seconds)
 }
 
+/** Whether this browser knows the zone. @param {string} zone */
+export function isZone(zone) {
+  try {
+    return Number.isFinite(offsetAt(0, zone))
+  } catch {
+    return false
+  }
+}
+
 /** The address's time zone. @param {URLSearchParams} query */
 export function zoneOf(query) {
   const zone = query.get('tz') || 'UTC'
-  try {
-    offsetAt(0, zone)
-  } catch {
-    throw new Error('The time zone must be a name such as Europe/Berlin.')
-  }
+  if (!isZone(zone)) throw new Error('The time zone must be a name such as Europe/Berlin.')
   return zone
 }
 
@@ -74,7 +79,7 @@ export const zoneSelect = (zone) => make('select', { id: 'zone', ariaLabel: 'Tim
  * @param {string} path @param {URLSearchParams} query */
 export const addresses = (path, query) => (/** @type {Record<string, string>} */ changes) =>
   `#${path}?${new URLSearchParams(Object.entries({ ...Object.fromEntries(query), ...changes })
-    .filter(([name, value]) => value && !(name === 'tz' && value === 'UTC')))}`
+    .filter(([name, value]) => value && !(name === 'tz' && value === 'UTC' && !query.has('tz'))))}`
 
 /** Links that each set some parameters. @param {string} label @param {URLSearchParams} query
  * @param {ReturnType<typeof addresses>} address
@@ -85,10 +90,16 @@ export const choices = (label, query, address, options) =>
       href: address(changes), ariaCurrent: `${Object.entries(changes)
         .every(([key, value]) => (query.get(key) ?? '') === value)}` }, name)))
 
+/** A link to an account's statement in the same view. @param {string} id
+ * @param {URLSearchParams} query @param {Record<string, string>} [days] `from` and `to` */
+export const statementLink = (id, query, days) => Object.assign(link('account', id), {
+  href: addresses(`account/${id}`, new URLSearchParams([...query].filter(([name]) =>
+    ['by', 'tz', 'from', 'to'].includes(name))))({ tab: 'statement', ...days }) })
+
 export const byEffective = (/** @type {URLSearchParams} */ query) => query.get('by') === 'effective'
 /** @param {URLSearchParams} query @param {ReturnType<typeof addresses>} address */
 export const timeSwitch = (query, address) => choices('Date payments by', query, address,
-  { 'Ledger time': { by: '' }, 'Effective time': { by: 'effective' } })
+  { 'Ledger time': { by: query.get('by') ? 'ledger' : '' }, 'Effective time': { by: 'effective' } })
 
 /** Says whether a report by effective time can still change. Call it first, and then read the
  * report without `stale`, so that the report is no older than the close.

@@ -6,10 +6,10 @@ import { decimal, grouped } from './format.js'
 /** @import { Child, Results } from './types.js' */
 /** @typedef {(lines: number) => void} Progress */
 
-const CSV_LINES_MAX = 1000000 // the browser holds the whole file, about 200 bytes a line
+export const CSV_LINES_MAX = 1000000 // the browser holds the whole file, about 200 bytes a line
 
 /** Stops a spreadsheet from computing a cell, even one that splits cells at semicolons. */
-function cell(text = '') {
+export function cell(text = '') {
   const safe = text
     .replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, (one) => '?'.repeat(new Blob([one]).size))
     .replace(/(^|;)(?=[ "]*[=+\-@\uff1d\uff0b\uff0d\uff20])/g, '$1\'')

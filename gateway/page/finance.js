@@ -1,11 +1,13 @@
-// Sums and balances of the accounts with a prefix, at the end of a day.
+// The Finance page, and its report of sums and balances at the end of a day.
 import { ACCOUNT_PREFIX, PREFIX_HELP } from './accounts.js'
 import { read, session } from './api.js'
-import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, timeSwitch,
-  zoneOf, zoneSelect } from './calendar.js'
+import { keepView, zoneWarning } from './books.js'
+import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, statementLink,
+  timeSwitch, zoneOf, zoneSelect } from './calendar.js'
 import { balancesCsv, downloadBar } from './csv.js'
-import { badge, heading, link, make, paged, part, section } from './dom.js'
+import { badge, heading, make, paged, part, section } from './dom.js'
 import { grouped, money } from './format.js'
+import { trialReport } from './trial.js'
 /** @import { Results, Route } from './types.js' */
 
 const SUM_CALLS_MAX = 5000 // each reads up to 4,096 accounts and records
@@ -72,30 +74,45 @@ async function financeReport(query, zone, signal) {
   paged('account.list', point, signal, {
     heads: `Account|Normal side|${before ? '' : '>Held|'}=Balance`,
     empty: 'No account that you can see matches.',
-    rows: (page) => page.accounts.map((one) => [link('account', one.id), one.normal,
-      ...before ? [] : [money(one.held, one)], money(one.posted, one)]) }))]
+    rows: (page) => page.accounts.map((one) => [statementLink(one.id, query, { to: date }),
+      one.normal, ...before ? [] : [money(one.held, one)], money(one.posted, one)]) }))]
+}
+
+/** @param {URLSearchParams} query @param {ReturnType<typeof addresses>} address */
+function financeForm(query, address) {
+  const [prefix, group, period] = Object.entries({ prefix: 'customer:', group: 'each prefix',
+    period: '2026-12' }).map(([id, placeholder]) => make('input', { id, placeholder,
+    value: query.get(id) ?? '', spellcheck: false, autocapitalize: 'none', maxLength: 256 }))
+  const [date, known] = ['date', 'known'].map((name) => dateInput(name, query.get(name) ?? ''))
+  const [tz, isTrial] = [zoneSelect(zoneOf(query)), Boolean(period.value)]
+  return make('form', { className: 'dates', onsubmit: (event) => {
+    event.preventDefault()
+    const hash = address({ ...Object.fromEntries([prefix, group, period, date, known]
+      .map(({ id, value }) => [id, value.trim()])), tz: tz.value })
+    if (!hash.includes('plk1_')) location.hash = hash // an API key must not get into the address
+  } }, make('label', '', 'Id starts with', prefix),
+  isTrial ? make('label', '', 'Month or year', period) : make('label', '', 'Date', date),
+  isTrial && make('label', '', 'One line for', group), make('label', '', 'Time zone', tz),
+  byEffective(query) && make('label', '', 'As known on', known),
+  make('button', { id: 'apply' }, 'Apply'))
 }
 
 /** @param {Route} route */
 export async function financeView({ query, signal }) {
-  const [zone, address] = [zoneOf(query), addresses('finance', query)]
-  const prefix = make('input', { id: 'prefix', value: query.get('prefix') ?? '',
-    placeholder: 'customer:', spellcheck: false, autocapitalize: 'none', maxLength: 64 })
-  const [date, known] = ['date', 'known'].map((name) => dateInput(name, query.get(name) ?? ''))
-  const tz = zoneSelect(zone)
-  return [heading('Finance'), make('p', 'about', 'Sums and balances at the end of a day.'),
-    make('div', 'bar', choices('Date', query, address, { Now: { date: '' },
-      'End of last month': { date: dayOf(zone, 0, 0) },
-      'End of last year': { date: `${Number(dayOf(zone, 0).slice(0, 4)) - 1}-12-31` } }),
-    timeSwitch(query, address)),
-    make('form', { className: 'dates', onsubmit: (event) => {
-      event.preventDefault()
-      if (prefix.value.includes('plk1_')) return // an API key must not get into the address
-      location.hash = address({ prefix: prefix.value.trim(), date: date.value, tz: tz.value,
-        known: known.value })
-    } }, make('label', '', 'Id starts with', prefix), make('label', '', 'Date', date),
-    make('label', '', 'Time zone', tz),
-    byEffective(query) && make('label', '', 'As known on', known),
-    make('button', { id: 'apply' }, 'Apply')),
-    part(() => financeReport(query, zone, signal))]
+  await keepView('finance', query, signal)
+  const [zone, address, period] = [zoneOf(query), addresses('finance', query), query.get('period')]
+  const [month, lastMonth] = [dayOf(zone, 0).slice(0, 7), dayOf(zone, 0, 0)]
+  const [year, lastYear] = [0, 1].map((back) => `${Number(month.slice(0, 4)) - back}`)
+  return [heading('Finance', choices('Report', query, address, {
+    'Month or year': { period: period || query.get('date')?.slice(0, 7) || month },
+    'One day': { period: '' } })),
+  make('p', 'about', period ? 'Opening balances, changes and closing balances.'
+    : 'Sums and balances at the end of a day.'),
+  make('div', 'bar', choices('Date', query, address, period
+    ? { 'This month': { period: month }, 'Last month': { period: lastMonth.slice(0, 7) },
+      'This year': { period: year }, 'Last year': { period: lastYear } }
+    : { Now: { date: '' }, 'End of last month': { date: lastMonth },
+      'End of last year': { date: `${lastYear}-12-31` } }), timeSwitch(query, address)),
+  financeForm(query, address), zoneWarning(zone),
+  part(() => (period ? trialReport : financeReport)(query, zone, signal))]
 }

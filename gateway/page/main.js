@@ -1,6 +1,7 @@
 // The console's frame: routes, login and the health sentence.
 import { accountsView, accountView } from './accounts.js'
 import { SILENT, codeOf, identify, read, request, session, sleep } from './api.js'
+import { forgetBooks } from './books.js'
 import { clusterView, problems, record, samples, selfOf } from './cluster.js'
 import { byId, failure, heading, make, note, update } from './dom.js'
 import { financeView } from './finance.js'
@@ -127,6 +128,7 @@ async function start(key, prompt) {
     else sessionStorage.removeItem('key')
   } catch { /* The browser blocks storage, so the login lasts until the next reload. */ }
   health.known = false
+  forgetBooks()
   samples.length = 0
   for (const id of ['view', 'doubt', 'cluster', 'node', 'user', 'notice']) update(byId(id))
   showHealth('', 'Connecting\u2026')
@@ -174,8 +176,9 @@ byId('find').onsubmit = (event) => {
   if (q) location.hash = `#search?${new URLSearchParams({ q })}`
   if (q && location.hash === before) route(event)
 }
-byId('menu').onclick = (event) =>
-  event.target instanceof HTMLAnchorElement && event.target.hash === location.hash && route(event)
+// An onclick handler that returns false would cancel the link.
+byId('menu').addEventListener('click', (event) =>
+  event.target instanceof HTMLAnchorElement && event.target.hash === location.hash && route(event))
 byId('skip').onclick = () => byId('view').querySelector('h1')?.focus()
 addEventListener('hashchange', (event) => {
   update(byId('notice'))

@@ -1,6 +1,7 @@
 // The page of one payment, with its order: the first payment, and all that refer to it.
 import { decisions } from './actions.js'
 import { codeOf, read } from './api.js'
+import { effectiveFact, loadBooks } from './books.js'
 import { facts, heading, link, make, metadata, note, paged, part, section, table } from './dom.js'
 import { capital, learnScales, moment, money, reason, total } from './format.js'
 import { PAYMENT_HEADS, approvalsOf, kindOf, onlyExtends, paymentRow, paymentRows, statusOf,
@@ -95,6 +96,7 @@ export async function paymentView({ id, signal }) {
   const payment = await read('payment.get', { id })
   const { legs, original, reference } = payment
   await learnScales([payment])
+  if (payment.effective_at) await loadBooks()
   const extras = /** @type {const} */ (['asked', 'raised', 'captured', 'refunded'])
     .filter((name) => legs.some((leg) => leg[name]))
   const balance = (/** @type {string | undefined} */ amount, /** @type {object} */ leg) =>
@@ -116,6 +118,6 @@ export async function paymentView({ id, signal }) {
     Reference: reference && make('bdi', '', reference),
     Original: original && link('payment', original, payment.original_reference),
     Approvals: approvalsOf(payment), 'Sent by': payment.by, Forced: payment.force && 'Yes',
-    'Effective (UTC)': moment(payment.effective_at), Seq: String(payment.seq),
+    ...effectiveFact(payment), Seq: String(payment.seq),
     Metadata: metadata(payment) }))]
 }

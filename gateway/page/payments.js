@@ -1,5 +1,6 @@
 // Lists of payments.
 import { decisions } from './actions.js'
+import { effectiveLine, loadBooks } from './books.js'
 import { badge, link, make, paged } from './dom.js'
 import { capital, learnScales, moment, reason, total } from './format.js'
 /** @import { Child, Payment } from './types.js' */
@@ -62,7 +63,9 @@ export const pending = (signal, party) => paged('payment.list', { status: 'pendi
     empty: 'No payments are waiting for approval.',
     rows: async ({ payments }) => {
       const buttons = payments.length > 0 ? await decisions(signal) : null
-      return paymentRows(payments, (one) => [paymentName(one), ...parties(one), total(one.legs),
+      if (payments.some((one) => one.effective_at)) await loadBooks()
+      return paymentRows(payments, (one) => [make('span', '', paymentName(one), effectiveLine(one)),
+        ...parties(one), total(one.legs),
         make('span', 'wrap', approvalsOf(one), make('small', '', `by ${moment(one.ends_at)} UTC`)),
         buttons?.(one)])
     } })

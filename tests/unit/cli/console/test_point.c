@@ -7,31 +7,6 @@
 
 static struct buffer out;
 
-static bool month_is(const char *month, const char *wanted)
-{
-    buffer_clear(&out);
-    struct json_writer writer = json_writer_of(&out);
-    const bool done = month_write(&writer, &(struct zone){0}, month, false);
-    return done && out.size == strlen(wanted) && memcmp(out.data, wanted, out.size) == 0;
-}
-
-static void a_month_ends_where_the_next_begins(void **state)
-{
-    (void)state;
-    buffer_init(&out, 1024);
-    assert_true(month_is("2026-11", "\"from\":\"2026-11-01T00:00:00.000000000Z\","
-                                    "\"to\":\"2026-12-01T00:00:00.000000000Z\""));
-    assert_true(month_is("2026-12", "\"from\":\"2026-12-01T00:00:00.000000000Z\","
-                                    "\"to\":\"2027-01-01T00:00:00.000000000Z\""));
-    static const char *const others[] = {"2026-13", "2026-00",    "2026-1", "202612",
-                                         "",        "2026-12-01", "abcd-ef"};
-    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
-        struct json_writer writer = json_writer_of(&out);
-        assert_false(month_write(&writer, &(struct zone){0}, others[i], false));
-    }
-    buffer_deinit(&out);
-}
-
 static enum client_exit point_of(const char *field, const char *value, char *text, size_t text_size)
 {
     static const struct option options[] = {{"--at", POINT_VALUE, false, ""}, OPTIONS_END};
@@ -78,7 +53,6 @@ static void a_date_is_that_whole_day(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_month_ends_where_the_next_begins),
         cmocka_unit_test(a_date_is_that_whole_day),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

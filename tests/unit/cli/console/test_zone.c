@@ -55,11 +55,33 @@ static void test_zones(void **state)
     assert_string_equal(text, "2023-12-31T20:30:00.000000000-03:30");
 }
 
+static bool same_reading(const char *name, const char *typed, const char *recorded)
+{
+    struct zone zone;
+    int64_t time_ns = 0;
+    assert_true(zone_open(&zone, name) && zone_time_read(&zone, true, text_of(typed), &time_ns));
+    return zone_same_reading(&zone, time_ns, utc(recorded));
+}
+
+static void a_date_is_recognized_in_another_zone(void **state)
+{
+    (void)state;
+    assert_true(same_reading("America/New_York", "2025-12-01", "2025-12-01T00:00:00Z"));
+    assert_true(same_reading("UTC", "2025-12-01", "2025-11-30T18:15:00Z"));
+    assert_true(same_reading("America/Sao_Paulo", "2018-11-04", "2018-11-03T10:00:00Z"));
+    assert_true(same_reading("Asia/Tokyo", "2025-12-01 09:10", "2025-12-01T14:10:00Z"));
+    assert_false(same_reading("America/New_York", "2025-12-02", "2025-12-01T00:00:00Z"));
+    assert_false(same_reading("America/New_York", "2025-11-30", "2025-12-01T00:00:00Z"));
+    assert_false(same_reading("Pacific/Auckland", "2025-12-01", "2025-12-01T11:00:00Z"));
+    assert_false(same_reading("UTC", "2025-12-01", "2025-12-01T00:01:00Z"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_typed_times),
         cmocka_unit_test(test_zones),
+        cmocka_unit_test(a_date_is_recognized_in_another_zone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
