@@ -23,7 +23,15 @@ class Payer:
         self.open_hold: Json = {}  # is resent until its outcome is known, so it can be released
         self.quiet = False  # while an event sends its own payments
 
+    async def _levels_are_known(self) -> bool:
+        """The first write fixes the feature level, by the nodes that its leader has heard."""
+        statuses = [await node.result("cluster.status") for node in self.world.nodes]
+        return all(sum(bool(one.get("level_known")) for one in status.get("nodes", ())) ==
+                   len(statuses) for status in statuses)
+
     async def open_accounts(self) -> None:
+        if self.world.old() and not await self.world.until(self._levels_are_known):
+            raise Failure("no-start", "the nodes have not heard each other")
         requests: list[tuple[str, Json]] = [("currency.create", {"code": "EUR", "scale": 2})]
         requests += [("account.open", {"id": name, "currency": "EUR", "overdraft": "unlimited"})
                      for name in ("bank", "shop", LIMITED)]
