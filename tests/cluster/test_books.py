@@ -254,6 +254,9 @@ async def the_console_keeps_the_view_of_the_books(run):
             "trial-balance --year 2024 --group customer: --csv --tz UTC").stdout
         await show.screen(320)
         assert await show("document.documentElement.scrollWidth") <= 320
+        await show("""{ const real = fetch; window.fetch = async (...all) => new Response(
+            (await (await real(...all)).text()).replace('"100000"', '"100001"')) }""")
+        await show.go("#finance?period=2024-11", "NOT BALANCED")
         await show.go("#finance?period=2024-13", "must look like")
 
 

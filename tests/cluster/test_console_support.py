@@ -251,6 +251,11 @@ async def finance_gets_sums_and_balances_in_a_time_zone(run):
                       "Opening balance\n1.00 EUR", "2018-11-04 01:00:00")
         assert await show.download("statement_wallet_0000_2018-11-04.csv") == pay_tool(
             cluster, "statement", "wallet:0000", "--csv", "--from=2018-11-04", "--tz", zone).stdout
+        await show.go(f"#finance?period=2018-11&by=ledger&tz={zone}", "wallet:*", "balanced")
+        saved = await show.download("trial-balance_2018-11_ledger-time.csv")
+        assert "wallet:*,EUR,0.00,-4321.00," in saved and saved == pay_tool(
+            cluster, "trial-balance", "--month=2018-11", "--ledger-time", "--csv", "--tz", zone
+        ).stdout, saved
         for address, text in (("date=2200-01-01", "has not ended"), ("prefix=a*", "at most 64"),
                               ("date=2017-01-01", "nothing to add up"), ("tz=Mars", "such as Eur")):
             await show.go(f"#finance?{address}", text)
