@@ -108,20 +108,19 @@ def network_text(content: Result) -> str:
 
 
 def rival_text(content: Result) -> str:
-    """A load that is also in the result content["above"] shows only its ratio."""
-    shown = {load.what for load in _measured(content["above"])} if "above" in content else set()
+    def ratio(load: Load) -> str:
+        rates = ratios(content, load, "rate")
+        return "{} ({} to {})".format(*map(figures.ratio_text, (
+            figures.median(rates), min(rates, default=None), max(rates, default=None))))
 
     def both(load: Load, name: str) -> list[str]:
-        if load.what in shown:
-            return ["-", "-"]
         return [*_cells(content, load, OURS, (name,)), *_cells(content, load, OTHER, (name,))]
 
     rival = RIVALS[content["kind"]]
     return report.page(
-        content, ["load", "payledger/s", f"{rival}/s", "ratio", "payledger p99 ms",
+        content, ["load", "payledger/s", f"{rival}/s", "ratio (range)", "payledger p99 ms",
                   f"{rival} p99 ms"],
-        [[load.what, *both(load, "rate"),
-          figures.ratio_text(figures.median(ratios(content, load, "rate"))), *both(load, "p99")]
+        [[load.what, *both(load, "rate"), ratio(load), *both(load, "p99")]
          for load in _measured(content)])
 
 

@@ -21,8 +21,6 @@ def texts(found):
                   for row in found[rival]["rounds"]}
         rounds = [row for row in found["loads"]["rounds"] if row["name"] not in beside]
         found = {**found, "loads": {**found["loads"], "rounds": rounds}}
-    if found.get("postgres") and found.get("tigerbeetle"):
-        found = {**found, "tigerbeetle": {**found["tigerbeetle"], "above": found["postgres"]}}
     return {kind: text(found[kind]) for kind, text in KINDS.items() if found.get(kind)}
 
 

@@ -54,11 +54,11 @@ class Pairs(unittest.TestCase):
             self.assertEqual([rate in page for rate in (" 555 |", " 777 |", " 888 |")],
                              [True, False, True])
 
-    def test_a_load_beside_both_rivals_has_one_rate(self):
-        beside, _ = measured(["alone"], [888] * 3, [444] * 3)
+    def test_a_ratio_to_a_rival_has_its_range(self):
+        beside, _ = measured(["alone"], [888] * 3, [444, 222, 888])
         texts = publish.texts({rival: {**beside, "kind": rival} for rival in pairs.RIVALS})
         page = "".join(texts.values())
-        self.assertEqual((page.count(" 888 |"), page.count(" 2.00 |")), (1, 2))
+        self.assertEqual((page.count(" 888 |"), page.count(" 2.00 (1.00 to 4.00) |")), (2, 2))
 
     def test_a_group_has_one_network_and_one_disk(self):
         for known in loads.KINDS.values():
