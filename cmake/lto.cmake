@@ -17,3 +17,15 @@ if(PAYLEDGER_LTO)
     set(PAYLEDGER_LTO_LINK -flto -flto=auto) # only the plain -flto cancels -fno-lto
     add_link_options(-fno-lto)
 endif()
+
+# The two passes of scripts/build-profiled, which builds only the shipped programs. Threads lose
+# some counts, and code that the training never ran must still be optimized for speed.
+set(PAYLEDGER_PROFILE "" CACHE STRING "profile-guided optimization (gcc): generate or use")
+if(PAYLEDGER_PROFILE)
+    set(profile_generate -fprofile-generate -g0)
+    set(profile_use -fprofile-use -fprofile-correction -fprofile-partial-training
+        -Wno-missing-profile)
+    list(REMOVE_ITEM PAYLEDGER_LTO_COMPILE -ffat-lto-objects)
+    list(APPEND PAYLEDGER_LTO_COMPILE ${profile_${PAYLEDGER_PROFILE}})
+    list(APPEND PAYLEDGER_LTO_LINK ${profile_${PAYLEDGER_PROFILE}})
+endif()
