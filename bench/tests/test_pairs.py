@@ -46,7 +46,7 @@ class Pairs(unittest.TestCase):
         self.assertIn("0.80 0.80 0.80", pairs.ratios_text(content))
 
     def test_a_load_beside_a_rival_is_published_once(self):
-        alone, _ = measured(["read", "alone"], [777] * 3 + [555] * 3, [1] * 6)
+        alone, _ = measured(["pool-2", "alone"], [777] * 3 + [555] * 3, [1] * 6)
         beside, _ = measured(["alone"], [888] * 3, [1] * 3)
         for rival in ("postgres", "tigerbeetle"):
             texts = publish.texts({"loads": alone, rival: {**beside, "kind": rival}})

@@ -189,7 +189,7 @@ enum status next_ledger_estimate(struct next_ledger *next, struct ledger *source
     (void)snprintf(next->error, sizeof(next->error),
                    "%s: the conversion to store format %u needs about %llu MB, but %s %llu MB: %s",
                    next->source_path, ledger_store_format(),
-                   (unsigned long long)((bytes + margin_bytes(bytes)) / BYTES_PER_MB + 1),
+                   ((unsigned long long)bytes + margin_bytes(bytes)) / BYTES_PER_MB + 1,
                    lacks_map ? "map_mb allows" : "the disk has room for",
                    (unsigned long long)((lacks_map ? next->map_bytes : room) / BYTES_PER_MB),
                    lacks_map ? "raise map_mb" : "free some space");
