@@ -77,6 +77,8 @@ static const char *const USAGE =
     "      and that the original never ran again\n"
     "  payledgerd missing --from DIR --node HOST:PORT\n"
     "      print requests for the payments that DIR has and the cluster lacks\n"
+    "  payledgerd missing --from DIR --node HOST:PORT --compare\n"
+    "      after sending them, list the payments that still differ from DIR\n"
     "\n"
     "payledgerd --version prints the version and the feature level.\n"
     "\n"
@@ -258,7 +260,7 @@ static enum exit_status missing(struct invocation *invocation)
     const struct args *args = &invocation->args;
     fault_watch();
     return missing_run(args_last(args, "--from"), args_last(args, "--node"),
-                       args_last(args, "--ca"));
+                       args_last(args, "--ca"), args_has(args, "--compare"));
 }
 
 /* ---- the command line ----------------------------------------------------------------------- */
@@ -315,7 +317,8 @@ static const struct verb {
     {"missing",
      missing,
      false,
-     OPTIONS(OPTION("--from", "DIR"), OPTION("--node", "HOST:PORT"), OPTION("--ca", "FILE")),
+     OPTIONS(OPTION("--from", "DIR"), OPTION("--node", "HOST:PORT"), OPTION("--ca", "FILE"),
+             OPTION("--compare", NULL)),
      {NULL}},
 };
 

@@ -3,13 +3,16 @@
 #include "ledger/engine/internal.h"
 #include "ledger/model/record.h"
 #include "ledger/read/read.h"
+#include "ledger/rules/hold.h"
 
-/* A request cannot say that its metadata is erased, so it is repeated without any. */
+/* A request cannot say that its metadata is erased, so it is repeated without any. An update
+ * still removes the text that it replaced. */
 static void erased_drop(struct command *command)
 {
     const struct text *metadata = command_metadata(command);
     if (metadata != NULL && metadata_is_erased(*metadata)) {
-        command_metadata_set(command, NULL);
+        const struct text none = TEXT("{}");
+        command_metadata_set(command, command->kind == COMMAND_ACCOUNT_UPDATE ? &none : NULL);
     }
 }
 
@@ -71,8 +74,8 @@ enum status ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text
     return status;
 }
 
-enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id, uint64_t *seq,
-                               enum payment_status *now, bool *changed)
+enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
+                               struct hold_recalled *hold)
 {
     struct store_txn *txn = NULL;
     enum status status = store_read_begin(ledger->store, &txn);
@@ -80,42 +83,20 @@ enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id, uin
         return status;
     }
     struct payment_shown shown = {.outcome.status = PAYMENT_HELD};
-    status = store_payment_seq(txn, id, seq);
-    if (status == STATUS_OK) {
-        status = read_payment(txn, *seq, &shown);
-    }
-    store_read_end(txn);
-    *now = shown.outcome.status;
-    *changed = shown.payment.has_end;
-    return store_referred(status);
-}
-
-enum status ledger_recall_emptied(struct ledger *ledger, const struct payment *refund,
-                                  bool *emptied)
-{
-    struct store_txn *txn = NULL;
-    enum status status = store_read_begin(ledger->store, &txn);
-    if (status != STATUS_OK) {
-        return status;
-    }
     uint64_t seq = 0;
-    uint64_t original_seq = 0;
-    struct record record;
-    struct command original;
-    struct followed followed;
-    status = store_payment_seq(txn, &refund->id, &seq);
-    status =
-        status == STATUS_OK ? store_payment_seq(txn, &refund->original, &original_seq) : status;
-    status = status == STATUS_OK ? store_command(txn, original_seq, &record, &original) : status;
-    status = status == STATUS_OK ? store_followed(txn, original_seq, &followed) : status;
-    if (status == STATUS_OK && payment_waited(followed.status)) {
-        /* The refunds of an approved payment follow its last approval. */
-        status = store_followed(txn, followed.newest_seq, &followed);
-    }
-    *emptied = status == STATUS_OK && followed.newest_seq == seq;
-    for (uint32_t i = 0; *emptied && i < followed.legs_count; i++) {
-        *emptied = followed.taken[i] == original.payment.legs[i].amount;
+    status = store_payment_seq(txn, id, &seq);
+    if (status == STATUS_OK) {
+        status = read_payment(txn, seq, &shown);
     }
     store_read_end(txn);
+    if (status == STATUS_OK) {
+        const struct payment *payment = &shown.payment;
+        *hold = (struct hold_recalled){
+            .seq = seq, .status = shown.outcome.status, .changed = payment->has_end};
+        if (payment->kind == KIND_HOLD) {
+            hold->ends_ns =
+                payment->has_end ? payment->ends_ns : hold_ends_ns(payment, shown.outcome.time_ns);
+        }
+    }
     return store_referred(status);
 }

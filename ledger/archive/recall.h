@@ -27,15 +27,16 @@ enum status MUST_CHECK ledger_recall_later(struct ledger *ledger, uint64_t seq, 
  */
 void recall_if_seq_drop(struct command *command, uint64_t seq);
 
-/* The seq of a hold that was made, and whether it is held, captured, released or expired at the end
- * of this ledger. *changed: it was raised or captured with `keep`. Any thread. STATUS_CORRUPT,
- * STATUS_IO. */
-enum status MUST_CHECK ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
-                                          uint64_t *seq, enum payment_status *now, bool *changed);
+/* A hold, or a payment that needed approval, at the end of the ledger. */
+struct hold_recalled {
+    uint64_t seq;
+    enum payment_status status;
+    bool changed;    /* it was raised or captured with `keep` */
+    int64_t ends_ns; /* of a hold, with its extensions */
+};
 
-/* Whether a posted refund is the last of its original, and has left nothing of it. Any thread.
- * STATUS_CORRUPT, STATUS_IO. */
-enum status MUST_CHECK ledger_recall_emptied(struct ledger *ledger, const struct payment *refund,
-                                             bool *emptied);
+/* Any thread. STATUS_CORRUPT, STATUS_IO. */
+enum status MUST_CHECK ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
+                                          struct hold_recalled *hold);
 
 #endif

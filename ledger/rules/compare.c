@@ -127,6 +127,16 @@ static bool same_extension(const struct payment *request, const struct payment *
            (!seen->extends || request->hold_seconds == seen->hold_seconds);
 }
 
+void compare_unpin(const struct payment *request, struct payment *seen)
+{
+    if (payment_posts(seen)) {
+        seen->has_effective_at = seen->has_effective_at && request->has_effective_at;
+        seen->has_amounts = seen->has_amounts && request->has_amounts;
+    } else if (request->kind == seen->kind && (request->kind == KIND_HOLD || request->extends)) {
+        seen->hold_seconds = request->hold_seconds;
+    }
+}
+
 struct difference compare_command(struct view *view, const struct command *request,
                                   const struct command *seen)
 {

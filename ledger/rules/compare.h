@@ -16,6 +16,7 @@
 #ifndef LEDGER_COMPARE_H
 #define LEDGER_COMPARE_H
 
+#include "base/system/clock.h"
 #include "ledger/model/command.h"
 #include "ledger/model/state.h"
 
@@ -28,5 +29,17 @@ struct difference {
 /* request: resolved on the same view, currencies as given; seen: with the numbers of its time. */
 struct difference compare_command(struct view *view, const struct command *request,
                                   const struct command *seen);
+
+/* This `valid_until` marks a request in which a recovery has stated what its client left open. */
+#define RECOVERED_UNTIL_NS (TIME_NS_MAX - 1)
+
+static inline bool payment_is_recovered(const struct payment *payment)
+{
+    return payment->has_valid_until && payment->valid_until_ns == RECOVERED_UNTIL_NS;
+}
+
+/* Takes out of a recovered payment what a retry need not repeat: the date, the amounts of a capture
+ * or refund, and the length of a hold. */
+void compare_unpin(const struct payment *request, struct payment *seen);
 
 #endif

@@ -2,7 +2,9 @@
 #include "ledger/model/commands.h"
 
 #include "ledger/model/extras.h"
+#include "ledger/model/level.h"
 #include "ledger/model/state.h"
+#include "ledger/rules/compare.h"
 
 bool currency_create_seen(struct view *view, const struct command *command, struct seen *seen)
 {
@@ -45,6 +47,9 @@ bool payment_create_seen(struct view *view, const struct command *command, struc
         seen->command.payment.metadata = TEXT("");
     }
     payment_as_asked(&seen->command.payment);
+    if (payment_is_recovered(&seen->command.payment) && view_level(view) >= LEVEL_BOOKS) {
+        compare_unpin(&command->payment, &seen->command.payment);
+    }
     seen->number = recorded.seq;
     seen->code = recorded.code;
     return true;

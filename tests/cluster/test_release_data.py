@@ -84,8 +84,11 @@ async def the_backup_and_a_survivor_of_the_fourth_release_are_restored(run):
 
 
 def missing(cluster, source, **env):
-    return cluster.daemon("missing", "--from", str(source), "--node",
+    done = cluster.daemon("missing", "--from", str(source), "--node",
                           f"127.0.0.1:{cluster.nodes[1].client_port}", env=env)
+    # The time that is left of a hold changes between two runs.
+    done.stdout = re.sub(r'"hold_seconds":\d+', '"hold_seconds":1', done.stdout)
+    return done
 
 
 def ids_of(done):

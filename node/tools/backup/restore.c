@@ -3,14 +3,13 @@
 #include "base/system/clock.h"
 #include "base/system/progress.h"
 #include "consensus/raft/offline.h"
-#include "gateway/methods/params.h"
-#include "ledger/archive/recall.h"
 #include "ledger/archive/replay.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
 #include "node/tools/backup/backup.h"
 #include "node/tools/backup/backup_files.h"
+#include "node/tools/backup/restore_later.h"
 #include "node/tools/check.h"
 #include "node/tools/survivor.h"
 
@@ -183,69 +182,6 @@ static enum exit_status pieces_take(struct restore *restore)
                : failed(restore, EXIT_DATA, 1, "the backup has no record that old");
 }
 
-/* Changes of what was there, such as an account that was frozen; and new rules, which bind it. */
-static void change_print(void *data, const struct decision *decision, const struct command *command)
-{
-    struct buffer *request = data;
-    const enum does does = command_row(command->kind)->does;
-    const bool changes = does == DOES_CHANGE || does == DOES_BIND;
-    if (decision->code != CODE_OK || !changes) {
-        return;
-    }
-    buffer_clear(request);
-    struct json_writer writer = json_writer_of(request);
-    command_request_write(&writer, command);
-    (void)printf("%.*s\n", (int)request->size, (const char *)request->data);
-}
-
-static enum exit_status later_file_print(struct restore *restore, uint32_t index,
-                                         struct buffer *request)
-{
-    struct archive_piece piece;
-    const enum exit_status status = backup_files_read(&restore->files, index, &piece);
-    if (status != EXIT_DONE) {
-        return status;
-    }
-    archive_skip(&piece, restore->end.seq);
-    archive_skip(&piece, backup_files_before(&restore->files, index));
-    uncovered_add_piece(&restore->uncovered, &piece);
-    struct reader records = reader_of(piece.records.data, piece.records.size);
-    for (uint64_t seq = piece.first; seq <= piece.last; seq++) {
-        const struct text record = read_text(&records, RECORD_BYTES_MAX);
-        const enum status found =
-            ledger_recall_later(restore->ledger, seq, record, change_print, request);
-        if (found != STATUS_OK && found != STATUS_NOT_FOUND) {
-            return failed(restore, EXIT_DATA, seq, status_text(found));
-        }
-    }
-    return EXIT_DONE;
-}
-
-static void later_warn(const struct restore *restore, enum exit_status status)
-{
-    if (status != EXIT_DONE) {
-        (void)fprintf(stderr, "payledgerd: warning: the list of changes is incomplete: %s\n",
-                      restore->files.error);
-    }
-}
-
-/*
- * What was decided after the end about something that is in the restored ledger. That is whole
- * without these files, and their damage, or their newer program, may be why it is restored.
- */
-static void later_print(struct restore *restore)
-{
-    struct buffer request;
-    buffer_init(&request, MESSAGE_BYTES_MAX);
-    (void)printf("later changes that were not restored; review them before clients reconnect:\n");
-    for (uint32_t i = backup_files_find(&restore->files, restore->end.seq + 1);
-         i < restore->files.count; i++) {
-        later_warn(restore, backup_files_follows(&restore->files, i));
-        later_warn(restore, later_file_print(restore, i, &request));
-    }
-    buffer_deinit(&request);
-}
-
 static bool target_open(struct restore *restore, const char *path, char *error, size_t error_size)
 {
     static struct metrics metrics;
@@ -309,7 +245,7 @@ static enum status ledger_fill(void *data, const char *path, struct position *en
     }
     restore->status = pieces_take(restore);
     if (restore->status == EXIT_DONE && restore->stopped) {
-        later_print(restore);
+        restore_later_print(&restore->files, restore->ledger, &restore->uncovered);
     }
     ledger_close(restore->ledger);
     *end = restore->end;

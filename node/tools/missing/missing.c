@@ -18,17 +18,19 @@
 enum { MISSING_ASK_MS = 10000 };
 
 static const char *const USAGE =
-    "usage: payledgerd missing --from DIR --node HOST:PORT [--ca FILE]\n"
+    "usage: payledgerd missing --from DIR --node HOST:PORT [--ca FILE] [--compare]\n"
     "\n"
     "Prints the payments that the ledger in DIR has and the cluster lacks, one request per line.\n"
     "DIR is a ledger.kept-SEQ, or the data directory of a stopped node. It is not changed.\n"
     "HOST:PORT is the client address of a running node; --ca enables TLS. If the cluster requires\n"
     "authentication, set PAYLEDGER_KEY to an API key that can read all accounts.\n"
     "Review the requests, then send them: payledger call --file FILE\n"
-    "Send the lost freezes, limits, rules and other changes after them. See\n"
-    "docs/operations/old-disk.md.\n";
+    "Send the lost freezes, limits, rules and other changes after them. Finish with --compare,\n"
+    "which lists each payment whose status, amounts or effective time still differ, and then "
+    "exits\n"
+    "with status 65. See docs/operations/old-disk.md.\n";
 
-static enum exit_status missing_write(struct missing *missing)
+static enum exit_status missing_write(struct missing *missing, bool compares)
 {
     const uint64_t last = ledger_written(missing->ledger).seq;
     uint64_t common = 0;
@@ -47,10 +49,19 @@ static enum exit_status missing_write(struct missing *missing)
     if (status != EXIT_DONE) {
         return status;
     }
-    status = missing_requests(missing, common, last, &written);
+    status = compares ? missing_compare(missing, common, last)
+                      : missing_requests(missing, common, last, &written);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         (void)fprintf(stderr, "payledgerd: cannot write to standard output\n");
         return EXIT_DISK;
+    }
+    if (compares) {
+        return status;
+    }
+    if (written > 0) {
+        (void)fprintf(
+            stderr,
+            "payledgerd: after sending the requests, run this command again with --compare\n");
     }
     (void)fprintf(stderr,
                   "payledgerd: the cluster has the same history up to seq %llu; %s continues up to "
@@ -135,7 +146,7 @@ static enum exit_status missing_open(struct missing *missing, bool *has_log)
                                                                                  : EXIT_DISK;
 }
 
-enum exit_status missing_run(const char *from, const char *node, const char *ca_path)
+enum exit_status missing_run(const char *from, const char *node, const char *ca_path, bool compares)
 {
     struct missing missing = {.ask = {.path = "/v1", .timeout_ms = MISSING_ASK_MS}};
     missing.ask.key = getenv("PAYLEDGER_KEY");
@@ -155,7 +166,7 @@ enum exit_status missing_run(const char *from, const char *node, const char *ca_
     bool has_log = false;
     enum exit_status status = missing_open(&missing, &has_log);
     if (status == EXIT_DONE) {
-        status = missing_write(&missing);
+        status = missing_write(&missing, compares);
         if (is_stopped && !has_log && (status == EXIT_DONE || status == EXIT_DATA) &&
             log_check(&missing) != EXIT_DONE) {
             status = EXIT_DATA;

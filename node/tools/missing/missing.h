@@ -8,8 +8,9 @@
 
 #include "base/system/log.h"
 
-/* Takes the values of the options, NULL for an absent one. Writes requests to standard output, all
- * else to standard error. */
-enum exit_status missing_run(const char *from, const char *node, const char *ca_path);
+/* Takes the values of the options, NULL for an absent one. Writes requests, or with `compares`
+ * differences, to standard output, and all else to standard error. */
+enum exit_status missing_run(const char *from, const char *node, const char *ca_path,
+                             bool compares);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/check.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { CURSOR_BYTES = 64 };
@@ -77,17 +78,53 @@ bool missing_payment(struct missing *missing, const struct uuid *id, const struc
     return answer != NULL;
 }
 
-bool missing_has_record(struct missing *missing, uint64_t seq, int64_t time_ns, bool *has)
+bool missing_account(struct missing *missing, struct text id, const struct value **account)
 {
-    char time[TIME_TEXT_BYTES];
-    time_format(time_ns, time);
+    struct json_writer writer = missing_question(missing, "account.get");
+    json_field_text(&writer, "id", id);
+    const struct value *answer = missing_answer(missing, &writer);
+    *account = value_member(answer, "result");
+    return answer != NULL;
+}
+
+bool missing_now(struct missing *missing, int64_t *now_ns)
+{
+    struct json_writer writer = missing_question(missing, "ledger.info");
+    const struct value *info = value_member(missing_answer(missing, &writer), "result");
+    return time_parse(missing_text(info, "time"), now_ns);
+}
+
+static int id_compare(const void *one, const void *other)
+{
+    return memcmp(one, other, sizeof(struct uuid));
+}
+
+bool missing_table_sort(struct buffer *table, size_t row_size)
+{
+    if (table->failed) {
+        (void)fprintf(stderr,
+                      "payledgerd: out of memory while reading the cluster's newer payments\n");
+    } else if (table->size > 0) {
+        qsort(table->data, table->size / row_size, row_size, id_compare);
+    }
+    return !table->failed;
+}
+
+void *missing_table_find(const struct buffer *table, size_t row_size, const struct uuid *id)
+{
+    return table->size > 0 ? bsearch(id, table->data, table->size / row_size, row_size, id_compare)
+                           : NULL;
+}
+
+bool missing_event(struct missing *missing, uint64_t seq, const struct value **event)
+{
     /* The cluster would wait for a seq that it has not reached, so its last seq comes first. */
     struct json_writer writer = missing_question(missing, "event.list");
     json_field_string(&writer, "order", "newest");
     json_field_unsigned(&writer, "limit", 1);
     const struct value *page = value_member(missing_answer(missing, &writer), "result");
     int64_t last = 0;
-    *has = false;
+    *event = NULL;
     if (page == NULL || !value_integer(value_member(page, "seq"), &last) || (uint64_t)last < seq) {
         return page != NULL;
     }
@@ -95,8 +132,7 @@ bool missing_has_record(struct missing *missing, uint64_t seq, int64_t time_ns, 
     json_field_unsigned(&writer, "from", seq - 1);
     json_field_unsigned(&writer, "limit", 1);
     page = value_member(missing_answer(missing, &writer), "result");
-    *has =
-        text_equal(missing_text(value_first(value_member(page, "events")), "time"), text_of(time));
+    *event = value_first(value_member(page, "events"));
     return page != NULL;
 }
 
@@ -201,6 +237,15 @@ bool missing_recall(struct missing *missing, uint64_t seq, recall_use use, void 
     if (status != STATUS_OK) {
         (void)fprintf(stderr, "payledgerd: %s: seq %llu: %s\n", missing->from,
                       (unsigned long long)seq, status_text(status));
+    }
+    return status == STATUS_OK;
+}
+
+bool missing_recall_hold(struct missing *missing, const struct uuid *id, struct hold_recalled *hold)
+{
+    const enum status status = ledger_recall_hold(missing->ledger, id, hold);
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s: %s\n", missing->from, status_text(status));
     }
     return status == STATUS_OK;
 }

@@ -15,59 +15,38 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { LASTING_SECONDS_MIN = 86400 };
-
 struct dropped_legs {
     struct uuid payment;
     uint64_t legs; /* a bit for each */
 };
 
-enum status missing_hold(struct ledger *ledger, uint64_t common, const struct payment *payment,
-                         enum comes_back *way, uint64_t *hold_seq)
+enum comes_back missing_hold(const struct hold_recalled *hold, uint64_t common,
+                             const struct payment *payment)
 {
-    enum payment_status now = PAYMENT_HELD;
-    bool changed = false;
     assert(payment->kind != KIND_END);
-    *way = BACK_AS_ASKED;
-    *hold_seq = 0;
-    if (!payment_holds(payment)) {
-        return STATUS_OK;
+    if (hold->seq <= common) {
+        return BACK_AS_ASKED;
     }
-    const struct uuid *hold = payment->kind == KIND_HOLD ? &payment->id : &payment->original;
-    const enum status status = ledger_recall_hold(ledger, hold, hold_seq, &now, &changed);
-    if (status != STATUS_OK || *hold_seq <= common) {
-        return status;
+    if (hold->changed && !payment_came_to_nothing(hold->status)) {
+        return payment->kind == KIND_HOLD ? BACK_LASTING : BACK_AS_ASKED;
     }
-    if (changed && !payment_came_to_nothing(now)) {
-        *way = payment->kind == KIND_HOLD && now == PAYMENT_CAPTURED ? BACK_LASTING : BACK_AS_ASKED;
-    } else if (payment->kind == KIND_CAPTURE) {
-        *way = BACK_BEHIND_ITS_HOLD;
-    } else if (payment_releases(payment) || now == PAYMENT_CAPTURED) {
-        *way = BACK_NOT;
-    } else if (now != PAYMENT_HELD) {
-        *way = BACK_REFUSED;
+    if (payment->kind == KIND_CAPTURE) {
+        return BACK_BEHIND_ITS_HOLD;
     }
-    return STATUS_OK;
+    if (payment_releases(payment) || hold->status == PAYMENT_CAPTURED) {
+        return BACK_NOT;
+    }
+    return hold->status == PAYMENT_HELD ? BACK_AS_ASKED : BACK_REFUSED;
 }
 
-void missing_hold_lengthen(struct payment *hold)
+struct command missing_expiry(const struct uuid *hold)
 {
-    if (hold->hold_seconds < LASTING_SECONDS_MIN) {
-        hold->hold_seconds = LASTING_SECONDS_MIN;
-    }
-}
-
-enum status missing_expiry(struct ledger *ledger, uint64_t common, struct payment *end, bool *due)
-{
-    enum payment_status now = PAYMENT_HELD;
-    bool changed = false;
-    uint64_t seq = 0;
-    const enum status status = ledger_recall_hold(ledger, &end->original, &seq, &now, &changed);
-    *due = status == STATUS_OK && seq > common && now == PAYMENT_CAPTURED;
-    const struct digest derived = digest_of(end->original.bytes, sizeof(end->original.bytes));
-    memcpy(end->id.bytes + 9, derived.bytes, sizeof(end->id.bytes) - 9); /* behind the variant */
-    end->kind = KIND_RELEASE;
-    return status;
+    struct command release = {.kind = COMMAND_PAYMENT,
+                              .payment = {.id = *hold, .kind = KIND_RELEASE, .original = *hold}};
+    const struct digest derived = digest_of(hold->bytes, sizeof(hold->bytes));
+    memcpy(release.payment.id.bytes + 9, derived.bytes,
+           sizeof(hold->bytes) - 9); /* behind the variant */
+    return release;
 }
 
 static uint64_t legs_dropped(const struct buffer *dropped, const struct payment *payment)
@@ -107,25 +86,26 @@ bool missing_amounts_fix(struct buffer *dropped, struct payment *payment)
 }
 
 /* A hold that was partly captured shows as captured even if its rest has expired. */
-static bool has_expired(struct missing *missing, const struct payment *capture, bool *expired)
+bool missing_hold_expired(struct missing *missing, const struct payment *payment, bool *expired)
 {
     const struct value *found = NULL;
     *expired = false;
-    if (!missing_payment(missing, &capture->original, &found)) {
+    if (!missing_payment(missing, &payment->original, &found)) {
         return false;
     }
     if (found == NULL || !text_equal(missing_text(found, "status"), TEXT("captured"))) {
         *expired = found != NULL && text_equal(missing_text(found, "status"), TEXT("expired"));
         return true;
     }
-    if (!missing_payment(missing, &capture->id, &found)) {
+    if (!missing_payment(missing, &payment->id, &found)) {
         return false;
     }
-    if (found != NULL && missing_text(found, "kind").size > 0) {
-        return true; /* the cluster has this capture already */
+    if (found != NULL && missing_text(found, "kind").size > 0 &&
+        !text_equal(missing_text(found, "status"), TEXT("refused"))) {
+        return true; /* the cluster has this payment already */
     }
     struct json_writer writer = missing_question(missing, "payment.list");
-    json_field_uuid(&writer, "original", &capture->original);
+    json_field_uuid(&writer, "original", &payment->original);
     const struct value *answer = missing_answer(missing, &writer);
     found = value_first(value_member(value_member(answer, "result"), "payments"));
     while (found != NULL && text_equal(missing_text(found, "kind"), TEXT("refund"))) {
@@ -296,7 +276,7 @@ bool missing_capture_detach(struct missing *missing, struct detached *detached,
                             struct buffer *dropped, uint64_t seq, struct payment *payment)
 {
     bool expired = false;
-    if (payment->kind == KIND_CAPTURE && !has_expired(missing, payment, &expired)) {
+    if (payment->kind == KIND_CAPTURE && !missing_hold_expired(missing, payment, &expired)) {
         return false;
     }
     if (!expired) {

@@ -16,11 +16,14 @@ enum comes_back {
 
 /*
  * What becomes of a payment that was posted behind `common`, the last seq that the cluster has too.
- * *hold_seq: of the hold that has to come before it. STATUS_CORRUPT, STATUS_IO.
+ * `hold` is the hold that it makes or follows, and zeroed if there is none.
  */
-enum status MUST_CHECK missing_hold(struct ledger *ledger, uint64_t common,
-                                    const struct payment *payment, enum comes_back *way,
-                                    uint64_t *hold_seq);
+enum comes_back missing_hold(const struct hold_recalled *hold, uint64_t common,
+                             const struct payment *payment);
+
+/* Has the hold of this capture, raise or release expired in the cluster? False: an error was
+ * printed. */
+bool missing_hold_expired(struct missing *missing, const struct payment *payment, bool *expired);
 
 /*
  * The captures that come back as plain payments, and what is not refunded of each. Their hold no
@@ -55,15 +58,8 @@ bool detached_charge(struct detached *detached, struct missing *missing, uint64_
 bool missing_capture_detach(struct missing *missing, struct detached *detached,
                             struct buffer *dropped, uint64_t seq, struct payment *payment);
 
-/* Lengthens a hold that comes back as BACK_LASTING, if it is short. */
-void missing_hold_lengthen(struct payment *hold);
-
-/*
- * Turns the expiry of a lost, partly captured hold into a release, since that hold comes back. The
- * id is derived from the hold's. *due is false for any other expiry.
- */
-enum status MUST_CHECK missing_expiry(struct ledger *ledger, uint64_t common, struct payment *end,
-                                      bool *due);
+/* The release that stands for the expiry of a recovered hold. Its id is derived from the hold's. */
+struct command missing_expiry(const struct uuid *hold);
 
 /*
  * Makes a posted payment ask for the amounts that were decided, without conditions. A request can

@@ -12,6 +12,7 @@
 #include "ledger/archive/recall.h"
 
 enum { MISSING_PATH_BYTES = PATH_BYTES_MAX + 16 };
+#define MISSING_TABLE_BYTES_MAX (4096UL * 1024 * 1024)
 
 /* An old ledger, and a node of the cluster that it is compared with. */
 struct missing {
@@ -22,7 +23,8 @@ struct missing {
     struct http_ask ask;
     struct message_reader *reader;
     struct buffer request, answer;
-    bool lacks_key; /* the cluster has refused for that */
+    bool has_level_3; /* the node knows its methods; set by obstacles_open */
+    bool lacks_key;   /* the cluster has refused for that */
 };
 
 /* Begins a request to the cluster; its params are to be written, and two objects closed. */
@@ -36,9 +38,18 @@ struct text missing_text(const struct value *object, const char *name);
 /* *payment: the cluster's payment with this id, valid until the next request; NULL if it has none.
  * False: an error was printed. */
 bool missing_payment(struct missing *missing, const struct uuid *id, const struct value **payment);
+bool missing_account(struct missing *missing, struct text id, const struct value **account);
 
-/* *has: whether the cluster has a record with this seq and time. False: an error was printed. */
-bool missing_has_record(struct missing *missing, uint64_t seq, int64_t time_ns, bool *has);
+/* *event: the cluster's event with this seq, as for missing_payment. */
+bool missing_event(struct missing *missing, uint64_t seq, const struct value **event);
+
+/* The cluster's ledger time. False: an error was printed. */
+bool missing_now(struct missing *missing, int64_t *now_ns);
+
+/* A table is a buffer of rows that begin with a payment id. Sorting prints an error and returns
+ * false if the rows did not fit. */
+bool missing_table_sort(struct buffer *table, size_t row_size);
+void *missing_table_find(const struct buffer *table, size_t row_size, const struct uuid *id);
 
 /* Passes each event of the cluster after seq `from` to `take`, which must send no request. `types`
  * ends with NULL. False: an error was printed. */
@@ -47,6 +58,8 @@ bool missing_events(struct missing *missing, uint64_t from, const char *const *t
 
 /* The record of a seq in the old ledger. False: an error was told; so with all of these. */
 bool missing_recall(struct missing *missing, uint64_t seq, recall_use use, void *data);
+bool missing_recall_hold(struct missing *missing, const struct uuid *id,
+                         struct hold_recalled *hold);
 
 /* The last seq up to which both have the same, of those that the old ledger has; 0: none. */
 bool missing_common(struct missing *missing, uint64_t last, uint64_t *common);
@@ -58,5 +71,9 @@ enum exit_status missing_currencies(struct missing *missing, uint64_t common, ui
  * had to be left out. */
 enum exit_status missing_requests(struct missing *missing, uint64_t common, uint64_t last,
                                   uint64_t *written);
+
+/* Writes a line for each payment after `common` that differs in the cluster, and then returns
+ * EXIT_DATA. */
+enum exit_status missing_compare(struct missing *missing, uint64_t common, uint64_t last);
 
 #endif

@@ -5,8 +5,8 @@
  */
 #include "node/tools/missing/missing_obstacles.h"
 
-#include "base/system/clock.h"
 #include "ledger/model/rule.h"
+#include "node/tools/missing/missing_period.h"
 
 #include <search.h>
 #include <stdio.h>
@@ -37,18 +37,19 @@ struct terms {
     struct terms *lifted_next;
 };
 
-/* What one account has paid under one rule since the common seq. */
+/* One account under one rule with a period. */
 struct usage {
     struct name name;
-    u128 sum;
-    bool has_new; /* includes a payment that the old ledger does not have */
+    bool is_asked;
+    u128 available; /* in the cluster */
+    u128 sum;       /* of the lost payments so far */
 };
 
 struct live_rule {
     struct own_name id, debit, credit, currency;
     u128 max;
     uint64_t seq;
-    bool has_period, has_approvers, has_tier, exempt_forced, restores;
+    bool has_period, has_approvers, has_tier, exempt_forced;
     struct own_name tier;
     bool was_ended; /* in the old ledger */
     bool is_lifted;
@@ -64,10 +65,9 @@ struct obstacles {
     struct terms *lifted;
     struct live_rule rules[IN_FORCE_MAX];
     uint32_t rules_count;
-    int64_t closed_before_ns, period_seq; /* of the cluster's period.get */
-    uint64_t in_closed_period;            /* lost payments */
-    bool needs_history;                   /* the cluster has changed an overdraft limit */
-    bool failed;                          /* an error was printed */
+    struct periods periods;
+    bool needs_history; /* the cluster has changed an overdraft limit */
+    bool failed;        /* an error was printed */
     uint64_t written;
 };
 
@@ -177,9 +177,9 @@ static void member_copy(struct live_rule *rule, const char *name, const struct v
 
 static void rule_take(struct live_rule *rule, const struct value *row)
 {
-    static const char *const members[] = {"debit",    "credit",        "currency", "max",
-                                          "per",      "approvers",     "need",     "within_seconds",
-                                          "restores", "exempt_forced", "tier"};
+    static const char *const members[] = {
+        "debit", "credit",         "currency", "max",           "per",  "approvers",
+        "need",  "within_seconds", "restores", "exempt_forced", "tier", "restores_unapproved"};
     const struct value *created = value_member(row, "created_seq");
     int64_t seq = 0;
     name_take(&rule->id, row, "id");
@@ -191,7 +191,6 @@ static void rule_take(struct live_rule *rule, const struct value *row)
     rule->has_period = !text_equal(missing_text(row, "per"), text_of(period_names[PERIOD_PAYMENT]));
     rule->has_approvers = value_member(row, "approvers") != NULL;
     rule->exempt_forced = value_member(row, "exempt_forced") != NULL;
-    rule->restores = value_member(row, "restores") != NULL;
     rule->has_tier = value_member(row, "tier") != NULL;
     name_take(&rule->tier, row, "tier");
     for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
@@ -216,18 +215,6 @@ static bool rules_read(struct obstacles *obstacles)
     return rows != NULL;
 }
 
-/* A node of an earlier release responds with an error, and has no closed period. */
-static bool period_read(struct obstacles *obstacles)
-{
-    struct json_writer writer = missing_question(obstacles->missing, "period.get");
-    const struct value *answer = missing_answer(obstacles->missing, &writer);
-    const struct value *row = value_member(answer, "result");
-    if (time_parse(missing_text(row, "closed_before"), &obstacles->closed_before_ns)) {
-        (void)value_integer(value_member(row, "changed_seq"), &obstacles->period_seq);
-    }
-    return answer != NULL;
-}
-
 static void account_event_take(void *data, const struct value *event)
 {
     struct obstacles *obstacles = data;
@@ -235,35 +222,10 @@ static void account_event_take(void *data, const struct value *event)
     struct terms *terms = terms_find(obstacles, missing_text(event, "id"), true);
     if (terms != NULL) {
         terms->is_changed = true;
-        terms->is_retiered = terms->is_retiered || (updates && value_member(event, "tier") != NULL);
+        terms->is_retiered = terms->is_retiered || !updates || value_member(event, "tier") != NULL;
     }
     if (updates && value_member(event, "overdraft") != NULL) {
         obstacles->needs_history = true;
-    }
-}
-
-static void payment_event_take(void *data, const struct value *event)
-{
-    struct obstacles *obstacles = data;
-    struct uuid id;
-    const bool is_back =
-        uuid_parse(missing_text(event, "id"), &id) && since_is_back(obstacles->since, &id);
-    for (const struct value *row = value_first(value_member(event, "legs")); row != NULL;
-         row = value_next(row)) {
-        const struct leg leg = {.debit.text = missing_text(row, "debit"),
-                                .credit.text = missing_text(row, "credit"),
-                                .currency.text = missing_text(row, "currency"),
-                                .amount = amount_of(row, "amount")};
-        for (uint32_t i = 0; i < obstacles->rules_count; i++) {
-            const struct live_rule *rule = &obstacles->rules[i];
-            struct usage *usage = rule->has_period && rule_covers(rule, &leg)
-                                      ? usage_of(obstacles, i, leg.debit.text)
-                                      : NULL;
-            if (usage != NULL) {
-                usage->sum += leg.amount;
-                usage->has_new = usage->has_new || !is_back;
-            }
-        }
     }
 }
 
@@ -287,8 +249,6 @@ static void history_use(void *data, const struct decision *decision, const struc
 bool obstacles_open(struct obstacles **obstacles, const struct since *since, uint64_t common)
 {
     static const char *const accounts[] = {"account.opened", "account.updated", NULL};
-    static const char *const payments[] = {"payment.posted", "payment.held", "payment.raised",
-                                           "payment.pending", NULL};
     struct obstacles *opened = calloc(1, sizeof(*opened));
     *obstacles = opened;
     if (opened == NULL) {
@@ -298,10 +258,8 @@ bool obstacles_open(struct obstacles **obstacles, const struct since *since, uin
     opened->missing = since->missing;
     opened->since = since;
     opened->common = common;
-    bool read = rules_read(opened) && period_read(opened) &&
-                missing_events(opened->missing, common, accounts, account_event_take, opened) &&
-                (opened->rules_count == 0 ||
-                 missing_events(opened->missing, common, payments, payment_event_take, opened));
+    bool read = rules_read(opened) && periods_read(&opened->periods, opened->missing) &&
+                missing_events(opened->missing, common, accounts, account_event_take, opened);
     for (uint64_t seq = 1; read && opened->needs_history && seq <= common; seq++) {
         read = missing_recall(opened->missing, seq, history_use, opened);
     }
@@ -373,11 +331,10 @@ static bool is_due(struct passage *passage)
 
 static void terms_ask(struct obstacles *obstacles, struct terms *terms)
 {
-    struct json_writer writer = missing_question(obstacles->missing, "account.get");
-    json_field_string(&writer, "id", terms->name.id);
-    const struct value *answer = missing_answer(obstacles->missing, &writer);
-    const struct value *row = value_member(answer, "result");
-    obstacles->failed = obstacles->failed || answer == NULL;
+    const struct value *row = NULL;
+    if (!missing_account(obstacles->missing, text_of(terms->name.id), &row)) {
+        obstacles->failed = true;
+    }
     terms->is_asked = true;
     if (row == NULL) {
         return;
@@ -443,6 +400,35 @@ static void account_lift(struct passage *passage, struct text id, bool is_credit
     }
 }
 
+/* The first entry of each account shows what the account had before the payment. */
+void obstacles_reserved(struct obstacles *obstacles, const struct decision *decision,
+                        const struct payment *posted, const struct payment *reserved)
+{
+    for (uint32_t side = 0; side < decision->sides_count; side++) {
+        const struct entry_side *entry = &decision->sides[side];
+        bool is_first = true;
+        for (uint32_t other = 0; other < side; other++) {
+            is_first = is_first && decision->sides[other].account != entry->account;
+        }
+        struct terms *terms =
+            is_first ? terms_find(obstacles, payment_side(posted, side)->text, true) : NULL;
+        if (terms == NULL) {
+            continue;
+        }
+        if (!terms->is_asked) {
+            terms_ask(obstacles, terms);
+        }
+        const bool pays = (side % 2 == 1) == terms->debit_normal;
+        const i128 moved = (i128)posted->legs[side / 2].amount;
+        const i128 held = (i128)(entry->held_after + (pays ? reserved->legs[side / 2].amount : 0));
+        const i128 lack = held - (entry->balance_after + (pays ? moved : -moved));
+        if (lack > 0 && (u128)lack > terms->overdraft_old) {
+            terms->overdraft_old = (u128)lack < AMOUNT_LIMIT ? (u128)lack : UNLIMITED;
+        }
+        terms->is_changed = true;
+    }
+}
+
 /* The account if it has the rule's tier in the cluster, where a lost change of tier is absent. */
 static const struct terms *terms_of_tier(struct obstacles *obstacles, const struct live_rule *rule,
                                          struct text id)
@@ -454,12 +440,32 @@ static const struct terms *terms_of_tier(struct obstacles *obstacles, const stru
     return terms != NULL && text_equal(text_of(terms->tier), name_text(&rule->tier)) ? terms : NULL;
 }
 
+/* An account that the cluster lacks has the whole limit. A node before 0.3.0 cannot tell. */
+static void usage_ask(struct obstacles *obstacles, const struct live_rule *rule,
+                      struct usage *usage)
+{
+    usage->is_asked = true;
+    if (!obstacles->missing->has_level_3) {
+        return;
+    }
+    struct json_writer writer = missing_question(obstacles->missing, "rule.list");
+    json_field_string(&writer, "account", usage->name.id);
+    json_field_unsigned(&writer, "limit", IN_FORCE_MAX);
+    const struct value *answer = missing_answer(obstacles->missing, &writer);
+    const struct value *row = value_first(value_member(value_member(answer, "result"), "rules"));
+    while (row != NULL && !text_equal(missing_text(row, "id"), name_text(&rule->id))) {
+        row = value_next(row);
+    }
+    obstacles->failed = obstacles->failed || answer == NULL;
+    usage->available = row != NULL ? amount_of(row, "available") : rule->max;
+}
+
 /*
- * Usage before the common seq left room for the lost payments, unless the rule was ended for them,
- * new payments have taken that room, or the account had another tier.
+ * A limit per payment applies to a hold with all its raises. A raise therefore passes for certain
+ * only if it passed the same rule in the old ledger.
  */
 static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
-                            const struct payment *payment, bool was_held)
+                            const struct payment *payment)
 {
     const struct live_rule *rule = &obstacles->rules[index];
     bool rejects = false;
@@ -482,32 +488,28 @@ static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
         }
         struct usage *usage = rule->has_period ? usage_of(obstacles, index, leg->debit.text) : NULL;
         if (usage != NULL) {
+            if (!usage->is_asked) {
+                usage_ask(obstacles, rule, usage);
+            }
             usage->sum += leg->amount;
-            sum = usage->sum;
-            rejects = rejects || (was_held && !rule->restores) ||
-                      (rule->seq <= obstacles->common && (rule->was_ended || usage->has_new ||
-                                                          (terms != NULL && terms->is_retiered)));
+            rejects = rejects || usage->sum > usage->available;
+        } else if (payment->kind == KIND_RAISE) {
+            rejects = rejects || rule->seq > obstacles->common || rule->was_ended ||
+                      (terms != NULL && terms->is_retiered);
         }
         rejects = rejects || sum > rule->max;
     }
     return rejects;
 }
 
-bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, bool was_held)
+bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment)
 {
     struct passage passage = {.obstacles = obstacles, .payment = payment};
     if (payment_releases(payment) || since_is_back(obstacles->since, &payment->id)) {
         return true;
     }
-    /* `if_seq` allows only one reopening, and later payments may have earlier dates. */
-    if (payment->has_effective_at && payment_posts(payment) &&
-        payment->effective_at_ns < obstacles->closed_before_ns && is_due(&passage) &&
-        obstacles->in_closed_period++ == 0) {
-        (void)printf(
-            "{\"method\":\"period.set\",\"params\":{\"closed_before\":\"1970-01-01T00:00:00Z\","
-            "\"if_seq\":%lld}}\n",
-            (long long)obstacles->period_seq);
-        obstacles->written++;
+    if (periods_reject(&obstacles->periods, payment) && is_due(&passage)) {
+        obstacles->written += periods_lift(&obstacles->periods, payment);
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         account_lift(&passage, payment->legs[i].debit.text, false);
@@ -515,7 +517,7 @@ bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, 
     }
     for (uint32_t i = 0; i < obstacles->rules_count && payment->kind != KIND_CAPTURE; i++) {
         struct live_rule *rule = &obstacles->rules[i];
-        if (!rule->is_lifted && rule_may_reject(obstacles, i, payment, was_held) &&
+        if (!rule->is_lifted && rule_may_reject(obstacles, i, payment) &&
             !(payment->step == STEP_APPROVE && rule->has_approvers) && is_due(&passage)) {
             rule->is_lifted = true;
             (void)printf("{\"method\":\"rule.end\",\"params\":{\"id\":\"%.*s\"}}\n", rule->id.size,
@@ -551,23 +553,9 @@ static void rule_restore(struct obstacles *obstacles, const struct live_rule *ru
                   rule->has_period ? ", which starts counting at zero" : "");
 }
 
-static void period_restore(struct obstacles *obstacles)
-{
-    char time[TIME_TEXT_BYTES];
-    time_format(obstacles->closed_before_ns, time);
-    (void)printf("{\"method\":\"period.set\",\"params\":{\"closed_before\":\"%s\"}}\n", time);
-    obstacles->written++;
-    (void)fprintf(stderr,
-                  "payledgerd: the period before %s is closed, but has lost payments (%llu): the "
-                  "requests reopen it and close it again, so its reports will change\n",
-                  time, (unsigned long long)obstacles->in_closed_period);
-}
-
 uint64_t obstacles_restore(struct obstacles *obstacles)
 {
-    if (obstacles->in_closed_period > 0) {
-        period_restore(obstacles);
-    }
+    obstacles->written += periods_restore(&obstacles->periods);
     for (const struct terms *terms = obstacles->lifted; terms != NULL; terms = terms->lifted_next) {
         char texts[2][U128_TEXT_BYTES];
         if (terms->overdraft_raised != 0) {

@@ -18,9 +18,16 @@ void obstacles_close(struct obstacles *obstacles);
 /* Takes note of a lost command that is not a payment. Commands come in the order of their seqs. */
 bool obstacles_note(struct obstacles *obstacles, const struct command *command);
 
-/* Writes the requests that must precede this payment. An approved payment may wait again.
- * `was_held`: it replaces the capture of a hold, which the cluster's rules have counted already. */
-bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment, bool was_held);
+/*
+ * For a capture or an approval whose funds are checked only now. The old ledger had reserved them
+ * earlier, with the amounts of `reserved`, and a payer may have gone beyond its overdraft limit in
+ * between. Call it before obstacles_lift.
+ */
+void obstacles_reserved(struct obstacles *obstacles, const struct decision *decision,
+                        const struct payment *posted, const struct payment *reserved);
+
+/* Writes the requests that must precede this payment. An approved payment may wait again. */
+bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment);
 
 /* Writes the requests that put everything back. Returns how many requests this module wrote. */
 uint64_t obstacles_restore(struct obstacles *obstacles);

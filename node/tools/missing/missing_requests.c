@@ -12,8 +12,11 @@
 #include "base/check.h"
 #include "gateway/methods/params.h"
 #include "ledger/model/extras.h"
+#include "ledger/rules/compare.h"
+#include "ledger/rules/hold.h"
 #include "node/tools/missing/missing_holds.h"
 #include "node/tools/missing/missing_obstacles.h"
+#include "node/tools/missing/missing_pin.h"
 #include "node/tools/missing/missing_since.h"
 
 #include <stdio.h>
@@ -21,6 +24,10 @@
 
 enum {
     AROUND_BYTES = 1024, /* of a request around the payments of a batch */
+    /* A hold that comes back in steps must outlast the file. If the file also ends it, more time
+     * does no harm. */
+    OPEN_HOLD_SECONDS_MIN = 600,
+    ENDED_HOLD_SECONDS_MIN = 86400,
     ALIKE_TOLD_MAX = 100 /* a shop may have one price */
 };
 
@@ -33,18 +40,17 @@ struct requests {
     uint64_t together_seq; /* of the first */
     bool together_grown;   /* by holds that come with their captures */
     bool together_paid;    /* one of them was paid under another id since */
+    bool together_broken;  /* one of them cannot be written as a request */
     bool failed;           /* an error was told */
     uint64_t written, left_out, alike;
     struct since since;
     struct obstacles *obstacles;
-    struct buffer waited;  /* struct waited_refund */
+    struct pins pins;
+    const struct decision *decision; /* of the record that is being written */
+    const struct payment *payment;
+    struct buffer overdue; /* ids of holds that the last requests release */
     struct buffer dropped; /* for missing_amounts_fix */
     struct detached detached;
-};
-
-struct waited_refund {
-    struct uuid id, original;
-    bool all_captures; /* then it may have taken from any capture */
 };
 
 static void request_print(struct requests *requests, FILE *out)
@@ -95,6 +101,13 @@ static void together_print(struct requests *requests)
                       "message: it is left out\n",
                       (unsigned long long)requests->together_seq, requests->together_count);
         requests->left_out++;
+    } else if (requests->together_broken) {
+        (void)fprintf(stderr,
+                      "payledgerd: seq %llu is left out, with any payments of its atomic batch: it "
+                      "raises or takes from a leg that its "
+                      "hold began with at 0. Pay it by hand if it is still due\n",
+                      (unsigned long long)requests->together_seq);
+        requests->left_out++;
     } else if (requests->together_paid) {
         (void)fprintf(stderr, "payledgerd: left out, since it was paid under another id; send it "
                               "only if both are due: ");
@@ -106,6 +119,7 @@ static void together_print(struct requests *requests)
     requests->together_count = 0;
     requests->together_grown = false;
     requests->together_paid = false;
+    requests->together_broken = false;
 }
 
 /*
@@ -129,7 +143,7 @@ static void change_tell(struct requests *requests, uint64_t seq, const struct co
 static struct command in_time(const struct command *command)
 {
     struct command copy = *command;
-    copy.payment.has_valid_until = false;
+    copy.payment.has_valid_until = payment_is_recovered(&copy.payment);
     return copy;
 }
 
@@ -148,50 +162,15 @@ static void refused_print(struct requests *requests, const struct command *comma
     command_print(requests, &late);
 }
 
-/* Did another refund of its original wait? That one takes its part later now, or never: so "all
- * that is left" would be more than it was. */
-static bool had_less_left(const struct requests *requests, const struct payment *refund)
-{
-    const struct waited_refund *list = (const void *)requests->waited.data;
-    bool found = requests->waited.failed;
-    for (size_t i = 0; i < requests->waited.size / sizeof(*list) && !found; i++) {
-        found = (list[i].all_captures || uuid_equal(&list[i].original, &refund->original)) &&
-                !uuid_equal(&list[i].id, &refund->id);
-    }
-    return found;
-}
-
-/* Could a refund of "all that is left" take more now than it did? The cluster may have captured
- * more of a hold since, and a refund with all_captures may have limited that of a capture. */
-static bool could_grow(struct requests *requests, const struct payment *refund)
-{
-    bool emptied = false;
-    if (refund->all_captures || had_less_left(requests, refund)) {
-        return true;
-    }
-    const enum status status = ledger_recall_emptied(requests->missing->ledger, refund, &emptied);
-    if (status != STATUS_OK) {
-        (void)fprintf(stderr, "payledgerd: %s: %s\n", requests->missing->from, status_text(status));
-        requests->failed = true;
-    }
-    return !emptied;
-}
-
 static void together_add(void *data, uint64_t seq, const struct command *command)
 {
     struct requests *requests = data;
-    const bool was_held = detached_is_newest(&requests->detached, &command->payment.id);
-    if (!obstacles_lift(requests->obstacles, &command->payment, was_held)) {
+    if (!obstacles_lift(requests->obstacles, &command->payment)) {
         requests->failed = true;
     }
     struct command again = in_time(command);
     if (!missing_amounts_fix(&requests->dropped, &again.payment)) {
-        (void)fprintf(stderr,
-                      "payledgerd: seq %llu is left out: it raises or takes from a leg that its "
-                      "hold began with at 0. Pay it by hand if it is still due\n",
-                      (unsigned long long)seq);
-        requests->left_out++;
-        return;
+        requests->together_broken = true;
     }
     if (requests->together_count == 0) {
         buffer_clear(&requests->together);
@@ -200,15 +179,15 @@ static void together_add(void *data, uint64_t seq, const struct command *command
         write_u8(&requests->together, ',');
     }
     struct json_writer writer = json_writer_of(&requests->together);
-    if (again.payment.kind == KIND_REFUND && !again.payment.has_amounts) {
-        again.payment.has_amounts = could_grow(requests, &again.payment);
-    }
     command_params_write(&writer, &again);
     requests->together_count++;
 }
 
 static void hold_use(void *data, const struct decision *decision, const struct command *command)
 {
+    struct requests *requests = data;
+    obstacles_reserved(requests->obstacles, requests->decision, requests->payment,
+                       &command->payment);
     together_add(data, decision->seq, command);
 }
 
@@ -239,18 +218,46 @@ static void since_tell(struct requests *requests, uint64_t seq, const struct pay
                   found == SINCE_ALIKE ? ": check whether both are due" : "");
 }
 
-static void posted_use(struct requests *requests, uint64_t seq, const struct command *command)
+static void request_pin(struct requests *requests, const struct hold_recalled *hold,
+                        enum comes_back way, struct payment *payment)
 {
-    enum comes_back way = BACK_AS_ASKED;
-    uint64_t hold_seq = 0;
-    const enum status status = missing_hold(requests->missing->ledger, requests->common,
-                                            &command->payment, &way, &hold_seq);
-    if (status != STATUS_OK) {
-        (void)fprintf(stderr, "payledgerd: %s: the hold of seq %llu: %s\n", requests->missing->from,
-                      (unsigned long long)seq, status_text(status));
+    const int64_t time_ns = requests->decision->time_ns;
+    const bool is_overdue = hold->status == PAYMENT_HELD && hold->ends_ns <= requests->pins.now_ns;
+    const bool is_open = hold->status == PAYMENT_HELD && !is_overdue;
+    const uint64_t seconds_min = way != BACK_LASTING ? 1
+                                 : is_open           ? OPEN_HOLD_SECONDS_MIN
+                                                     : ENDED_HOLD_SECONDS_MIN;
+    const int64_t ends_ns =
+        payment->extends ? seconds_later_ns(time_ns, payment->hold_seconds) : hold->ends_ns;
+    pin_payment(&requests->pins, time_ns, ends_ns, seconds_min, payment);
+    if (way == BACK_LASTING && is_overdue) {
+        write_bytes(&requests->overdue, &payment->id, sizeof(payment->id));
+    }
+}
+
+/* `is_known`: the cluster has the payment as its client sent it. */
+static void posted_use(struct requests *requests, uint64_t seq, const struct command *command,
+                       bool is_known)
+{
+    const struct payment *payment = &command->payment;
+    struct hold_recalled hold = {.seq = 0};
+    if (payment_holds(payment) &&
+        !missing_recall_hold(requests->missing,
+                             payment->kind == KIND_HOLD ? &payment->id : &payment->original,
+                             &hold)) {
         requests->failed = true;
         return;
     }
+    /* The raise or release of an expired hold fails, and must not abort its atomic batch. */
+    bool expired = false;
+    if ((payment->kind == KIND_RAISE || payment->kind == KIND_RELEASE) &&
+        hold.seq <= requests->common &&
+        !missing_hold_expired(requests->missing, payment, &expired)) {
+        requests->failed = true;
+        return;
+    }
+    const enum comes_back way =
+        expired ? BACK_REFUSED : missing_hold(&hold, requests->common, payment);
     if (way == BACK_REFUSED) {
         refused_print(requests, command);
     }
@@ -262,19 +269,22 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
     }
     if (way == BACK_BEHIND_ITS_HOLD) {
         requests->failed =
-            !missing_recall(requests->missing, hold_seq, hold_use, requests) || requests->failed;
+            !missing_recall(requests->missing, hold.seq, hold_use, requests) || requests->failed;
         requests->together_grown = true;
     }
     struct command again = *command;
-    if (way == BACK_LASTING) {
-        missing_hold_lengthen(&again.payment);
+    if (!is_known) {
+        request_pin(requests, &hold, way, &again.payment);
     }
     if (way == BACK_AS_ASKED && !missing_capture_detach(requests->missing, &requests->detached,
                                                         &requests->dropped, seq, &again.payment)) {
         requests->failed = true;
         return;
     }
-    since_tell(requests, seq, &command->payment);
+    if (payment->step == STEP_APPROVE || detached_is_newest(&requests->detached, &payment->id)) {
+        obstacles_reserved(requests->obstacles, requests->decision, payment, payment);
+    }
+    since_tell(requests, seq, payment);
     if (!detached_charge(&requests->detached, requests->missing, seq, &again, together_add,
                          requests)) {
         requests->failed = true;
@@ -284,11 +294,12 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
 /*
  * Sent by an administrator, a mandate would be free of its giver and of its end, and have all of
  * its limit again. A rule would count the payments of many days in one. A user would be free of his
- * maker and his rate, and have a key again that may have been ended.
+ * maker and his rate, and have a key again that may have been ended. A feature level only rises,
+ * and the payments after it may need it.
  */
 static bool is_decided_anew(enum command_kind kind)
 {
-    return command_row(kind)->does != DOES_MAKE;
+    return command_row(kind)->does != DOES_MAKE && kind != COMMAND_LEVEL_RAISE;
 }
 
 static void rejection_print(struct requests *requests, const char *id)
@@ -302,18 +313,12 @@ static void rejection_print(struct requests *requests, const char *id)
 /* Does this record begin a wait that has not ended in the old ledger? */
 static bool waits_still(struct requests *requests, const struct payment *payment)
 {
-    uint64_t seq = 0;
-    enum payment_status now = PAYMENT_PLAIN;
-    bool changed = false;
-    const enum status status =
-        payment->step == STEP_NONE
-            ? ledger_recall_hold(requests->missing->ledger, &payment->id, &seq, &now, &changed)
-            : STATUS_OK;
-    if (status != STATUS_OK) {
-        (void)fprintf(stderr, "payledgerd: %s: %s\n", requests->missing->from, status_text(status));
+    struct hold_recalled wait = {.status = PAYMENT_PLAIN};
+    if (payment->step == STEP_NONE &&
+        !missing_recall_hold(requests->missing, &payment->id, &wait)) {
         requests->failed = true;
     }
-    return now == PAYMENT_PENDING;
+    return wait.status == PAYMENT_PENDING;
 }
 
 /* The cluster may have lost only the approval, and have refused the payment at its deadline. */
@@ -334,12 +339,12 @@ static void approved_use(struct requests *requests, uint64_t seq, const char *id
                   "under a new id: "
                 : "if it becomes pending again, it must be approved again before its deadline\n");
     if (!refused) {
-        posted_use(requests, seq, command);
+        posted_use(requests, seq, command, there != NULL && !pin_is_marked(there));
         return;
     }
     struct command again = in_time(command);
-    again.payment.has_amounts =
-        again.payment.kind == KIND_REFUND; /* not all that is left by then */
+    pin_payment(&(struct pins){.now_ns = 0}, requests->decision->time_ns, 0, 0, &again.payment);
+    again.payment.has_valid_until = false; /* no client retries the new id */
     (void)missing_amounts_fix(&requests->dropped, &again.payment);
     buffer_clear(&requests->request);
     struct json_writer writer = json_writer_of(&requests->request);
@@ -359,11 +364,6 @@ static void waited_use(struct requests *requests, const struct decision *decisio
     const unsigned long long seq = decision->seq;
     char id[UUID_TEXT_BYTES];
     uuid_format(&command->payment.id, id);
-    if (command->payment.kind == KIND_REFUND) {
-        const struct waited_refund refund = {command->payment.id, command->payment.original,
-                                             command->payment.all_captures};
-        write_bytes(&requests->waited, &refund, sizeof(refund));
-    }
     if (decision->wait.status == PAYMENT_APPROVED) {
         approved_use(requests, decision->seq, id, command);
     } else if (payment_turned_down(decision->wait.status)) {
@@ -378,38 +378,59 @@ static void waited_use(struct requests *requests, const struct decision *decisio
     }
 }
 
+static void release_print(struct requests *requests, const struct uuid *hold)
+{
+    const struct command release = missing_expiry(hold);
+    together_print(requests);
+    command_print(requests, &release);
+}
+
+/* A lost hold that was partly captured comes back, so its expiry becomes a release. */
 static void expiry_use(struct requests *requests, const struct command *command)
 {
-    struct command release = *command;
-    bool due = false;
-    const enum status status =
-        missing_expiry(requests->missing->ledger, requests->common, &release.payment, &due);
-    if (status != STATUS_OK) {
-        (void)fprintf(stderr, "payledgerd: %s: %s\n", requests->missing->from, status_text(status));
+    struct hold_recalled hold;
+    if (!missing_recall_hold(requests->missing, &command->payment.original, &hold)) {
         requests->failed = true;
-    } else if (due) {
-        together_print(requests);
-        command_print(requests, &release);
+    } else if (hold.seq > requests->common && hold.status == PAYMENT_CAPTURED) {
+        release_print(requests, &command->payment.original);
     }
 }
 
-/* The payment's own client may have sent it again since, with the text that was erased. */
+static void erasure_print(struct requests *requests, int64_t seq)
+{
+    struct command erasure = {.kind = COMMAND_METADATA_ERASE,
+                              .metadata_erase.record = (uint64_t)seq};
+    const struct value *event = NULL;
+    if (seq > (int64_t)requests->common &&
+        !missing_event(requests->missing, (uint64_t)seq, &event)) {
+        requests->failed = true;
+    } else if (value_member(event, "metadata") != NULL &&
+               time_parse(missing_text(event, "time"), &erasure.metadata_erase.record_ns)) {
+        command_print(requests, &erasure);
+    }
+}
+
+/* A client may have sent the payment or the opening again since, with the text that was erased. */
 static void erased_use(void *data, const struct decision *decision, const struct command *command)
 {
     struct requests *requests = data;
-    struct command erasure = {.kind = COMMAND_METADATA_ERASE};
+    const bool opens = command->kind == COMMAND_ACCOUNT_OPEN;
     const struct value *there = NULL;
     int64_t seq = 0;
-    if (command->kind != COMMAND_PAYMENT || !code_recorded(decision->code)) {
+    int64_t pending_seq = 0;
+    if (!opens && (command->kind != COMMAND_PAYMENT || !code_recorded(decision->code))) {
         return;
     }
-    if (!missing_payment(requests->missing, &command->payment.id, &there)) {
+    if (opens ? !missing_account(requests->missing, command->account_open.id, &there)
+              : !missing_payment(requests->missing, &command->payment.id, &there)) {
         requests->failed = true;
-    } else if (there != NULL && value_member(there, "metadata") != NULL &&
-               value_integer(value_member(there, "seq"), &seq) &&
-               time_parse(missing_text(there, "time"), &erasure.metadata_erase.record_ns)) {
-        erasure.metadata_erase.record = (uint64_t)seq;
-        command_print(requests, &erasure);
+    } else if (there != NULL) {
+        const struct value *pending = value_member(there, "pending_seq");
+        (void)value_integer(value_member(there, opens ? "opened_seq" : "seq"), &seq);
+        if (pending != NULL && value_integer(pending, &pending_seq) && pending_seq != seq) {
+            erasure_print(requests, pending_seq);
+        }
+        erasure_print(requests, seq);
     }
 }
 
@@ -420,10 +441,13 @@ static void erased_use(void *data, const struct decision *decision, const struct
 static void erasure_use(struct requests *requests, const struct command *command)
 {
     const struct metadata_erase *erase = &command->metadata_erase;
-    bool has = erase->record <= requests->common;
-    if (!has && !missing_has_record(requests->missing, erase->record, erase->record_ns, &has)) {
+    const bool is_common = erase->record <= requests->common;
+    const struct value *event = NULL;
+    int64_t time_ns = 0;
+    if (!is_common && !missing_event(requests->missing, erase->record, &event)) {
         requests->failed = true;
-    } else if (has) {
+    } else if (is_common ||
+               (time_parse(missing_text(event, "time"), &time_ns) && time_ns == erase->record_ns)) {
         command_print(requests, command);
     } else {
         requests->failed =
@@ -435,6 +459,8 @@ static void erasure_use(struct requests *requests, const struct command *command
 static void write_use(void *data, const struct decision *decision, const struct command *command)
 {
     struct requests *requests = data;
+    requests->decision = decision;
+    requests->payment = &command->payment;
     if (payment_waited(decision->wait.status)) {
         together_print(requests);
         waited_use(requests, decision, command);
@@ -456,7 +482,7 @@ static void write_use(void *data, const struct decision *decision, const struct 
     } else if (refused) {
         refused_print(requests, command);
     } else if (command->kind == COMMAND_PAYMENT) {
-        posted_use(requests, decision->seq, command);
+        posted_use(requests, decision->seq, command, false);
     } else if (command->kind == COMMAND_METADATA_ERASE) {
         erasure_use(requests, command);
     } else if (is_decided_anew(command->kind)) {
@@ -466,18 +492,40 @@ static void write_use(void *data, const struct decision *decision, const struct 
     }
 }
 
+static void erasure_count(void *data, const struct value *event)
+{
+    (void)event;
+    *(uint64_t *)data += 1;
+}
+
+/* An erasure names a record, so nothing tells which lost records belong to the same request. */
+static bool erasures_warn(struct missing *missing, uint64_t common)
+{
+    static const char *const types[] = {"metadata.erased", NULL};
+    uint64_t count = 0;
+    const bool read = missing_events(missing, common, types, erasure_count, &count);
+    if (count > 0) {
+        (void)fprintf(stderr, "payledgerd: the cluster has erased metadata since the loss, and the "
+                              "requests may bring back texts about the same people. Repeat those "
+                              "`payledger erase` commands afterwards\n");
+    }
+    return read;
+}
+
 enum exit_status missing_requests(struct missing *missing, uint64_t common, uint64_t last,
                                   uint64_t *written)
 {
     struct requests requests = {.missing = missing, .common = common};
     buffer_init(&requests.request, MESSAGE_BYTES_MAX);
-    buffer_init(&requests.waited, MESSAGE_BYTES_MAX);
+    buffer_init(&requests.overdue, MISSING_TABLE_BYTES_MAX);
     buffer_init(&requests.dropped, MESSAGE_BYTES_MAX);
     detached_init(&requests.detached);
     /* Less than a message, for what is around it. */
     buffer_init(&requests.together, MESSAGE_BYTES_MAX - AROUND_BYTES);
     enum exit_status status = since_read(&requests.since, missing, common, last);
-    if (status == EXIT_DONE && !obstacles_open(&requests.obstacles, &requests.since, common)) {
+    if (status == EXIT_DONE && (!obstacles_open(&requests.obstacles, &requests.since, common) ||
+                                !pins_open(&requests.pins, missing, common) ||
+                                (missing->has_level_3 && !erasures_warn(missing, common)))) {
         status = EXIT_AGAIN;
     }
     requests.failed = status != EXIT_DONE;
@@ -487,6 +535,10 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     if (!requests.failed) {
         together_print(&requests);
     }
+    for (size_t at = 0; at < requests.overdue.size && !requests.failed; at += sizeof(struct uuid)) {
+        release_print(&requests, (const void *)(requests.overdue.data + at));
+    }
+    pins_close(&requests.pins);
     if (status == EXIT_DONE) {
         requests.written += obstacles_restore(requests.obstacles);
     }
@@ -497,7 +549,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     }
     since_deinit(&requests.since);
     buffer_deinit(&requests.request);
-    buffer_deinit(&requests.waited);
+    buffer_deinit(&requests.overdue);
     buffer_deinit(&requests.dropped);
     detached_deinit(&requests.detached);
     buffer_deinit(&requests.together);

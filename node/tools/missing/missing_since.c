@@ -14,8 +14,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SINCE_BYTES_MAX (2048UL * 1024 * 1024)
-
 /* A payment that the cluster posted behind the loss. */
 struct since_payment {
     struct uuid id;
@@ -24,11 +22,6 @@ struct since_payment {
     uint32_t taken;       /* of the first that pays so: so many were found */
     bool is_back;         /* the old ledger has posted it, too */
 };
-
-static int id_compare(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct uuid)); /* what is compared begins with an id */
-}
 
 static int pays_compare(const void *a, const void *b)
 {
@@ -93,8 +86,7 @@ static void old_use(void *data, const struct decision *decision, const struct co
         return;
     }
     struct since_payment *payment =
-        bsearch(&command->payment.id, since->payments.data, since->payments.size / sizeof(*payment),
-                sizeof(*payment), id_compare);
+        missing_table_find(&since->payments, sizeof(*payment), &command->payment.id);
     if (payment == NULL) {
         return;
     }
@@ -134,16 +126,17 @@ enum exit_status since_read(struct since *since, struct missing *missing, uint64
                             uint64_t last)
 {
     *since = (struct since){.missing = missing};
-    buffer_init(&since->payments, SINCE_BYTES_MAX);
-    buffer_init(&since->back, SINCE_BYTES_MAX);
+    buffer_init(&since->payments, MISSING_TABLE_BYTES_MAX);
+    buffer_init(&since->back, MISSING_TABLE_BYTES_MAX);
     buffer_init(&since->pays, MESSAGE_BYTES_MAX);
     static const char *const types[] = {"payment.posted", NULL};
     if (!missing_events(missing, common, types, event_take, since)) {
         return EXIT_AGAIN;
     }
+    if (!missing_table_sort(&since->payments, sizeof(struct since_payment))) {
+        return EXIT_DISK;
+    }
     if (since->payments.size > 0) {
-        qsort(since->payments.data, since->payments.size / sizeof(struct since_payment),
-              sizeof(struct since_payment), id_compare);
         for (uint64_t seq = common + 1; seq <= last; seq++) {
             if (!missing_recall(missing, seq, old_use, since)) {
                 return EXIT_DATA;
@@ -151,7 +144,7 @@ enum exit_status since_read(struct since *since, struct missing *missing, uint64
         }
         back_part(since);
     }
-    if (since->payments.failed || since->back.failed || since->pays.failed) {
+    if (since->back.failed || since->pays.failed) {
         (void)fprintf(stderr,
                       "payledgerd: out of memory while reading the cluster's newer payments\n");
         return EXIT_DISK;
@@ -196,8 +189,7 @@ static bool payment_find(struct since *since, const struct digest *pays, uint64_
 
 bool since_is_back(const struct since *since, const struct uuid *id)
 {
-    return since->back.size > 0 && bsearch(id, since->back.data, since->back.size / sizeof(*id),
-                                           sizeof(*id), id_compare) != NULL;
+    return missing_table_find(&since->back, sizeof(*id), id) != NULL;
 }
 
 enum since_found since_find(struct since *since, uint64_t seq, const struct payment *payment,

@@ -1,0 +1,84 @@
+#include "node/tools/missing/missing_period.h"
+
+#include "base/system/clock.h"
+
+#include <stdio.h>
+
+#define SECOND_NS INT64_C(1000000000)
+
+/* A node of an earlier release responds with an error, and has no settings. */
+bool periods_read(struct periods *periods, struct missing *missing)
+{
+    struct json_writer writer = missing_question(missing, "period.get");
+    const struct value *answer = missing_answer(missing, &writer);
+    const struct value *row = value_member(answer, "result");
+    const struct value *future = value_member(row, "future_seconds");
+    missing->has_level_3 = row != NULL;
+    if (time_parse(missing_text(row, "time"), &periods->now_ns)) {
+        (void)time_parse(missing_text(row, "closed_before"), &periods->closed_before_ns);
+        (void)value_integer(value_member(row, "changed_seq"), &periods->changed_seq);
+    }
+    if (future != NULL) {
+        (void)value_integer(future, &periods->future_seconds);
+    }
+    return answer != NULL;
+}
+
+bool periods_reject(const struct periods *periods, const struct payment *payment)
+{
+    return payment->has_effective_at && payment_posts(payment) &&
+           (payment->effective_at_ns < periods->closed_before_ns ||
+            (periods->future_seconds > 0 &&
+             (payment->effective_at_ns - periods->now_ns) / SECOND_NS >= periods->future_seconds));
+}
+
+/* Ends with an open `params` object. */
+static void settings_print(const struct periods *periods, bool lifts)
+{
+    char time[TIME_TEXT_BYTES];
+    time_format(periods->closed_before_ns, time);
+    (void)printf("{\"method\":\"period.set\",\"params\":{\"closed_before\":\"%s\"",
+                 lifts ? "1970-01-01T00:00:00Z" : time);
+    if (periods->future_seconds > 0) {
+        (void)printf(",\"future_seconds\":%lld", lifts ? 0 : (long long)periods->future_seconds);
+    }
+}
+
+/* `if_seq` allows only one change, so it lifts everything that a later payment may need. */
+uint64_t periods_lift(struct periods *periods, const struct payment *payment)
+{
+    const bool is_early = payment->effective_at_ns < periods->closed_before_ns;
+    periods->too_early += is_early ? 1 : 0;
+    periods->too_late += is_early ? 0 : 1;
+    if (periods->too_early + periods->too_late > 1) {
+        return 0;
+    }
+    settings_print(periods, true);
+    (void)printf(",\"if_seq\":%lld}}\n", (long long)periods->changed_seq);
+    return 1;
+}
+
+uint64_t periods_restore(const struct periods *periods)
+{
+    if (periods->too_early + periods->too_late == 0) {
+        return 0;
+    }
+    settings_print(periods, false);
+    (void)printf("}}\n");
+    if (periods->too_early > 0) {
+        char time[TIME_TEXT_BYTES];
+        time_format(periods->closed_before_ns, time);
+        (void)fprintf(
+            stderr,
+            "payledgerd: the period before %s is closed, but has lost payments (%llu): the "
+            "requests reopen it and close it again, so its reports will change\n",
+            time, (unsigned long long)periods->too_early);
+    }
+    if (periods->too_late > 0) {
+        (void)fprintf(stderr,
+                      "payledgerd: lost payments (%llu) are dated beyond future_seconds: the "
+                      "requests lift the period settings and put them back\n",
+                      (unsigned long long)periods->too_late);
+    }
+    return 1;
+}

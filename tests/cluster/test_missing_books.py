@@ -1,0 +1,395 @@
+"""A recovery gives the books that were lost, however much later it runs, and `missing --compare`
+names each payment for which it does not."""
+import asyncio
+import collections
+import contextlib
+import datetime
+import json
+import os
+import pathlib
+import random
+import re
+import subprocess
+import tempfile
+
+from backups import Backup, prepared
+from client import Client, new_id, payment
+from command_line import pay_tool
+from exit_statuses import DATA_STATUS
+from harness import case
+from missing_tool import send
+from restricted_users import key_of, user_params
+
+CREATE = "payment.create"
+INVALID_PARAMS = -32602
+DAY_S = 86400
+JANUARY = "2101-01-01T00:00:00Z"
+
+
+def time_of(text):
+    return datetime.datetime.fromisoformat(text[:19])
+
+
+class Node:
+    """A development node, whose clock can be moved."""
+
+    def __init__(self, run, folder):
+        self.run, self.folder, self.process = run, pathlib.Path(folder), None
+
+    async def start(self, name, *options):
+        await self.stop()
+        self.process = await asyncio.create_subprocess_exec(
+            self.run.binary("payledgerd"), "dev", "--exit-with-stdin", "--data", self.folder / name,
+            *options, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        self.address = json.loads(await self.process.stdout.readline())["url"][len("http://"):]
+        self.client = await self.connect()
+        self.call = self.client.call
+
+    async def stop(self):
+        if self.process is not None:
+            self.process.stdin.close()
+            await self.process.wait()
+        self.process = None
+
+    async def connect(self, login=""):
+        self.run.clients.append(await Client.open(f"ws://{login}{self.address}/v1"))
+        return self.run.clients[-1]
+
+    async def clock(self, time):
+        await self.call("cluster.clock", {"advance_to": time})
+
+    async def pay(self, *payments):
+        return [await self.call(CREATE, one) for one in payments]
+
+    async def get(self, one):
+        return await self.call("payment.get", {"id": one["id"]})
+
+    async def mark(self):
+        """What follows is lost."""
+        self.seq = (await self.call("ledger.info"))["seq"]
+
+    async def lose(self, now):
+        """Goes back to the mark. Only a node with a configuration file can be backed up."""
+        await self.stop()
+        whole, cut = prepared(self.run, nodes=1), prepared(self.run, nodes=1)
+        whole.daemon("restore", "--config", whole.config, "--node", "1", "--from",
+                     str(self.ledger().parent.parent), "--accept-loss", check=True)
+        Backup(whole).add(1)
+        Backup(whole).restore(cut, "--until-seq", str(self.seq))
+        Backup(cut).add(1)
+        await self.start("new", "--from", Backup(cut).dir)
+        await self.clock(now)
+
+    def ledger(self):
+        return next((self.folder / "old").glob("**/ledger/data.mdb"))
+
+    def missing(self, *options):
+        return subprocess.run(
+            [self.run.binary("payledgerd"), "missing", "--from", self.ledger().parent, "--node",
+             self.address, *options], capture_output=True, text=True)
+
+    async def send(self, requests, approver=None):
+        for request in map(json.loads, requests.splitlines()):
+            reply = await self.client.reply(request["method"], request["params"])
+            assert reply.get("error", {}).get("code") != INVALID_PARAMS, (request, reply)
+            if reply.get("result", {}).get("status") == "pending":
+                await approver.call("payment.approve", {"id": reply["result"]["id"]})
+
+    async def recover(self):
+        found = self.missing()
+        assert found.returncode == 0, found
+        await self.send(found.stdout)
+        assert self.differences() == {}, (found, self.differences())
+
+    def differences(self):
+        done = self.missing("--compare")
+        assert done.returncode == (DATA_STATUS if done.stdout else 0), done
+        return dict(re.findall(r"payment (\S+): (.*)", done.stdout))
+
+
+@contextlib.asynccontextmanager
+async def temporary(run):
+    with tempfile.TemporaryDirectory() as folder:
+        node = Node(run, folder)
+        try:
+            yield node
+        finally:
+            await node.stop()
+
+
+@contextlib.asynccontextmanager
+async def december(run):
+    """At noon on 31 December, ann has 1000."""
+    async with temporary(run) as node:
+        await node.start("old")
+        await node.clock("2100-12-31T12:00:00Z")
+        await node.call("currency.create", {"code": "EUR", "scale": 2})
+        for name, more in (("bank", {"overdraft": "unlimited"}), ("ann", {}), ("shop", {})):
+            await node.call("account.open", {"id": name, "currency": "EUR", **more})
+        await node.pay(payment("bank", "ann", 1000))
+        await node.mark()
+        yield node
+
+
+def follow(kind, original, **more):
+    return {"id": new_id(), kind: original["id"], **more}
+
+
+@case(60)
+async def december_closes_as_it_did_and_retries_still_match(run):
+    async with december(run) as node:
+        sale, hold = payment("ann", "shop", 7), payment("ann", "shop", 50, hold_seconds=600)
+        lost = [payment("ann", "shop", 100), sale, follow("refund", sale), hold,
+                follow("capture", hold),
+                payment("ann", "shop", 1, effective_at="2102-01-01T00:00:00Z")]
+        await node.pay(*lost)
+        await node.lose("2101-01-05T00:00:00Z")
+        settings = {"closed_before": JANUARY, "future_seconds": DAY_S, "zone": "Europe/London"}
+        await node.call("period.set", settings)
+        assert len(node.differences()) == len(lost)
+        for _ in range(2):
+            await node.recover()
+        shop = await node.call("account.get", {"id": "shop", "effective_before": JANUARY})
+        assert shop["posted"] == "150", shop
+        assert (await node.call("period.set", settings))["replayed"]
+        assert all(one["replayed"] for one in await node.pay(*lost))
+        for other in ({**sale, "amount": "8"}, {**sale, "effective_at": JANUARY},
+                      {**lost[4], "amount": "49"}, payment("ann", "shop", 1, id=lost[5]["id"])):
+            await node.client.refused(CREATE, other, "idempotency_mismatch")
+
+
+async def raised_hold(node):
+    await node.call("rule.create", {"id": "basic", "debit": "ann", "currency": "EUR", "max": "150",
+                                    "tier": ""})
+    await node.mark()
+    await node.call("account.update", {"id": "ann", "tier": "gold"})
+    hold = payment("ann", "shop", 80, hold_seconds=600)
+    lost = hold, follow("raise", hold, amount="120"), follow("capture", hold)
+    await node.pay(*lost)
+    await node.lose(JANUARY)
+    return lost
+
+
+@case(60)
+async def a_raise_passes_although_its_tier_was_lost(run):
+    async with december(run) as node:
+        lost = await raised_hold(node)
+        await node.recover()
+        assert (await node.get(lost[2]))["legs"][0]["amount"] == "200"
+        assert all(one["replayed"] for one in await node.pay(*lost))
+
+
+@case(60)
+async def a_capture_pays_nothing_rather_than_less(run):
+    async with december(run) as node:
+        *_, capture = await raised_hold(node)
+        await node.pay(*(payment("ann", "bank", 150) for _ in range(6)))
+        await node.send(node.missing().stdout)
+        assert (await node.call("account.get", {"id": "shop"}))["posted"] == "0"
+        assert node.differences() == {capture["id"]: "status: posted in the old ledger, refused "
+                                                     "(exceeds_original) in the cluster"}
+
+
+@case(60)
+async def the_comparison_names_what_clients_sent_again_with_another_result(run):
+    async with december(run) as node:
+        undated, sweep = payment("bank", "ann", 5), payment("ann", "shop", 5000, up_to=True)
+        dated, refused = payment("bank", "shop", 1, effective_at=JANUARY), payment("ann", "shop", 9)
+        hold = payment("bank", "shop", 3, hold_seconds=DAY_S)
+        await node.pay(undated, sweep, dated, hold, follow("release", hold))
+        await node.client.refused(CREATE, refused)
+        await node.lose(JANUARY)
+        await node.pay(refused, undated, sweep, dated, hold)
+        await node.send(node.missing().stdout)
+        assert {name: text.split(":")[0] for name, text in node.differences().items()} == {
+            undated["id"]: "effective time", sweep["id"]: "amounts in minor units",
+            refused["id"]: "status", hold["id"]: "status"}
+
+
+@case(60)
+async def holds_end_when_they_would_have(run):
+    async with december(run) as node:
+        holds = kept, _, extended, short, shipped = [
+            payment("ann", "shop", 10, hold_seconds=days * DAY_S) for days in (5, 7, 1, 1, 1)]
+        await node.pay(kept)
+        await node.mark()
+        await node.pay(*holds[1:], follow("capture", shipped, amount="4", keep=True),
+                       *(follow("raise", one, hold_seconds=9 * DAY_S) for one in (kept, extended)))
+        ends = [time_of((await node.get(one))["ends_at"]) for one in holds[:3]]
+        await node.lose("2101-01-04T00:00:00Z")
+        await node.recover()
+        await node.clock("2101-01-04T01:00:00Z")
+        for one, end in zip(holds, ends):
+            now = await node.get(one)
+            assert 0 <= (time_of(now["ends_at"]) - end).total_seconds() < 600, (now, end)
+        assert (await node.get(short))["status"] == "expired"
+        assert (await node.call("account.get", {"id": "ann"}))["held"] == "30"
+
+
+@case(60)
+async def a_capture_comes_back_although_a_chargeback_took_its_funds(run):
+    async with december(run) as node:
+        sale = payment("ann", "shop", 100)
+        kept, lost = (payment("shop", "bank", 50, hold_seconds=600) for _ in range(2))
+        await node.pay(sale, kept)
+        await node.mark()
+        await node.pay(lost, follow("refund", sale, force=True),
+                       follow("capture", lost, amount="20"), follow("capture", kept))
+        await node.lose(JANUARY)
+        await node.recover()
+        shop = await node.call("account.get", {"id": "shop"})
+        assert (shop["posted"], shop["overdraft"]) == ("-70", "0"), shop
+
+
+@case(60)
+async def a_capture_comes_back_without_the_raise_of_its_expired_hold(run):
+    async with december(run) as node:
+        hold = payment("ann", "shop", 80, hold_seconds=600)
+        await node.pay(hold)
+        await node.mark()
+        await node.call("payment.batch", {"mode": "atomic", "items": [
+            follow("raise", hold, amount="120"), follow("capture", hold)]})
+        await node.lose(JANUARY)
+        await node.recover()
+        assert (await node.call("account.get", {"id": "shop"}))["posted"] == "200"
+
+
+@case(60)
+async def a_lifted_rule_comes_back_with_all_its_fields(run):
+    async with december(run) as node:
+        rule = {"debit": "ann", "currency": "EUR", "max": "10", "per": "day", "restores": True,
+                "restores_unapproved": True}
+        await node.pay(payment("ann", "shop", 11))
+        await node.lose(JANUARY)
+        await node.call("rule.create", {"id": "daily", **rule})
+        await node.recover()
+        again, = (await node.call("rule.list"))["rules"]
+        assert again["id"] != "daily" and rule.items() <= again.items(), again
+
+
+@case(60)
+async def an_opening_that_was_sent_again_is_erased_again(run):
+    async with december(run) as node:
+        opening = {"id": "ben", "currency": "EUR", "metadata": {"address": "MARKER"}}
+        ben = await node.call("account.open", opening)
+        await node.call("metadata.erase", {"record": ben["opened_seq"],
+                                           "record_time": ben["opened_at"]})
+        await node.lose(JANUARY)
+        await node.call("account.open", opening)
+        await node.recover()
+        assert (await node.call("account.get", {"id": "ben"}))["metadata_erased"]
+
+
+@case(60)
+async def a_restore_prints_no_text_that_was_erased_later(run):
+    old, new = await run.started(nodes=1), prepared(run, nodes=1)
+    client, backup = await run.client(old, 1), Backup(old)
+    await client.settled("currency.create", {"code": "EUR", "scale": 2})
+    for name in ("ann", "ben", "cleo"):
+        last = await client.call("account.open", {"id": name, "currency": "EUR",
+                                                  "metadata": {"address": "MARKER old"}})
+    for name, address in (("cleo", "stays"), ("ann", "MARKER"), ("ben", "MARKER")):
+        update = await client.call("account.update", {"id": name, "state": "frozen",
+                                                      "metadata": {"address": address}})
+    backup.add(1)
+    pay_tool(old, "erase", "--account", "ann", "--yes")
+    pay_tool(old, "erase", "--seq", str(update["metadata_seq"]), "--yes")
+    backup.add(1)
+    done = new.daemon("restore", "--config", new.config, "--node", "1", "--from", backup.dir,
+                      "--until-seq", str(last["opened_seq"]), check=True)
+    assert "MARKER" not in done.stdout + done.stderr, done
+    new.start()
+    client = await run.client(new, await new.wait_leader())
+    send(new, "\n".join(re.findall("^{.*", done.stdout, re.M)))
+    accounts = [await client.call("account.get", {"id": name}) for name in ("ann", "ben", "cleo")]
+    assert [(one["state"], one.get("metadata")) for one in accounts] == [
+        ("frozen", None), ("frozen", None), ("frozen", {"address": "stays"})]
+
+
+async def books(node):
+    """The ids that posted, and the sums by pair of accounts and effective time."""
+    ids, sums, page = set(), collections.Counter(), {"end": False, "cursor": None}
+    while not page["end"]:
+        page = await node.call("event.list", {"types": ["payment.posted"], "limit": 1000,
+                                              "cursor": page["cursor"]})
+        for event in page["events"]:
+            ids.add(event["id"])
+            for leg in event["legs"]:
+                time = event.get("effective_at", event["time"])
+                sums[leg["debit"], leg["credit"], time] += int(leg["amount"])
+    return ids, +sums
+
+
+async def balances(node, field):
+    rows = (await node.call("account.list", {"limit": 1000}))["accounts"]
+    return {one["id"]: one[field] for one in rows}
+
+
+async def own_approver(node):
+    """The model's approvers have no real keys, and only seconds to decide."""
+    await node.call("user.create", user_params("checker"))
+    for rule in (await node.call("rule.list"))["rules"]:
+        if "approvers" in rule:
+            await node.call("rule.end", {"id": rule["id"]})
+            await node.call("rule.create", {
+                "id": rule["id"] + "-2", "approvers": ["checker"],
+                **{name: rule[name] for name in ("debit", "currency", "max", "per", "tier")
+                   if name in rule}})
+    return await node.connect(f"user:{key_of('checker')}@")
+
+
+async def random_recovery(node, seed):
+    """Returns how many posted payments were lost, and whether all of them came back."""
+    model = subprocess.run([node.run.binary("payledger-history"), node.folder], check=True,
+                           env={**os.environ, "PAYLEDGER_SEED": str(seed)}, capture_output=True,
+                           text=True).stdout.splitlines()[-1]
+    await node.start("old", "--from", node.folder / "whole")
+    ids, sums = await books(node)
+    # The model's holds last seconds or whole days, so none is about to expire at these times.
+    now = time_of((await node.call("ledger.info"))["time"]) + datetime.timedelta(
+        days=(0, 3, 40)[seed % 3], hours=6)
+    await node.start("new", "--from", node.folder / "cut")
+    lost = ids - (await books(node))[0]
+    await node.clock(f"{now.isoformat()}Z")
+    # An approval that timed out in the cluster has consumed its id.
+    lapsed = lost & {one["id"] for one in (await node.call(
+        "event.list", {"types": ["payment.pending"], "limit": 1000}))["events"]}
+    approver = await own_approver(node)
+    assert lost <= set(node.differences())
+    found = node.missing()
+    if seed % 5 < 2:  # the lost changes come first, so they are in the way
+        await node.send("\n".join(re.findall("after the payments: (.*)", found.stderr)))
+        found = node.missing()
+    assert found.returncode == (DATA_STATUS if lapsed or "began with at 0" in found.stderr else 0)
+    for _ in range(2):
+        await node.send(found.stdout, approver)
+    new_ids, new_sums = await books(node)
+    different = node.differences()
+    assert not new_sums - sums, "money moved that the lost history did not move"
+    assert ids - new_ids <= set(different)
+    if found.returncode == 0:
+        # A hold that expired in the cluster for lack of its extension cannot come back.
+        assert all(text.startswith("status: raised") and "hold_ended" in text
+                   for text in different.values()) and new_sums == sums, different
+        assert await balances(node, "posted") == dict(one.split("=") for one in model.split())
+        await node.clock(f"{now.isoformat()[:10]}T23:00:00Z")
+        held = await balances(node, "held")
+        await node.start("old")
+        await node.clock(f"{now.isoformat()[:10]}T23:00:00Z")
+        assert (held == await balances(node, "held")) == (not different)
+    return len(lost), not different
+
+
+# Only the release build has payledger-history.
+@case(120, slow=True, sanitized=False)
+async def random_histories_come_back_from_a_random_cut(run):
+    first, results = random.randrange(10**9), []
+    for seed in range(first, first + run.rounds(4, 100)):
+        async with temporary(run) as node:
+            try:
+                results.append(await random_recovery(node, seed))
+            except AssertionError as error:
+                raise AssertionError(f"history {seed}: {error}") from error
+    lost, whole = map(sum, zip(*results))
+    run.note(f"{len(results)} histories lost {lost} posted payments; {whole} came back whole")
+    assert lost > 0 and whole > 0
