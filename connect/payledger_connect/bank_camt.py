@@ -203,6 +203,15 @@ class Reader(ContentHandler):
             self.details.seek(0)
         self.details.truncate()
 
+    def first_day(self, start: str, opened: date, closed: date) -> date:
+        """Many banks open a statement when the previous one closed, on an earlier day. That day
+        belongs to this statement only if it has entries, which `finish` takes into account."""
+        if start:
+            return read_date(start[:10], "ymd") + timedelta(start[10:13] >= "T12")
+        is_previous_closing = "PRCD" in self.balances and "OPBD" not in self.balances
+        whole_months = opened.day == 1 and (closed + timedelta(1)).day == 1
+        return opened if is_previous_closing or whole_months else opened + timedelta(1)
+
     def end_statement(self, statement: Record) -> None:
         found = self.balances
         opening, closing = (next((found[one] for one in types if one in found), None)
@@ -213,8 +222,7 @@ class Reader(ContentHandler):
             raise ValueError("the statement does not add up: its opening balance and booked "
                              f"entries give {format_amount(opening[0] + self.total, self.scale)}, "
                              f"but it closes with {format_amount(closing[0], self.scale)}")
-        first = read_date(statement["date"][:10], "ymd") if statement["date"] else \
-            (opening or closing)[1]
+        first = self.first_day(statement["date"], (opening or closing)[1], closing[1])
         numbered = re.fullmatch("[0-9]{1,18}", statement["sequence"])
         self.finish(Statement(min(first, closing[1]), closing[1], closing[0] - self.total,
                               closing[0], True, int(numbered[0]) if numbered else 0))

@@ -134,6 +134,11 @@ def parser() -> Parser:
     add("--major-units", action="store_true", help="read 500 as 500.00")
     add("--decimal-mark", choices=(".", ","), metavar=".|,", help="the mark before the decimals")
     add("--date-order", choices=("dmy", "mdy", "ymd"), help="how to read 01/02/2026")
+    # Abbreviations that 0.2.0 accepted, and that newer options would make ambiguous.
+    hidden = {"help": argparse.SUPPRESS, "default": argparse.SUPPRESS}
+    add("--t", dest="timeout", type=int, **hidden)
+    add("--n", "--no", dest="node", action="append", **hidden)
+    add("--m", dest="major_units", action="store_true", **hidden)
     return top
 
 

@@ -24,6 +24,7 @@ CREATE VIEW open_bank AS SELECT * FROM bank WHERE n NOT IN (SELECT bank FROM pai
 CREATE VIEW open_book AS SELECT * FROM book WHERE n NOT IN (SELECT book FROM pairs);
 CREATE TABLE names (amount, folded, key, open, PRIMARY KEY (amount, folded, key)) WITHOUT ROWID;
 CREATE TABLE chosen (n INTEGER PRIMARY KEY, day, amount, key);
+CREATE TABLE parts (n INTEGER PRIMARY KEY, whole);
 CREATE TABLE rivals (n INTEGER PRIMARY KEY);
 """
 # The references that a line can choose, with the number of their unmatched payments.
@@ -187,6 +188,8 @@ class Matcher:
         self.sql.execute(SHARED)
         for choose in (self.only_equal, self.first_equal, self.only_inside):
             self.round(choose, "matched", days)
+
+    def pair_doubtful(self, days: int) -> None:
         for choose in (self.first_equal, self.only_inside):
             self.round(choose, "amount_differs", days)
         self.sql.executescript(POSSIBLE.format(days))

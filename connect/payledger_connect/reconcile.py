@@ -9,25 +9,30 @@ from typing import Iterable
 
 from payledger import Client, LedgerError, format_amount
 
+from . import groups, transit
 from .bank_values import read_amount, read_date
-from .matching import Matcher
+from .matching import Matcher, key_of
 from .statements import Statements
 from .text import FAILED, Failure, log, quoted, text_cell, write_row
+from .transit import ITEMS_SHOWN_MAX
 from .zones import UTC, local, midnight, parse_month
 
 DAYS_MAX = 366
-ITEMS_SHOWN_MAX = 20
 LOOKUPS_MAX = 1000
+REFERENCE_BYTES_MAX = 128
 VERDICTS = ("matched", "amount_differs", "possible", "bank_only", "ledger_only")
 REPORT = """
 SELECT coalesce(verdict, 'bank_only'), a.source, a.day, a.amount, a.reference,
-    b.source, b.day, b.amount, b.reference, a.statement
+    b.source, b.day, b.amount, b.reference, a.statement, 0
 FROM bank a LEFT JOIN pairs ON pairs.bank = a.n LEFT JOIN book b ON b.n = pairs.book
-WHERE a.day BETWEEN :first AND :last OR b.day BETWEEN :first AND :last OR a.n IN rivals
-ORDER BY a.n
+WHERE (a.day BETWEEN :first AND :last OR b.day BETWEEN :first AND :last OR a.n IN rivals)
+    AND verdict IS NOT 'assumed'
+ORDER BY coalesce((SELECT whole FROM parts WHERE n = a.n), a.n), a.n
 """, """
-SELECT 'ledger_only', NULL, NULL, NULL, NULL, source, day, amount, reference, NULL
-FROM open_book
+SELECT 'ledger_only', NULL, NULL, NULL, NULL, source, day, amount, reference, NULL,
+    day >= :recent OR verdict IS 'assumed'
+FROM (SELECT * FROM book LEFT JOIN pairs ON pairs.book = n
+    WHERE coalesce(verdict, 'assumed') = 'assumed')
 WHERE day BETWEEN :first AND :last OR day BETWEEN :excused AND min(:first, :recent) - 1 ORDER BY n
 """
 UNMATCHED_REFERENCES = """
@@ -106,14 +111,16 @@ class Reconciliation:
         self.complete = self.bank.check_ends(self.first, self.last)
         self.complete &= self.bank.check_sequence(self.first, self.last)
         # The bank can still book a payment from `recent` on. It may have booked one from before
-        # the files on an earlier statement, so that one is never assumed to be in transit.
+        # the files on an earlier statement, so only the opening balance can tell about that one.
         recent = max(self.covered[0], self.covered[1] - timedelta(options.days - 1))
         # The previous run may have accepted a payment from `excused` on as in transit. Report it
         # once it is overdue, because the balances miss two such payments that cancel out.
         excused = max(self.covered[0],
                       self.first - timedelta(options.days if options.allow_in_transit else 0))
         self.bounds = {"first": self.first.toordinal(), "last": self.last.toordinal(),
-                       "recent": recent.toordinal(), "excused": excused.toordinal()}
+                       "recent": recent.toordinal(), "excused": excused.toordinal(),
+                       "start": self.covered[0].toordinal(), "end": self.covered[1].toordinal(),
+                       "days": options.days}
         self.bank_change = total(self.matcher.sql.execute(
             "SELECT amount, 1 FROM bank WHERE day BETWEEN :first AND :last", self.bounds))
         self.bank_closing = self.closing_balance(opening, closing)
@@ -160,6 +167,32 @@ class Reconciliation:
                 self.matcher.add_payment(line["payment"], day, amount,
                                          line.get("reference", line.get("original_reference", "")))
 
+    def opening_difference(self) -> int:
+        """What the bank had more than the ledger before the period, apart from items in transit."""
+        return 0 if self.bank_closing is None or not self.complete else (
+            self.bank_closing - self.bank_change - self.ledger_opening
+            - (self.known_difference or 0)
+            + total(self.matcher.sql.execute(IN_TRANSIT_AT_START, self.bounds)))
+
+    def match(self) -> bool:
+        """Returns False if a payment is in transit for too long."""
+        matcher, days, bounds = self.matcher, self.options.days, self.bounds
+        matcher.pair(days)
+        groups.match_named(matcher)
+        matcher.pair_doubtful(days)
+        certain = range(bounds["start"], bounds["end"] + 1) if self.bank_closing is None else None
+        if count := groups.match_sums(matcher, days, certain):
+            log(f"groups paired by their sum, without references: {count}. The rows of a group "
+                "have the same bank_line or payment")
+        in_time = transit.unpair_overdue(matcher.sql, bounds, self.money)
+        matcher.find_rivals(self.first)
+        difference = self.opening_difference()
+        if in_time and difference and (count := transit.assume(matcher.sql, bounds, difference)):
+            log(f"payments taken to be in transit before {self.first}, because they add up to the "
+                f"opening difference of {self.money(difference)}: {count}. Add the earlier "
+                "statements to confirm it")
+        return in_time
+
     def write_rows(self) -> bool:
         """Returns whether no row needs attention."""
         def cells(source: object, day: int, amount: str, reference: str) -> tuple[object, ...]:
@@ -175,7 +208,7 @@ class Reconciliation:
         for query in REPORT:
             for row in self.matcher.sql.execute(query, self.bounds):
                 counts[row[0]] += 1
-                allowed += row[0] == "ledger_only" and row[6] >= self.bounds["recent"]
+                allowed += row[10]
                 file = [text_cell("" if row[9] is None else self.bank.files[row[9]])
                         ] if several else []
                 write_row((row[0], self.currency, *cells(*row[1:5]), *cells(*row[5:9]), *file))
@@ -190,10 +223,12 @@ class Reconciliation:
         """Names payments outside the searched days that have the reference of an unmatched line."""
         for reference, in self.matcher.sql.execute(UNMATCHED_REFERENCES, self.bounds).fetchmany(
                 LOOKUPS_MAX):
+            if not 0 < len((key := key_of(reference)).encode()) <= REFERENCE_BYTES_MAX:
+                continue
             try:
-                payment = client.payment.get(reference=reference)
+                payment = client.payment.get(reference=key)
             except LedgerError as error:
-                if error.code not in ("not_found", "invalid_params"):
+                if error.code not in ("not_found", "invalid_params", "field_invalid"):
                     raise
                 continue
             if payment["status"] == "posted" and any(
@@ -234,9 +269,10 @@ class Reconciliation:
             log(f"known opening difference: {self.money(known)}")
         unexplained = self.bank_closing + at_bank - in_ledger - self.ledger_closing - known
         log(f"unexplained difference: {self.money(unexplained)}")
-        earlier = (self.bank_closing - self.bank_change - self.ledger_opening - known
-                   + total(self.matcher.sql.execute(IN_TRANSIT_AT_START, self.bounds)))
-        if earlier and self.complete:
+        if unexplained and self.bank_closing - known == self.ledger_closing:
+            log("the closing balances are equal, so the bank may have booked the items in transit "
+                "already, under other references or as one sum")
+        if earlier := self.opening_difference():
             log(f"a difference of {self.money(earlier)} comes from before {self.first}. Add the "
                 "earlier statements to find a payment that was booked twice, or is in transit. "
                 "State a known difference with --opening-difference")
@@ -256,8 +292,6 @@ def run(client: Client, options: Namespace) -> int:
                       "mirrors the bank account")
     reconciliation = Reconciliation(options, account["currency"], account["scale"])
     reconciliation.read_ledger(client, account["seq"], account["time"])
-    reconciliation.matcher.pair(options.days)
-    reconciliation.matcher.find_rivals(reconciliation.first)
-    clean = reconciliation.write_rows() & reconciliation.compare_balances()
+    clean = reconciliation.match() & reconciliation.write_rows() & reconciliation.compare_balances()
     reconciliation.note_misdated(client)
     return 0 if clean and reconciliation.complete else FAILED

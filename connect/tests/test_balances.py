@@ -69,7 +69,7 @@ class Quick(BankCase):
         waiting = ["in transit, not yet at the bank: -5.00 EUR 'slow'", "difference: 0.00 EUR"]
         self.assertEqual(self.check(1, days[0], *known, says=waiting), ["ledger_only"])
         self.check(0, days[0], *known, "--allow-in-transit", says=waiting)
-        self.check(1, days[1], *known, says=["Add the earlier statements"])
+        self.check(0, days[1], *known, says=[*waiting, "Add the earlier statements"])
         self.check(0, days[:2], *known, "--from", "2100-01-21", says=waiting)
         self.assertEqual(self.check(0, days, *known, "--to", "2100-01-20", says=[
             *waiting, "bank 800.00 EUR, ledger 765.00 EUR"]), ["matched"])
@@ -142,3 +142,66 @@ class Quick(BankCase):
         line = 10, -200, "payout"
         self.assertEqual(self.check(1, [csv((2, 1000, "top-up"), line), csv(line, line)]),
                          ["matched", "matched", "bank_only"])
+
+    def books(self, *payments):
+        self.new_ledger()
+        add_books(self.client, [(2, 100000, "top-up"), *payments])
+
+    def test_nothing_is_in_transit_for_longer_than_days(self):
+        self.books((10, -900, "slow bank"), (28, 500000, "slow ledger"))
+        month = camt(statement(5991, booked(8, 5000, "slow ledger"), booked(20, -9, "slow bank"),
+                               opening=1000, first=6, last=31))
+        self.assertEqual(self.check(1, month, "--to", "2100-01-15", "--allow-in-transit", says=[
+            "too long in transit: 5000.00 EUR", "difference: 5009.00"]),
+            ["bank_only", "ledger_only"])
+        self.check(0, month, "--to", "2100-01-15", "--days", "20")
+        self.check(1, month, "--to", "2100-01-15", "--days", "19")
+        self.check(0, month, says=["booked late: -9.00 EUR"])
+        self.assertEqual(self.check(1, csv((8, 5000, "slow ledger"), (28, 0, "")),
+                                    "--from", "2100-01-15", "--to", "2100-01-16"), [])
+
+    def test_the_opening_balance_shows_what_was_in_transit_before_the_file(self):
+        self.books((11, -10000, "a"), (11, 700, "b"), (11, -2000, "c"), (11, -300, "d"),
+                   (13, 5000, "e"))
+        for balance in (884, 984, 987, 1007, 1000, 934):  # none, a, a and d, payouts, all, e
+            self.assertEqual(self.check(0, daily(12, balance, balance)), [])
+        self.assertIn("not yet in the ledger: 50.00 EUR 'e'", self.err)
+        self.check(1, daily(12, 985, 985), says=["unexplained difference: 101.00"])
+        self.check(1, daily(12, 984, 984), "--days", "1")
+        self.check(1, daily(14, 1034, 1034), "--allow-in-transit")
+        self.assertEqual(self.check(0, daily(13, 934, 934), "--allow-in-transit"), ["ledger_only"])
+
+    def test_one_line_matches_several_payments_if_nothing_else_fits(self):
+        self.books((10, -10000, "p1"), (10, -20000, "p2"), (10, -30000, "p3"))
+        for text in ("SEPA batch", "p1 p2 p3", "p2"):
+            self.assertEqual(
+                self.verdicts(daily(10, 1000, 400, booked(10, -600, text)), status=0),
+                [("matched", f"-{n}00.00", f"p{n}") for n in (1, 2, 3)])
+        self.check(0, daily(11, 1000, 400, booked(11, -600, "batch")))
+        self.assertEqual(self.check(1, csv((11, -600, "batch"))), ["possible"] * 3)
+        self.assertNotIn("matched", self.check(1, csv((10, -600, "batch"), (11, -600, "again"))))
+        self.assertNotIn("matched", self.check(1, csv((10, 0, ""), (14, -600, "too late"))))
+        self.check(0, csv((10, -300, "p1 and p2"), (10, -120, "p3"), (11, -180, "the rest")))
+        self.books(*((10, -20000, f"p{n}") for n in range(4)), (20, 900, "sale"), (20, -100, "fee"))
+        self.assertNotIn("matched", self.check(1, csv((10, -600, "batch"))))
+        self.check(0, csv((20, 8, "settlement")))
+
+    def test_a_large_batch_matches_the_payouts_of_its_day(self):
+        self.books(*((day, -100 * n, f"p{day}-{n}") for day in (10, 11) for n in range(1, day + 5)))
+        self.assertEqual(self.check(0, csv((10, -105, "batch"), (12, -120, "batch"))),
+                         ["matched"] * 29)
+
+    def test_a_text_that_cannot_be_a_reference_is_an_ordinary_difference(self):
+        texts = "x" * 140, "ü" * 70, "\u200b", "a\x7f\x01b", "\u0958" * 40
+        self.assertEqual(self.check(1, csv(*((6, 1, text) for text in texts))), ["bank_only"] * 5)
+
+    def test_a_statement_can_open_on_the_day_on_which_the_previous_one_closed(self):
+        evening = "<FrToDt><FrDtTm>2100-01-10T23:59:59</FrDtTm></FrToDt>"
+        for content in (daily(11, 800, 800), daily(11, 800, 800, head=evening),
+                        camt(statement(800, opening=800, first=11, last=13))):
+            self.assertEqual(self.check(0, content.replace("PRCD", "OPBD")), [])
+        self.check(0, daily(11, 1000, 800, PAYOUT).replace("PRCD", "OPBD"), says=["01-10 to "])
+
+    def test_the_abbreviations_of_release_0_2_0_work(self):
+        self.check(0, csv((10, -200, "payout")).replace(".00", ""), "--t", "9000", "--m",
+                   "--no", self.nodes, f"--n={self.nodes}")

@@ -1,5 +1,6 @@
 """Which references and texts of a bank line match a payment."""
 from bank_files import HEAD, BankCase, add_books, camt, entry, statement
+from payledger_connect import groups
 from payledger_connect.bank_values import Line
 from payledger_connect.matching import Matcher
 from payledger_connect.zones import parse_month
@@ -75,6 +76,9 @@ class Quick(BankCase):
                 matcher.add_line(0, Line(n, day, 5, [text, "x"]))
             matcher.sql.set_progress_handler(lambda: ticks.append(1), 100)
             matcher.pair(3)
+            groups.match_named(matcher)
+            matcher.pair_doubtful(3)
+            groups.match_sums(matcher, 3, None)
             return len(ticks)
 
         self.assertLess(steps(1200), 5 * steps(300))
