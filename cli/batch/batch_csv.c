@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/text/amount.h"
+#include "base/text/date_text.h"
 #include "cli/console/zone.h"
 #include "ledger/model/reference.h"
 
@@ -13,78 +14,6 @@
 #include <string.h>
 
 static_assert(REFERENCE_BYTES_MAX == 128, "as said below");
-
-static size_t blanks_skip(const struct batch_parser *parser, size_t at)
-{
-    const struct text line = parser->text;
-    while (at < line.size && line.data[at] != parser->separator &&
-           (line.data[at] == ' ' || line.data[at] == '\t')) {
-        at += 1;
-    }
-    return at;
-}
-
-/* Appends the file's next line to the present one. */
-static bool line_continue(struct batch_parser *parser)
-{
-    if (parser->rest.size == 0 || parser->text.size > MESSAGE_BYTES_MAX) {
-        return false;
-    }
-    const struct text next = batch_line_take(&parser->rest);
-    parser->text.size = (size_t)(next.data - parser->text.data) + next.size;
-    parser->continued += 1;
-    return true;
-}
-
-/* Copies a quoted cell. *at starts at its opening quote, and ends after the closing one. */
-static bool quoted_copy(struct batch_parser *parser, bool multiline, size_t *at)
-{
-    const struct text *line = &parser->text;
-    for (*at += 1; *at < line->size || (multiline && line_continue(parser)); *at += 1) {
-        if (line->data[*at] == '"') {
-            *at += 1;
-            if (*at == line->size || line->data[*at] != '"') {
-                return true;
-            }
-        }
-        write_u8(&parser->unquoted, (uint8_t)line->data[*at]);
-    }
-    return false;
-}
-
-const char *batch_csv_split(struct batch_parser *parser, bool multiline, struct csv_row *row)
-{
-    const struct text *line = &parser->text;
-    struct buffer *out = &parser->unquoted; /* fully reserved, so it does not move */
-    buffer_clear(out);
-    row->count = 0;
-    for (size_t at = 0; at <= line->size; at++) {
-        const size_t begin = out->size;
-        at = blanks_skip(parser, at);
-        const bool quoted = at < line->size && line->data[at] == '"';
-        if (quoted && !quoted_copy(parser, multiline, &at)) {
-            return "unbalanced quotes";
-        }
-        for (at = blanks_skip(parser, at); at < line->size && line->data[at] != parser->separator;
-             at++) {
-            if (quoted || line->data[at] == '"') {
-                return "unbalanced quotes: put the whole cell in quotes, and double those inside "
-                       "it";
-            }
-            write_u8(out, (uint8_t)line->data[at]);
-        }
-        const struct text cell =
-            blanks_trim((struct text){(const char *)out->data + begin, out->size - begin});
-        if (out->failed || (row->count == CSV_FIELDS_MAX && cell.size > 0)) {
-            return out->failed ? "the cell is too long" : "too many columns";
-        }
-        if (row->count < CSV_FIELDS_MAX) {
-            row->cells[row->count++] = cell;
-        }
-        row->last_closed = quoted;
-    }
-    return NULL;
-}
 
 static bool has_byte(struct text text, char byte)
 {
@@ -105,10 +34,7 @@ static bool amount_is_complete(struct text amount, uint8_t scale, enum amount_ma
 static enum amount_mark mark_of(const struct batch_parser *parser)
 {
     const enum amount_mark given = parser->options->layout.mark;
-    return given != AMOUNT_MARK_UNKNOWN ? given
-           : parser->separator == ','   ? AMOUNT_MARK_USUALLY_POINT
-           : parser->separator == ';'   ? AMOUNT_MARK_USUALLY_COMMA
-                                        : AMOUNT_MARK_UNKNOWN;
+    return given != AMOUNT_MARK_UNKNOWN ? given : csv_mark(&parser->lines);
 }
 
 /* A cell that is formatted as money repeats the line's currency. */
@@ -169,6 +95,25 @@ static bool effective_read(const struct batch_parser *parser, struct text text, 
            zone_time_read(&zone, zoned, text, time_ns);
 }
 
+/* Leaves a cell that is no date as it is, for values_check to reject. */
+static enum status dates_rewrite(struct batch_parser *parser, struct text values[COLUMN_COUNT],
+                                 char rooms[2][DATE_TEXT_BYTES])
+{
+    for (int column = COLUMN_VALID_UNTIL; column <= COLUMN_EFFECTIVE_AT; column++) {
+        char *iso = rooms[column - COLUMN_VALID_UNTIL];
+        const struct text cell = values[column];
+        const enum date_reading reading =
+            date_text_read(cell, parser->options->layout.date_order, iso);
+        if (reading == DATE_AMBIGUOUS) {
+            return batch_fail(parser,
+                              "%s '%.*s' could be several dates: use --date-order dmy, mdy or ymd",
+                              batch_column_names[column], batch_shown(cell), cell.data);
+        }
+        values[column] = reading == DATE_READ ? text_of(iso) : cell;
+    }
+    return STATUS_OK;
+}
+
 static enum status values_check(struct batch_parser *parser, const struct text values[COLUMN_COUNT])
 {
     for (int column = COLUMN_DEBIT; column <= COLUMN_CREDIT; column++) {
@@ -223,6 +168,20 @@ static enum status values_identify(struct batch_parser *parser,
     return batch_content_end(parser, values[COLUMN_REFERENCE], item);
 }
 
+/* 31.12.20 can be the start of 31.12.2025, and 2025-12-3 that of 2025-12-31. */
+static bool date_may_go_on(struct text cell, const char *order)
+{
+    char longer[DATE_TEXT_BYTES];
+    char iso[DATE_TEXT_BYTES];
+    bool found = false;
+    for (int digits = 1; digits <= 2 && !has_byte(cell, ':'); digits++) {
+        (void)snprintf(longer, sizeof(longer), "%.*s%.*s", batch_shown(cell), cell.data, digits,
+                       "00");
+        found = found || date_text_read(text_of(longer), order, iso) != DATE_NONE;
+    }
+    return found;
+}
+
 /*
  * Could the line have lost its end without becoming invalid? Half a reference is another reference,
  * so the complete file would pay the line again.
@@ -231,7 +190,8 @@ static bool may_be_cut(const struct batch_parser *parser, const struct csv_row *
                        struct text currency)
 {
     const struct batch_options *options = parser->options;
-    if (options->is_prefix == NULL || parser->text.data + parser->text.size != parser->rest.data) {
+    if (options->is_prefix == NULL ||
+        parser->lines.text.data + parser->lines.text.size != parser->lines.rest.data) {
         return false;
     }
     for (uint32_t i = row->count; i < parser->columns_count; i++) {
@@ -254,7 +214,8 @@ static bool may_be_cut(const struct batch_parser *parser, const struct csv_row *
         return currency_code_valid(currency) && options->scale(options->data, currency, &scale) &&
                !amount_is_complete(cell, scale, mark_of(parser));
     }
-    return cell.size == 0 || (column != COLUMN_ID && column < COLUMN_VALID_UNTIL);
+    return cell.size == 0 || (column != COLUMN_ID && column < COLUMN_VALID_UNTIL) ||
+           (column == COLUMN_EFFECTIVE_AT && date_may_go_on(cell, options->layout.date_order));
 }
 
 /* STATUS_NOT_FOUND: all cells are empty. */
@@ -292,7 +253,7 @@ enum status batch_csv_line(struct batch_parser *parser)
 {
     struct csv_row row;
     struct text values[COLUMN_COUNT];
-    const char *fault = batch_csv_split(parser, true, &row);
+    const char *fault = csv_split(&parser->lines, true, &row);
     if (fault != NULL) {
         return batch_fail(parser, "field %u: %s", row.count + 1, fault);
     }
@@ -313,7 +274,9 @@ enum status batch_csv_line(struct batch_parser *parser)
     }
     u128 minor = 0;
     struct batch_item item = {.offset = parser->file->json.size};
-    status = values_check(parser, values);
+    char dates[2][DATE_TEXT_BYTES];
+    status = dates_rewrite(parser, values, dates);
+    status = status == STATUS_OK ? values_check(parser, values) : status;
     if (status == STATUS_OK) {
         status = cell_amount(parser, values[COLUMN_AMOUNT], values[COLUMN_CURRENCY], &minor);
     }

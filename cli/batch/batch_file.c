@@ -264,28 +264,31 @@ static enum status format_find(struct batch_parser *parser, struct text line)
     const char *fault = document_fault(line);
     parser->begun = true;
     parser->csv = line.data[0] != '{';
-    if (fault == NULL && parser->csv && parser->rest.size > 0 && parser->rest.data[0] == '{') {
+    if (fault == NULL && parser->csv && parser->lines.rest.size > 0 &&
+        parser->lines.rest.data[0] == '{') {
         fault = "is not a JSON object like the next line: delete titles and comments";
     }
     if (fault == NULL && !parser->csv && parser->options->layout.given) {
-        fault = "--column, --set, --ignore, --major-units and --decimal-mark apply only to CSV. "
+        fault = "--column, --set, --ignore, --major-units, --date-order and --decimal-mark apply "
+                "only to CSV. "
                 "Amounts in JSON lines are always minor units";
     }
     if (fault != NULL) {
         parser->hopeless = true;
         return batch_fail(parser, "%s", fault);
     }
-    return parser->csv && !buffer_reserve(&parser->unquoted, MESSAGE_BYTES_MAX) ? STATUS_NO_MEMORY
-                                                                                : STATUS_OK;
+    return parser->csv && !buffer_reserve(&parser->lines.unquoted, MESSAGE_BYTES_MAX)
+               ? STATUS_NO_MEMORY
+               : STATUS_OK;
 }
 
 static enum status line_read(struct batch_parser *parser)
 {
-    if (parser->text.size >= MESSAGE_BYTES_MAX) {
+    if (parser->lines.text.size >= MESSAGE_BYTES_MAX) {
         return batch_fail(parser, "is too long: %zu bytes, and a payment must have less than %d",
-                          parser->text.size, MESSAGE_BYTES_MAX);
+                          parser->lines.text.size, MESSAGE_BYTES_MAX);
     }
-    const struct text line = blanks_trim(parser->text);
+    const struct text line = blanks_trim(parser->lines.text);
     if (line.size == 0) {
         return STATUS_OK;
     }
@@ -299,7 +302,7 @@ static enum status line_read(struct batch_parser *parser)
         return status;
     }
     if (!parser->csv) {
-        parser->text = line;
+        parser->lines.text = line;
         return batch_json_line(parser);
     }
     if (parser->columns_count > 0) {
@@ -310,25 +313,12 @@ static enum status line_read(struct batch_parser *parser)
     return status;
 }
 
-struct text batch_line_take(struct text *rest)
-{
-    const char *newline = memchr(rest->data, '\n', rest->size);
-    struct text line = {rest->data, newline != NULL ? (size_t)(newline - rest->data) : rest->size};
-    const size_t taken = line.size + (newline != NULL ? 1 : 0);
-    *rest = (struct text){rest->data + taken, rest->size - taken};
-    line.size -= line.size > 0 && line.data[line.size - 1] == '\r' ? 1 : 0;
-    return line;
-}
-
 static enum status lines_read(struct batch_parser *parser, struct text bytes)
 {
     enum status status = STATUS_OK;
-    parser->rest = bytes;
+    parser->lines.rest = bytes;
     while ((status == STATUS_OK || status == STATUS_INVALID) && !parser->hopeless &&
-           parser->rest.size > 0) {
-        parser->line += 1 + parser->continued;
-        parser->continued = 0;
-        parser->text = batch_line_take(&parser->rest);
+           csv_next(&parser->lines, &parser->line)) {
         if (parser->faults_count == BATCH_FAULTS_MAX) {
             return batch_fail(parser, "the rest of the file was not checked");
         }
@@ -345,13 +335,13 @@ enum status batch_file_parse(struct batch_file *file, struct text bytes,
     *file = (struct batch_file){.items_count = 0};
     buffer_init(&file->json, 2 * (size_t)CLIENT_FILE_BYTES_MAX);
     buffer_init(&file->items, CLIENT_FILE_BYTES_MAX);
-    buffer_init(&parser.unquoted, MESSAGE_BYTES_MAX);
+    buffer_init(&parser.lines.unquoted, MESSAGE_BYTES_MAX);
     buffer_init(&parser.content, MESSAGE_BYTES_MAX);
     error[0] = '\0';
     enum status status = message_reader_open(&parser.reader, MESSAGE_BYTES_MAX);
     status = status == STATUS_OK ? lines_read(&parser, bytes) : status;
     message_reader_close(parser.reader);
-    buffer_deinit(&parser.unquoted);
+    buffer_deinit(&parser.lines.unquoted);
     buffer_deinit(&parser.content);
     if (status == STATUS_OK && file->items_count == 0) {
         (void)snprintf(error, BATCH_ERROR_BYTES, "the file contains no payments");

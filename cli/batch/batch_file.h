@@ -80,6 +80,7 @@ struct batch_layout {
     uint32_t ignored_count;
     bool major_units; /* 2300 is 2300.00 */
     enum amount_mark mark;
+    const char *date_order; /* as date_text_read takes it */
 };
 
 struct batch_options {
@@ -119,9 +120,6 @@ enum status MUST_CHECK batch_file_parse(struct batch_file *file, struct text byt
 void batch_file_deinit(struct batch_file *file);
 
 struct batch_item batch_file_item(const struct batch_file *file, uint32_t index);
-
-/* Takes the first line off a text that is not empty; returns it without its line end. */
-struct text batch_line_take(struct text *rest);
 
 /* The attempt that has an item's old_id. Attempt 0 follows it: the number wraps. */
 #define BATCH_ATTEMPT_OLD UINT32_MAX

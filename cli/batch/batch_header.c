@@ -6,36 +6,18 @@
 
 #include "base/text/amount.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
-enum { SEARCH_ENDS_SCORE = 4 * CSV_FIELDS_MAX, TITLE_LINES_MAX = 30, NAMES_BYTES = 400 };
+enum { SEARCH_ENDS_SCORE = 4 * CSV_FIELDS_MAX, NAMES_BYTES = 400 };
 
 const char *const batch_column_names[COLUMN_COUNT] = {
     "id", "debit", "credit", "amount", "currency", "reference", "valid_until", "effective_at"};
 
-static const char separators[] = ",;\t|";
-
-static int folded(char byte)
-{
-    return byte == ' ' || byte == '-' ? '_' : tolower((unsigned char)byte);
-}
-
-static bool name_same(struct text a, struct text b)
-{
-    for (size_t i = 0; i < a.size && a.size == b.size; i++) {
-        if (folded(a.data[i]) != folded(b.data[i])) {
-            return false;
-        }
-    }
-    return a.size == b.size;
-}
-
 enum column batch_column_find(struct text name)
 {
     int column = 0;
-    while (column < COLUMN_COUNT && !name_same(name, text_of(batch_column_names[column]))) {
+    while (column < COLUMN_COUNT && !csv_name_same(name, text_of(batch_column_names[column]))) {
         column += 1;
     }
     return (enum column)column;
@@ -44,7 +26,7 @@ enum column batch_column_find(struct text name)
 static enum column column_of(const struct batch_layout *layout, struct text name)
 {
     for (int column = 0; column < COLUMN_COUNT; column++) {
-        if (layout->names[column] != NULL && name_same(name, text_of(layout->names[column]))) {
+        if (layout->names[column] != NULL && csv_name_same(name, text_of(layout->names[column]))) {
             return (enum column)column;
         }
     }
@@ -53,7 +35,7 @@ static enum column column_of(const struct batch_layout *layout, struct text name
         column = COLUMN_COUNT;
     }
     for (uint32_t i = 0; i < layout->ignored_count; i++) {
-        if (name_same(name, text_of(layout->ignored[i]))) {
+        if (csv_name_same(name, text_of(layout->ignored[i]))) {
             return COLUMN_IGNORED;
         }
     }
@@ -66,7 +48,7 @@ static uint32_t header_score(struct batch_parser *parser)
     struct csv_row row;
     uint32_t known = 0;
     uint32_t score = 0;
-    if (batch_csv_split(parser, false, &row) != NULL) {
+    if (csv_split(&parser->lines, false, &row) != NULL) {
         return 0;
     }
     for (uint32_t i = 0; i < row.count; i++) {
@@ -83,14 +65,14 @@ static uint32_t header_score(struct batch_parser *parser)
 /* Sets the separator. Returns the header's line, which is the present one or a later one. */
 static uint64_t header_find(struct batch_parser *parser)
 {
-    const struct text first = parser->text;
-    struct text rest = parser->rest;
+    const struct text first = parser->lines.text;
+    struct text rest = parser->lines.rest;
     uint64_t line = parser->line;
     uint32_t best = 0;
     char best_separator = ',';
-    for (uint32_t i = 0; i <= TITLE_LINES_MAX && best < SEARCH_ENDS_SCORE; i++) {
-        for (const char *separator = separators; *separator != '\0'; separator++) {
-            parser->separator = *separator;
+    for (uint32_t i = 0; i <= CSV_TITLE_LINES_MAX && best < SEARCH_ENDS_SCORE; i++) {
+        for (const char *separator = CSV_SEPARATORS; *separator != '\0'; separator++) {
+            parser->lines.separator = *separator;
             const uint32_t score = header_score(parser);
             if (score > best) {
                 best = score;
@@ -98,10 +80,10 @@ static uint64_t header_find(struct batch_parser *parser)
                 line = parser->line + i;
             }
         }
-        parser->text = rest.size > 0 ? batch_line_take(&rest) : TEXT("");
+        parser->lines.text = rest.size > 0 ? csv_line_take(&rest) : TEXT("");
     }
-    parser->text = first;
-    parser->separator = best_separator;
+    parser->lines.text = first;
+    parser->lines.separator = best_separator;
     return line;
 }
 
@@ -114,7 +96,7 @@ static bool resembles_payment(struct batch_parser *parser)
     for (int column = COLUMN_DEBIT; column <= COLUMN_CURRENCY; column++) {
         needed += parser->options->layout.values[column] == NULL ? 1 : 0;
     }
-    (void)batch_csv_split(parser, false, &row);
+    (void)csv_split(&parser->lines, false, &row);
     for (uint32_t i = 0; i < row.count; i++) {
         struct text number = row.cells[i];
         struct text currency;
@@ -130,13 +112,13 @@ static bool resembles_payment(struct batch_parser *parser)
 /* A line above the header is a title, unless it could be a payment, as in a sorted file. */
 static enum status title_check(struct batch_parser *parser)
 {
-    const char separator = parser->separator;
+    const char separator = parser->lines.separator;
     bool payment = false;
-    for (const char *other = separators; *other != '\0' && !payment; other++) {
-        parser->separator = *other;
+    for (const char *other = CSV_SEPARATORS; *other != '\0' && !payment; other++) {
+        parser->lines.separator = *other;
         payment = resembles_payment(parser);
     }
-    parser->separator = separator;
+    parser->lines.separator = separator;
     if (payment) {
         return batch_fail(parser,
                           "looks like a payment, but is above the header in line %llu: move the "
@@ -205,7 +187,7 @@ enum status batch_csv_head(struct batch_parser *parser)
     if (parser->line < parser->header_line) {
         return title_check(parser);
     }
-    const char *fault = batch_csv_split(parser, false, &row);
+    const char *fault = csv_split(&parser->lines, false, &row);
     return fault != NULL ? batch_fail(parser, "field %u: %s", row.count + 1, fault)
                          : columns_read(parser, &row);
 }

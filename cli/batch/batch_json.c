@@ -324,7 +324,7 @@ static void id_cut(char *object)
 enum status batch_json_line(struct batch_parser *parser)
 {
     const struct value *root = NULL;
-    enum status status = line_parse(parser, parser->text, &root);
+    enum status status = line_parse(parser, parser->lines.text, &root);
     if (status != STATUS_OK) {
         return status;
     }
@@ -333,7 +333,7 @@ enum status batch_json_line(struct batch_parser *parser)
         return line_take(parser, root);
     }
     /* Programs write null for what is not there. The id that the line gets needs its place. */
-    char *text = strndup(parser->text.data, parser->text.size);
+    char *text = strndup(parser->lines.text.data, parser->lines.text.size);
     if (text == NULL) {
         return STATUS_NO_MEMORY;
     }

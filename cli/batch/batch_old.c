@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/system/progress.h"
+#include "base/text/csv.h"
 #include "cli/rpc/ask.h"
 #include "cli/rpc/identifier.h"
 
@@ -27,7 +28,7 @@ static void lines_derive(struct batch_old *old)
     struct text rest = old->bytes;
     buffer_init(&old->lines, CLIENT_FILE_BYTES_MAX);
     while (rest.size > 0) {
-        const struct text text = batch_line_take(&rest);
+        const struct text text = csv_line_take(&rest);
         line.line += 1;
         if (text.size > 0) {
             line.id = identifier_by_line(old->name, line.line, text);

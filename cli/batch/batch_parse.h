@@ -4,10 +4,9 @@
 #ifndef CLIENT_BATCH_PARSE_H
 #define CLIENT_BATCH_PARSE_H
 
+#include "base/text/csv.h"
 #include "cli/batch/batch_file.h"
 #include "gateway/json/message.h"
-
-enum { CSV_FIELDS_MAX = 256 };
 
 #define ACCOUNT_ID_FORM "must be 1-64 of [A-Za-z0-9:._-]"
 
@@ -16,20 +15,16 @@ struct batch_parser {
     const struct batch_options *options;
     struct message_reader *reader;
     uint64_t line;
-    struct text text;     /* the line, without its end */
-    struct text rest;     /* of the file, after that line */
-    uint32_t continued;   /* further lines that the line's quoted cells took */
+    struct csv lines;     /* also of a file of JSON lines */
     uint64_t header_line; /* 0: not looked for yet */
-    char separator;
     bool csv;
     bool begun;    /* its form is known */
     bool hopeless; /* the fault is the whole file's: each further line would have it, too */
     uint32_t faults_count;
     uint32_t columns_count;
     uint8_t columns[CSV_FIELDS_MAX]; /* of the head: enum column */
-    struct buffer unquoted;
-    struct buffer content; /* what a line without an id is known by */
-    size_t legs_begin;     /* where its legs begin there */
+    struct buffer content;           /* what a line without an id is known by */
+    size_t legs_begin;               /* where its legs begin there */
     uint32_t legs_count;
     uint32_t legs_bytes[LEGS_MAX];
     char *error;
@@ -68,19 +63,6 @@ enum status MUST_CHECK batch_content_end(struct batch_parser *parser, struct tex
 enum status MUST_CHECK batch_item_end(struct batch_parser *parser, struct batch_item *item);
 
 extern const char *const batch_column_names[COLUMN_COUNT];
-
-/* The cells are in parser->unquoted, without quotes and surrounding blanks. */
-struct csv_row {
-    struct text cells[CSV_FIELDS_MAX];
-    uint32_t count;
-    bool last_closed; /* the last cell ends with a quote */
-};
-
-/*
- * Splits the line (RFC 4180). With `multiline` a quoted cell may continue in the rest of the file.
- * Returns NULL, or what is wrong with the cell after those in the row.
- */
-const char *batch_csv_split(struct batch_parser *parser, bool multiline, struct csv_row *row);
 
 enum status MUST_CHECK batch_json_line(struct batch_parser *parser);
 /* Takes the lines up to the header, which sets columns_count. */

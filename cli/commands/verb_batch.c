@@ -73,6 +73,12 @@ static enum client_exit layout_read(struct console *console, struct batch_layout
             layout->ignored[layout->ignored_count++] = value;
         } else if (strcmp(option, "--major-units") == 0) {
             layout->major_units = true;
+        } else if (strcmp(option, "--date-order") == 0) {
+            if (strcmp(value, "dmy") != 0 && strcmp(value, "mdy") != 0 &&
+                strcmp(value, "ymd") != 0) {
+                return console_usage(console, "--date-order %.20s: must be dmy, mdy or ymd", value);
+            }
+            layout->date_order = value;
         } else if (strcmp(option, "--decimal-mark") == 0) {
             if (strcmp(value, ".") != 0 && strcmp(value, ",") != 0) {
                 return console_usage(console, "--decimal-mark %.20s: must be '.' or ','", value);

@@ -4,17 +4,20 @@
  */
 #include "base/system/clock.h"
 #include "cli/commands/erase_legless.h"
+#include "cli/commands/erase_related.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/point.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-enum { CURSOR_BYTES_MAX = 64 };
+enum { CURSOR_BYTES_MAX = 64, REMAINS_SHOWN_MAX = 20, SELECTED_BYTES_MAX = 1024 * 1024 * 1024 };
 
 struct record_found {
     int64_t seq;
     char time[TIME_TEXT_BYTES];
     char type[COMMAND_NAME_BYTES];
+    char id[ACCOUNT_ID_BYTES_MAX + 1];      /* of the payment or account */
     char account[ACCOUNT_ID_BYTES_MAX + 1]; /* whose metadata it sets; "": a payment's */
 };
 
@@ -29,7 +32,10 @@ struct search {
     uint64_t found, erased, not_erasable;
     uint32_t count; /* of the current page */
     struct record_found page[LIST_ITEMS_MAX];
-    struct legless legless; /* empty without --account */
+    struct legless legless; /* empty without --account or --related */
+    struct related related;
+    bool is_wide;           /* it searches for the related records */
+    struct buffer selected; /* the seqs that it found before that */
 };
 
 static void text_copy(char *to, size_t size, struct text text)
@@ -57,7 +63,7 @@ static enum client_exit payment_select(struct console *console, const char *name
         text_copy(search->account, sizeof(search->account),
                   member_text(value_first(member(reply.result, "legs")), "debit"));
     }
-    return CLIENT_DONE;
+    return related_to_payment(console, &search->related, reply.result);
 }
 
 static enum client_exit seq_select(struct console *console, struct search *search)
@@ -89,15 +95,33 @@ static enum client_exit search_select(struct console *console, struct search *se
     if (account != NULL && (account[0] == '\0' || strlen(account) > ACCOUNT_ID_BYTES_MAX)) {
         return console_usage(console, "--account %.80s: must be an account id or pattern", account);
     }
+    if (args_has(args, "--related") && account == NULL && payment == NULL) {
+        return console_usage(console, "--related needs --account or --payment");
+    }
     search->last_seq = SEQ_MAX;
     search->keeps_current = given == 0;
     if (account != NULL && strcmp(account, "*") != 0) {
         text_copy(search->account, sizeof(search->account), text_of(account));
+        related_to_accounts(&search->related, account);
         return legless_read(console, &search->legless);
     }
     return payment != NULL           ? payment_select(console, payment, search)
            : args_has(args, "--seq") ? seq_select(console, search)
                                      : CLIENT_DONE;
+}
+
+/* Starts the search again, with the related records. False if there can be none. */
+static bool search_widen(struct search *search)
+{
+    if (search->is_wide || search->related.accounts[0] == '\0') {
+        return false;
+    }
+    search->is_wide = true;
+    search->payment[0] = search->cursor[0] = '\0';
+    search->after_seq = 0;
+    search->last_seq = SEQ_MAX;
+    search->end = false;
+    return true;
 }
 
 /* ---- searching ------------------------------------------------------------------------------ */
@@ -109,6 +133,7 @@ static void event_take(struct search *search, const struct value *event)
     const bool is_payment = member(event, "legs") != NULL;
     search->end = search->end || (uint64_t)seq >= search->last_seq;
     if ((uint64_t)seq > search->last_seq ||
+        (search->is_wide && !related_takes(&search->related, event)) ||
         (search->payment[0] != '\0' &&
          !(is_payment && text_equal(member_text(event, "id"), text_of(search->payment))))) {
         return;
@@ -122,6 +147,7 @@ static void event_take(struct search *search, const struct value *event)
         record->seq = seq;
         text_copy(record->time, sizeof(record->time), member_text(event, "time"));
         text_copy(record->type, sizeof(record->type), type);
+        text_copy(record->id, sizeof(record->id), member_text(event, "id"));
         text_copy(record->account, sizeof(record->account),
                   is_payment ? TEXT("") : member_text(event, "id"));
     }
@@ -170,13 +196,23 @@ static enum client_exit current_keep(struct console *console, struct search *sea
     return CLIENT_DONE;
 }
 
+static void page_count(struct search *search)
+{
+    const bool has_related = !search->is_wide && search->related.accounts[0] != '\0';
+    search->found += search->count;
+    for (uint32_t i = 0; has_related && i < search->count; i++) {
+        write_bytes(&search->selected, &search->page[i].seq, sizeof(int64_t));
+    }
+}
+
 /* Fills the page with the next records that have metadata. */
 static enum client_exit page_read(struct console *console, struct search *search)
 {
     struct reply reply;
     struct json_writer writer = console_params(console);
-    if (search->account[0] != '\0') {
-        patterns_write(&writer, "accounts", search->account);
+    const char *accounts = search->is_wide ? search->related.accounts : search->account;
+    if (accounts[0] != '\0') {
+        patterns_write(&writer, "accounts", accounts);
     }
     if (search->cursor[0] != '\0') {
         json_field_string(&writer, "cursor", search->cursor);
@@ -201,8 +237,8 @@ static enum client_exit page_read(struct console *console, struct search *search
     }
     text_copy(search->cursor, sizeof(search->cursor), member_text(reply.result, "cursor"));
     end = search->keeps_current ? current_keep(console, search) : CLIENT_DONE;
-    search->found += search->count;
-    return end;
+    page_count(search);
+    return search->related.ids.failed ? console_fail(console, "out of memory") : end;
 }
 
 /* Fills the page with the next refusals without legs that belong to the account. */
@@ -215,8 +251,9 @@ static bool legless_page(struct search *search, size_t *at)
         struct record_found *record = &search->page[search->count++];
         *record = (struct record_found){.seq = refusal->seq, .type = "payment.refused"};
         time_format(refusal->time_ns, record->time);
+        uuid_format(&refusal->id, record->id);
     }
-    search->found += search->count;
+    page_count(search);
     return search->count > 0;
 }
 
@@ -390,6 +427,57 @@ static void summary_print(struct console *console, const struct search *search)
     }
 }
 
+static int seq_compare(const void *one, const void *other)
+{
+    const int64_t a = *(const int64_t *)one;
+    const int64_t b = *(const int64_t *)other;
+    return (a > b) - (a < b);
+}
+
+static void remains_print(struct console *console, const struct search *search, uint64_t *count)
+{
+    const size_t selected = search->selected.size / sizeof(int64_t);
+    for (uint32_t i = 0; i < search->count; i++) {
+        const struct record_found *record = &search->page[i];
+        if ((selected == 0 || bsearch(&record->seq, search->selected.data, selected,
+                                      sizeof(int64_t), seq_compare) == NULL) &&
+            ++*count <= REMAINS_SHOWN_MAX) {
+            (void)fprintf(console->errors, "remains: seq %lld  %s  %s  %s\n",
+                          (long long)record->seq, record->time, record->type, record->id);
+        }
+    }
+}
+
+/* Names the related records that keep their metadata. */
+static enum client_exit remains_report(struct console *console, struct search *search)
+{
+    enum client_exit end = CLIENT_DONE;
+    uint64_t count = 0;
+    if (!search_widen(search)) {
+        return end;
+    }
+    if (search->selected.size > 0) {
+        qsort(search->selected.data, search->selected.size / sizeof(int64_t), sizeof(int64_t),
+              seq_compare);
+    }
+    (void)fflush(console->out);
+    while (end == CLIENT_DONE && !search->end) {
+        end = page_read(console, search);
+        remains_print(console, search, &count);
+    }
+    for (size_t at = 0; end == CLIENT_DONE && legless_page(search, &at);) {
+        remains_print(console, search, &count);
+    }
+    if (count > 0) {
+        (void)fprintf(
+            console->errors,
+            "warning: metadata remains in %llu record%s of %s. Add --related to erase it too\n",
+            (unsigned long long)count, count == 1 ? "" : "s",
+            search->related.ids.size > 0 ? "linked payments" : "accounts under this id");
+    }
+    return end;
+}
+
 /* A restricted key could find nothing, and the command would then report success. */
 static enum client_exit visibility_check(struct console *console)
 {
@@ -412,6 +500,10 @@ static enum client_exit search_run(struct console *console, struct search *searc
     const bool asks = !dry_run && !args_has(&console->args, "--yes");
     enum client_exit end = search_select(console, search);
     end = end == CLIENT_DONE ? visibility_check(console) : end;
+    if (end == CLIENT_DONE && args_has(&console->args, "--related") && search_widen(search) &&
+        args_has(&console->args, "--payment")) {
+        end = legless_read(console, &search->legless);
+    }
     if (end == CLIENT_DONE && (dry_run || asks)) {
         end = records_list(console, search);
     }
@@ -427,6 +519,7 @@ static enum client_exit search_run(struct console *console, struct search *searc
     }
     if (end == CLIENT_DONE && search->matched == 0 && !args_has(&console->args, "--to")) {
         (void)console_fail(console, "no record matches. Check the account or seq");
+        (void)remains_report(console, search);
         return CLIENT_REFUSED;
     }
     if (end == CLIENT_DONE && search->matched == 0 && account_id_valid(text_of(search->account))) {
@@ -436,6 +529,7 @@ static enum client_exit search_run(struct console *console, struct search *searc
     if (end == CLIENT_DONE || search->erased > 0) {
         summary_print(console, search);
     }
+    end = end == CLIENT_DONE ? remains_report(console, search) : end;
     return end == CLIENT_DONE && search->not_erasable > 0 ? CLIENT_REFUSED : end;
 }
 
@@ -443,7 +537,11 @@ enum client_exit erase_run(struct console *console)
 {
     struct search search = {.end = false};
     legless_init(&search.legless);
+    related_init(&search.related);
+    buffer_init(&search.selected, SELECTED_BYTES_MAX);
     const enum client_exit end = search_run(console, &search);
     legless_deinit(&search.legless);
+    related_deinit(&search.related);
+    buffer_deinit(&search.selected);
     return end;
 }

@@ -67,6 +67,7 @@ static const struct option due_options[] = {
 static const struct option erase_options[] = {
     {"--account", "PATTERN", false, "erase every record that names this account or pattern"},
     {"--payment", "PAYMENT", false, "erase this payment (id or reference) and its approvals"},
+    {"--related", NULL, false, "also erase linked payments, or the accounts under ACCOUNT:"},
     {"--seq", "SEQ", false, "erase the record of this event"},
     {"--to", POINT_VALUE, false, "erase only up to this point; a date includes that day"},
     ZONE_OPTION,
@@ -147,6 +148,7 @@ static const struct option batch_options[] = {
     {"--ignore", "NAME", true, "CSV: skip the column with this name"},
     {"--major-units", NULL, false, "CSV: read 2300 as 2300.00, as spreadsheets write it"},
     {"--decimal-mark", ".|,", false, "CSV: the decimal mark; the other one separates thousands"},
+    {"--date-order", "dmy|mdy|ymd", false, "CSV: how to read a date such as 01/02/2026"},
     ZONE_OPTION,
     {"--chunk", "N", false, "payments per request (default 1000)"},
     OPTIONS_END};

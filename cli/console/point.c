@@ -6,11 +6,12 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "base/text/date_text.h"
 #include "ledger/model/types.h"
 
 #include <string.h>
 
-enum { DATE_BYTES = 10, MONTH_BYTES = 7, TYPED_BYTES = 64, YEAR_DIGITS = 4 };
+enum { DATE_BYTES = 10, MONTH_BYTES = 7, TYPED_BYTES = 2 * DATE_TEXT_BYTES, YEAR_DIGITS = 4 };
 
 /* Reads `value` followed by `suffix`. */
 static bool completed_read(const char *value, const char *suffix, int64_t *time_ns)
@@ -37,14 +38,20 @@ static enum client_exit moment_read(struct console *console, const char *option,
 {
     struct zone zone;
     const enum client_exit end = books_zone(console, &zone);
-    if (end != CLIENT_DONE || time_read(text_of(value), time_ns)) {
+    char iso[DATE_TEXT_BYTES] = "";
+    if (end == CLIENT_DONE && date_text_read(text_of(value), NULL, iso) == DATE_AMBIGUOUS) {
+        return console_usage(console,
+                             "%s %.60s: could be several dates. Write a date like 2026-12-31",
+                             option, value);
+    }
+    if (end != CLIENT_DONE || time_read(text_of(iso), time_ns)) {
         return end;
     }
-    if (strlen(value) == DATE_BYTES && completed_read(value, "T00:00:00Z", time_ns)) {
+    if (strlen(iso) == DATE_BYTES && completed_read(iso, "T00:00:00Z", time_ns)) {
         (void)zone_to_utc(&zone, ends ? time_next_day_ns(*time_ns) : *time_ns, time_ns);
         return CLIENT_DONE;
     }
-    if (!completed_read(value, "Z", time_ns)) {
+    if (!completed_read(iso, "Z", time_ns)) {
         return console_usage(console,
                              "%s %.60s: must be a date like 2026-12-31, %sor a time " TIME_FORMS,
                              option, value, others);
@@ -279,12 +286,14 @@ enum client_exit points_check(struct console *console,
     for (uint32_t i = 0; i < console->args.options_count && end == CLIENT_DONE; i++) {
         struct args_option *given = &console->args.options[i];
         int64_t time_ns = 0;
+        char iso[DATE_TEXT_BYTES];
         if (given->value == NULL) {
             continue;
         }
         if (strcmp(given->option->value, "TIME") != 0) {
             end = point_check(console, given);
-        } else if (time_read(text_of(given->value), &time_ns)) {
+        } else if (date_text_read(text_of(given->value), NULL, iso) == DATE_READ &&
+                   time_read(text_of(iso), &time_ns)) {
             time_format(time_ns, times[i]);
             given->value = times[i];
         } else {

@@ -1,6 +1,7 @@
 #include "cli/console/zone.h"
 
 #include "base/limits.h"
+#include "base/text/date_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,8 +109,9 @@ bool zone_time_read(const struct zone *zone, bool zoned, struct text text, int64
 bool time_is_local(struct text text)
 {
     int64_t ignored_ns = 0;
-    return !time_read(text, &ignored_ns) &&
-           zone_time_read(&(struct zone){0}, true, text, &ignored_ns);
+    char iso[DATE_TEXT_BYTES];
+    return date_text_read(text, NULL, iso) == DATE_READ && !time_read(text_of(iso), &ignored_ns) &&
+           zone_time_read(&(struct zone){0}, true, text_of(iso), &ignored_ns);
 }
 
 /* What the zone's clocks show, as if it were UTC. */

@@ -285,6 +285,44 @@ async def a_state_transfer_accepts_what_a_restore_left_on_all_nodes(run):
     assert await readable(await run.client(cluster, 3)) == []
 
 
+def remains(done):
+    return [int(seq) for seq in re.findall(r"remains: seq (\d+)", done.stderr)]
+
+
+@case(60)
+async def the_rest_of_an_order_is_named_and_erased_on_request(run):
+    cluster, client = await books(run, nodes=1)
+    for one in (payment("shop", "bank", 9, reference="order 7"),  # a refused first attempt
+                payment("bank", "shop", 9, id=uid(1), reference="order 7", hold_seconds=600),
+                {"id": uid(2), "capture": uid(1), "amount": "4", "keep": True},
+                {"id": uid(3), "refund": uid(2), "amount": "1"},
+                {"id": uid(4), "refund": uid(2), "amount": "99"},
+                {"id": uid(5), "release": uid(1)},
+                {"id": uid(6), "refund": uid(2), "amounts": ["1", "1"]},  # refused without legs
+                payment("bank", "shop", 1, reference="order 70")):
+        await client.reply("payment.create", {**one, "metadata": secret(1)})
+    attempt, _, *linked, legless, other = await readable(client)
+    for option in ("--dry-run", "--yes"):
+        done = erase(cluster, "--payment", "order 7", option)
+        assert remains(done) == [attempt, *linked] and "--related" in done.stderr, done
+        assert uid(3) in done.stderr and "MARKER" not in done.stderr, done
+    assert await readable(client) == [attempt, *linked, legless, other]
+    assert remains(erase(cluster, "--payment", uid(3), "--related", "--yes")) == []
+    assert await readable(client) == [other]
+
+
+@case(60)
+async def the_accounts_under_an_id_are_named_and_erased_on_request(run):
+    cluster, client = await books(run, nodes=1)
+    for name in ("customer:7", "customer:70", "customer:7:savings"):
+        await client.call("account.open", {"id": name, "currency": "EUR", "metadata": secret(1)})
+    await client.call("payment.create", payment("bank", name, 1, metadata=secret(2)))
+    _, other, *under = await readable(client)
+    assert remains(erase(cluster, "--account", "customer:7", "--yes")) == under
+    erase(cluster, "--account", "customer:7", "--related", "--yes")
+    assert await readable(client) == [other]
+
+
 @case(90)
 async def missing_repeats_erasures_and_leaves_erased_metadata_out(run):
     cluster, client = await books(run, nodes=1)

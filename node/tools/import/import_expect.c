@@ -2,14 +2,15 @@
 #include "node/tools/import/import_expect.h"
 
 #include "base/text/amount.h"
+#include "base/text/encoding.h"
 #include "ledger/model/state.h"
 
 #include <errno.h>
 #include <stdlib.h>
-#include <strings.h>
+#include <string.h>
 #include <unistd.h>
 
-enum { FAULTS_MAX = 20, QUOTED_BYTES_MAX = 80, TITLE_LINES_MAX = 20 };
+enum { FAULTS_MAX = 20, QUOTED_BYTES_MAX = 80 };
 
 /* The file stays in memory, because it may be a pipe. This is about 100 million rows. */
 #define EXPECTED_BYTES_MAX ((size_t)4 << 30)
@@ -21,20 +22,26 @@ struct row {
 
 /* ---- the file ------------------------------------------------------------------------------- */
 
-/* Surrogates are copied one by one: no id or amount has them. */
-static void utf16_convert(const struct buffer *raw, bool big_endian, struct buffer *out)
+/* Leaves the file as UTF-8 in expected->text, where CR alone ends a line too. */
+static bool file_decode(struct expected *expected)
 {
-    for (size_t at = 0; at + 1 < raw->size; at += 2) {
-        const uint32_t unit =
-            (uint32_t)raw->data[at + !big_endian] << 8 | raw->data[at + big_endian];
-        if (unit >= 0x800) {
-            write_u8(out, (uint8_t)(0xe0 | unit >> 12));
-            write_u8(out, (uint8_t)(0x80 | (unit >> 6 & 0x3f)));
-        } else if (unit >= 0x80) {
-            write_u8(out, (uint8_t)(0xc0 | unit >> 6));
-        }
-        write_u8(out, (uint8_t)(unit < 0x80 ? unit : 0x80 | (unit & 0x3f)));
+    struct buffer *text = &expected->text;
+    struct buffer converted;
+    buffer_init(&converted, EXPECTED_BYTES_MAX);
+    expected->csv.rest = text_in(text);
+    const char *fault = encoding_decode(&expected->csv.rest, &converted);
+    if (converted.size > 0) {
+        buffer_swap(text, &converted);
     }
+    buffer_deinit(&converted);
+    if (fault != NULL) {
+        expected->input.line = 1;
+        return input_fail(&expected->input, "the file %s. Save it as CSV", fault);
+    }
+    for (size_t i = 0; i + 1 < text->size; i++) {
+        text->data[i] = text->data[i] == '\r' && text->data[i + 1] != '\n' ? '\n' : text->data[i];
+    }
+    return true;
 }
 
 static bool file_read(struct expected *expected)
@@ -47,95 +54,52 @@ static bool file_read(struct expected *expected)
         }
         text->size += count > 0 ? (size_t)count : 0;
     }
-    const uint8_t *first = text->data;
-    if (!text->failed && text->size >= 2 &&
-        (first[0] >= 0xfe ? first[1] >= 0xfe : first[0] == 0 || first[1] == 0)) {
-        struct buffer converted;
-        buffer_init(&converted, EXPECTED_BYTES_MAX);
-        utf16_convert(text, first[0] == 0xfe || first[0] == 0, &converted);
-        buffer_swap(text, &converted);
-        buffer_deinit(&converted);
-    }
     errno = EFBIG;
-    return !text->failed || input_read_fail(&expected->input);
+    return text->failed || !buffer_reserve(&expected->csv.unquoted, MESSAGE_BYTES_MAX)
+               ? input_read_fail(&expected->input)
+               : file_decode(expected);
 }
 
-/* Takes the next row that is not empty. A quoted cell may have line breaks. */
-static bool line_next(struct expected *expected, struct text *rest, struct text *line)
+/* Moves to the next line that has more than separators. */
+static bool line_next(struct expected *expected)
 {
-    while (rest->size > 0) {
-        bool quoted = false;
-        bool may_open = true; /* a quote in the middle of a cell is only text */
-        size_t size = 0;
-        for (char byte = '\0'; size < rest->size && (quoted || (byte != '\n' && byte != '\r'));) {
-            byte = rest->data[size++];
-            const bool crlf = byte == '\r' && size < rest->size && rest->data[size] == '\n';
-            size += crlf ? 1 : 0;
-            expected->input.line += byte == '\n' || byte == '\r' || size == rest->size ? 1 : 0;
-            const bool toggles = byte == '"' && (quoted || may_open);
-            quoted = quoted != toggles;
-            may_open =
-                toggles || byte == ',' || byte == ';' || byte == '\t' || (may_open && byte == ' ');
-        }
-        *line = input_trim((struct text){rest->data, size}, " \r\n");
-        *rest = (struct text){rest->data + size, rest->size - size};
-        if (input_trim(*line, " ,;\t").size > 0) {
+    while (csv_next(&expected->csv, &expected->input.line)) {
+        if (blanks_trim(input_trim(expected->csv.text, " " CSV_SEPARATORS)).size > 0) {
             return true;
         }
     }
     return false;
 }
 
-/* Finds a cell, without its quotes and spaces, and returns how many the line has. */
-static uint32_t cell_find(struct text line, char separator, uint32_t column, struct text *cell)
+static bool is_header(struct expected *expected, char separator)
 {
-    uint32_t count = 0;
-    bool quoted = false;
-    for (size_t begin = 0, i = 0; i <= line.size; i++) {
-        if (i < line.size && (quoted || line.data[i] != separator)) {
-            quoted = quoted != (line.data[i] == '"');
-            continue;
-        }
-        if (count++ == column) {
-            *cell = blanks_trim((struct text){line.data + begin, i - begin});
-            *cell = blanks_trim(input_trim(*cell, "\""));
-        }
-        begin = i + 1;
-    }
-    return count;
-}
-
-static bool is_named(struct text cell, const char *name)
-{
-    return cell.size == strlen(name) && strncasecmp(cell.data, name, cell.size) == 0;
-}
-
-static bool is_header(struct expected *expected, struct text line)
-{
-    struct text cell = TEXT("");
-    for (const char *separator = ",;\t"; *separator != '\0'; separator++) {
-        expected->separator = *separator;
-        expected->id_column = expected->posted_column = UINT32_MAX;
-        expected->columns = cell_find(line, *separator, 0, &cell);
-        for (uint32_t i = 0; i < expected->columns && i < JSON_KEYS_MAX; i++) {
-            (void)cell_find(line, *separator, i, &cell);
-            expected->id_column = is_named(cell, "id") ? i : expected->id_column;
-            expected->posted_column = is_named(cell, "posted") ? i : expected->posted_column;
-        }
-        if (expected->id_column != UINT32_MAX && expected->posted_column != UINT32_MAX) {
-            return true;
+    struct csv_row row;
+    struct csv tried = expected->csv;
+    tried.separator = separator;
+    expected->id_column = expected->posted_column = UINT32_MAX;
+    expected->columns = csv_split(&tried, true, &row) == NULL ? row.count : 0;
+    for (uint32_t i = 0; i < expected->columns; i++) {
+        if (csv_name_same(row.cells[i], TEXT("id"))) {
+            expected->id_column = i;
+        } else if (csv_name_same(row.cells[i], TEXT("posted"))) {
+            expected->posted_column = i;
         }
     }
-    return false;
+    if (expected->id_column == UINT32_MAX || expected->posted_column == UINT32_MAX) {
+        return false;
+    }
+    expected->csv = tried;
+    return true;
 }
 
 /* Titles may stand above it. */
-static bool header_read(struct expected *expected, struct text *rest)
+static bool header_read(struct expected *expected)
 {
-    struct text line = TEXT("");
-    for (uint32_t i = 0; i <= TITLE_LINES_MAX && line_next(expected, rest, &line); i++) {
-        if (is_header(expected, line)) {
-            return true;
+    for (uint32_t i = 0; i <= CSV_TITLE_LINES_MAX && line_next(expected); i++) {
+        for (const char *separator = CSV_SEPARATORS; *separator != '\0'; separator++) {
+            if (is_header(expected, *separator)) {
+                return true;
+            }
         }
     }
     expected->input.line = 1;
@@ -178,9 +142,7 @@ static bool plain_parse(struct text text, uint8_t scale, u128 *minor)
 static const char *balance_parse(const struct expected *expected, struct text text,
                                  const char *code, uint8_t scale, i128 *balance)
 {
-    const enum amount_mark mark = expected->separator == ','   ? AMOUNT_MARK_USUALLY_POINT
-                                  : expected->separator == ';' ? AMOUNT_MARK_USUALLY_COMMA
-                                                               : AMOUNT_MARK_UNKNOWN;
+    const enum amount_mark mark = csv_mark(&expected->csv);
     char room[CURRENCY_CODE_BYTES_MAX];
     struct text named = TEXT("USD");
     u128 minor = 0;
@@ -212,24 +174,46 @@ static int quoted_size(struct text text)
 
 /* ---- before the import ---------------------------------------------------------------------- */
 
-static bool row_add(struct expected *expected, struct text line)
+/* Copies a cell over its line in the file, which has been read and is at least as long. */
+static struct text cell_keep(struct expected *expected, struct text cell, size_t offset)
+{
+    char *file = (char *)expected->text.data;
+    char *kept = file + (expected->csv.text.data - file) + offset;
+    memcpy(kept, cell.data, cell.size);
+    return (struct text){kept, cell.size};
+}
+
+static bool row_add(struct expected *expected)
 {
     struct input *input = &expected->input;
-    struct row row = {.id = TEXT(""), .posted = TEXT(""), .line = input->line};
-    (void)cell_find(line, expected->separator, expected->id_column, &row.id);
-    const uint32_t cells =
-        cell_find(line, expected->separator, expected->posted_column, &row.posted);
-    if (cells != expected->columns) {
-        return input_fail(input, "it has %u columns, but the header has %u", cells,
+    struct csv_row cells;
+    const char *fault = csv_split(&expected->csv, true, &cells);
+    if (fault != NULL) {
+        return input_fail(input, "field %u: %s", cells.count + 1, fault);
+    }
+    /* Spreadsheets add or leave out empty cells at the end of a row. */
+    uint32_t filled = cells.count;
+    while (filled > 0 && cells.cells[filled - 1].size == 0) {
+        filled--;
+    }
+    if (filled == 0) {
+        return true;
+    }
+    if (filled > expected->columns || cells.count <= expected->id_column ||
+        cells.count <= expected->posted_column) {
+        return input_fail(input, "it has %u columns, but the header has %u", cells.count,
                           expected->columns);
     }
+    struct row row = {.id = cell_keep(expected, cells.cells[expected->id_column], 0),
+                      .line = input->line};
+    row.posted = cell_keep(expected, cells.cells[expected->posted_column], row.id.size);
     if (!account_id_valid(row.id)) {
         return input_fail(input, "id \"%.*s\" is not an account id", quoted_size(row.id),
                           row.id.data);
     }
     /* The history has yet to say which currency the account has. */
     i128 ignored = 0;
-    const char *fault = balance_parse(expected, row.posted, NULL, 0, &ignored);
+    fault = balance_parse(expected, row.posted, NULL, 0, &ignored);
     for (uint8_t scale = 1; fault != NULL && scale <= CURRENCY_SCALE_MAX; scale++) {
         fault = balance_parse(expected, row.posted, NULL, scale, &ignored) != NULL ? fault : NULL;
     }
@@ -278,17 +262,17 @@ bool expected_open(struct expected *expected, const char *path)
 {
     buffer_init(&expected->text, EXPECTED_BYTES_MAX);
     buffer_init(&expected->rows, EXPECTED_BYTES_MAX);
+    expected->csv = (struct csv){.lenient = true};
+    buffer_init(&expected->csv.unquoted, MESSAGE_BYTES_MAX);
     if (!input_open(&expected->input, path) || !file_read(expected)) {
         return false;
     }
-    struct text rest = {(const char *)expected->text.data, expected->text.size};
-    struct text line = TEXT("");
     uint32_t faults = 0;
-    if (!header_read(expected, &rest)) {
+    if (!header_read(expected)) {
         return false;
     }
-    while (faults < FAULTS_MAX && line_next(expected, &rest, &line)) {
-        faults += row_add(expected, line) ? 0 : 1;
+    while (faults < FAULTS_MAX && line_next(expected)) {
+        faults += row_add(expected) ? 0 : 1;
     }
     if (expected->rows.failed) {
         errno = EFBIG;
@@ -306,6 +290,7 @@ void expected_close(struct expected *expected)
     input_close(&expected->input);
     buffer_deinit(&expected->text);
     buffer_deinit(&expected->rows);
+    buffer_deinit(&expected->csv.unquoted);
 }
 
 /* ---- during and after the import ------------------------------------------------------------ */

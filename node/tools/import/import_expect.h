@@ -2,6 +2,7 @@
 #ifndef NODE_IMPORT_EXPECT_H
 #define NODE_IMPORT_EXPECT_H
 
+#include "base/text/csv.h"
 #include "ledger/model/view.h"
 #include "node/tools/import/import_input.h"
 
@@ -9,7 +10,7 @@ struct expected {
     struct input input;
     struct buffer text; /* the whole file, as UTF-8 */
     struct buffer rows; /* which borrow from `text` */
-    char separator;
+    struct csv csv;
     uint32_t id_column, posted_column, columns;
     uint64_t last_line;
     uint64_t checked; /* how many accounts expected_check_opened has seen */
