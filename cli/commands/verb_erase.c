@@ -32,7 +32,7 @@ struct search {
     uint64_t found, erased, not_erasable;
     uint32_t count; /* of the current page */
     struct record_found page[LIST_ITEMS_MAX];
-    struct legless legless; /* empty without --account or --related */
+    struct legless legless; /* only for --account and the related records */
     struct related related;
     bool is_wide;           /* it searches for the related records */
     struct buffer selected; /* the seqs that it found before that */
@@ -110,18 +110,21 @@ static enum client_exit search_select(struct console *console, struct search *se
                                      : CLIENT_DONE;
 }
 
-/* Starts the search again, with the related records. False if there can be none. */
-static bool search_widen(struct search *search)
+static bool can_widen(const struct search *search)
 {
-    if (search->is_wide || search->related.accounts[0] == '\0') {
-        return false;
-    }
+    return !search->is_wide && search->related.accounts[0] != '\0';
+}
+
+/* Starts the search again, with the related records. */
+static enum client_exit search_widen(struct console *console, struct search *search)
+{
     search->is_wide = true;
     search->payment[0] = search->cursor[0] = '\0';
     search->after_seq = 0;
     search->last_seq = SEQ_MAX;
     search->end = false;
-    return true;
+    return args_has(&console->args, "--payment") ? legless_read(console, &search->legless)
+                                                 : CLIENT_DONE;
 }
 
 /* ---- searching ------------------------------------------------------------------------------ */
@@ -198,9 +201,8 @@ static enum client_exit current_keep(struct console *console, struct search *sea
 
 static void page_count(struct search *search)
 {
-    const bool has_related = !search->is_wide && search->related.accounts[0] != '\0';
     search->found += search->count;
-    for (uint32_t i = 0; has_related && i < search->count; i++) {
+    for (uint32_t i = 0; can_widen(search) && i < search->count; i++) {
         write_bytes(&search->selected, &search->page[i].seq, sizeof(int64_t));
     }
 }
@@ -451,11 +453,11 @@ static void remains_print(struct console *console, const struct search *search, 
 /* Names the related records that keep their metadata. */
 static enum client_exit remains_report(struct console *console, struct search *search)
 {
-    enum client_exit end = CLIENT_DONE;
-    uint64_t count = 0;
-    if (!search_widen(search)) {
-        return end;
+    if (!can_widen(search)) {
+        return CLIENT_DONE;
     }
+    enum client_exit end = search_widen(console, search);
+    uint64_t count = 0;
     if (search->selected.size > 0) {
         qsort(search->selected.data, search->selected.size / sizeof(int64_t), sizeof(int64_t),
               seq_compare);
@@ -500,9 +502,8 @@ static enum client_exit search_run(struct console *console, struct search *searc
     const bool asks = !dry_run && !args_has(&console->args, "--yes");
     enum client_exit end = search_select(console, search);
     end = end == CLIENT_DONE ? visibility_check(console) : end;
-    if (end == CLIENT_DONE && args_has(&console->args, "--related") && search_widen(search) &&
-        args_has(&console->args, "--payment")) {
-        end = legless_read(console, &search->legless);
+    if (end == CLIENT_DONE && args_has(&console->args, "--related") && can_widen(search)) {
+        end = search_widen(console, search);
     }
     if (end == CLIENT_DONE && (dry_run || asks)) {
         end = records_list(console, search);

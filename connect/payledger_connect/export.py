@@ -33,8 +33,7 @@ def posted(client: Client, start: int, end: int, options: Namespace) -> Iterator
 
 def effective_day(text: str, option: str) -> date:
     try:
-        if re.fullmatch(r"\d{4}-\d\d-\d\d", text):
-            return date.fromisoformat(text)
+        return ledger.read_day(text)
     except ValueError:
         pass
     raise Failure(f"{option} {quoted(text)}: with --effective, give a date like 2026-12-31")

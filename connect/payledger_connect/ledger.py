@@ -9,13 +9,14 @@ from typing import Callable, Iterator, TypeVar
 from payledger import Client, LedgerError, Refused, Unavailable
 from payledger.types import EventListResult, LegResult
 
+from .bank_values import read_date
 from .text import FAILED, Failure, log, quoted
 from .zones import UTC, local, midnight, parse_zone
 
 PAGE_EVENTS = 1000
 POLL_SECONDS_MAX = 20  # a node ends a long poll much earlier
 OUTAGE_PAUSE_SECONDS = 1
-_TIME = re.compile(r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[-+]\d\d:\d\d)?")
+_TIME = re.compile(r"([^:]+?)(?:T|,? )(\d\d?:\d\d)(:\d\d(?:\.\d+)?)?(Z|[-+]\d\d:\d\d)?")
 T = TypeVar("T")
 
 
@@ -49,6 +50,14 @@ def zone_in_use(client: Client, given: tzinfo | None) -> tzinfo | None:
     return zone
 
 
+def read_day(text: str) -> date:
+    """A date without a time. In ISO form it can be outside the ledger's years, like 9999-12-31."""
+    if ":" in text:
+        raise ValueError
+    is_iso = re.fullmatch(r"\d{4}-\d\d-\d\d", text)
+    return date.fromisoformat(text) if is_iso else read_date(text, None)
+
+
 def offset_at(moment: str, zone: tzinfo | None, option: str) -> str:
     """The offset of a time that was given without one."""
     if zone is None:
@@ -70,12 +79,10 @@ def seq_at(client: Client, point: str, option: str, zone: tzinfo | None = None) 
         return int(point)
     try:
         if found := _TIME.fullmatch(point.upper()):
-            moment = f"{found[1]}T{found[2]}{found[3] or ':00'}"
+            moment = f"{read_day(found[1])}T{found[2]:0>5}{found[3] or ':00'}"
             moment += found[4] or offset_at(moment, zone, option)
-        elif re.fullmatch(r"\d{4}-\d\d-\d\d", point):
-            moment = midnight(date.fromisoformat(point), zone or UTC, option == "--to")
         else:
-            raise ValueError
+            moment = midnight(read_day(point), zone or UTC, option == "--to")
     except ValueError:
         raise Failure(f"{option} {quoted(point)}: give a seq, a date like 2026-12-31, or a time "
                       "with its zone like 2026-12-31T23:00:00Z") from None

@@ -109,7 +109,8 @@ class Quick(ExportCase):
         january, february = rows("--to", "2100-01-31"), rows("--from", "2100-02-01")
         self.assertEqual(january + february, rows())
         self.assertEqual(february[0]["time"][:10], "2100-02-01")
-        self.assertEqual(rows("--to", "2100-01-15"), january)
+        for day in ("2100-01-15", "31.01.2100", "31 Jan 2100", "31.01.2100 9:30Z"):
+            self.assertEqual(rows("--to", day), january)
         self.assertEqual(rows("--from", january[-1]["seq"]), february)
         self.assertEqual(rows("--from", "2100-02-01 01:00+01:00", "--to", "9999-12-31"), february)
         for point, cause in (("21000201", "ledger ends at seq"), ("01/02/2100", "give a seq"),

@@ -23,6 +23,7 @@ static const int64_t START_NS = INT64_C(4104777600) * SECOND_NS;
 static struct model_world world;
 static struct office office;
 static bool is_office;
+static enum code codes[ITEMS_MAX]; /* of the ledger's last request */
 
 /* Tells the model of the holds and approvals that ran out. They come first in an entry. */
 static int64_t deadlines_run(const struct ledger_entry *entry)
@@ -57,6 +58,9 @@ static int64_t ledger_run(const struct command *commands, uint32_t count)
         time_ns = deadlines_run(entry);
         (void)driver_apply_entry(&world.leader, entry);
     }
+    for (uint32_t i = 0; i < count; i++) {
+        codes[i] = call_code(call, i);
+    }
     call_free(call);
     return time_ns;
 }
@@ -73,8 +77,10 @@ static void both_run(struct model_command *commands, uint32_t count)
     const int64_t time_ns = ledger_run(real, count);
     model_run(&world.model, commands, count, count > 1, world.leader.term, time_ns, outcomes);
     for (uint32_t i = 0; i < count; i++) {
+        assert_int_equal(outcomes[i].code, codes[i]);
         model_outcome_free(&outcomes[i]);
     }
+    assert_int_equal(world.model.seq, driver_seq(&world.leader));
 }
 
 /* A short history needs more changes and linked payments than the model draws by itself. */
@@ -129,10 +135,10 @@ static void step_run(void)
 
 static void books_open(void)
 {
-    both_run(&(struct model_command){.kind = COMMAND_LEVEL_RAISE,
-                                     .level = LEVEL_NEWEST,
-                                     .sender = MODEL_LOCAL},
-             1);
+    /* An empty ledger takes its level without a seq. */
+    (void)ledger_run(&(struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise.to = LEVEL_NEWEST},
+                     1);
+    world.model.level = LEVEL_NEWEST;
     office_init(&office, LEVEL_NEWEST);
     for (uint32_t i = 0; is_office && i < OFFICE_OPENING; i++) {
         const struct command command = office_opening(&office, i);
@@ -178,6 +184,7 @@ int main(int count, char **words)
         (void)fprintf(stderr, "usage: PAYLEDGER_SEED=N payledger-history DIR\n");
         return EXIT_USAGE;
     }
+    (void)setenv("CMOCKA_TEST_ABORT", "1", 1); /* or a failed assertion prints nothing */
     model_world_open(&world, (uint64_t)2 * STEPS * ITEMS_MAX);
     world.leader.now_ns = START_NS;
     is_office = test_seed() % 4 == 0;

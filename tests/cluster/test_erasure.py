@@ -301,12 +301,12 @@ async def the_rest_of_an_order_is_named_and_erased_on_request(run):
                 {"id": uid(6), "refund": uid(2), "amounts": ["1", "1"]},  # refused without legs
                 payment("bank", "shop", 1, reference="order 70")):
         await client.reply("payment.create", {**one, "metadata": secret(1)})
-    attempt, _, *linked, legless, other = await readable(client)
+    attempt, _, *linked, other = await readable(client)
     for option in ("--dry-run", "--yes"):
         done = erase(cluster, "--payment", "order 7", option)
         assert remains(done) == [attempt, *linked] and "--related" in done.stderr, done
         assert uid(3) in done.stderr and "MARKER" not in done.stderr, done
-    assert await readable(client) == [attempt, *linked, legless, other]
+    assert await readable(client) == [attempt, *linked, other]
     assert remains(erase(cluster, "--payment", uid(3), "--related", "--yes")) == []
     assert await readable(client) == [other]
 

@@ -371,7 +371,8 @@ async def random_recovery(node, seed):
         # A hold that expired in the cluster for lack of its extension cannot come back.
         assert all(text.startswith("status: raised") and "hold_ended" in text
                    for text in different.values()) and new_sums == sums, different
-        assert await balances(node, "posted") == dict(one.split("=") for one in model.split())
+        posted = {"=".join(one) for one in (await balances(node, "posted")).items()}
+        assert posted == set(model.split()), posted ^ set(model.split())
         await node.clock(f"{now.isoformat()[:10]}T23:00:00Z")
         held = await balances(node, "held")
         await node.start("old")

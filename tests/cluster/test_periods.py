@@ -161,7 +161,7 @@ async def a_batch_file_takes_dates_in_a_time_zone(run):
         return cluster.tool("batch", "-", "--name", "n", *options, "--node", cluster.url(1),
                             stdin="debit,credit,amount,currency,reference,effective_at\n"
                             + "".join(rows), check=False)
-    for done in (batch("2024-02-30"), batch("2024-03-31 02:30"), batch("31.12.2024"),
+    for done in (batch("2024-02-30"), batch("2024-03-31 02:30"), batch("32.12.2024"),
                  batch("2024-07-01 12:00", options=())):
         assert "line 2: effective_at" in done.stderr and "must be a date" in done.stderr, done
     assert batch("2024-12-31", "2024-07-01 12:00", "2024-07-01T12:00:00Z").returncode == 0
