@@ -3,8 +3,8 @@
  * the search copies the text again, so the search goes on until a last page has nothing to erase.
  */
 #include "base/system/clock.h"
-#include "cli/commands/erase_legless.h"
-#include "cli/commands/erase_related.h"
+#include "cli/commands/erase/erase_legless.h"
+#include "cli/commands/erase/erase_related.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/point.h"
 

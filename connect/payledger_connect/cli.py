@@ -135,7 +135,7 @@ def parser() -> Parser:
     add("--decimal-mark", choices=(".", ","), metavar=".|,", help="the mark before the decimals")
     add("--date-order", choices=("dmy", "mdy", "ymd"), help="how to read 01/02/2026")
     # Abbreviations that 0.2.0 accepted, and that newer options would make ambiguous.
-    hidden = {"help": argparse.SUPPRESS, "default": argparse.SUPPRESS}
+    hidden: dict[str, Any] = {"help": argparse.SUPPRESS, "default": argparse.SUPPRESS}
     add("--t", dest="timeout", type=int, **hidden)
     add("--n", "--no", dest="node", action="append", **hidden)
     add("--m", dest="major_units", action="store_true", **hidden)

@@ -32,7 +32,8 @@ ORDER = (
     "node/config/", "node/datadir/", "node/legacy/", "node/tools/", "node/tools/backup/",
     "node/tools/import/", "node/tools/missing/", "node/apply/", "node/policy/",
     "node/state/", "node/request/", "node/recovery/", "node/transfer/", "node/cluster/", "node/",
-    "cli/rpc/", "cli/console/", "cli/batch/", "cli/bench/", "cli/commands/", "cli/",
+    "cli/rpc/", "cli/console/", "cli/batch/", "cli/bench/",
+    "cli/commands/ cli/commands/erase/", "cli/",
 )
 RANKS = {prefix: rank for rank, row in enumerate(ORDER) for prefix in row.split()}
 DIRECTORY_FILES_MAX = 40
@@ -170,8 +171,8 @@ WITHOUT_TEST = {
     "node/tools/missing/missing_requests.c": "tests/cluster/test_missing.py",
     "node/tools/missing/missing_since.c": "tests/cluster/test_missing.py",
     "ledger/archive/uncovered.c": "tests/cluster/test_erasure.py",
-    "cli/commands/erase_related.c": "tests/cluster/test_erasure.py",
-    "cli/commands/erase_legless.c": "tests/cluster/test_erasure.py",
+    "cli/commands/erase/erase_related.c": "tests/cluster/test_erasure.py",
+    "cli/commands/erase/erase_legless.c": "tests/cluster/test_erasure.py",
     "node/tools/missing/missing_holds.c": "tests/cluster/test_missing.py",
     "gateway/methods/params.c": "tests/cluster/test_missing.py",
     "ledger/archive/recall.c": "tests/cluster/test_missing.py",

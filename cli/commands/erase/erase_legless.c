@@ -1,4 +1,4 @@
-#include "cli/commands/erase_legless.h"
+#include "cli/commands/erase/erase_legless.h"
 
 #include "cli/commands/verbs.h"
 #include "cli/console/point.h"

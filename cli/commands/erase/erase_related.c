@@ -1,4 +1,4 @@
-#include "cli/commands/erase_related.h"
+#include "cli/commands/erase/erase_related.h"
 
 #include <string.h>
 
