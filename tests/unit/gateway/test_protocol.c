@@ -97,6 +97,9 @@ static const char *who_may(enum method_kind method, bool *partly)
     if (method_executes(method) && !is_step) {
         const struct command_row *row = command_row(kind);
         *partly = row->allowed != NULL;
+        if (row->roles == (FOR_PAY | FOR_READ | FOR_OPERATE)) {
+            return "pay, read, operate";
+        }
         return row->roles == FOR_PAY                   ? "pay"
                : row->roles == FOR_OPERATE             ? "operate"
                : row->roles == (FOR_PAY | FOR_OPERATE) ? "pay, operate"
@@ -232,6 +235,9 @@ static void every_example_is_valid(void **state)
     while (fenced("\n```json request\n", &at, &request_text)) {
         assert_memory_equal(at, "\n```json reply\n", 15);
         assert_true(fenced("\n```json reply\n", &at, &reply_text));
+        if (memmem(request_text.data, request_text.size, "\"<", 2) != NULL) {
+            continue; /* it needs values of an earlier reply, which only test_docs.py has */
+        }
         refused += example_check(request_text, reply_text);
         examples++;
     }
