@@ -71,7 +71,7 @@ async def dates_are_read_and_shown_in_the_zone_of_the_books(run):
     assert "-05:00" in tool("period zone -05:00").stdout
     assert "2024-11-01T00:00:00.000000000-04:00" in tool(f"period zone {NEW_YORK}").stdout
 
-    for number, (typed, wanted) in enumerate((("2025-02-01", "2025-02-01T05:00"),
+    for number, (typed, wanted) in enumerate((("28.02.2025", "2025-02-28T05:00"),
                                               ("'2025-07-01 09:30'", "2025-07-01T13:30"),
                                               ("2025-02-01 --tz UTC", "2025-02-01T00:00")), 1):
         assert "warning" not in tool(f"{pay} {typed} --id {uid(number)}").stderr
@@ -102,7 +102,7 @@ async def a_retry_in_another_zone_gets_the_first_outcome(run):
     named, own = pathlib.Path(cluster.dir, "named.csv"), pathlib.Path(cluster.dir, "own.csv")
     head, row = "debit,credit,amount,currency,effective_at,", "bank,customer:1,1.00,USD,2025-03-09,"
     named.write_text(f"{head}reference\n{row}\n{row}\nbank,second,1.00,USD,2025-11-02,second\n"
-                     "bank,third,1.00,USD,2025-11-02,third\n")
+                     "bank,third,1.00,USD,2 Nov 2025,third\n")
     own.write_text(f"{head}id\n{row}{uid(9)}\n")
     batch, date = f"batch {named} --name march", "--effective-at 2025-03-09"
     singles = [f"pay bank customer:1 1.00 USD --id {uid(1)} {date}",
