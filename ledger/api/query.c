@@ -28,6 +28,7 @@ static_assert(AT_DIGEST + (int)DIGEST_BYTES == (int)ANSWER_HEAD_BYTES,
 bool query_is_timeless(const struct query *query)
 {
     switch (query->kind) {
+    case QUERY_CURRENCY_LIST: /* every user may read it, so clients take ledger time from it */
     case QUERY_INFO:
     case QUERY_DIGEST:
     case QUERY_PERIOD:
@@ -39,7 +40,6 @@ bool query_is_timeless(const struct query *query)
     case QUERY_PAYMENT_GET:
     case QUERY_TOTALS:
     case QUERY_ACCOUNT_LIST:
-    case QUERY_CURRENCY_LIST:
     case QUERY_PAYMENT_LIST:
     case QUERY_STATEMENT:
     case QUERY_FOLLOWER_LIST:

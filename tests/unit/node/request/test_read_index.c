@@ -280,6 +280,7 @@ static void reads_that_depend_on_time_are_logged(void **state)
     (void)state;
     static const struct query queries[] = {
         {.kind = QUERY_INFO},
+        {.kind = QUERY_CURRENCY_LIST},
         {.kind = QUERY_SIMULATE},
         {.kind = QUERY_RULE_LIST},
         {.kind = QUERY_MANDATE_LIST},
