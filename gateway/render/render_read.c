@@ -471,8 +471,7 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
             error.unrecorded = true;
         } else if (head.code == CODE_BATCH_TOO_LARGE) {
             write_format(&message, SIMULATE_TOO_LARGE);
-        } else if ((head.code == CODE_NOT_ALLOWED || head.code == CODE_READ_TIMEOUT) &&
-                   call->query.kind == QUERY_ID_LIST) {
+        } else if (head.code == CODE_NOT_ALLOWED && call->query.kind == QUERY_ID_LIST) {
             write_format(
                 &message,
                 "too many payments of other users match this prefix: give a longer prefix");

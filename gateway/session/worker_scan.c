@@ -39,6 +39,10 @@ void worker_scan_call(struct call *call)
 
 bool worker_scan_turn(struct call *call)
 {
+    const struct gateway_options *options = call->worker->options;
+    const uint64_t now_ns = clock_monotonic_ns(options->clock);
+    const uint64_t half_ns = options->request_timeout_ms * UINT64_C(1000000) / 2;
+    call->query.hurries = now_ns + half_ns >= call->deadline_ns;
     worker_scan_call(call);
     struct answer_head head;
     struct reader reader = reader_of(call->answer.data, call->answer.size);
@@ -46,9 +50,9 @@ bool worker_scan_turn(struct call *call)
         answer_head_read(&reader, &head) != STATUS_OK || head.code != CODE_READ_TIMEOUT) {
         return true;
     }
-    const struct gateway_options *options = call->worker->options;
-    const uint64_t now_ns = clock_monotonic_ns(options->clock);
     if (now_ns >= call->deadline_ns) {
+        head.code = CODE_NOT_ALLOWED; /* clients would retry a timeout, with the same result */
+        answer_head_put(call->answer.data, &head);
         return true;
     }
     buffer_clear(&call->request);
@@ -57,7 +61,5 @@ bool worker_scan_turn(struct call *call)
     call->code = call->request.failed ? CODE_OVERLOADED : CODE_OK;
     call->query.bytes = text_in(&call->request);
     call->query.resume_seq = head.cursor;
-    call->query.hurries =
-        call->deadline_ns - now_ns < options->request_timeout_ms * UINT64_C(1000000) / 2;
     return false;
 }

@@ -107,8 +107,13 @@ static void no_cursor_of_ids_names_anothers_payment(void **state)
         assert_int_equal(do_it(make_payment(id, "bank", "bob", 1)), CODE_OK);
     }
     check_ok(ledger_commit(driver.ledger));
-    assert_int_equal(ask(BOT + 1, query).code, CODE_NOT_ALLOWED);
-    query.cursor = driver_seq(&driver);
+    const struct answer_head paused = ask(BOT + 1, query);
+    assert_int_equal(paused.code, CODE_READ_TIMEOUT);
+    query.resume_seq = paused.cursor;
+    const struct answer_head ended = ask(BOT + 1, query);
+    assert_true(ended.code == CODE_OK && ended.count == 0 && ended.cursor == 0);
+    query.resume_seq = 0;
+    query.cursor = paused.cursor;
     assert_int_equal(ask(BOT + 1, query).code, CODE_CURSOR_INVALID);
 }
 
