@@ -95,10 +95,12 @@ static size_t sum_encode(const void *value, uint8_t *row)
 static enum status sum_decode(struct text key, struct text row, void *value)
 {
     (void)key;
-    if (row.size == 0 || row.size > sizeof(struct u192)) {
+    const uint8_t *bytes = (const uint8_t *)row.data;
+    if (row.size == 0 || row.size > sizeof(struct u192) ||
+        (row.size > 1 && bytes[row.size - 1] == sign_byte(bytes[row.size - 2]))) {
         return STATUS_CORRUPT;
     }
-    memset(value, sign_byte((uint8_t)row.data[row.size - 1]), sizeof(struct u192));
+    memset(value, sign_byte(bytes[row.size - 1]), sizeof(struct u192));
     memcpy(value, row.data, row.size);
     return STATUS_OK;
 }

@@ -184,6 +184,7 @@ static void level_is_old(struct store_view *view, struct position *position)
     struct buffer form;
     buffer_init(&form, 16);
     command_write(&form, &raise);
+    account_events_put(&view->view, &raise, &decision);
     state_record_put(&view->view, (struct text){(const char *)form.data, form.size}, &decision);
     buffer_deinit(&form);
     position->seq++;
