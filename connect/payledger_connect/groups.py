@@ -24,6 +24,10 @@ SELECT w.n, w.day, w.amount, m.n, m.amount
 FROM {0} w LEFT JOIN pairs ON pairs.{0} = w.n LEFT JOIN {1} m ON m.n = pairs.{1}
 WHERE coalesce(verdict, 'amount_differs') = 'amount_differs'
 """
+ALL_NAMES = """
+DELETE FROM names;
+INSERT INTO names SELECT DISTINCT '', fold(key), key, 0 FROM book WHERE key != '';
+"""
 CANDIDATES = """
 DROP TABLE IF EXISTS candidates;
 CREATE TABLE candidates AS
@@ -123,6 +127,22 @@ class Candidates:
         return ways[0] if len(ways) == 1 else []
 
 
+def names_outsider(matcher: Matcher, side: str, whole: int, members: Members) -> bool:
+    """Whether a line names only payments outside its group. The bank may have booked them twice."""
+    rows = {side: [whole], OTHER[side]: [n for n, _ in members]}
+
+    def values(column: str, table: str) -> set[str]:
+        return {matcher.sql.execute(f"SELECT {column} FROM {table} WHERE n = ?", [n]).fetchone()[0]
+                for n in rows[table]}
+
+    own = values("key", "book")
+    for texts in values("texts", "bank"):
+        named = {key for text in texts.split("\n") for key in matcher.inside("", text)}
+        if named and named.isdisjoint(own):
+            return True
+    return False
+
+
 def claims_by_sum(matcher: Matcher, side: str, days: int) -> dict[int, Members]:
     wholes = matcher.sql.execute(WHOLES.format(side, OTHER[side]) + "LIMIT ?",
                                  [WHOLES_MAX + 1]).fetchall()
@@ -133,7 +153,11 @@ def claims_by_sum(matcher: Matcher, side: str, days: int) -> dict[int, Members]:
         rest = int(amount) - int(named_amount or 0)
         if rest and (members := candidates.only_way(day, rest)):
             claims[n] = members + ([] if named is None else [(named, int(named_amount))])
-    return {n: members for n, members in uncontested(claims).items() if len(members) > 1}
+    claims = {n: members for n, members in uncontested(claims).items() if len(members) > 1}
+    if claims:
+        matcher.sql.executescript(ALL_NAMES)
+    return {n: members for n, members in claims.items()
+            if not names_outsider(matcher, side, n, members)}
 
 
 def match_sums(matcher: Matcher, days: int, certain: range | None) -> int:

@@ -186,6 +186,17 @@ class Quick(BankCase):
         self.assertNotIn("matched", self.check(1, csv((10, -600, "batch"))))
         self.check(0, csv((20, 8, "settlement")))
 
+    def test_a_sum_does_not_hide_a_line_that_names_another_payment(self):
+        self.books((10, -10000, "p1"), (10, -20000, "p2"), (10, -30000, "p3"))
+        for text in ("p3", "Rent P3 again"):
+            self.assertCountEqual(self.check(1, csv((10, -300, "p3"), (11, -300, text))),
+                                  ["matched", "bank_only", "ledger_only", "ledger_only"])
+        self.assertCountEqual(
+            self.check(1, csv(*[(10, -100, "p1"), (10, -200, "p2")] * 2)),
+            ["matched", "matched", "bank_only", "bank_only", "ledger_only"])
+        self.check(1, csv((10, -100, "p1"), (10, -500, "p1")))
+        self.check(0, csv((10, -100, "p1"), (10, -500, "batch")))
+
     def test_a_large_batch_matches_the_payouts_of_its_day(self):
         self.books(*((day, -100 * n, f"p{day}-{n}") for day in (10, 11) for n in range(1, day + 5)))
         self.assertEqual(self.check(0, csv((10, -105, "batch"), (12, -120, "batch"))),
