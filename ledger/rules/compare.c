@@ -130,8 +130,13 @@ static bool same_extension(const struct payment *request, const struct payment *
 void compare_unpin(const struct payment *request, struct payment *seen)
 {
     if (payment_posts(seen)) {
-        seen->has_effective_at = seen->has_effective_at && request->has_effective_at;
-        seen->has_amounts = seen->has_amounts && request->has_amounts;
+        const uint32_t pinned = pinned_flags(seen->valid_until_ns);
+        if ((pinned & PINNED_TIME) != 0 && !request->has_effective_at) {
+            seen->has_effective_at = false;
+        }
+        if ((pinned & PINNED_AMOUNTS) != 0 && !request->has_amounts) {
+            seen->has_amounts = false;
+        }
     } else if (request->kind == seen->kind && (request->kind == KIND_HOLD || request->extends)) {
         seen->hold_seconds = request->hold_seconds;
     }

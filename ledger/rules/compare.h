@@ -30,16 +30,26 @@ struct difference {
 struct difference compare_command(struct view *view, const struct command *request,
                                   const struct command *seen);
 
-/* This `valid_until` marks a request in which a recovery has stated what its client left open. */
-#define RECOVERED_UNTIL_NS (TIME_NS_MAX - 1)
+/* What a recovery has stated because the client left it open. The request's `valid_until` is
+ * TIME_NS_MAX minus these flags. */
+enum {
+    PINNED_TIME = 1,    /* the effective time, or the length of a hold */
+    PINNED_AMOUNTS = 2, /* of a capture or refund */
+};
+
+static inline uint32_t pinned_flags(int64_t valid_until_ns)
+{
+    return valid_until_ns >= TIME_NS_MAX - (PINNED_TIME | PINNED_AMOUNTS)
+               ? (uint32_t)(TIME_NS_MAX - valid_until_ns)
+               : 0;
+}
 
 static inline bool payment_is_recovered(const struct payment *payment)
 {
-    return payment->has_valid_until && payment->valid_until_ns == RECOVERED_UNTIL_NS;
+    return payment->has_valid_until && pinned_flags(payment->valid_until_ns) != 0;
 }
 
-/* Takes out of a recovered payment what a retry need not repeat: the date, the amounts of a capture
- * or refund, and the length of a hold. */
+/* Takes out of a recovered payment what the recovery has stated, which a retry need not repeat. */
 void compare_unpin(const struct payment *request, struct payment *seen);
 
 #endif

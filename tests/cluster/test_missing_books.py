@@ -9,6 +9,7 @@ import os
 import pathlib
 import random
 import re
+import shutil
 import subprocess
 import tempfile
 
@@ -18,6 +19,7 @@ from command_line import pay_tool
 from exit_statuses import DATA_STATUS
 from harness import case
 from missing_tool import send
+from releases import FOURTH, release_build
 from restricted_users import key_of, user_params
 
 CREATE = "payment.create"
@@ -36,10 +38,12 @@ class Node:
     def __init__(self, run, folder):
         self.run, self.folder, self.process = run, pathlib.Path(folder), None
 
-    async def start(self, name, *options):
+    async def start(self, name, *options, release=None):
         await self.stop()
+        program = (pathlib.Path(release_build(release), "payledgerd") if release
+                   else self.run.binary("payledgerd"))
         self.process = await asyncio.create_subprocess_exec(
-            self.run.binary("payledgerd"), "dev", "--exit-with-stdin", "--data", self.folder / name,
+            program, "dev", "--exit-with-stdin", "--data", self.folder / name,
             *options, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.address = json.loads(await self.process.stdout.readline())["url"][len("http://"):]
         self.client = await self.connect()
@@ -156,6 +160,45 @@ async def december_closes_as_it_did_and_retries_still_match(run):
         for other in ({**sale, "amount": "8"}, {**sale, "effective_at": JANUARY},
                       {**lost[4], "amount": "49"}, payment("ann", "shop", 1, id=lost[5]["id"])):
             await node.client.refused(CREATE, other, "idempotency_mismatch")
+
+
+@case(60)
+async def a_retry_must_repeat_what_its_client_had_stated(run):
+    async with december(run) as node:
+        sale, hold = payment("ann", "shop", 100), payment("ann", "shop", 50, hold_seconds=600)
+        lost = [follow("refund", sale, amount="10"), follow("refund", sale, effective_at=JANUARY),
+                follow("capture", hold, amount="20")]
+        await node.pay(sale, hold, *lost)
+        await node.lose(JANUARY)
+        await node.recover()
+        assert all(one["replayed"] for one in await node.pay(*lost))
+        for one in lost:
+            bare = {name: one[name] for name in one.keys() - {"amount", "effective_at"}}
+            await node.client.refused(CREATE, bare, "idempotency_mismatch")
+
+
+@case(120, slow=True)
+async def below_level_4_a_warning_says_that_retries_need_the_upgrade(run):
+    async with temporary(run) as node:
+        await node.start("old", release=FOURTH)
+        await node.call("currency.create", {"code": "EUR", "scale": 2})
+        for name in ("ann", "shop"):
+            await node.call("account.open", {"id": name, "currency": "EUR", "overdraft": "9"})
+        await node.stop()
+        shutil.copytree(node.folder / "old", node.folder / "new")
+        await node.start("old", release=FOURTH)
+        await node.pay(sale := payment("ann", "shop", 7))
+        await node.start("new", release=FOURTH)
+        assert "cluster upgrade" in node.missing().stderr
+        await node.recover()
+        await node.client.refused(CREATE, sale, "idempotency_mismatch")
+        await node.start("new")
+        await node.client.refused(CREATE, sale, "idempotency_mismatch")
+        await node.client.settled("cluster.upgrade", {})
+        assert (await node.call(CREATE, sale))["replayed"]
+        while (await node.call("cluster.status"))["level"] < 4:  # the status lags behind
+            await asyncio.sleep(0.05)
+        assert "cluster upgrade" not in node.missing().stderr
 
 
 async def raised_hold(node):

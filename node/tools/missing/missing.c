@@ -5,6 +5,7 @@
 #include "node/tools/missing/missing.h"
 
 #include "base/check.h"
+#include "ledger/model/level.h"
 #include "node/datadir/directory.h"
 #include "node/tools/backup_process.h"
 #include "node/tools/missing/missing_internal.h"
@@ -29,6 +30,23 @@ static const char *const USAGE =
     "which lists each payment whose status, amounts or effective time still differ, and then "
     "exits\n"
     "with status 65. See docs/operations/old-disk.md.\n";
+
+/* Only from LEVEL_BOOKS on does a retry match a pinned payment (missing_pin.h). */
+static void level_warn(struct missing *missing)
+{
+    struct json_writer writer = missing_question(missing, "cluster.status");
+    const struct value *status = value_member(missing_answer(missing, &writer), "result");
+    const struct value *member = value_member(status, "level");
+    int64_t level = 0;
+    if (member == NULL || !value_integer(member, &level) || level < LEVEL_BOOKS) {
+        (void)fprintf(stderr,
+                      "payledgerd: warning: below feature level %d, a retry of a recovered payment "
+                      "can get idempotency_mismatch although it is paid, and a new id would pay "
+                      "it twice. Upgrade all nodes and run payledger cluster upgrade before "
+                      "clients reconnect\n",
+                      LEVEL_BOOKS);
+    }
+}
 
 static enum exit_status missing_write(struct missing *missing, bool compares)
 {
@@ -59,6 +77,7 @@ static enum exit_status missing_write(struct missing *missing, bool compares)
         return status;
     }
     if (written > 0) {
+        level_warn(missing);
         (void)fprintf(
             stderr,
             "payledgerd: after sending the requests, run this command again with --compare\n");

@@ -14,7 +14,7 @@ bool pin_is_marked(const struct value *payment)
 {
     int64_t until_ns = 0;
     return time_parse(missing_text(payment, "valid_until"), &until_ns) &&
-           until_ns == RECOVERED_UNTIL_NS;
+           pinned_flags(until_ns) != 0;
 }
 
 static void event_take(void *data, const struct value *event)
@@ -57,20 +57,21 @@ void pin_payment(const struct pins *pins, int64_t time_ns, int64_t ends_ns, uint
     if (missing_table_find(&pins->resent, sizeof(struct uuid), &payment->id) != NULL) {
         return;
     }
-    bool changes = false;
+    uint32_t pinned = 0;
     if (payment_posts(payment)) {
-        changes = !payment->has_effective_at || (payment_follows(payment) && !payment->has_amounts);
+        pinned |= payment->has_effective_at ? 0 : PINNED_TIME;
+        pinned |= payment_follows(payment) && !payment->has_amounts ? PINNED_AMOUNTS : 0;
         payment->effective_at_ns = payment->has_effective_at ? payment->effective_at_ns : time_ns;
         payment->has_effective_at = true;
         payment->has_amounts = payment_follows(payment);
     } else if (payment->kind == KIND_HOLD || payment->extends) {
         const uint64_t left = seconds_left(time_ns, ends_ns, pins->now_ns);
         const uint64_t seconds = left > seconds_min ? left : seconds_min;
-        changes = seconds != payment->hold_seconds;
+        pinned = seconds != payment->hold_seconds ? PINNED_TIME : 0;
         payment->hold_seconds = seconds;
     }
-    if (changes) {
+    if (pinned != 0) {
         payment->has_valid_until = true;
-        payment->valid_until_ns = RECOVERED_UNTIL_NS;
+        payment->valid_until_ns = TIME_NS_MAX - pinned;
     }
 }
