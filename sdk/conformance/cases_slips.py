@@ -63,6 +63,36 @@ async def an_item_with_a_null_amount_gets_a_warning(t):
 
 
 @case()
+async def an_omission_that_allows_more_gets_a_warning(t):
+    user, _ = await t.user()
+    limit = {"debit": f"{t.prefix}:unused", "currency": "EUR", "max": 5, "per": "day"}
+    mandate = {**limit, "holder": user, "credit": "*"}
+    rule = {**limit, "approvers": [user, (await t.user())[0]], "need": 2}
+    sale, hold = t.pay(amount=500), call("reserve", t.fields(amount=500, hold_seconds=600))
+    await (await t.client()).all([sale, hold])
+    await warnings(t)
+    for method, fields, omitted in (
+            ("user.create", {"role": "read"}, ["role"]),
+            ("mandate.create", mandate, ["max", "per"]),
+            ("mandate.create", mandate, ["per"]),
+            ("mandate.create", mandate, ["credit"]),
+            ("rule.create", rule, ["per"]),
+            ("rule.create", rule, ["need"]),
+            ("payment.create", {"refund": sale["params"]["id"], "amount": 5}, ["amount"]),
+            ("payment.create", {"capture": hold["params"]["id"], "amount": 5, "keep": True},
+             ["amount", "keep"])):
+        client = await t.client()
+        for names in ([], omitted):
+            rest = {name: one for name, one in fields.items() if name not in names}
+            made = value(await client.one(call(method, {"id": new_id(), **rest})))
+            texts = await warnings(t)
+            assert len(texts) == bool(names), (method, names, texts)
+            assert all(f"{method} without {omitted[0]} " in text for text in texts), texts
+            if "currency" in fields:
+                await t.ledger.ask(method.replace("create", "end"), id=made["id"])
+
+
+@case()
 async def a_reservation_succeeds_only_while_it_is_held(t):
     client = await t.client()
     for ending, status in (("release", "released"), ("capture_all", "captured")):

@@ -110,13 +110,17 @@ def struct(name: str, summary: str, schema: Schema, more: str = "") -> Iterator[
             shadows.append((exported(field), "any", tag))
             values.append(f"unlessZero(p.{exported(field)})")
         rows.append((exported(field), kind, tag))
+    if name in ("BatchItem", "SimulatedItem", "PaymentCreateParams"):  # they stay convertible
+        more += "\n\twhole bool // the amount is missing on purpose\n"
     yield aligned(rows) + more + "}\n"
     if shadows:
+        needs_amount = name in (f"{pascal(method)}Params" for method in NEEDS_AMOUNT)
         yield ("\n// MarshalJSON omits zero times and nil slices and maps, but not empty ones.\n"
                f"func (p {name}) MarshalJSON() ([]byte, error) {{\n"
                "\treturn marshal(p.wire())\n}\n"
                f"\nfunc (p {name}) wire() any {{\n\ttype plain {name}\n"
-               "\treturn struct {\n\t\tplain\n" + aligned(shadows, "\t\t")
+               + "\tp.Amount = neverAll(p.Amount, p.Amounts)\n" * needs_amount
+               + "\treturn struct {\n\t\tplain\n" + aligned(shadows, "\t\t")
                + f"\t}}{{plain(p), {', '.join(values)}}}\n}}\n")
 
 
@@ -205,7 +209,11 @@ def items() -> Iterator[str]:
                 value = "&" + value
             elif field == "amount" and method in NEEDS_AMOUNT:
                 value = "neverAll(p.Amount, p.Amounts)"
+            elif field == "id" and foreign_fields(method):
+                value = f"unlessForeign(p.ID, p.not{name})"
             values.append((f"{exported(field)}:", f"{value},"))
+        if method in ("refund_all", "capture_all"):
+            values.append(("whole:", "true,"))
         yield ("\n// BatchItem returns the payment as an item for Payment.Batch.\n"
                f"func (p {name}) BatchItem() BatchItem {{\n\treturn BatchItem{{\n"
                + aligned(values, "\t\t") + "\t}\n}\n"

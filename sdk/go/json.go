@@ -70,6 +70,16 @@ func encode(params any) ([]byte, error) {
 	return data, nil
 }
 
+// unlessForeign drops the id of parameters that rejectForeign has marked, so that a node also
+// rejects their batch item.
+func unlessForeign[T comparable](id string, marks T) string {
+	var none T
+	if marks != none {
+		return ""
+	}
+	return id
+}
+
 // rejectForeign fails unless the field is empty. It also marks the field, so that a node rejects
 // the parameters if the caller ignores the error.
 func rejectForeign(field string, data []byte, found *bool) error {

@@ -76,6 +76,28 @@ func TestParametersFitABatchAndASimulation(t *testing.T) {
 	prints(t, "5 0.00 1", leg.Amount.Sub(leg.Refunded), leg.Refunded.Decimal(2), leg.Amount.Cmp(leg.Refunded))
 }
 
+func TestAnItemKeepsTheChecksOfItsParameters(t *testing.T) {
+	var warnings []string
+	client := must(payledger.New(payledger.Config{Nodes: []string{start(t).URL},
+		OnWarning: func(text string) { warnings = append(warnings, text) }}))
+	defer client.Close()
+	refund := func(item payledger.BatchItem) int64 {
+		item.Refund = must(client.Pay(ctx, payment())).ID
+		return must(client.Payment.Batch(ctx, payledger.PaymentBatchParams{
+			Mode: payledger.BatchModeIndependent, Items: []payledger.BatchItem{item}})).Posted
+	}
+	var stored payledger.BatchItem
+	err := json.Unmarshal(must(json.Marshal(payledger.RefundAmountParams{ID: payledger.NewID()})), &stored)
+	prints(t, "<nil> 0", err, refund(stored))
+	part := payledger.RefundAllParams{ID: payledger.NewID()}
+	fails(t, json.Unmarshal([]byte(`{"amount":"1"}`), &part), payledger.ErrInvalid, "amount")
+	prints(t, "0", refund(part.BatchItem()))
+	prints(t, "1", refund(payledger.RefundAllParams{ID: payledger.NewID()}.BatchItem()))
+	prints(t, "[]", warnings)
+	prints(t, "1", refund(payledger.BatchItem{ID: payledger.NewID()}))
+	prints(t, "1", len(warnings))
+}
+
 func TestAmountsWorkWithFmtAndSQL(t *testing.T) {
 	amount := payledger.Units(1999)
 	prints(t, `1999 +01999 1999  | "1999" 1999`, fmt.Sprintf("%d %+06[1]d %-6[1]s| %[1]q %+[1]v", amount))

@@ -496,6 +496,8 @@ type BatchItem struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
+
+	whole bool // the amount is missing on purpose
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -1111,6 +1113,8 @@ type SimulatedItem struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
+
+	whole bool // the amount is missing on purpose
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2329,6 +2333,8 @@ type PaymentCreateParams struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
+
+	whole bool // the amount is missing on purpose
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3431,6 +3437,7 @@ func (p CaptureAmountParams) MarshalJSON() ([]byte, error) {
 
 func (p CaptureAmountParams) wire() any {
 	type plain CaptureAmountParams
+	p.Amount = neverAll(p.Amount, p.Amounts)
 	return struct {
 		plain
 		Amounts     any `json:"amounts,omitempty"`
@@ -3506,6 +3513,7 @@ func (p RefundAmountParams) MarshalJSON() ([]byte, error) {
 
 func (p RefundAmountParams) wire() any {
 	type plain RefundAmountParams
+	p.Amount = neverAll(p.Amount, p.Amounts)
 	return struct {
 		plain
 		Amounts     any `json:"amounts,omitempty"`
@@ -3815,7 +3823,7 @@ func (p PaymentCreateParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p PayParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notPayParams),
 		Debit:       p.Debit,
 		Credit:      p.Credit,
 		Amount:      p.Amount,
@@ -3839,7 +3847,7 @@ func (p PayParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p HoldParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notHoldParams),
 		HoldSeconds: &p.HoldSeconds,
 		Debit:       p.Debit,
 		Credit:      p.Credit,
@@ -3864,7 +3872,7 @@ func (p HoldParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p RaiseParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notRaiseParams),
 		Raise:       p.Raise,
 		Amount:      p.Amount,
 		Amounts:     p.Amounts,
@@ -3884,7 +3892,7 @@ func (p RaiseParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p ReserveParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notReserveParams),
 		HoldSeconds: &p.HoldSeconds,
 		Debit:       p.Debit,
 		Credit:      p.Credit,
@@ -3909,7 +3917,7 @@ func (p ReserveParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p ReserveMoreParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notReserveMoreParams),
 		Raise:       p.Raise,
 		Amount:      p.Amount,
 		Amounts:     p.Amounts,
@@ -3929,7 +3937,7 @@ func (p ReserveMoreParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p CaptureAmountParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notCaptureAmountParams),
 		Capture:     p.Capture,
 		Amount:      neverAll(p.Amount, p.Amounts),
 		Amounts:     p.Amounts,
@@ -3949,12 +3957,13 @@ func (p CaptureAmountParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p CaptureAllParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notCaptureAllParams),
 		Capture:     p.Capture,
 		Reference:   p.Reference,
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		whole:       true,
 	}
 }
 
@@ -3966,7 +3975,7 @@ func (p CaptureAllParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p RefundAmountParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notRefundAmountParams),
 		Refund:      p.Refund,
 		Amount:      neverAll(p.Amount, p.Amounts),
 		Amounts:     p.Amounts,
@@ -3987,7 +3996,7 @@ func (p RefundAmountParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p RefundAllParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notRefundAllParams),
 		Refund:      p.Refund,
 		Force:       p.Force,
 		Reference:   p.Reference,
@@ -3995,6 +4004,7 @@ func (p RefundAllParams) BatchItem() BatchItem {
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
 		AllCaptures: p.AllCaptures,
+		whole:       true,
 	}
 }
 
@@ -4006,7 +4016,7 @@ func (p RefundAllParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p ReleaseParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          p.ID,
+		ID:          unlessForeign(p.ID, p.notReleaseParams),
 		Release:     p.Release,
 		Reference:   p.Reference,
 		Metadata:    p.Metadata,

@@ -22,8 +22,8 @@ func (s AccessService) AllowAnonymous(ctx context.Context) (*AccessSetResult, er
 	return invoke[AccessSetResult](ctx, s.client, "access.set", map[string]bool{"closed": false})
 }
 
-// checkOmissions handles a missing field that would select the strongest action. The deprecated
-// methods only warn about it.
+// checkOmissions handles a missing field that would select the strongest action. Methods that
+// have always accepted it only warn.
 func (c *Client) checkOmissions(params any) error {
 	switch p := params.(type) {
 	case RefundAmountParams:
@@ -42,6 +42,24 @@ func (c *Client) checkOmissions(params any) error {
 		if p.Amount == nil && p.Amounts == nil {
 			c.warn("Capture without an amount captures everything; use CaptureAmount or CaptureAll")
 		}
+	case PaymentCreateParams:
+		c.warnIf(p.BatchItem().lacksAmount(),
+			"payment.create without amount moves all that is left; use an amount, RefundAll or CaptureAll")
+	case PaymentBatchParams:
+		for i := range p.Items {
+			c.warnIf(p.Items[i].lacksAmount(), "an item without an amount moves all that is left; "+
+				"use an amount, or the BatchItem method of RefundAllParams or CaptureAllParams")
+		}
+	case UserCreateParams:
+		c.warnIf(p.Role == "", "user.create without role lets the user pay; use an explicit role")
+	case MandateCreateParams:
+		c.warnIf(p.Max == nil, "mandate.create without max has no limit; use max and per")
+		c.warnIf(p.Max != nil && p.Per == "", "mandate.create"+withoutPer)
+		c.warnIf(p.Credit == "", "mandate.create without credit allows any payee; use credit, or * for any")
+	case RuleCreateParams:
+		c.warnIf(p.Max != nil && p.Per == "", "rule.create"+withoutPer)
+		c.warnIf(len(p.Approvers) > 1 && p.Need == nil,
+			"rule.create without need requires only one approval; use an explicit need")
 	case CurrencyCreateParams:
 		if p.Scale == 0 {
 			c.warn("Currency.Create without a Scale creates a currency without decimals; use Currency.Define")
@@ -52,6 +70,18 @@ func (c *Client) checkOmissions(params any) error {
 		}
 	}
 	return nil
+}
+
+const withoutPer = " without per limits each payment, not their sum; use an explicit per"
+
+func (c *Client) warnIf(omitted bool, text string) {
+	if omitted {
+		c.warn(text)
+	}
+}
+
+func (p BatchItem) lacksAmount() bool {
+	return (p.Refund != "" || p.Capture != "") && p.Amount == nil && p.Amounts == nil && !p.whole
 }
 
 // neverAll replaces a missing amount with zero, which the node rejects.

@@ -15,7 +15,15 @@ from ._json import Fields, present
 from ._lanes import Lane, PaymentLane
 from ._listing import AsyncListing, Query
 from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
-from ._wrappers import check_fields, check_items, check_result, needs_look_up, require_held, tallied
+from ._wrappers import (
+    check_defaults,
+    check_fields,
+    check_items,
+    check_result,
+    needs_look_up,
+    require_held,
+    tallied,
+)
 from .types import Event, EventListResult, EventType
 
 
@@ -116,6 +124,7 @@ class AsyncClient(Api):
         return self._settings.timeout if timeout is None else timeout
 
     def _call(self, method: str, fields: Fields, timeout: float | None) -> Any:
+        check_defaults(method, fields, self._route.warn)
         return self.call(method, fields, timeout=timeout)
 
     async def _finish(self, method: str, fields: Fields, timeout: float | None) -> Any:

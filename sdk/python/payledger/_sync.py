@@ -19,7 +19,15 @@ from ._listing import Listing, Query
 from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
 from ._sync_api import Api
 from ._transport import Attempt, Failure, to_failure
-from ._wrappers import check_fields, check_items, check_result, needs_look_up, require_held, tallied
+from ._wrappers import (
+    check_defaults,
+    check_fields,
+    check_items,
+    check_result,
+    needs_look_up,
+    require_held,
+    tallied,
+)
 from .types import Event, EventListResult, EventType
 
 
@@ -119,6 +127,7 @@ class Client(Api):
         return self._settings.timeout if timeout is None else timeout
 
     def _call(self, method: str, fields: Fields, timeout: float | None) -> Any:
+        check_defaults(method, fields, self._route.warn)
         return self.call(method, fields, timeout=timeout)
 
     def _finish(self, method: str, fields: Fields, timeout: float | None) -> Any:

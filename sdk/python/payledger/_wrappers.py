@@ -17,6 +17,25 @@ def check_fields(name: str, fields: Fields, warn: Callable[[str], None]) -> None
         warn(f"{name} without an amount {verb}s everything; use {verb}_amount or {verb}_all")
 
 
+def check_defaults(method: str, fields: Fields, warn: Callable[[str], None]) -> None:
+    """Warns about an omitted field whose default moves more money or gives more rights."""
+    if method == "payment.create" and ("refund" in fields or "capture" in fields) \
+            and "amount" not in fields and "amounts" not in fields:
+        warn("payment.create without amount moves all that is left; use "
+             "an amount, refund_all or capture_all")
+    if method == "user.create" and "role" not in fields:
+        warn("user.create without role lets the user pay; use an explicit role")
+    if method == "mandate.create" and "max" not in fields:
+        warn("mandate.create without max has no limit; use max and per")
+    if method in ("mandate.create", "rule.create") and "max" in fields and "per" not in fields:
+        warn(f"{method} without per limits each payment, not their sum; use an explicit per")
+    if method == "mandate.create" and "credit" not in fields:
+        warn("mandate.create without credit allows any payee; use credit, or * for any")
+    approvers = fields.get("approvers")
+    if isinstance(approvers, (list, tuple)) and len(approvers) > 1 and "need" not in fields:
+        warn("rule.create without need requires only one approval; use an explicit need")
+
+
 def check_items(items: object, warn: Callable[[str], None]) -> None:
     """An amount of None, unlike an omitted one, is probably a value that went missing."""
     for item in items if isinstance(items, (list, tuple)) else ():

@@ -11,7 +11,9 @@ import { Listing } from './listing.js'
 import { checkCallOptions, readSettings } from './options.js'
 import type { CallOptions, ClientOptions } from './options.js'
 import type { Platform, Transport } from './transport.js'
-import { checkFields, checkItems, checkResult, requireHeld, tally } from './wrappers.js'
+import {
+  checkDefaults, checkFields, checkItems, checkResult, requireHeld, tally,
+} from './wrappers.js'
 
 const REQUESTS_MAX = 64 // in flight, not counting coalesced payments and polls
 const PAGE_ROWS = 1_000
@@ -75,6 +77,7 @@ export class BaseClient extends Api {
     if (BOUND_TO_A_CONNECTION.includes(method)) {
       throw new RangeError(`${method} cannot be called directly; use the option key or follow()`)
     }
+    if (isObject(params)) checkDefaults(method, params, this.#route)
     return this.#start(method, encode(params), options)
   }
 

@@ -17,6 +17,30 @@ export function checkFields(name: string, fields: Fields, warner: Warner): void 
   }
 }
 
+/** Warns about an omitted field whose default moves more money or gives more rights. */
+export function checkDefaults(method: string, fields: Fields, warner: Warner): void {
+  const has = (...names: string[]): boolean => names.some((name) => (fields[name] ?? null) !== null)
+  if (method === 'payment.create' && has('refund', 'capture') && !has('amount', 'amounts')) {
+    warner.warn('payment.create without amount moves all that is left; use ' +
+      'an amount, refundAll or captureAll')
+  }
+  if (method === 'user.create' && !has('role')) {
+    warner.warn('user.create without role lets the user pay; use an explicit role')
+  }
+  if (method === 'mandate.create' && !has('max')) {
+    warner.warn('mandate.create without max has no limit; use max and per')
+  }
+  if ((method === 'mandate.create' || method === 'rule.create') && has('max') && !has('per')) {
+    warner.warn(`${method} without per limits each payment, not their sum; use an explicit per`)
+  }
+  if (method === 'mandate.create' && !has('credit')) {
+    warner.warn('mandate.create without credit allows any payee; use credit, or * for any')
+  }
+  if (Array.isArray(fields.approvers) && fields.approvers.length > 1 && !has('need')) {
+    warner.warn('rule.create without need requires only one approval; use an explicit need')
+  }
+}
+
 /** An amount that is null or undefined, unlike an omitted one, probably went missing. */
 export function checkItems({ items }: Fields, warner: Warner): void {
   for (const item of Array.isArray(items) ? items : []) {

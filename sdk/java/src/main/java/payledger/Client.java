@@ -169,6 +169,7 @@ public final class Client extends Api implements AutoCloseable {
       engine.warn("%1$s without an amount %1$ss everything; use %1$sAmount or %1$sAll"
           .formatted(params instanceof RefundParams ? "refund" : "capture"));
     }
+    Wrappers.checkDefaults(params, fields, engine);
     return mode == Mode.CONTINUED ? fields.deepCopy() : fields;
   }
 

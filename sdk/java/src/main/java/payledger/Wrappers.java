@@ -5,12 +5,41 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import payledger.model.ErrorCode;
 import payledger.model.ErrorData;
+import payledger.model.MandateCreateParams;
+import payledger.model.PaymentCreateParams;
 import payledger.model.PaymentCreateResult;
 import payledger.model.PaymentStatus;
+import payledger.model.RuleCreateParams;
+import payledger.model.UserCreateParams;
 
-/** What the payment methods add to the protocol's results, so that success can be relied on. */
+/** What the payment methods add to the protocol, so that omissions and successes are safe. */
 final class Wrappers {
   private Wrappers() {}
+
+  /** Warns about an omitted field whose default moves more money or gives more rights. */
+  static void checkDefaults(Params params, ObjectNode fields, Engine engine) {
+    boolean mandate = params instanceof MandateCreateParams;
+    if (params instanceof PaymentCreateParams && !params.hasAmount()
+        && (fields.hasNonNull("refund") || fields.hasNonNull("capture"))) {
+      engine.warn("payment.create without amount moves all that is left; use "
+          + "an amount, refundAll or captureAll");
+    }
+    if (params instanceof UserCreateParams && !fields.hasNonNull("role")) {
+      engine.warn("user.create without role lets the user pay; use an explicit role");
+    }
+    if (mandate && !fields.hasNonNull("max")) {
+      engine.warn("mandate.create without max has no limit; use max and per");
+    } else if ((mandate || params instanceof RuleCreateParams) && !fields.hasNonNull("per")) {
+      engine.warn((mandate ? "mandate.create" : "rule.create")
+          + " without per limits each payment, not their sum; use an explicit per");
+    }
+    if (mandate && !fields.hasNonNull("credit")) {
+      engine.warn("mandate.create without credit allows any payee; use credit, or * for any");
+    }
+    if (fields.path("approvers").size() > 1 && !fields.hasNonNull("need")) {
+      engine.warn("rule.create without need requires only one approval; use an explicit need");
+    }
+  }
 
   static void check(Api.Mode mode, PaymentCreateResult paid, Engine engine) {
     String status = paid.status();
