@@ -82,6 +82,8 @@ struct model_command model_random_change(struct model_world *world)
     change->has_if_seq = model_one_in(world, 3);
     change->if_seq = model_one_in(world, 5) || user == NULL ? 1 : user->changed_seq;
     change->number = (uint32_t)model_below(world, 6);
+    /* Closing the cluster needs a permanent key, and a run has only MODEL_KEYS of them. */
+    change->number += change->number == 1 && world->done[COMMAND_ACCESS_SET] == 0 ? 1 : 0;
     change->closed = !world->model.users.closed;
     change->has_may = world->model.level >= 3 && model_one_in(world, 2);
     change->may = change->has_may ? (uint8_t)model_below(world, 2 * (uint64_t)MAY_TIER) : 0;
