@@ -84,7 +84,10 @@ int node_rig_set_up(void **state)
 static void jobs_free(struct list *jobs)
 {
     for (struct list *item = list_pop(jobs); item != NULL; item = list_pop(jobs)) {
-        job_free(CONTAINER_OF(item, struct job, node));
+        struct job *job = CONTAINER_OF(item, struct job, node);
+        list_move_all(jobs, &job->reads);
+        job_refuse(job, CODE_SHUTTING_DOWN);
+        job_free(job);
     }
 }
 
