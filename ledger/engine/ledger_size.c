@@ -47,7 +47,7 @@ bool ledger_advise_random(struct ledger *ledger)
 
 static uint64_t lesser(uint64_t a, uint64_t b)
 {
-return a < b ? a : b;
+    return a < b ? a : b;
 }
 
 struct added_rows {
