@@ -474,6 +474,10 @@ static enum verdict judge_read_error(const struct attempt *attempt, const struct
     if (text_equal(reply->code, TEXT("not_found"))) {
         return judge_absent(attempt, reply);
     }
+    if (attempt->before_users && attempt->operation->mode == READ_STALE &&
+        text_equal(reply->code, TEXT("key_unknown"))) {
+        return VERDICT_DEFINITE;
+    }
     if (!reply->retryable) {
         world_fail("a read is refused: %.*s", (int)reply->code.size, reply->code.data);
     }

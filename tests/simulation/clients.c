@@ -310,6 +310,8 @@ static void attempt_send(struct operation *operation, struct process *process)
                                 .acknowledged = answers_acknowledged()};
     attempt->asks =
         operation->kind == OPERATION_PAYMENT && operation->tries > 0 && dice_chance(&dice, 30);
+    attempt->before_users =
+        process_serves(process) && ledger_access(process->node->ledger).changed_seq == 0;
     operation->tries++;
     operation->open++;
     figures.attempts++;
