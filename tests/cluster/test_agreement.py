@@ -219,3 +219,31 @@ async def an_agreed_history_corrects_the_backup(run):
     client = await run.client(restored, await restored.wait_leader())
     assert (await client.call("payment.get", {"id": hold}))["status"] == "held"
     assert await posted(client, ledger.account) == ledger.paid
+
+
+@case(150, slow=True)
+async def a_backup_that_pays_an_id_twice_restores_all_before_it(run):
+    ledger, client = await node_3_left_behind(run, "confirm_results = true")
+    cluster, backup = ledger.cluster, Backup(ledger.cluster)
+    twice, beside = (payment(ledger.book.bank, ledger.account, 1) for _ in range(2))
+    standby = prepared(run, nodes=1)
+    assert backup.add(1) == backup.restore(standby)
+    await write_lost(ledger, client, 1, "payment_ids", twice)
+    agreed = await cluster.wait_equal()
+    with contextlib.suppress(RpcError, Lost, asyncio.TimeoutError):
+        await client.call("payment.batch", {"mode": "independent", "items": [beside, twice]}, 1)
+    await ledger.logged(2, "outcome differs")
+    await ledger.stop(1, 2)
+    assert backup.add(1, check=False).returncode == 75
+    assert backup.check("--full").returncode == 65
+    for target, *more in ((prepared(run, nodes=1),), (standby, "--continue")):
+        done = target.daemon("restore", "--config", target.config, "--node", "1",
+                             "--from", backup.dir, *more)
+        assert done.returncode == 65 and f"--until-seq {agreed[0]}`" in done.stderr, done
+        assert backup.restore(target, *more, "--until-seq", str(agreed[0])) == agreed
+        target.start()
+        await target.wait_leader()
+    cluster.start()
+    await ledger.logged(1, TRANSFERRED)
+    await cluster.wait_leader(60)
+    assert backup.add(2) == await cluster.wait_equal() == backup.restore(prepared(run, nodes=1))

@@ -12,6 +12,7 @@ from .payer import Payer
 from .world import World
 
 TRY_AGAIN = 75
+UNREPLAYABLE = r"cannot be replayed.*--until-seq (\d+)"
 
 
 @dataclasses.dataclass
@@ -69,7 +70,16 @@ class Backups:
         config = self.world.scratch / "restored.conf"
         config.write_text(node.config.read_text().replace("n{id}/data", "restored"))
         shutil.rmtree(self.world.scratch / "restored", ignore_errors=True)
-        output = await node.require("restore", "--from", copy.path, config=config)
+        status, output = await node.command("restore", "--from", copy.path, config=config)
+        if copy.suspect and (advice := re.search(UNREPLAYABLE, output)):
+            self.world.counts["restore up to a faulty record"] += 1
+            status, output = await node.command("restore", "--from", copy.path, "--until-seq",
+                                                advice[1], config=config)
+            if int(advice[1]) < copy.promised_seq:
+                raise Failure("wrong-backup", f"{copy.path.name} must reach seq "
+                              f"{copy.promised_seq}: {output}")
+        if status != 0:
+            raise Failure("restore-failed", f"of {copy.path.name}, with status {status}: {output}")
         self.world.counts["restore"] += 1
         seq, digest = re.findall(r"seq (\d+),.* digest ([0-9a-f]+)", output)[-1]
         if copy.suspect:

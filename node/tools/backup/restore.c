@@ -56,25 +56,29 @@ static enum exit_status write_failed(struct restore *restore, enum status status
     return EXIT_DISK;
 }
 
+static void until_advise(struct restore *restore, uint64_t seq)
+{
+    char *error = restore->files.error;
+    const size_t size = strlen(error);
+    (void)snprintf(error + size, sizeof(restore->files.error) - size,
+                   ". `restore --until-seq %llu` restores everything before it",
+                   (unsigned long long)seq);
+}
+
 /* Adds to the error about a file what can be had without it. */
 static enum exit_status file_failed(struct restore *restore, enum exit_status status,
                                     uint32_t index)
 {
-    char *error = restore->files.error;
-    const size_t size = strlen(error);
     const uint64_t before = backup_files_before(&restore->files, index);
     if (status != EXIT_DISK && before > restore->begin.seq) {
-        (void)snprintf(error + size, sizeof(restore->files.error) - size,
-                       ". `restore --until-seq %llu` restores everything before it",
-                       (unsigned long long)before);
+        until_advise(restore, before);
     }
     return status;
 }
 
 /* The last seq of the piece's wanted entries. It is below piece->last if a later entry is not. */
-static uint64_t wanted_last(const struct restore *restore, struct archive_piece piece)
+static uint64_t wanted_last(const struct backup_until *until, struct archive_piece piece)
 {
-    const struct backup_until *until = &restore->until;
     while (piece.first <= piece.last && (until->seq < piece.last || until->time_ns < INT64_MAX)) {
         int64_t time_ns = 0;
         const uint64_t last =
@@ -85,6 +89,21 @@ static uint64_t wanted_last(const struct restore *restore, struct archive_piece 
         archive_skip(&piece, last);
     }
     return piece.last;
+}
+
+/* A faulty ledger can write a record that contradicts earlier ones, such as an id paid twice. */
+static enum exit_status replay_failed(struct restore *restore, const struct archive_piece *piece)
+{
+    const struct backup_until sound = {ledger_position(restore->ledger).seq, INT64_MAX};
+    const enum exit_status status =
+        failed(restore, EXIT_DATA, sound.seq + 1,
+               "the journal record cannot be replayed. If it came from a faulty node, a backup "
+               "run beside a sound node replaces it");
+    const uint64_t last = wanted_last(&sound, *piece);
+    if (last > 0) {
+        until_advise(restore, last);
+    }
+    return status;
 }
 
 static void replayed_show(void *data, uint64_t seq)
@@ -108,7 +127,7 @@ static enum exit_status piece_take(struct restore *restore, uint32_t index,
     archive_skip(piece, restore->begin.seq);
     archive_skip(piece, backup_files_before(&restore->files, index));
     uncovered_add_piece(&restore->uncovered, piece);
-    const uint64_t last = wanted_last(restore, *piece);
+    const uint64_t last = wanted_last(&restore->until, *piece);
     *stopped = last < piece->last;
     struct ledger *ledger = restore->ledger;
     /* The backup may come from a cluster that was itself restored, at a higher level. */
@@ -126,8 +145,7 @@ static enum exit_status piece_take(struct restore *restore, uint32_t index,
                           : "the records from this point on do not match their digest");
     }
     if (status == STATUS_CORRUPT) {
-        return failed(restore, EXIT_DATA, ledger_position(ledger).seq + 1,
-                      "the journal record cannot be replayed");
+        return replay_failed(restore, piece);
     }
     return status == STATUS_OK ? EXIT_DONE : write_failed(restore, status);
 }
