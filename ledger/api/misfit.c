@@ -24,8 +24,9 @@ bool misfit_read(struct reader *reader, struct misfit *misfit)
     misfit->kind = read_u8(reader);
     misfit->legs_count = read_u8(reader);
     misfit->ended_ns = read_time(reader);
-    return !reader->failed && misfit->ended_ns >= 0 && misfit->status <= MISFIT_REFUSED &&
-           misfit->kind < KIND_COUNT && misfit->legs_count <= LEGS_MAX;
+    return !reader->failed && misfit->ended_ns >= 0 && misfit->ended_ns <= TIME_NS_MAX &&
+           misfit->status <= MISFIT_REFUSED && misfit->kind < KIND_COUNT &&
+           misfit->legs_count <= LEGS_MAX;
 }
 
 static void ended_message(const struct outcome *outcome, struct buffer *out)
