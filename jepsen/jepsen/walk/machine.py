@@ -101,8 +101,8 @@ class Machine:
         process.kill()
         raise Failure("hung-command", f"{verb} on {self} did not end within {COMMAND_S} s")
 
-    async def require(self, verb: str, *more: object, config: Path | None = None) -> str:
-        status, output = await self.command(verb, *more, config=config)
+    async def require(self, verb: str, *more: object) -> str:
+        status, output = await self.command(verb, *more)
         if status != 0:
             raise Failure(f"{verb}-failed", f"on {self}, with status {status}: {output}")
         return output
