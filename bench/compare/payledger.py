@@ -70,14 +70,14 @@ class Payledger:
                        for name in ("relay", "libslow_disk.so"))
         for path in (relay, shim):
             if not os.path.exists(path):
-                raise workspace.Failed(f"{path} is missing: run scripts/build")
+                raise workspace.Failed(f"{path} is missing: run cmake --build {self.client} "
+                                       "--target relay slow_disk")
         if flush_ms:
             self.env = {"LD_PRELOAD": shim, "SLOW_DISK_MS": str(flush_ms), "SLOW_DISK_ASYNC": "1"}
         if round_trip_ms:
             nodes = self.cluster.nodes.values()
-            taken = {port for node in nodes for port in (node.peer_port, node.client_port)}
             ports = []
-            for node, inner in zip(nodes, set(free_ports(3 * len(nodes))) - taken):
+            for node, inner in zip(nodes, free_ports(len(nodes))):
                 self.cluster.node_lines[node.number] = f'peer_listen = "127.0.0.1:{inner}"'
                 ports += [str(node.peer_port), str(inner)]
             self.relay = self.space.spawn("relay", relay, str(int(round_trip_ms * 500)), *ports)

@@ -7,29 +7,22 @@ import asyncio
 import atexit
 import contextlib
 import http.client
-import itertools
 import json
 import os
 import re
 import shutil
 import signal
-import socket
 import ssl
 import subprocess
 import tempfile
 import time
 
 from exit_statuses import DATA_STATUS
+from ports import free_ports
 
 # Limits of time are multiplied by this: for sanitizer builds and loaded machines.
 SLOW = float(os.environ.get("PAYLEDGER_TEST_SLOW", "1"))
 LOG_TAIL_LINES = 30
-# Below the ephemeral range, so that no outgoing connection takes a port while its node is down.
-# Topics that run at the same time (jobs.py) have a part of them each.
-PORT_MIN, PORT_MAX = 20000, 32000
-if "PAYLEDGER_TEST_JOB" in os.environ:
-    PORT_MIN += 1500 * int(os.environ["PAYLEDGER_TEST_JOB"])
-    PORT_MAX = PORT_MIN + 1499
 
 # After a test, a larger ledger is checked but not rebuilt, which would take too long.
 REBUILT_BYTES_MAX = 16 << 20
@@ -38,25 +31,11 @@ CHECK_S = 120
 BAD_LINE = re.compile(r"^.*(assertion|sanitizer|runtime error:).*$", re.MULTILINE | re.IGNORECASE)
 
 _clusters = []
-_ports = itertools.cycle(sorted(range(PORT_MIN, PORT_MAX + 1), key=lambda _: os.urandom(4)))
 
 
 def slow(seconds):
     """A time limit, stretched where the machine or the build is known to be slow."""
     return seconds * SLOW
-
-
-def free_ports(count):
-    """Unused ports of 127.0.0.1. A port is returned again only after all others, because the port
-    of a stopped node also looks unused."""
-    ports = []
-    for port in itertools.islice(_ports, PORT_MAX - PORT_MIN + 1):
-        if len(ports) == count:
-            return ports
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            ports.append(port)
-    raise OSError(f"fewer than {count} ports from {PORT_MIN} to {PORT_MAX} are unused")
 
 
 def stop_everything():

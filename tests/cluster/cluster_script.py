@@ -2,7 +2,6 @@
 import asyncio
 import os
 import re
-import socket
 import subprocess
 
 from cluster import free_ports, slow
@@ -15,17 +14,7 @@ class Script:
     def __init__(self, run, path):
         self.run = run
         self.dir = path
-        self.ports = None
-        while self.ports is None:
-            client, peer = free_ports(2)
-            ports = {port + i for port in (client, peer) for i in range(3)}
-            if len(ports) == 6 and all(map(self.free, ports)):
-                self.ports = {"--client-port": client, "--peer-port": peer}
-
-    @staticmethod
-    def free(port):
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) != 0
+        self.ports = {"--client-port": free_ports(3)[0], "--peer-port": free_ports(3)[0]}
 
     async def __call__(self, verb, *arguments, ports=None, status=0):
         words = [str(word) for option in (ports or {}).items() for word in option]

@@ -1,6 +1,5 @@
 """Topics at the same time: each in a process of its own, with ports of its own. Most tests wait
 more than they work. A topic's report is printed when it ends."""
-import os
 import re
 import subprocess
 import sys
@@ -28,8 +27,7 @@ class Jobs:
                 return None, []
             names = self.queue.pop(0)
             self.running[job] = subprocess.Popen(
-                self.command + names, env=dict(os.environ, PAYLEDGER_TEST_JOB=str(job)),
-                text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                self.command + names, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
             return self.running[job], names
 
     def work(self, job):

@@ -21,7 +21,7 @@ import subprocess
 from collections.abc import Awaitable, Callable
 
 from client import payment
-from cluster import Cluster, free_ports, slow, wait_until
+from cluster import Cluster, slow, wait_until
 from harness import Run
 from preload import preloaded
 
@@ -251,11 +251,8 @@ def points_of(operations: list[str], procedure: Procedure, is_long: bool) -> lis
 
 @contextlib.contextmanager
 def lanes_of(run: Run, count: int):
-    """Clusters without files. Their ports differ, although most nodes are down at any time."""
-    ports = free_ports(6 * count)
+    """Clusters without files."""
     lanes = [Cluster(run.build, raft=SMALL_LOG) for _ in range(count)]
-    for node in (node for lane in lanes for node in lane.nodes.values()):
-        node.peer_port, node.client_port = ports.pop(), ports.pop()
     try:
         yield lanes
     finally:

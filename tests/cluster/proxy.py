@@ -97,14 +97,13 @@ async def proxied(run, **options):
     """A running cluster, and {(from, to): the proxy through which one node dials another}."""
     cluster = run.cluster(**options)
     cluster.format()
-    ports = free_ports(40)
     proxies = {}
     try:
         for one in cluster.nodes:
             text = cluster.config_text()
             others = [node for node in cluster.nodes.values() if node.number != one]
             for node in others:
-                port = ports.pop()
+                port, = free_ports(1)
                 proxies[one, node.number] = Proxy(port, node.peer_port)
                 await proxies[one, node.number].start()
                 text = text.replace(f'peer = "127.0.0.1:{node.peer_port}"',

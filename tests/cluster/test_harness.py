@@ -8,6 +8,7 @@ from unittest import mock
 from corruption import filled, flip_text, ledger_file, rest
 from exit_statuses import AGAIN_STATUS, DATA_STATUS
 from harness import HERE, case, require_program
+from ports import free_ports
 
 # It breaks a rule of each sanitizer, depending on its first argument.
 FAULTY_PROGRAM = """
@@ -25,6 +26,13 @@ import subprocess, sys, harness
 async def careless(run):
     subprocess.run(sys.argv[2:], capture_output=True)
 sys.exit(harness.main(["--build", sys.argv[1], "__main__"]))
+"""
+# It may take only the block that has the given port.
+GREEDY_TEST = """
+import sys, ports
+ports.PORT_MIN = int(sys.argv[1]) // ports.BLOCK_PORTS * ports.BLOCK_PORTS
+ports.PORT_END = ports.PORT_MIN + ports.BLOCK_PORTS
+print(ports.free_ports(1))
 """
 
 
@@ -75,3 +83,10 @@ async def a_sanitizer_report_fails_a_test_that_ignores_it(run):
                               capture_output=True, text=True, check=False)
         assert done.returncode == 1 and report in done.stdout, done
         assert "PAYLEDGER_SEED=77" in done.stdout, done
+
+
+@case()
+async def the_port_of_a_stopped_node_goes_to_no_other_process(run):
+    done = subprocess.run(["/usr/bin/python3", "-Bc", GREEDY_TEST, str(free_ports(1)[0])],
+                          cwd=HERE, capture_output=True, text=True, check=False)
+    assert "other tests have claimed" in done.stderr, done

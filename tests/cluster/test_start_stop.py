@@ -445,9 +445,7 @@ async def the_script_finds_what_it_started(run):
 async def a_first_start_that_fails_leaves_no_options_behind(run):
     scratch = run.cluster()
     script = Script(run, os.path.join(scratch.dir, "script"))
-    with socket.socket() as holder:
-        holder.bind(("127.0.0.1", script.ports["--client-port"] + 1))
-        holder.listen()
+    with socket.create_server(("127.0.0.1", script.ports["--client-port"] + 1)):
         done = await script("up", ports=script.ports, status=1)
         assert "node 2 is not running" in done.stderr, done.stderr
         assert os.listdir(script.dir) == ["run"], os.listdir(script.dir)
