@@ -147,7 +147,7 @@ async def the_source_and_the_libraries_carry_the_license_text(_run):
         assert list(found.values()) == [[True]] * 6, found
 
 
-@case(600)
+@case(600, sanitized=False)  # the unit forbids ptrace, which the leak sanitizer needs
 async def it_is_installed_updated_and_removed_without_loss(run):
     with tempfile.TemporaryDirectory(prefix="payledger-package-") as folder:
         for revision in "12":
