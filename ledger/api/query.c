@@ -28,7 +28,7 @@ static_assert(AT_DIGEST + (int)DIGEST_BYTES == (int)ANSWER_HEAD_BYTES,
 bool query_is_timeless(const struct query *query)
 {
     switch (query->kind) {
-    case QUERY_CURRENCY_LIST: /* every user may read it, so clients take ledger time from it */
+    case QUERY_CURRENCY_LIST: /* every user may read it, so any client can advance ledger time */
     case QUERY_INFO:
     case QUERY_DIGEST:
     case QUERY_PERIOD:
