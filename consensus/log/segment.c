@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/limits.h"
 #include "base/system/log.h"
 
 #include <dirent.h>
@@ -291,6 +292,24 @@ bool segment_store(int dir_fd, const char *name, const void *bytes, size_t size)
     const bool done = write(fd, bytes, size) == (ssize_t)size && fsync(fd) == 0;
     (void)close(fd);
     return done && renameat(dir_fd, temporary, dir_fd, name) == 0 && fsync(dir_fd) == 0;
+}
+
+bool segment_store_first(int dir_fd, const uint8_t *members, size_t size)
+{
+    enum { DATA_AT = BATCH_HEADS_AT + HEAD_BYTES };
+    assert(size <= RAFT_CONFIGURATION_BYTES_MAX);
+    uint8_t bytes[FORM_BYTES + DATA_AT + RAFT_CONFIGURATION_BYTES_MAX] = {0};
+    uint8_t *batch = bytes + FORM_BYTES;
+    put_u64(bytes, FORM);
+    put_u64(batch + BATCH_COUNT_AT, 1);
+    put_u64(batch + BATCH_HEADS_AT, 1);
+    batch[BATCH_HEADS_AT + HEAD_TYPE_AT] = RAFT_CHANGE;
+    put_u32(batch + BATCH_HEADS_AT + HEAD_SIZE_AT, (uint32_t)size);
+    memcpy(batch + DATA_AT, members, size);
+    put_u32(batch, segment_checksum(batch + BATCH_COUNT_AT, DATA_AT - BATCH_COUNT_AT));
+    put_u32(batch + BATCH_DATA_SUM_AT, segment_checksum(members, size));
+    return segment_store(dir_fd, "0000000000000001-0000000000000001", bytes,
+                         FORM_BYTES + DATA_AT + size);
 }
 
 bool segment_torn_mark(int dir_fd)

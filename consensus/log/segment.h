@@ -82,6 +82,8 @@ uint32_t segment_checksum_add(const uint8_t *bytes, size_t size,
 uint8_t *segment_load(int dir_fd, const char *name, size_t *size);
 /* Creates or replaces a file there, atomically and durably. False with errno. */
 bool segment_store(int dir_fd, const char *name, const void *bytes, size_t size);
+/* Stores entry 1 of term 1 with these encoded members, like raft_bootstrap. False with errno. */
+bool segment_store_first(int dir_fd, const uint8_t *members, size_t size);
 /* Creates SEGMENT_TORN_MARKER durably. False with errno. */
 bool segment_torn_mark(int dir_fd);
 

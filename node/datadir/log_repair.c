@@ -279,19 +279,6 @@ static bool snapshot_rewrite(struct survey *survey)
            snapshot_store(survey, snapshot.index, snapshot.term);
 }
 
-static bool abandon_survey(struct survey *survey)
-{
-    const uint64_t term = log_owner_term(survey->dir_fd);
-    const uint64_t snapshot_index = survey->list.snapshot.index;
-    const bool is_possible =
-        survey->position->index > snapshot_index
-            ? survey->position->term != 0 &&
-                  snapshot_meta_read(survey->dir_fd, MEMBERS_FILE, "", &survey->members)
-            : snapshot_index != 0 && survey->list.count > 0;
-    survey->abandon_term = is_possible && term >= survey->position->term ? term : 0;
-    return true;
-}
-
 static void entry_count(void *data, const struct segment_entry *entry)
 {
     (void)entry;
@@ -343,15 +330,53 @@ static bool intact_store(const struct survey *survey, struct segment_name name, 
     return done;
 }
 
-/* The newest segment goes first, so an interruption leaves the beginning of the same log. */
-static bool segments_abandon(struct survey *survey)
+/* Whether the log before the first damage can stay: it has the members and reaches the ledger. */
+static bool intact_suffices(const struct survey *survey, size_t intact)
+{
+    return survey->index != 0 && survey->index >= survey->position->index &&
+           (survey->loads || intact < survey->list.count);
+}
+
+static bool abandon_survey(struct survey *survey)
 {
     const struct position *position = survey->position;
     const struct segment_list *list = &survey->list;
+    const uint64_t term = log_owner_term(survey->dir_fd);
+    const bool has_members = snapshot_meta_read(survey->dir_fd, MEMBERS_FILE, "", &survey->members);
+    const bool can_begin_anew = position->index > list->snapshot.index
+                                    ? position->term != 0 && has_members
+                                : list->snapshot.index != 0 ? list->count > 0
+                                                            : has_members;
+    const bool is_possible = can_begin_anew || intact_suffices(survey, intact_count(survey));
+    survey->abandon_term = is_possible && term >= position->term ? term : 0;
+    return true;
+}
+
+/* Without segments, a log needs a snapshot or a first entry that names the members. */
+static bool beginning_store(struct survey *survey)
+{
+    const struct position *position = survey->position;
+    const struct snapshot_meta *members = &survey->members;
+    if (survey->list.snapshot.index != 0 && position->index <= survey->list.snapshot.index) {
+        return true;
+    }
+    if (!snapshot_meta_read(survey->dir_fd, MEMBERS_FILE, "", &survey->members)) {
+        return false;
+    }
+    return position->index != 0
+               ? snapshot_store(survey, position->index, position->term)
+               : segment_store_first(survey->dir_fd, members->bytes + META_HEADER_BYTES,
+                                     members->size - META_HEADER_BYTES);
+}
+
+/* The newest segment goes first, so an interruption leaves the beginning of the same log. */
+static bool segments_abandon(struct survey *survey)
+{
+    const struct segment_list *list = &survey->list;
     const size_t intact = intact_count(survey);
-    const bool keeps = survey->index >= position->index && (survey->loads || intact < list->count);
+    const bool keeps = intact_suffices(survey, intact);
     char aside[SEGMENT_NAME_BYTES + sizeof("lost-")];
-    bool done = abandon_survey(survey);
+    bool done = true;
     for (size_t i = list->count; done && i-- > (keeps ? intact : 0);) {
         (void)snprintf(aside, sizeof(aside), "lost-%s", list->names[i].text);
         done = renameat(survey->dir_fd, list->names[i].text, survey->dir_fd, aside) == 0 &&
@@ -361,9 +386,7 @@ static bool segments_abandon(struct survey *survey)
         return done && (intact == list->count || survey->run.count == 0 ||
                         intact_store(survey, list->names[intact], aside));
     }
-    return done && (position->index <= list->snapshot.index ||
-                    (survey->members.index != 0 &&
-                     snapshot_store(survey, position->index, position->term)));
+    return done && beginning_store(survey);
 }
 
 static bool survey_run(const char *raft_path, struct survey *survey,

@@ -21,6 +21,7 @@
 
 #include "base/mutant.h"
 #include "base/system/log.h"
+#include "consensus/raft/offline.h"
 
 static const char *const PART = "doubt";
 
@@ -229,6 +230,20 @@ static void accusation_tell(const struct node *node, const struct peer_state *ac
         (unsigned long long)end.index, accuser->id);
 }
 
+/*
+ * A log without new entries may also be on a disk that was formatted or restored again, and has
+ * forgotten its vote. Only a term above the one that those commands store shows that it is not.
+ */
+static bool loss_explain(struct node *node, uint64_t reported_term)
+{
+    const struct consensus_end loaded = node->told->loaded;
+    if (loaded.index != first_index(node)) {
+        return loaded.index > first_index(node) && short_log_explains(node, reported_term);
+    }
+    const uint64_t first_term = loaded.term + (loaded.index == LOG_RESTORED_INDEX ? 1 : 0);
+    return short_log_explains(node, reported_term > first_term ? reported_term : first_term + 1);
+}
+
 /* Ends this life where two say that its log was longer: it was at least as long as both say. */
 static void accusers_look(struct node *node)
 {
@@ -251,8 +266,7 @@ static void accusers_look(struct node *node)
     if (first == NULL) {
         return;
     }
-    node->told->is_explained = node->told->loaded.index > first_index(node) &&
-                               short_log_explains(node, first->log.accuses.term);
+    node->told->is_explained = loss_explain(node, first->log.accuses.term);
     /* A node that can resume keeps its vote for as long as the others may need it. */
     const bool may_condemn = !node->told->is_explained || others_have_quorum(node);
     if (may_condemn && second != NULL) {
@@ -455,7 +469,11 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     log->is_cut_off = told->is_cut_off;
     log->stands_aside = told->stands_aside;
     log->resume_until_ms = 0;
-    if (told->wanted_term != 0 && consensus_raise_term(node->consensus, id, told->wanted_term)) {
+    /* loss_explain takes a raised term as proof that this disk has taken part in Raft. */
+    const bool may_raise = consensus_stored_end(node->consensus).index != first_index(node) ||
+                           (log->judged && !node->told->accused);
+    if (told->wanted_term != 0 && may_raise &&
+        consensus_raise_term(node->consensus, id, told->wanted_term)) {
         node->gossip_at_ns = 0;
     }
     /* Who has not heard this process speaks of another life, or of none. */

@@ -4,12 +4,14 @@ import re
 import shutil
 import uuid
 
-from book import posted
+from book import Book, posted
 from client import payment
+from cluster import wait_until
 from harness import case
 from journal_transfer import sealed
 from lmdb_pages import committed, ledger_path
-from raft_files import Ledger, batches, flip, open_segment, overwrite, raft_dir, tear
+from raft_files import (Ledger, batches, closed_segments, flip, open_segment, overwrite, raft_dir,
+                        tear)
 from waits import proceed, reported_wait
 
 NO_END = "peer_wait_seconds = 0"
@@ -216,3 +218,74 @@ async def a_corrupt_log_waits_for_the_operator_if_the_leader_restarted(run):
     assert await reported_wait(cluster, 1, "vote_withheld", 3) == 1
     assert proceed(cluster, 1, 3).returncode == 0
     await resumes(ledger)
+
+
+async def crashed_before_the_first_ledger_commit(run):
+    """Node 1 leads, node 3 is absent, and node 2 has crashed with an empty ledger file."""
+    cluster = run.cluster(raft=NO_END)
+    cluster.format()
+    cluster.start(2)
+    ledger = Ledger(run, cluster, None, None)
+    await ledger.logged(2, "serves clients")
+    file = pathlib.Path(ledger_path(cluster, 2))
+    empty = file.read_bytes()
+    cluster.start(1)
+    await cluster.lead(1)
+    client = await run.client(cluster, 1)
+    ledger.book = await Book.make(client)
+    ledger.account = await ledger.book.customer(client)
+    await ledger.pay(3)
+    await cluster.wait_equal()
+
+    async def noted():
+        return pathlib.Path(cluster.data_dir(1), "peers").exists()
+    await wait_until("node 1 to note that node 2 has a log", 20, noted)
+    cluster.kill(2)
+    file.write_bytes(empty)
+    return ledger
+
+
+@case(120, slow=True)
+async def a_log_without_a_snapshot_or_an_applied_entry_resumes(run):
+    ledger = await crashed_before_the_first_ledger_commit(run)
+    segment = open_segment(ledger.cluster, 2)
+    flip(segment, batches(segment)[-2][1] + 4)
+    raft_dir(ledger.cluster, 2).joinpath("members").unlink(missing_ok=True)
+    ledger.cluster.start(2)
+    await resumes(ledger)
+
+
+@case(120, slow=True)
+async def a_corrupt_first_entry_is_written_again(run):
+    ledger = await crashed_before_the_first_ledger_commit(run)
+    segment = closed_segments(ledger.cluster, 2)[0]
+    intact = segment.read_bytes()
+    flip(segment, batches(segment)[0][1] + 4)
+    ledger.cluster.start(2)
+    await resumes(ledger)
+    assert segment.read_bytes() == intact
+
+
+@case(120, slow=True)
+async def a_log_that_dropped_all_its_writes_resumes(run):
+    ledger = await crashed_before_the_first_ledger_commit(run)
+    segment = open_segment(ledger.cluster, 2)
+    overwrite(segment, 0, bytes(batches(segment)[-1][2]))
+    ledger.cluster.start(2)
+    await resumes(ledger)
+
+
+@case(120, slow=True)
+async def a_disk_that_was_formatted_again_never_resumes(run):
+    ledger = await crashed_before_the_first_ledger_commit(run)
+    cluster = ledger.cluster
+    cluster.kill(1)  # it then asks for a new term
+    shutil.rmtree(cluster.data_dir(2))
+    cluster.daemon("format", "--config", cluster.config, "--node", "2", check=True)
+    cluster.start(1, 2)
+    await ledger.logged(2, "this cluster has run before")
+    await ledger.logged(2, "no leader for 10 s")
+    cluster.kill(2)
+    cluster.start(2)
+    await ledger.logged(2, "no leader for 10 s", 2)
+    assert "resuming" not in cluster.log_text(2)
