@@ -115,7 +115,7 @@ async def pays_and_repairs_itself(root):
     assert Path(f"/proc/{node.pid}/comm").read_text() == "payledgerd\n"
 
 
-@case(120, slow=True)
+@case(120, slow=True, sanitized=False)  # such a build links libraft dynamically
 async def three_nodes_pay_in_an_empty_root_directory(run):
     if os.uname().machine != "x86_64" or subprocess.run(
             ["unshare", "--mount", "--net", "true"], capture_output=True, check=False).returncode:

@@ -113,7 +113,7 @@ async def a_ledger_of_his_own_making_is_refused(run):
     assert "rejected the ledger transferred" in log, log
 
 
-@case(120)
+@case(120, sanitized=False)  # the child process that checks the copy is meant to crash
 async def a_damaged_copy_ends_no_node(run):
     """LMDB follows damaged pages anywhere, also out of its file."""
     state = bytearray(await foreign_ledger(run))
