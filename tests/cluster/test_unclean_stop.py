@@ -279,7 +279,7 @@ async def a_log_that_dropped_all_its_writes_resumes(run):
 async def a_disk_that_was_formatted_again_never_resumes(run):
     ledger = await crashed_before_the_first_ledger_commit(run)
     cluster = ledger.cluster
-    cluster.kill(1)  # it then asks for a new term
+    cluster.kill(1)  # it then knows that node 2 had a log, but not its term
     shutil.rmtree(cluster.data_dir(2))
     cluster.daemon("format", "--config", cluster.config, "--node", "2", check=True)
     cluster.start(1, 2)
