@@ -1,6 +1,7 @@
 #include "tests/simulation/scenarios.h"
 
 #include "base/check.h"
+#include "node/recovery/recovery.h"
 #include "tests/simulation/approvals.h"
 #include "tests/simulation/backup.h"
 #include "tests/simulation/clients.h"
@@ -200,17 +201,30 @@ struct old_disk {
     struct process *away, *knows, *back;
 };
 
+static void stop_record(void *node)
+{
+    short_log_close(node);
+}
+
+static void stop_cleanly(struct process *process)
+{
+    process_enter(process, stop_record, process->node);
+    kill_one(process);
+}
+
 static struct old_disk old_disk_begin(struct dice *dice, enum backup_way way, bool applied)
 {
+    /* After an unclean stop, the restricted vote alone would protect the payments. */
+    void (*const stop)(struct process * process) = applied ? stop_cleanly : kill_one;
     /* The leader stays: in its term nobody has voted since, only payments are forgotten. */
     struct old_disk story = {.knows = begin()};
     story.away = other_than(bit(story.knows));
     story.back = other_than(bit(story.away) | bit(story.knows));
-    kill_one(story.back);
+    stop(story.back);
     struct backup *backup = backup_take(story.back);
     revive(story.back);
     pass(SECONDS);
-    kill_one(story.away);
+    stop(story.away);
     story.away->held = true;
     (void)leader_of(bit(story.knows) | bit(story.back));
     pass(SECONDS);
@@ -223,7 +237,7 @@ static struct old_disk old_disk_begin(struct dice *dice, enum backup_way way, bo
                           consensus_last_applied(story.back->consensus)) {
         (void)world_step();
     }
-    kill_one(story.back);
+    stop(story.back);
     backup_put_back(story.back, backup, way);
     return story;
 }
