@@ -215,7 +215,7 @@ static void stop_cleanly(struct process *process)
 static struct old_disk old_disk_begin(struct dice *dice, enum backup_way way, bool applied)
 {
     /* After an unclean stop, the restricted vote alone would protect the payments. */
-    void (*const stop)(struct process * process) = applied ? stop_cleanly : kill_one;
+    void (*const stop)(struct process * process) = dice_chance(dice, 75) ? stop_cleanly : kill_one;
     /* The leader stays: in its term nobody has voted since, only payments are forgotten. */
     struct old_disk story = {.knows = begin()};
     story.away = other_than(bit(story.knows));
