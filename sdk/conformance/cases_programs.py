@@ -61,13 +61,15 @@ def ports():
 
 with ThreadPoolExecutor(16) as threads:
     list(threads.map(pay, range(160)))
-inherited = ports()
-child = os.fork()
-for _ in range(20):
-    pay(0)
-if child == 0:
-    os._exit(1 if ports() & inherited else 0)
-assert os.waitpid(child, 0)[1] == 0, "the child used a socket of its parent"
+# The parent first stays idle: if it took a response, the child would replace the shared sockets.
+for payments_of_parent in (0, 20):
+    inherited = ports()
+    child = os.fork()
+    for _ in range(payments_of_parent if child else 20):
+        pay(0)
+    if child == 0:
+        os._exit(1 if ports() & inherited else 0)
+    assert os.waitpid(child, 0)[1] == 0, "the child used a socket of its parent"
 
 # A connection with an unread answer is never used again.
 receive = socket.socket.recv_into

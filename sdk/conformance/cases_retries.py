@@ -109,9 +109,11 @@ async def a_late_answer_is_not_given_to_another_call(t):
 
 @case()
 async def retry_after_is_honoured(t):
-    proxy, client = await t.behind(instead(error("overloaded", retry_after_ms=400)), passing)
+    # A new JVM can take as long for its first retry without waiting.
+    proxy, client = await t.behind(*[instead(error("overloaded", retry_after_ms=700))] * 2, passing)
     value(await client.one(t.pay()))
-    assert proxy.requests[1]["at"] - proxy.requests[0]["at"] >= 0.39
+    for retry in (1, 2):
+        assert proxy.requests[retry]["at"] - proxy.requests[retry - 1]["at"] >= 0.69
     proxy, client = await t.behind(instead(error("storage_full", retry_after_ms=10 ** 7)))
     failed(await client.one(t.pay()), "Unavailable", "storage_full", says="exceeds the deadline")
     proxy, client = await t.behind(*[instead(DROP)] * 3, passing)
