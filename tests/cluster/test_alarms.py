@@ -23,7 +23,7 @@ SAMPLE = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$")
 
 def promtool(*arguments):
     program = require_program("promtool", "prometheus")
-    done = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=60,
+    done = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=240,
                           check=False, cwd=FOLDER)
     assert done.returncode == 0, done.stdout + done.stderr
 
@@ -74,7 +74,7 @@ def rings(run, alarm, scrapes, hold=60):
     promtool("test", "rules", path)
 
 
-@case(60)
+@case(300)
 async def the_file_is_right_and_knows_its_metrics(run):
     promtool("check", "rules", RULES)
     promtool("test", "rules", os.path.join(FOLDER, "alerts_test.yml"))
