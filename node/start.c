@@ -183,8 +183,9 @@ static enum exit_status rejoin_await(struct start *start)
         return EXIT_DATA;
     }
     const struct position position = ledger_thread_position(node->ledger_thread);
-    const uint64_t term =
-        start->can_resume ? log_abandon_term(datadir_raft_path(node->dir), &position) : 0;
+    const uint64_t term = start->can_resume ? log_abandon_term(datadir_raft_path(node->dir),
+                                                               &position, start->log_loads)
+                                            : 0;
     const uint64_t resume_at_ms = clock_monotonic_ms(node->clock) + RESUME_AFTER_MS;
     uint64_t tell_at_ms = 0;
     waiting_show(node, false);
@@ -215,6 +216,9 @@ static enum exit_status log_audit(struct start *start)
     const enum status status = doubt_audit(start->node, error, sizeof(error));
     start->must_rejoin = doubt_look(start->node);
     if (start->must_rejoin) {
+        /* The quorum that was to admit this node may have ended since. */
+        start->can_resume = status == STATUS_OK && datadir_doubts_log_only(start->node->dir);
+        start->log_loads = true;
         return EXIT_DONE;
     }
     probe_tell(start->node->port.probe, "the node is starting: loading the Raft log");

@@ -27,7 +27,6 @@ static const struct note_kind note_log_index = {
 static const struct note_kind note_offered = {.name = "offered", .magic = "paylOFFR", .version = 1};
 static const struct note_kind note_log_cut = {.name = "log-cut", .magic = "paylLCUT", .version = 1};
 static const struct note_kind note_change = {.name = "change", .magic = "paylCHNG", .version = 1};
-static const struct note_kind note_doubt = {.name = "doubt", .magic = "paylDOUB", .version = 1};
 
 enum { NEEDS_STATE_BYTES = 8 + 8 + 8 + DIGEST_BYTES };
 
@@ -535,16 +534,6 @@ int datadir_fd(const struct datadir *dir)
 
 /* ---- a new life --------------------------------------------------------------------------- */
 
-enum status datadir_doubt_write(struct datadir *dir)
-{
-    return note_write(dir->fd, &note_doubt, "", 0);
-}
-
-bool datadir_is_doubted(const struct datadir *dir)
-{
-    return faccessat(dir->fd, note_doubt.name, F_OK, 0) == 0 || errno != ENOENT;
-}
-
 /* Frees the name raft.old by renaming it to raft.old.1, that to raft.old.2, and so on. */
 static bool old_logs_rotate(const char *old)
 {
@@ -590,5 +579,5 @@ enum status datadir_new_life(struct datadir *dir, uint64_t ledger_index)
     status = status == STATUS_OK ? note_remove(dir->fd, &note_log_cut) : status;
     status = status == STATUS_OK ? note_remove(dir->fd, &note_change) : status;
     status = status == STATUS_OK ? identity_write(dir->fd, &identity) : status;
-    return status == STATUS_OK ? note_remove(dir->fd, &note_doubt) : status;
+    return status == STATUS_OK ? datadir_doubt_remove(dir) : status;
 }

@@ -9,7 +9,7 @@
  *     log-cut       the furthest end of the log that a leader had cut off
  *     change        the newest membership change that the log began to store
  *     damaged       there between a crash over the ledger's file and the next start
- *     doubt         there until a node whose disk forgot has begun a new life
+ *     doubt         there until a node whose disk forgot has begun a new life, or resumed
  *     agreed        positions that a quorum has confirmed (agreed_marker.h)
  *     run           how the last process ended (run_marker.h)
  *     standby       there from a restore until the first start
@@ -105,6 +105,10 @@ const struct consensus_identity *datadir_identity(const struct datadir *dir);
 /* The note that this life of the node has forgotten something. Nobody can vouch against it. */
 enum status MUST_CHECK datadir_doubt_write(struct datadir *dir);
 bool datadir_is_doubted(const struct datadir *dir);
+/* The same marker if only log writes are lost, and the term and the vote are intact. */
+enum status MUST_CHECK datadir_doubt_write_log_only(struct datadir *dir);
+bool datadir_doubts_log_only(const struct datadir *dir);
+enum status MUST_CHECK datadir_doubt_remove(struct datadir *dir);
 /*
  * The node becomes another member, with an empty log and the ledger that it has, which is at this
  * raft index. Cut short, it leaves the directory in doubt. Only datadir_close may follow. STATUS_IO

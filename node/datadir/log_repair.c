@@ -416,9 +416,9 @@ bool log_snapshot_rewrite(const char *raft_path, const struct position *position
     return survey_run(raft_path, &(struct survey){.position = position}, snapshot_rewrite);
 }
 
-uint64_t log_abandon_term(const char *raft_path, const struct position *position)
+uint64_t log_abandon_term(const char *raft_path, const struct position *position, bool loads)
 {
-    struct survey survey = {.position = position};
+    struct survey survey = {.position = position, .loads = loads};
     (void)survey_run(raft_path, &survey, abandon_survey);
     return survey.abandon_term;
 }

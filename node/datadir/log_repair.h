@@ -20,7 +20,7 @@ bool log_repair(const char *raft_path, const struct position *position, bool is_
 bool log_snapshot_rewrite(const char *raft_path, const struct position *position);
 
 /* The stored term if log_abandon would leave a usable log, or else 0. */
-uint64_t log_abandon_term(const char *raft_path, const struct position *position);
+uint64_t log_abandon_term(const char *raft_path, const struct position *position, bool loads);
 
 /* Creates SEGMENT_TORN_MARKER durably. False with errno. */
 bool log_mark_torn(const char *raft_path);

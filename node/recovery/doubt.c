@@ -78,13 +78,15 @@ enum status doubt_audit(struct node *node, char *error, size_t error_size)
 
 void doubt_on_conflict(void *data)
 {
-    doubt_raise(data);
+    doubt_raise(data, false);
 }
 
-void doubt_raise(struct node *node)
+void doubt_raise(struct node *node, bool is_log_only)
 {
     node_give_up(node);
-    if (datadir_doubt_write(node->dir) != STATUS_OK) {
+    const enum status status =
+        is_log_only ? datadir_doubt_write_log_only(node->dir) : datadir_doubt_write(node->dir);
+    if (status != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot write the marker file `doubt`: check the disk");
     }
     node_restart(node);

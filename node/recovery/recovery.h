@@ -167,8 +167,8 @@ bool doubt_look(struct node *node);
 enum status MUST_CHECK doubt_audit(struct node *node, char *error, size_t error_size);
 /* on_conflict of consensus; its data is the node. */
 void doubt_on_conflict(void *data);
-/* Peers say that its disk forgot: notes that for good, and restarts. */
-void doubt_raise(struct node *node) __attribute__((noreturn));
+/* Peers say that its disk forgot: notes that, and restarts. With `is_log_only` it may resume. */
+void doubt_raise(struct node *node, bool is_log_only) __attribute__((noreturn));
 /* For a node in doubt whose ledger is at this raft index. COPY_LEADS: it may begin a new life. */
 enum copy_verdict doubt_answer(struct node *node, uint32_t peer, uint64_t index);
 /* Once a leader said so, with the ledger open and raft not: restarts as another member. */

@@ -81,12 +81,12 @@ void resume_run(struct node *node, uint64_t peer_term, bool loads)
     const char *path = datadir_raft_path(node->dir);
     struct position position = ledger_thread_position(node->ledger_thread);
     /* The ledger has the term of its last command, but its index may be at a later election. */
-    if (peer_term > position.term && peer_term <= log_abandon_term(path, &position)) {
+    if (peer_term > position.term && peer_term <= log_abandon_term(path, &position, loads)) {
         position.term = peer_term;
     }
     node_give_up(node);
     if (!log_mark_torn(path) || datadir_log_index_write(node->dir, 0) != STATUS_OK ||
-        !log_abandon(path, &position, loads)) {
+        !log_abandon(path, &position, loads) || datadir_doubt_remove(node->dir) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot set the Raft log aside: %s", strerror(errno));
     }
     log_warn(PART, "the other nodes have no quorum: resuming with a log that counts as torn. Any "

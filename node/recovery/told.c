@@ -164,7 +164,7 @@ static void condemn(struct node *node, const struct consensus_end *told, uint32_
               (unsigned long long)node->told->loaded.term,
               (unsigned long long)node->told->loaded.index, peer, (unsigned long long)told->term,
               (unsigned long long)told->index);
-    doubt_raise(node);
+    doubt_raise(node, node->told->is_explained);
 }
 
 /*

@@ -289,3 +289,22 @@ async def a_disk_that_was_formatted_again_never_resumes(run):
     cluster.start(2)
     await ledger.logged(2, "no leader for 10 s", 2)
     assert "resuming" not in cluster.log_text(2)
+
+
+@case(120, slow=True)
+async def a_node_resumes_if_the_quorum_ends_before_it_has_rejoined(run):
+    ledger = await log_damaged_beside_an_absent_node(run, "dropped")
+    cluster = ledger.cluster
+    cluster.pause(1)
+    config = cluster.write_config(cluster.config_text(), cluster.config + ".once")
+    cluster.start(2, config=config)
+    cluster.start(3)
+    await ledger.logged(2, "serves clients", 3)
+    await ledger.logged(3, "serves clients", 2)
+    pathlib.Path(config).unlink()  # node 2 thus exits when it restarts to rejoin
+    cluster.resume(1)
+    await ledger.logged(2, "must not vote with this log")
+    assert await cluster.wait_exit(2, 20) == 78
+    await ledger.stop(3)
+    cluster.start(2)
+    await resumes(ledger)
