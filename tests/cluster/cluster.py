@@ -286,7 +286,10 @@ class Cluster:
         parts = []
         for node in self.nodes.values():
             if os.path.exists(node.log_path):
-                lines = self.log_text(node.number).splitlines()[-LOG_TAIL_LINES:]
+                lines = self.log_text(node.number).splitlines()
+                # Under load, the lines about requests would hide all others.
+                lines = [line for at, line in enumerate(lines) if " request: " not in line or
+                         at >= len(lines) - LOG_TAIL_LINES // 3][-LOG_TAIL_LINES:]
                 state = "runs" if node.alive() else \
                     f"ended with {node.process.returncode}" if node.process else "never started"
                 parts.append(f"    ---- node {node.number} ({state}) ----")
