@@ -37,6 +37,7 @@ class Fault:
     inode: int = 0  # of the damaged ledger
     sound_at_seq: int | None = None  # where it first looked repaired
     lost_vote: bool = False  # it has to become a new member
+    after_damage: bytes = b""  # the log writes that it loses if it cuts its log to resume
 
     @property
     def in_ledger(self) -> bool:

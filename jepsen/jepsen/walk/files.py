@@ -65,8 +65,9 @@ def drop_writes(raft: Path, count: int) -> bytes:
     return data[begin:bounds[-1]]
 
 
-def corrupt_log(raft: Path, rng: random.Random) -> tuple[str, bytes] | None:
-    """Flips a bit. Returns where, and the writes from there on, which the log may now lose."""
+def corrupt_log(raft: Path, rng: random.Random) -> tuple[str, bytes, bytes] | None:
+    """Flips a bit. Returns where, the writes that may now pass for a torn tail, and all writes
+    from there on."""
     sizes = {path: _segment(path)[1][-1] for path in raft.glob("open-*")}
     sizes |= {path: path.stat().st_size for path in (*raft.glob("0*"), *raft.glob("snapshot-*"))}
     paths = sorted(path for path, size in sizes.items() if size)
@@ -78,12 +79,13 @@ def corrupt_log(raft: Path, rng: random.Random) -> tuple[str, bytes] | None:
     data, bounds = (path.read_bytes(), [0]) if "snapshot" in path.name else _segment(path)
     _write(path, at, bytes([data[at] ^ 1 << rng.randrange(8)]))
     tail = data[max(bound for bound in bounds if bound <= at):bounds[-1]]
+    torn = tail if "open" in path.name else b""
     segments = sorted(raft.glob("0*")) + sorted(raft.glob("open-*"),
                                                 key=lambda path: int(path.name[5:]))
     for later in segments[segments.index(path) + 1:] if path in segments else ():
         data, bounds = _segment(later)
         tail += data[:bounds[-1]]
-    return f"{path.name}+{at}", tail
+    return f"{path.name}+{at}", torn, tail
 
 
 def _rows(data: bytes, page: int) -> Iterator[tuple[bytes, int, int]]:

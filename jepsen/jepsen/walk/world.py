@@ -125,8 +125,10 @@ class World:
     def abandoned(self) -> set[int]:
         return {number for fault in self.faults for number in fault.abandoned}
 
-    def add_fault(self, node: Machine, kind: str, text: str, dropped: bytes = b"") -> None:
-        fault = Fault(node.number, kind, self.now(), dropped=dropped, lost_vote=kind == "lost-disk")
+    def add_fault(self, node: Machine, kind: str, text: str, dropped: bytes = b"",
+                  after_damage: bytes = b"") -> None:
+        fault = Fault(node.number, kind, self.now(), dropped=dropped, lost_vote=kind == "lost-disk",
+                      after_damage=after_damage)
         fault.inode = node.ledger.stat().st_ino if fault.in_ledger else 0
         self.faults.append(fault)
         self.counts[kind] += 1
@@ -245,6 +247,9 @@ class World:
                 raise Failure("sound-node-outvoted", f"{node}: {line}")
         elif "the transferred ledger is intact" in line:
             self.counts["state transfer"] += 1
+        elif "unusable segments are in" in line:
+            for fault in own:
+                fault.dropped += fault.after_damage
         elif "rejoins as a new member" in line:
             for fault in own:
                 fault.lost_vote |= not fault.in_ledger
