@@ -145,7 +145,7 @@ static void waiting_tell(const struct node *node, bool runs_twice)
 }
 
 /* Asks those that cluster.conf names now: it may have been reloaded. True: this node runs twice. */
-static bool leader_seek(struct node *node, uint64_t resume_term, bool log_loads)
+static bool leader_seek(struct node *node, uint64_t stored_term, bool log_loads)
 {
     bool runs_twice = false;
     for (uint32_t i = 0; i < node->config->nodes_count && node->stop == STOP_NO; i++) {
@@ -158,13 +158,13 @@ static bool leader_seek(struct node *node, uint64_t resume_term, bool log_loads)
         struct copy_question question = {.size = COPY_ASK_BYTES};
         put_u32(question.bytes, COPY_MAGIC_LEADS);
         put_u64(question.bytes + 4, node->opened_index);
-        put_u64(question.bytes + 12, resume_term);
+        put_u64(question.bytes + 12, stored_term);
         copy_question_ask(node, &options, peer, &question);
         runs_twice = runs_twice || (question.answered && question.answer[0] == COPY_RUNS_TWICE);
         if (question.answered && question.answer[0] == COPY_LEADS && node->stop == STOP_NO) {
             doubt_new_life(node, peer);
         }
-        if (question.answered && question.answer[0] == COPY_RESUME && resume_term != 0 &&
+        if (question.answered && question.answer[0] == COPY_RESUME && stored_term != 0 &&
             node->stop == STOP_NO) {
             resume_run(node, get_u64(question.answer + 1), log_loads);
         }
@@ -182,10 +182,7 @@ static enum exit_status rejoin_await(struct start *start)
                   "`payledgerd backup` and `restore` (docs/operations/recovery.md)");
         return EXIT_DATA;
     }
-    const struct position position = ledger_thread_position(node->ledger_thread);
-    const uint64_t term = start->can_resume ? log_abandon_term(datadir_raft_path(node->dir),
-                                                               &position, start->log_loads)
-                                            : 0;
+    const uint64_t term = start->can_resume ? resume_term(node, start->log_loads) : 0;
     const uint64_t resume_at_ms = clock_monotonic_ms(node->clock) + RESUME_AFTER_MS;
     uint64_t tell_at_ms = 0;
     waiting_show(node, false);
@@ -223,6 +220,9 @@ static enum exit_status log_audit(struct start *start)
     }
     probe_tell(start->node->port.probe, "the node is starting: loading the Raft log");
     start->options->applied_index = doubt_applied_index(start->node);
+    start->can_resume =
+        status == STATUS_CORRUPT &&
+        log_lacks_segment(datadir_raft_path(start->node->dir), datadir_identity(start->node->dir));
     return status == STATUS_OK ? EXIT_DONE : log_failed(start, status, error);
 }
 

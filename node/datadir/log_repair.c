@@ -9,6 +9,7 @@
 #include "consensus/log/segment.h"
 #include "consensus/raft/snapshot_file.h"
 #include "ledger/model/entry.h"
+#include "node/datadir/datadir.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -37,6 +38,8 @@ struct survey {
     bool is_repaired;
     uint64_t abandon_term;
     bool loads;
+    const struct consensus_identity *identity;
+    bool lacks_segment;
     /* The segment that is being read. */
     bool is_open;
     struct run run;
@@ -333,7 +336,8 @@ static bool intact_store(const struct survey *survey, struct segment_name name, 
 /* Whether the log before the first damage can stay: it has the members and reaches the ledger. */
 static bool intact_suffices(const struct survey *survey, size_t intact)
 {
-    return survey->index != 0 && survey->index >= survey->position->index &&
+    return survey->index != 0 && survey->index >= survey->list.snapshot.index &&
+           survey->index >= survey->position->index &&
            (survey->loads || intact < survey->list.count);
 }
 
@@ -389,6 +393,21 @@ static bool segments_abandon(struct survey *survey)
     return done && beginning_store(survey);
 }
 
+static bool gap_survey(struct survey *survey)
+{
+    const struct segment_list *list = &survey->list;
+    char error[DATADIR_ERROR_BYTES];
+    uint64_t last = list->snapshot.index;
+    bool has_gap = false;
+    for (size_t i = 0; i < list->closed_count; i++) {
+        has_gap = has_gap || list->names[i].first > last + 1;
+        last = list->names[i].last > last ? list->names[i].last : last;
+    }
+    survey->lacks_segment = has_gap && log_owner_check(survey->dir_fd, survey->identity, 0, error,
+                                                       sizeof(error)) == STATUS_OK;
+    return true;
+}
+
 static bool survey_run(const char *raft_path, struct survey *survey,
                        bool (*run)(struct survey *survey))
 {
@@ -421,6 +440,13 @@ uint64_t log_abandon_term(const char *raft_path, const struct position *position
     struct survey survey = {.position = position, .loads = loads};
     (void)survey_run(raft_path, &survey, abandon_survey);
     return survey.abandon_term;
+}
+
+bool log_lacks_segment(const char *raft_path, const struct consensus_identity *identity)
+{
+    struct survey survey = {.identity = identity};
+    (void)survey_run(raft_path, &survey, gap_survey);
+    return survey.lacks_segment;
 }
 
 bool log_mark_torn(const char *raft_path)

@@ -42,6 +42,8 @@ bool short_log_explains(struct node *node, uint64_t term);
 uint32_t short_log_awaited(const struct node *node);
 /* Ends that wait, if there is one. */
 void short_log_proceed(struct node *node);
+/* Whether the operator has ended it, and the voter is still absent. */
+bool short_log_proceeds(const struct node *node);
 /* After Raft has closed its log: records a clean stop, unless the vote is still restricted. */
 void short_log_close(struct node *node);
 
@@ -53,6 +55,8 @@ struct resume_need {
 };
 
 struct resume_need resume_need(const struct node *node, uint32_t faulty);
+/* The stored term if resume_run would leave a usable log, or else 0. */
+uint64_t resume_term(struct node *node, bool loads);
 /* May a peer with an unusable log and this stored term keep its vote? Term 0: it cannot. */
 bool resume_is_allowed(struct node *node, struct peer_state *asker, uint64_t term);
 /* The absent voter for whose sake a peer is not allowed to, or 0. */

@@ -132,6 +132,11 @@ uint32_t short_log_awaited(const struct node *node)
     return node->short_log->awaited;
 }
 
+bool short_log_proceeds(const struct node *node)
+{
+    return node->short_log->proceeds && node->short_log->may_proceed;
+}
+
 void short_log_proceed(struct node *node)
 {
     node->short_log->may_proceed = node->short_log->may_proceed || node->short_log->awaited != 0;

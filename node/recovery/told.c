@@ -238,7 +238,9 @@ static bool loss_explain(struct node *node, uint64_t reported_term)
 {
     const struct consensus_end loaded = node->told->loaded;
     if (loaded.index != first_index(node)) {
-        return loaded.index > first_index(node) && short_log_explains(node, reported_term);
+        /* Only `join` leaves an empty log, and it never reuses a Raft id. */
+        return (loaded.index == 0 || loaded.index > first_index(node)) &&
+               short_log_explains(node, reported_term);
     }
     const uint64_t first_term = loaded.term + (loaded.index == LOG_RESTORED_INDEX ? 1 : 0);
     return short_log_explains(node, reported_term > first_term ? reported_term : first_term + 1);
@@ -267,6 +269,9 @@ static void accusers_look(struct node *node)
         return;
     }
     node->told->is_explained = loss_explain(node, first->log.accuses.term);
+    if (node->told->is_explained && own_end(node).index == 0) {
+        condemn(node, &first->log.accuses, first->id); /* only a start can restore the members */
+    }
     /* A node that can resume keeps its vote for as long as the others may need it. */
     const bool may_condemn = !node->told->is_explained || others_have_quorum(node);
     if (may_condemn && second != NULL) {
@@ -314,8 +319,8 @@ static void accused_tick(struct node *node)
     node->told->led_ticks = is_led ? node->told->led_ticks + 1 : 0;
     /* Beside a replaced disk, these lost writes are a second fault. */
     const struct resume_need need = resume_need(node, node->id);
-    const bool is_needed =
-        node->told->is_explained && hears_accuser && need.is_needed && !need.is_replaced;
+    const bool is_needed = node->told->is_explained && need.is_needed &&
+                           ((hears_accuser && !need.is_replaced) || short_log_proceeds(node));
     node->told->needed_ticks = is_needed ? node->told->needed_ticks + 1 : 0;
     const bool resumes = node->told->needed_ticks * TICK_MS >= RESUME_AFTER_MS;
     if (!resumes && (uint64_t)node->told->accused_ticks * TICK_MS <
@@ -471,7 +476,7 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     log->resume_until_ms = 0;
     /* loss_explain takes a raised term as proof that this disk has taken part in Raft. */
     const bool may_raise = consensus_stored_end(node->consensus).index != first_index(node) ||
-                           (log->judged && !node->told->accused);
+                           (log->judged && !node->told->unheard && !node->told->accused);
     if (told->wanted_term != 0 && may_raise &&
         consensus_raise_term(node->consensus, id, told->wanted_term)) {
         node->gossip_at_ns = 0;
