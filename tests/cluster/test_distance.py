@@ -72,7 +72,8 @@ async def runbooks(run, **options):
 
         async def command(*words):
             await asyncio.to_thread(cluster.tool, *words, "--node", cluster.url(1), timeout_s=90)
-        cluster.tool("pki", "renew", "--dir", cluster.pki)
+        # The links between the nodes pass through this event loop, so nothing may block it.
+        await asyncio.to_thread(cluster.tool, "pki", "renew", "--dir", cluster.pki)
         await reload(cluster, 1, 2, 3)
         for number in (2, 3, 1):
             await command("cluster", "lead", str(number))
