@@ -28,6 +28,7 @@ MISSED = 100_000
 MISSED_PER_S = 20_000
 MISSED_LOAD_S = 14  # longer than the follower may take
 SMALL_LOG = "snapshot_mb = 4  snapshot_trailing = 32"  # the missed orders fill several snapshots
+FILL_BATCHES_MIN = 10  # a second. Arrivals are random, and a round without any fails.
 FILL_FIRST_RATE = 100_000  # a guess, which sets the length of the first round
 FILL_ROUND_S_MAX = 90
 PROGRAM_S_MAX = 3600
@@ -38,7 +39,7 @@ def store_orders(system: Payledger, orders: int, rate: int | None = None) -> Non
     expected = rate or FILL_FIRST_RATE
     while (stored := system.stored()) < orders:
         seconds = max(1, min(FILL_ROUND_S_MAX, round((orders - stored) / expected)))
-        paced = rate and min(rate, max(ORDERS.payments, orders - stored))
+        paced = rate and min(rate, max(FILL_BATCHES_MIN * ORDERS.payments, orders - stored))
         done = system.run(dataclasses.replace(ORDERS, rate=paced, seconds=seconds, warmup=0))
         expected = rate or max(1, done["payments_per_s"])
         rounds.say(f"{system.stored():,} stored, {done['payments_per_s']:,.0f}/s")
