@@ -246,6 +246,8 @@ bool consensus_end_before(const struct consensus_end *a, const struct consensus_
 
 /* The term of the entry at index, if this node's log still has it or its snapshot ends there; 0. */
 uint64_t consensus_term_at(const struct consensus *consensus, uint64_t index);
+/* The index of the newest snapshot, or 0. */
+uint64_t consensus_snapshot_index(const struct consensus *consensus);
 
 /*
  * A peer knows the entry at index, of that term, to be committed: raft handed it a snapshot that

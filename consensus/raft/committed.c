@@ -22,6 +22,11 @@
 
 enum { HEED_LOOKS_LOGGED = 3, CONTRADICTED_LOOKS = 3 };
 
+uint64_t consensus_snapshot_index(const struct consensus *consensus)
+{
+    return consensus->raft->trail.snapshot.index;
+}
+
 uint64_t consensus_term_at(const struct consensus *consensus, uint64_t index)
 {
     const struct raft_trail *trail = &consensus->raft->trail;

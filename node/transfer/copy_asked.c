@@ -48,7 +48,7 @@ enum copy_verdict copy_target(struct node *node, uint32_t peer,
     }
     node->transfer->unserved = (struct unserved){
         .peer = peer, .index = request->floor, .at_ms = clock_monotonic_ms(node->clock)};
-    if (diverge_status(node).is_tied) {
+    if (diverge_status(node).is_tied && consensus_snapshot_index(node->consensus) > target->index) {
         /* After a log repair, only another leader has the entries that the peer must decide. */
         consensus_resign(node->consensus, "no quorum confirms its snapshot");
     }

@@ -180,6 +180,7 @@ async def the_snapshot_of_a_log_repair_is_not_agreed(run):
     cluster.start(1)
     await cluster.wait_leader(90)
     await stands(ledger, hold)
+    assert "no quorum confirms its snapshot" not in cluster.log_text(1)
 
 
 @case(120, slow=True)
