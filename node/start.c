@@ -7,7 +7,6 @@
 #include "node/await.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/fault.h"
-#include "node/datadir/log_repair.h"
 #include "node/datadir/replay_marker.h"
 #include "node/recovery/recovery.h"
 #include "node/transfer/copy_question.h"
@@ -220,9 +219,7 @@ static enum exit_status log_audit(struct start *start)
     }
     probe_tell(start->node->port.probe, "the node is starting: loading the Raft log");
     start->options->applied_index = doubt_applied_index(start->node);
-    start->can_resume =
-        status == STATUS_CORRUPT &&
-        log_lacks_segment(datadir_raft_path(start->node->dir), datadir_identity(start->node->dir));
+    start->can_resume = status == STATUS_NOT_FOUND;
     return status == STATUS_OK ? EXIT_DONE : log_failed(start, status, error);
 }
 

@@ -47,8 +47,10 @@ struct audit {
     struct consensus_manifest manifest;
     struct buffer firsts; /* the digest of the first entry of each segment so far */
     struct walk walk;
+    const char *after_gap; /* the segment before which another is missing, or NULL */
     /* The segment that is being read. */
     const char *name;
+    bool may_follow_gap; /* it is open, so it has no indexes, and no command of it was read yet */
     struct walk before;
     bool has_old, has_new; /* entries that surely lie before, and after, the end of `before` */
     bool is_damaged;
@@ -68,8 +70,18 @@ static __attribute__((format(printf, 3, 4))) void find(struct audit *audit, enum
     va_end(arguments);
 }
 
+/* A missing segment explains why the later entries have wrong indexes. */
+static void gap_find(struct audit *audit)
+{
+    if (audit->after_gap != NULL) {
+        find(audit, STATUS_NOT_FOUND, "the entries before the segment %s are missing",
+             audit->after_gap);
+    }
+}
+
 static void entry_misplaced(struct audit *audit, const char *why)
 {
+    gap_find(audit);
     const uint64_t index = audit->walk.index;
     find(audit,
          audit->is_applied && index <= audit->position.index ? STATUS_DIVERGED : STATUS_CORRUPT,
@@ -92,6 +104,7 @@ static int digest_agrees(const struct audit *audit, uint64_t seq, const struct d
 
 static void seq_differs(struct audit *audit)
 {
+    gap_find(audit);
     find(audit, STATUS_DIVERGED,
          "the log has seq %llu at index %llu, the ledger seq %llu at index %llu",
          (unsigned long long)audit->walk.next_seq - 1, (unsigned long long)audit->walk.index,
@@ -150,6 +163,12 @@ static bool is_repeated(struct audit *audit, const struct segment_entry *entry)
 static void commands_take(struct audit *audit, const struct entry_header *header)
 {
     struct walk *walk = &audit->walk;
+    const uint64_t first_seq = audit->has_manifest ? audit->manifest.seq + 1 : 1;
+    if (audit->may_follow_gap &&
+        header->first_seq > (walk->next_seq != 0 ? walk->next_seq : first_seq)) {
+        audit->after_gap = audit->name;
+    }
+    audit->may_follow_gap = false;
     if (walk->next_seq != 0 && header->first_seq != walk->next_seq) {
         entry_misplaced(audit, header->first_seq < walk->next_seq ? "it repeats a seq"
                                                                   : "commands are missing");
@@ -222,6 +241,7 @@ static void entry_take(void *data, const struct segment_entry *entry)
 static enum status segment_take(struct audit *audit, struct segment_name *name)
 {
     audit->name = name->text;
+    audit->may_follow_gap = name->is_open;
     audit->before = audit->walk;
     audit->has_old = audit->has_new = false;
     const struct segment_visitor visitor = {.on_entry = entry_take, .data = audit};
@@ -257,8 +277,8 @@ static size_t segments_choose(struct audit *audit)
         audit->walk.index = list->names[first].first - 1;
     }
     if (audit->walk.index > list->snapshot.index) {
-        find(audit, STATUS_CORRUPT, "the entries before the segment %s are missing",
-             list->names[first].text);
+        audit->after_gap = list->names[first].text;
+        gap_find(audit);
     }
     audit->walk.term = audit->walk.index == list->snapshot.index ? list->snapshot.term : 0;
     return first;
@@ -294,13 +314,19 @@ static enum status log_walk(struct audit *audit, const struct consensus_identity
     }
     size_t at = segments_choose(audit);
     ledger_meet(audit);
-    for (; at < list->count && walk->status == STATUS_OK && !audit->is_damaged; at++) {
+    for (; at < list->count && !audit->is_damaged &&
+           (walk->status == STATUS_OK || walk->status == STATUS_NOT_FOUND);
+         at++) {
         const enum status status = segment_take(audit, &list->names[at]);
         if (status != STATUS_OK) {
             return status;
         }
     }
-    if (audit->is_damaged) {
+    /* A node can resume after a gap, so any of the findings below takes precedence. */
+    const bool has_gap = walk->status == STATUS_NOT_FOUND;
+    if (has_gap) {
+        walk->status = STATUS_OK;
+    } else if (audit->is_damaged) {
         walk->status = STATUS_OK;
         return STATUS_OK;
     }
@@ -315,6 +341,9 @@ static enum status log_walk(struct audit *audit, const struct consensus_identity
         const uint64_t term = walk->term > list->snapshot.term ? walk->term : list->snapshot.term;
         walk->status =
             log_owner_check(audit->dir_fd, identity, term, walk->finding, sizeof(walk->finding));
+    }
+    if (has_gap) {
+        gap_find(audit);
     }
     return STATUS_OK;
 }
@@ -447,5 +476,7 @@ enum status audit_copy(struct audit_source *source, const char *copy, char *erro
         (void)snprintf(error, error_size, "%s: %s", copy, strerror(errno));
         return STATUS_IO;
     }
-    return status == STATUS_DIVERGED || status == STATUS_EXISTS ? STATUS_CORRUPT : status;
+    return status == STATUS_DIVERGED || status == STATUS_EXISTS || status == STATUS_NOT_FOUND
+               ? STATUS_CORRUPT
+               : status;
 }

@@ -25,6 +25,7 @@ enum audit_mode {
  * sentence, and rename nothing unless the disk fails.
  *   STATUS_EXISTS    AUDIT_REPORT found an open segment that AUDIT_REPAIR would rename
  *   STATUS_CORRUPT   the log must not be used; nothing speaks against the ledger
+ *   STATUS_NOT_FOUND the same, because a segment is missing; the term and the vote are intact
  *   STATUS_DIVERGED  log and ledger disagree, or the ledger may have applied wrong entries
  *   STATUS_IO, STATUS_NO_MEMORY
  */

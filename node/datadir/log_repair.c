@@ -9,7 +9,6 @@
 #include "consensus/log/segment.h"
 #include "consensus/raft/snapshot_file.h"
 #include "ledger/model/entry.h"
-#include "node/datadir/datadir.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -38,8 +37,6 @@ struct survey {
     bool is_repaired;
     uint64_t abandon_term;
     bool loads;
-    const struct consensus_identity *identity;
-    bool lacks_segment;
     /* The segment that is being read. */
     bool is_open;
     struct run run;
@@ -315,22 +312,31 @@ static size_t intact_count(struct survey *survey)
     return list->count;
 }
 
-/* Stores the whole batches of a segment that was renamed to `aside`. */
-static bool intact_store(const struct survey *survey, struct segment_name name, const char *aside)
+/*
+ * Copies the damaged segment to `aside`, and cuts it after its whole batches. Those stay in the log
+ * at every step, since they may be needed to repeat an interrupted cut.
+ */
+static bool intact_store(const struct survey *survey, const struct segment_name *name,
+                         const char *aside)
 {
+    const int dir_fd = survey->dir_fd;
     size_t size = 0;
-    uint8_t *bytes = segment_load(survey->dir_fd, aside, &size);
-    if (!name.is_open) {
-        closed_name(name.first, survey->index, name.text);
-    }
-    bool done = bytes != NULL && size >= survey->run.to;
-    if (done) {
-        memset(bytes + survey->run.to, 0, size - survey->run.to);
-        done =
-            segment_store(survey->dir_fd, name.text, bytes, name.is_open ? size : survey->run.to);
+    uint8_t *bytes = segment_load(dir_fd, name->text, &size);
+    const size_t whole = survey->run.to;
+    bool done = bytes != NULL && size >= whole;
+    if (done && size > whole) {
+        done = segment_store(dir_fd, aside, bytes, size);
+        memset(bytes + whole, 0, size - whole);
+        done = done && segment_store(dir_fd, name->text, bytes, name->is_open ? size : whole);
     }
     free(bytes);
-    return done;
+    if (!done || name->is_open) {
+        return done;
+    }
+    /* The name changes last, because log_repair counts back from it to the damage. */
+    char text[SEGMENT_NAME_BYTES];
+    closed_name(name->first, survey->index, text);
+    return renameat(dir_fd, name->text, dir_fd, text) == 0 && fsync(dir_fd) == 0;
 }
 
 /* Whether the log before the first damage can stay: it has the members and reaches the ledger. */
@@ -383,29 +389,13 @@ static bool segments_abandon(struct survey *survey)
     bool done = true;
     for (size_t i = list->count; done && i-- > (keeps ? intact : 0);) {
         (void)snprintf(aside, sizeof(aside), "lost-%s", list->names[i].text);
+        if (keeps && i == intact && survey->run.count != 0) {
+            return intact_store(survey, &list->names[i], aside);
+        }
         done = renameat(survey->dir_fd, list->names[i].text, survey->dir_fd, aside) == 0 &&
                fsync(survey->dir_fd) == 0;
     }
-    if (keeps) {
-        return done && (intact == list->count || survey->run.count == 0 ||
-                        intact_store(survey, list->names[intact], aside));
-    }
-    return done && beginning_store(survey);
-}
-
-static bool gap_survey(struct survey *survey)
-{
-    const struct segment_list *list = &survey->list;
-    char error[DATADIR_ERROR_BYTES];
-    uint64_t last = list->snapshot.index;
-    bool has_gap = false;
-    for (size_t i = 0; i < list->closed_count; i++) {
-        has_gap = has_gap || list->names[i].first > last + 1;
-        last = list->names[i].last > last ? list->names[i].last : last;
-    }
-    survey->lacks_segment = has_gap && log_owner_check(survey->dir_fd, survey->identity, 0, error,
-                                                       sizeof(error)) == STATUS_OK;
-    return true;
+    return done && (keeps || beginning_store(survey));
 }
 
 static bool survey_run(const char *raft_path, struct survey *survey,
@@ -440,13 +430,6 @@ uint64_t log_abandon_term(const char *raft_path, const struct position *position
     struct survey survey = {.position = position, .loads = loads};
     (void)survey_run(raft_path, &survey, abandon_survey);
     return survey.abandon_term;
-}
-
-bool log_lacks_segment(const char *raft_path, const struct consensus_identity *identity)
-{
-    struct survey survey = {.identity = identity};
-    (void)survey_run(raft_path, &survey, gap_survey);
-    return survey.lacks_segment;
 }
 
 bool log_mark_torn(const char *raft_path)

@@ -2,7 +2,6 @@
 #ifndef NODE_LOG_REPAIR_H
 #define NODE_LOG_REPAIR_H
 
-#include "consensus/log/owner.h"
 #include "ledger/ledger.h"
 
 /*
@@ -22,9 +21,6 @@ bool log_snapshot_rewrite(const char *raft_path, const struct position *position
 
 /* The stored term if log_abandon would leave a usable log, or else 0. */
 uint64_t log_abandon_term(const char *raft_path, const struct position *position, bool loads);
-
-/* Whether a segment is missing from this member's log, while its term and vote are intact. */
-bool log_lacks_segment(const char *raft_path, const struct consensus_identity *identity);
 
 /* Creates SEGMENT_TORN_MARKER durably. False with errno. */
 bool log_mark_torn(const char *raft_path);

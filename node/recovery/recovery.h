@@ -44,6 +44,8 @@ uint32_t short_log_awaited(const struct node *node);
 void short_log_proceed(struct node *node);
 /* Whether the operator has ended it, and the voter is still absent. */
 bool short_log_proceeds(const struct node *node);
+/* Whether this node or a reachable voter has every committed entry that the log may have lost. */
+bool short_log_is_covered(const struct node *node);
 /* After Raft has closed its log: records a clean stop, unless the vote is still restricted. */
 void short_log_close(struct node *node);
 
@@ -165,8 +167,9 @@ void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_i
 bool doubt_look(struct node *node);
 /*
  * At a start, with the ledger open and raft not: repairs or judges the log's files. STATUS_CORRUPT:
- * the node must not vote with them; STATUS_IO, STATUS_NO_MEMORY; each with a sentence. Where the
- * ledger is suspect too, it does not return: the node fetches the state and then rejoins.
+ * the node must not vote with them; STATUS_NOT_FOUND: only a segment is missing; STATUS_IO,
+ * STATUS_NO_MEMORY; each with a sentence. Where the ledger is suspect too, it does not return: the
+ * node fetches the state and then rejoins.
  */
 enum status MUST_CHECK doubt_audit(struct node *node, char *error, size_t error_size);
 /* on_conflict of consensus; its data is the node. */

@@ -80,29 +80,28 @@ void resume_proceed(struct node *node)
  * Where the log must reach. It need not reach a transferred ledger, and cannot if that has a term
  * which this node never entered.
  */
-static struct position position_needed(struct node *node, bool loads)
+static struct position position_needed(struct node *node, uint64_t peer_term, bool loads)
 {
     const struct position position = ledger_thread_position(node->ledger_thread);
-    const bool is_out_of_reach =
-        damage_opened_index(node) == 0 &&
-        log_abandon_term(datadir_raft_path(node->dir), &position, loads) == 0;
-    return is_out_of_reach ? (struct position){0} : position;
+    /* The ledger has the term of its last command, but its index may be at a later election. */
+    struct position exact = position;
+    exact.term = peer_term > position.term ? peer_term : position.term;
+    if (log_abandon_term(datadir_raft_path(node->dir), &exact, loads) != 0) {
+        return exact;
+    }
+    return damage_opened_index(node) == 0 ? (struct position){0} : position;
 }
 
 uint64_t resume_term(struct node *node, bool loads)
 {
-    const struct position position = position_needed(node, loads);
+    const struct position position = position_needed(node, 0, loads);
     return log_abandon_term(datadir_raft_path(node->dir), &position, loads);
 }
 
 void resume_run(struct node *node, uint64_t peer_term, bool loads)
 {
     const char *path = datadir_raft_path(node->dir);
-    struct position position = position_needed(node, loads);
-    /* The ledger has the term of its last command, but its index may be at a later election. */
-    if (peer_term > position.term && peer_term <= log_abandon_term(path, &position, loads)) {
-        position.term = peer_term;
-    }
+    const struct position position = position_needed(node, peer_term, loads);
     node_give_up(node);
     if (!log_mark_torn(path) || datadir_log_index_write(node->dir, 0) != STATUS_OK ||
         !log_abandon(path, &position, loads) || datadir_doubt_remove(node->dir) != STATUS_OK) {

@@ -30,6 +30,7 @@ struct short_log {
     struct consensus_end change; /* a log that ends before it may not know the voters */
     uint32_t cut_off_ms;         /* for which this node has heard no quorum, up to PEER_SILENT_MS */
     uint32_t awaited;
+    bool is_covered;    /* a reachable voter's log reaches `safe` */
     bool needs_term;    /* the peers are asked to enter a term above `term` */
     bool may_proceed;   /* the operator has ended the wait */
     bool proceeds;      /* the node goes by the reachable voters, and has logged that */
@@ -130,6 +131,11 @@ bool short_log_explains(struct node *node, uint64_t term)
 uint32_t short_log_awaited(const struct node *node)
 {
     return node->short_log->awaited;
+}
+
+bool short_log_is_covered(const struct node *node)
+{
+    return node->short_log->safe.term == 0 || node->short_log->is_covered;
 }
 
 bool short_log_proceeds(const struct node *node)
@@ -306,8 +312,8 @@ void short_log_tick(struct node *node)
         restriction_end(node);
         return;
     }
-    const bool is_stuck =
-        consensus_end_before(&found.longest_up, &state->safe) && !leader_is_known(node, now_ns);
+    state->is_covered = !consensus_end_before(&found.longest_up, &state->safe);
+    const bool is_stuck = !state->is_covered && !leader_is_known(node, now_ns);
     if (!state->needs_term && is_stuck && found.needs_term) {
         node->gossip_at_ns = 0;
     }

@@ -237,9 +237,10 @@ static void accusation_tell(const struct node *node, const struct peer_state *ac
 static bool loss_explain(struct node *node, uint64_t reported_term)
 {
     const struct consensus_end loaded = node->told->loaded;
-    if (loaded.index != first_index(node)) {
-        /* Only `join` leaves an empty log, and it never reuses a Raft id. */
-        return (loaded.index == 0 || loaded.index > first_index(node)) &&
+    /* Only a join leaves an empty log or a new incarnation, and it never reuses a Raft id. */
+    const bool has_joined = loaded.index == 0 || datadir_identity(node->dir)->raft_id != node->id;
+    if (has_joined || loaded.index != first_index(node)) {
+        return (has_joined || loaded.index > first_index(node)) &&
                short_log_explains(node, reported_term);
     }
     const uint64_t first_term = loaded.term + (loaded.index == LOG_RESTORED_INDEX ? 1 : 0);
@@ -319,8 +320,9 @@ static void accused_tick(struct node *node)
     node->told->led_ticks = is_led ? node->told->led_ticks + 1 : 0;
     /* Beside a replaced disk, these lost writes are a second fault. */
     const struct resume_need need = resume_need(node, node->id);
+    const bool can_refill = hears_accuser || short_log_is_covered(node);
     const bool is_needed = node->told->is_explained && need.is_needed &&
-                           ((hears_accuser && !need.is_replaced) || short_log_proceeds(node));
+                           ((can_refill && !need.is_replaced) || short_log_proceeds(node));
     node->told->needed_ticks = is_needed ? node->told->needed_ticks + 1 : 0;
     const bool resumes = node->told->needed_ticks * TICK_MS >= RESUME_AFTER_MS;
     if (!resumes && (uint64_t)node->told->accused_ticks * TICK_MS <

@@ -169,7 +169,7 @@ def mixtures(own, earlier, peer, foreign):
             (lambda: take(foreign, "snapshot-*"), "snapshot-.* different logs"),
             (lambda: take(earlier, "metadata*"), "term and vote are lost"),
             (lambda: replace(earlier / "raft", raft), "lost its tail"),
-            (overlap, "overlap"), (repeat, "does not continue"), (gap, "does not continue"),
+            (overlap, "overlap"), (repeat, "does not continue"), (gap, "are missing"),
             (foreign_segment, "open-1 (is stale|does not continue)"))
 
 

@@ -7,6 +7,7 @@ from cluster import wait_until
 from harness import case
 from health import all_spare
 from lmdb_pages import committed, ledger_path
+from membership import add_nodes, join
 from raft_files import Ledger, batches, closed_segments, flip, open_segment, overwrite, raft_dir
 from waits import proceed, reported_wait
 
@@ -176,6 +177,21 @@ async def the_operator_can_go_on_without_the_node_that_reported_the_loss(run):
 
 
 @case(120, slow=True)
+async def a_complete_log_replaces_the_node_that_reported_the_loss(run):
+    ledger = await log_damaged_beside_an_absent_node(run, "dropped")
+    cluster = ledger.cluster
+    cluster.start(3)
+    await cluster.lead(3)
+    await ledger.pay()
+    await ledger.stop(3)
+    cluster.start(2)
+    await ledger.logged(2, "once reached")
+    cluster.kill(1)
+    cluster.start(3)
+    await resumes(ledger)
+
+
+@case(120, slow=True)
 async def a_corrupt_log_resumes_beside_a_transferred_ledger_of_a_later_term(run):
     ledger = await log_damaged_beside_an_absent_node(run, "corrupt")
     cluster = ledger.cluster
@@ -210,6 +226,62 @@ async def a_log_that_lacks_a_segment_resumes(run):
     await resumes(ledger)
 
 
+def lose_newest_closed_segment(cluster):
+    """As if all but the last write of node 2's open segment had been in one."""
+    segment = open_segment(cluster, 2)
+    data, at = segment.read_bytes(), batches(segment)[-1][0]
+    segment.write_bytes((data[:8] + data[at:]).ljust(len(data), b"\0"))
+
+
+@case(120, slow=True)
+async def a_log_that_lacks_its_newest_closed_segment_resumes(run):
+    for damage, loses_all in (("dropped", False), ("applied", False), ("dropped", True)):
+        ledger = await log_damaged_beside_an_absent_node(run, damage)
+        lose_newest_closed_segment(ledger.cluster)
+        for segment in closed_segments(ledger.cluster, 2)[1:] if loses_all else []:
+            segment.unlink()
+        ledger.cluster.start(2)
+        await ledger.logged(2, "are missing")
+        await resumes(ledger)
+        await ledger.stop()
+
+
+@case(120, slow=True)
+async def a_missing_segment_does_not_hide_a_lost_vote(run):
+    ledger = await Ledger.start(run)
+    cluster = ledger.cluster
+    await ledger.stop()
+    old = {file: file.read_bytes() for name in ("metadata?", "owner")
+           for file in raft_dir(cluster, 2).glob(name)}
+    cluster.start()
+    await ledger.pay(3)
+    await cluster.lead(2)
+    await ledger.pay()
+    cluster.kill(*cluster.nodes)
+    lose_newest_closed_segment(cluster)
+    for file, content in old.items():
+        file.write_bytes(content)
+    done = cluster.daemon("check", "--config", cluster.config, "--node", "2")
+    assert done.returncode == 65 and "term and vote are lost" in done.stderr, done.stderr
+    cluster.declare_damage(2, "term and vote are lost")
+
+
+async def resumes_without_its_writes(ledger, empty_file):
+    cluster = ledger.cluster
+    await all_spare(cluster)
+    await cluster.lead(1)
+    cluster.kill(3)
+    await ledger.pay()
+    await cluster.wait_equal()
+    await committed(cluster, 2)
+    cluster.kill(2)
+    pathlib.Path(ledger_path(cluster, 2)).write_bytes(empty_file)
+    segment = open_segment(cluster, 2)
+    overwrite(segment, 0, bytes(batches(segment)[-1][2]))
+    cluster.start(2)
+    await resumes(ledger)
+
+
 @case(120, slow=True)
 async def a_new_voter_that_dropped_all_its_writes_resumes(run):
     ledger = await Ledger.start(run, raft=NO_END)
@@ -221,18 +293,19 @@ async def a_new_voter_that_dropped_all_its_writes_resumes(run):
     await ledger.stop(3, 1)
     cluster.start(2)
     await ledger.logged(2, "serves clients", 2)
-    file = pathlib.Path(ledger_path(cluster, 2))
-    empty = file.read_bytes()
+    empty = pathlib.Path(ledger_path(cluster, 2)).read_bytes()
     cluster.start(1, 3)
-    await all_spare(cluster)
-    await cluster.lead(1)
-    cluster.kill(3)
-    await ledger.pay()
-    await cluster.wait_equal()
-    await committed(cluster, 2)
-    cluster.kill(2)
-    file.write_bytes(empty)
-    segment = open_segment(cluster, 2)
-    overwrite(segment, 0, bytes(batches(segment)[-1][2]))
-    cluster.start(2)
-    await resumes(ledger)
+    await resumes_without_its_writes(ledger, empty)
+
+
+@case(120, slow=True)
+async def a_new_voter_resumes_in_a_cluster_that_never_had_an_election(run):
+    ledger = await Ledger.start(run, nodes=1, raft=NO_END)
+    cluster = ledger.cluster
+    add_nodes(cluster, 2, 3)
+    for number in (2, 3):
+        join(cluster, number)
+        await ledger.logged(number, "serves clients")
+    empty = pathlib.Path(ledger_path(cluster, 2)).read_bytes()
+    cluster.tool("cluster", "add", "2", "3", "--node", f"127.0.0.1:{cluster.nodes[1].client_port}")
+    await resumes_without_its_writes(ledger, empty)

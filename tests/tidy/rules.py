@@ -70,7 +70,6 @@ WITHOUT_TEST = {
     "consensus/raft/log_watch.c": "tests/cluster/test_log_repair.py",
     "consensus/raft/snapshot_file.c": "tests/unit/node/datadir/test_log_repair.c",
     "node/recovery/files.c": "tests/cluster/test_deleted_files.py",
-    "node/recovery/resume.c": "tests/cluster/test_resume.py",
     "node/datadir/datadir_doubt.c": "tests/cluster/test_resume.py",
     "node/recovery/short_log.c": "tests/cluster/test_unclean_stop.py",
     "node/recovery/discarded.c": "tests/cluster/test_unclean_stop.py",

@@ -175,6 +175,15 @@ static void a_ledger_from_a_peer_covers_no_entry(void **state)
     assert_int_equal(repair(&bad, &opened, false).last, 0);
 }
 
+static int renames_left = -1; /* until one fails */
+
+int __real_renameat(int from_fd, const char *from, int to_fd, const char *to);
+int __wrap_renameat(int from_fd, const char *from, int to_fd, const char *to);
+int __wrap_renameat(int from_fd, const char *from, int to_fd, const char *to)
+{
+    return renames_left-- == 0 ? -1 : __real_renameat(from_fd, from, to_fd, to);
+}
+
 static void an_abandoned_log_keeps_the_entries_before_the_damage(void **state)
 {
     (void)state;
@@ -186,7 +195,13 @@ static void an_abandoned_log_keeps_the_entries_before_the_damage(void **state)
         file_put(dir_fd, MEMBERS_FILE, members.bytes, members.size);
         struct image bad = image_make(1, LAST);
         bad.bytes[bad.ends[damaged] - 1] ^= 1;
+        bad.bytes[bad.ends[damaged - 1]] ^= 1;
         file_put(dir_fd, "0000000000000001-0000000000000017", bad.bytes, bad.size);
+        if (damaged > APPLIED) { /* a cut renames three times, and may stop before each */
+            renames_left = (int)(LAST - damaged);
+            assert_false(log_abandon(dir, &POSITION, false));
+            assert_true(log_repair(dir, &POSITION, true, &(bool){false}));
+        }
         assert_true(log_abandon(dir, &POSITION, false));
         struct segment_list list;
         check_ok(segment_list_open(&list, dir_fd));

@@ -242,6 +242,40 @@ static void a_node_in_two_places_is_noticed_and_a_restarted_one_is_not(void **st
     assert_true(log->twice_at_ns > 0);
 }
 
+static uint64_t raised_term;
+
+bool __wrap_consensus_raise_term(struct consensus *consensus, uint32_t peer, uint64_t term);
+bool __wrap_consensus_raise_term(struct consensus *consensus, uint32_t peer, uint64_t term)
+{
+    (void)consensus;
+    (void)peer;
+    raised_term = term;
+    return true;
+}
+
+static bool raises_term_for(struct node *node, uint32_t peer)
+{
+    raised_term = 0;
+    told_on_log(node, peer, &(struct link_log){.raft_id = peer, .run = peer, .wanted_term = 2});
+    return raised_term == 2;
+}
+
+static void a_disk_that_may_be_formatted_again_keeps_its_term(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    const struct consensus_end formatted = {1, 1};
+    begin(node, formatted);
+    hear(node, 2, 2, BEGIN, formatted);
+    assert_false(raises_term_for(node, 2)); /* node 3 may still report a longer log */
+    while (!told_takes_part(node)) {
+        told_tick(node);
+    }
+    assert_true(raises_term_for(node, 2));
+    assert_false(raises_term_for(node, 3));
+    hear(node, 3, 3, BEGIN, (struct consensus_end){1, 2});
+    assert_false(raises_term_for(node, 2));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(int argc, char **argv)
@@ -258,6 +292,7 @@ int main(int argc, char **argv)
         TEST(that_a_log_has_begun_is_never_forgotten),
         TEST(only_peers_that_are_heard_say_what_is_committed),
         TEST(a_node_in_two_places_is_noticed_and_a_restarted_one_is_not),
+        TEST(a_disk_that_may_be_formatted_again_keeps_its_term),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
