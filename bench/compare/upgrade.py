@@ -10,7 +10,7 @@ from .payledger import Payledger
 from .state import time_to_ready
 from .workspace import Wrong
 
-LONG_LOG = "snapshot_trailing = 65536"  # as docs/operations/upgrade.md prescribes
+LONG_LOG = "snapshot_trailing = 65536"  # an upgrade from before 0.3.0 needs it
 
 
 def run(system: Payledger, build: str, orders: int) -> Result:
