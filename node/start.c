@@ -287,7 +287,8 @@ static enum exit_status format_fit(struct start *start)
                                  "if it has another store format");
     fault_mark_in(node->peers_count > 0 ? datadir_fd(node->dir) : -1);
     fault_suspect(true);
-    const struct convert_watch watch = {.on_progress = conversion_show, .data = node};
+    const struct convert_watch watch = {
+        .on_format = agreed_on_format, .on_progress = conversion_show, .data = node};
     const enum status status = convert_node_ledger(
         datadir_ledger_path(node->dir), node->config->map_bytes, &watch, error, sizeof(error));
     if (status == STATUS_CORRUPT && node->peers_count > 0) {

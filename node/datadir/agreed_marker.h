@@ -8,6 +8,9 @@
 #include "base/status.h"
 #include "ledger/model/row.h"
 
+/* Beside a ledger of an earlier format, the file is left from before a rollback, and outdated. */
+enum { AGREED_STORE_FORMAT = 13 };
+
 struct agreed_marker {
     struct position base;   /* of the last snapshot or state transfer: the Raft log continues it */
     struct position newest; /* at or after `base` */

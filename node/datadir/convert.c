@@ -210,6 +210,9 @@ enum status convert_node_ledger(const char *path, uint64_t map_bytes,
     if (status != STATUS_OK) {
         return status == STATUS_NEWER ? status : STATUS_OK; /* no other format helps with a level */
     }
+    if (watch != NULL && watch->on_format != NULL) {
+        watch->on_format(watch->data, ledger_format(conversion.source));
+    }
     conversion.is_needed = ledger_format(conversion.source) != ledger_store_format();
     status = conversion_run(&conversion);
     const bool was_locked = conversion.next.is_locked;

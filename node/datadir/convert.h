@@ -31,6 +31,7 @@ enum status MUST_CHECK convert_ledger(const char *path, uint64_t map_bytes, char
                                       size_t error_size);
 
 struct convert_watch {
+    void (*on_format)(void *data, uint32_t format); /* before anything changes; may be NULL */
     void (*on_progress)(void *data, uint64_t seq, uint64_t last);
     void *data;
 };

@@ -114,6 +114,15 @@ void agreed_store(struct node *node, const struct position *position)
     }
 }
 
+/* After a rollback, an earlier release has taken snapshots without updating the marker file. */
+void agreed_on_format(void *data, uint32_t format)
+{
+    const struct node *node = data;
+    if (format < AGREED_STORE_FORMAT && agreed_marker_remove(datadir_fd(node->dir)) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "cannot remove the marker file `agreed`: check the disk");
+    }
+}
+
 void agreed_begin(struct node *node)
 {
     struct agreement *agreed = node->agreed;

@@ -89,6 +89,8 @@ void agreed_on_status(struct node *node, uint32_t id, const struct link_status *
 void agreed_on_digest(struct node *node, const struct ledger_event *event);
 void agreed_tick(struct node *node, uint64_t now_ns);
 void agreed_close(struct node *node);
+/* on_format of a conversion; its data is the node. */
+void agreed_on_format(void *data, uint32_t format);
 /* Has a quorum of voters reported this ledger's history up to `seq`, which is applied here? */
 bool agreed_covers(const struct node *node, uint64_t seq);
 uint64_t agreed_index(const struct node *node);

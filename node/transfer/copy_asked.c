@@ -42,7 +42,8 @@ enum copy_verdict copy_target(struct node *node, uint32_t peer,
     if (is_known && target->index >= request->floor) {
         return request->wants_agreed ? COPY_AGREED : COPY_FOLLOWS;
     }
-    if (!is_known || !request->wants_agreed) {
+    /* The peer's own agreed position says nothing about this node's snapshot. */
+    if (!agreed_position(node, durable, NULL, &(struct position){0}) || !request->wants_agreed) {
         *target = *durable; /* the data or the peer is of an earlier release */
         return COPY_FOLLOWS;
     }

@@ -64,7 +64,7 @@ bool transfer_from_journal(struct download *download)
     struct ledger *own = copy_open(node, datadir_ledger_path(node->dir));
     /* A log repair may have removed the entries after the older position. */
     const bool is_stored =
-        own != NULL &&
+        own != NULL && ledger_format(own) >= AGREED_STORE_FORMAT &&
         ((agreed.newest.index > agreed.base.index && ledger_written(own).seq >= agreed.newest.seq &&
           journal_store(download, own, agreed.newest)) ||
          (ledger_written(own).seq >= agreed.base.seq && journal_store(download, own, agreed.base)));
