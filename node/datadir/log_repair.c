@@ -293,7 +293,7 @@ static size_t intact_count(struct survey *survey)
 {
     const struct segment_list *list = &survey->list;
     const struct segment_visitor visitor = {.on_entry = entry_count, .data = &survey->run};
-    survey->index = list->snapshot.index;
+    uint64_t closed_last = survey->index = list->snapshot.index;
     for (size_t i = 0; i < list->count; i++) {
         const struct segment_name *name = &list->names[i];
         struct segment_verdict verdict;
@@ -308,8 +308,15 @@ static size_t intact_count(struct survey *survey)
         if (verdict.state != SEGMENT_WHOLE || (!name->is_open && survey->index != name->last)) {
             return i;
         }
+        closed_last = name->is_open ? closed_last : name->last;
     }
-    return list->count;
+    if (survey->loads) {
+        return list->count;
+    }
+    /* Open segments have no indexes, so a gap before them is not visible here. */
+    survey->index = closed_last;
+    survey->run.count = 0;
+    return list->closed_count;
 }
 
 /*

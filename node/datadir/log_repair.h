@@ -27,9 +27,9 @@ bool log_mark_torn(const char *raft_path);
 
 /*
  * Cuts a log that is marked as torn at its first damage, and renames the segments from there on to
- * lost-NAME. All segments go, and the log begins at the ledger's position, if the rest would end
- * before it, or if libraft refuses a log without visible damage (`loads` is false). The term and
- * the vote stay. False with errno if a write fails.
+ * lost-NAME. If a log without visible damage is refused (`loads` is false), its open segments go,
+ * or all if it has none. All go too if the rest would end before the ledger's position, and the log
+ * then begins there. The term and the vote stay. False with errno if a write fails.
  */
 bool log_abandon(const char *raft_path, const struct position *position, bool loads);
 

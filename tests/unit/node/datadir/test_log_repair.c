@@ -213,6 +213,24 @@ static void an_abandoned_log_keeps_the_entries_before_the_damage(void **state)
     }
 }
 
+static void a_gap_before_an_open_segment_spares_the_closed_ones(void **state)
+{
+    (void)state;
+    char *dir = test_dir_make();
+    const int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const struct image closed = image_make(1, APPLIED + 1);
+    const struct image opened = image_make(LAST, LAST);
+    file_put(dir_fd, "0000000000000001-0000000000000015", closed.bytes, closed.size);
+    file_put(dir_fd, "open-1", opened.bytes, sizeof(opened.bytes));
+    assert_true(log_abandon(dir, &POSITION, false));
+    struct segment_list list;
+    check_ok(segment_list_open(&list, dir_fd));
+    assert_int_equal(log_check(dir_fd, &list), APPLIED + 1);
+    segment_list_close(&list);
+    (void)close(dir_fd);
+    test_dir_remove(dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +239,7 @@ int main(void)
         cmocka_unit_test(an_applied_tail_that_cannot_be_read_counts_as_torn),
         cmocka_unit_test(a_ledger_from_a_peer_covers_no_entry),
         cmocka_unit_test(an_abandoned_log_keeps_the_entries_before_the_damage),
+        cmocka_unit_test(a_gap_before_an_open_segment_spares_the_closed_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
