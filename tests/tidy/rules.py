@@ -80,7 +80,6 @@ WITHOUT_TEST = {
     "node/recovery/agreed.c": "tests/cluster/test_agreement.py",
     "node/datadir/agreed_marker.c": "tests/cluster/test_agreement.py",
     "node/cluster/proceed.c": "tests/cluster/test_agreement.py",
-    "node/transfer/redecide.c": "tests/cluster/test_agreement.py",
     "node/tools/backup/backup_correct.c": "tests/cluster/test_agreement.py",
     "node/datadir/audit.c": "tests/cluster/test_mixed_files.py",
     "node/datadir/file_system.c": "tests/cluster/test_file_systems.py",
