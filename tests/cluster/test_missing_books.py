@@ -420,7 +420,13 @@ async def random_recovery(node, seed):
         held = await balances(node, "held")
         await node.start("old")
         await node.clock(f"{now.isoformat()[:10]}T23:00:00Z")
-        assert (held == await balances(node, "held")) == (not different)
+        raises = [await node.call("payment.get", {"id": one}) for one in different]
+        holds = [await node.call("payment.get", {"id": one["original"]}) for one in raises]
+        normal = await balances(node, "normal")
+        lowered = {leg[side] for one in holds if one["status"] == "held" for leg in one["legs"]
+                   for side in ("debit", "credit") if normal[leg[side]] != side}
+        changed = {name for name, _ in held.items() ^ (await balances(node, "held")).items()}
+        assert changed <= lowered and bool(changed) == bool(lowered), (changed, holds)
     return len(lost), not different
 
 
@@ -428,7 +434,8 @@ async def random_recovery(node, seed):
 @case(120, slow=True, sanitized=False)
 async def random_histories_come_back_from_a_random_cut(run):
     first, results = random.randrange(10**9), []
-    for seed in range(first, first + run.rounds(4, 100)):
+    # In the first history, a hold that cannot come back lowers no balance, so it reserves nothing.
+    for seed in (436738735, *range(first, first + run.rounds(4, 100))):
         async with temporary(run) as node:
             try:
                 results.append(await random_recovery(node, seed))
