@@ -1,7 +1,7 @@
 """State transfers to and from the programs of earlier releases, and across `cluster upgrade`."""
 from harness import case
 from journal_transfer import check_transferred, kill_in_transfer, leftovers
-from kill_procedures import episode, folder, leave_behind, pay, plain, stop, take_snapshot
+from kill_procedures import episode, folder, leave_behind, pay, plain, stop
 from kill_sweep import DOWN, PEER, VICTIM
 from releases import FOURTH, SECOND, THIRD, release_build
 
@@ -78,7 +78,7 @@ async def a_transfer_keeps_the_level_and_crosses_an_upgrade(run):
     level = (await client.settled("cluster.upgrade", {}))["level"]
     await stop(cluster)
     # An upgrade needs all nodes, so the victim gets back its ledger from before the upgrade.
-    await take_snapshot(run, scene, PEER, DOWN)
+    await leave_behind(run, scene)
     file.write_bytes(before)
     begin = len(cluster.log_text(VICTIM))
     await check_transferred(run, scene)
