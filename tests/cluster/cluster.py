@@ -84,8 +84,9 @@ class Cluster:
     those sections of cluster.conf, node_lines: {number: lines in the node's section}."""
 
     def __init__(self, build, nodes=3, tls=False, raft="", top="", node_lines=None, name="test",
-                 base="/tmp"):
+                 base="/tmp", map_mb=2048):
         self.build = build
+        self.map_mb = map_mb
         self.tls = tls
         self.raft = raft
         self.top = top
@@ -108,7 +109,7 @@ class Cluster:
     # ---- files ---------------------------------------------------------------------------------
 
     def config_text(self):
-        lines = [f'cluster = "{self.name}"', "workers = 2", "map_mb = 2048",
+        lines = [f'cluster = "{self.name}"', "workers = 2", f"map_mb = {self.map_mb}",
                  'data = "data/node{id}"', self.top]
         for node in self.nodes.values():
             lines.append(f"node {node.number} {{")
