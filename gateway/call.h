@@ -150,9 +150,10 @@ struct call {
     /* private to the worker */
     struct rpc_request rpc;
     struct exchange *exchange;
-    struct list waiting; /* in the worker's, while the node has the call */
-    uint64_t bytes;      /* its part of the session's window */
-    bool given_up;       /* the client was answered while the node had the call */
+    struct list waiting;          /* in the worker's, while the node has the call */
+    uint64_t bytes;               /* its part of the session's window */
+    bool given_up;                /* the client was answered while the node had the call */
+    struct call *earlier, *later; /* gateway/session/call_order.h */
 };
 
 #endif

@@ -150,10 +150,50 @@ static void call_answer(struct call *call)
     exchange_settle(exchange);
 }
 
-/* What an answered call holds until it is rendered. */
+/* What a call holds while it waits for earlier writes, or to be rendered. */
 static size_t call_memory(const struct call *call)
 {
     return sizeof *call + call->answer.size + call->request.size;
+}
+
+/* Gives an open call to the node. False: it was rejected, and is no longer open. */
+static bool call_send(struct call *call, bool is_late)
+{
+    struct session *session = call->exchange->session;
+    struct gateway_worker *worker = session->worker;
+    const struct gateway_backend *backend = &worker->options->backend;
+    atomic_fetch_add(&worker->calls, 1);
+    const enum status status = is_late ? STATUS_AGAIN : backend->submit(backend->data, call);
+    if (status == STATUS_OK) {
+        return true;
+    }
+    atomic_fetch_sub(&worker->calls, 1);
+    list_remove(&call->waiting);
+    window_give_back(session, call);
+    call->exchange->open--;
+    worker->overloaded = worker->overloaded || status == STATUS_FULL;
+    session->shortage = call->kind == CALL_EXECUTE ? SHORTAGE_WRITES : SHORTAGE_READS;
+    const enum code code = status == STATUS_CLOSED ? CODE_SHUTTING_DOWN : CODE_OVERLOADED;
+    exchange_reply_code(call->exchange, &call->rpc, NULL, is_late ? CODE_READ_TIMEOUT : code);
+    return false;
+}
+
+/* If the call is a write, sends the reads that have waited only for it. */
+static void reads_release(struct session *session, struct call *call)
+{
+    struct call_order *order = &session->order;
+    struct call *next = call->kind == CALL_EXECUTE ? call_order_remove(order, call) : NULL;
+    for (struct call *read = next; read != NULL; read = next) {
+        struct exchange *exchange = read->exchange;
+        next = call_order_remove(order, read);
+        session->waiting_bytes -= call_memory(read);
+        exchange->place = (uint32_t)(read - exchange->calls);
+        const uint64_t now_ns = clock_monotonic_ns(session->worker->options->clock);
+        if (!call_send(read, now_ns >= read->deadline_ns)) {
+            call_deinit(read);
+            exchange_settle(exchange);
+        }
+    }
 }
 
 void exchange_answer(struct call *call)
@@ -179,6 +219,7 @@ void exchange_answer(struct call *call)
     request_forget(session, call);
     list_push(&session->answered, &call->node);
     session->waiting_bytes += call_memory(call);
+    reads_release(session, call);
     exchange_pump(session);
 }
 
@@ -191,6 +232,7 @@ static void call_give_up(struct call *call)
         return;
     }
     assert(exchange->open > 0);
+    reads_release(session, call); /* so a held read, whose deadline is later, never comes here */
     window_give_back(session, call);
     call->given_up = true;
     exchange->late++;
@@ -285,6 +327,13 @@ void exchange_resume(struct session *session, struct call *call)
 void exchange_abandon(struct session *session)
 {
     feeds_drop(session);
+    for (struct call *call = session->order.newest; call != NULL; call = call->earlier) {
+        if (call->kind != CALL_EXECUTE) {
+            list_remove(&call->waiting);
+            list_push(&session->answered, &call->node);
+        }
+    }
+    session->order.newest = NULL;
     for (struct list *node; (node = list_pop(&session->answered)) != NULL;) {
         struct call *call = CONTAINER_OF(node, struct call, node);
         assert(call->exchange->open > 0);
@@ -323,7 +372,7 @@ static void request_refuse(struct exchange *exchange, struct rpc_request *reques
     }
 }
 
-/* True: the call is the node's; it may be answered already. */
+/* True: the call is the node's, or waits for earlier writes. */
 static bool request_submit(struct exchange *exchange, struct call *call)
 {
     struct session *session = exchange->session;
@@ -339,21 +388,18 @@ static bool request_submit(struct exchange *exchange, struct call *call)
         clock_monotonic_ns(options->clock) + (uint64_t)options->request_timeout_ms * 1000000;
     exchange->open++;
     window_take(session, call);
-    atomic_fetch_add(&worker->calls, 1);
     list_push(&worker->waiting, &call->waiting);
-    const enum status status = options->backend.submit(options->backend.data, call);
-    if (status == STATUS_OK) {
+    const bool is_write = call->kind == CALL_EXECUTE;
+    if (call_order_holds(&session->order, call)) {
+        session->waiting_bytes += call_memory(call);
+        call_order_add(&session->order, call);
         return true;
     }
-    atomic_fetch_sub(&worker->calls, 1);
-    list_remove(&call->waiting);
-    window_give_back(session, call);
-    exchange->open--;
-    worker->overloaded = worker->overloaded || status == STATUS_FULL;
-    session->shortage = call->kind == CALL_EXECUTE ? SHORTAGE_WRITES : SHORTAGE_READS;
-    exchange_reply_code(exchange, &call->rpc, NULL,
-                        status == STATUS_CLOSED ? CODE_SHUTTING_DOWN : CODE_OVERLOADED);
-    return false;
+    const bool is_sent = call_send(call, false);
+    if (is_sent && is_write) {
+        call_order_add(&session->order, call);
+    }
+    return is_sent;
 }
 
 static void request_begin(struct exchange *exchange, struct call *call, const struct value *value)

@@ -14,6 +14,7 @@
 
 #include "base/net/stream.h"
 #include "gateway/http/websocket.h"
+#include "gateway/session/call_order.h"
 #include "gateway/session/worker.h"
 
 enum session_state {
@@ -79,6 +80,7 @@ struct session {
     bool close_after_flush; /* nothing but the output is left */
     /* requests without an answer: the window */
     struct list exchanges;
+    struct call_order order;
     struct list answered; /* calls whose replies wait until the write queue is short */
     struct list feeds;    /* that follow the events (feed.h) */
     uint32_t feeds_count;
@@ -96,7 +98,7 @@ struct session {
     uint64_t guest_ms;      /* when it became a guest */
     uint64_t asked_ms;      /* when it last asked for something, or came */
     uint64_t progress_ms;   /* when the other side last took bytes, or had none to take */
-    uint64_t waiting_bytes; /* of answers and of replies to an array that is not complete */
+    uint64_t waiting_bytes; /* of held reads, answers, and replies to an unfinished array */
     uint64_t written_bytes;
     int64_t taken_bytes;
 };

@@ -77,7 +77,7 @@ struct query {
     /* The seq that the client's cursor has seen, or 0. The node reaches it, or passes a read
      * barrier: if the state is before this seq even then, the cursor's history was lost. */
     uint64_t cursor_seq;
-    /* A log time that has been reached, or 0. The file of an idle ledger may be of yesterday. */
+    /* The ledger time of the read barrier, or 0. The state includes all records up to it. */
     int64_t now_ns;
     /* Borrowed. SIMULATE: a request form, or nothing. SUM: the currency's code as a text, then
      * perhaps a struct sum to continue. */

@@ -415,6 +415,10 @@ enum status query_run(struct store_txn *txn, const struct position *position, st
     if (query->limit > LIST_ITEMS_MAX || (query_is_scan(query) && query->limit < 1)) {
         return STATUS_INVALID;
     }
+    /* The barrier's entry may have changed only the time, and be missing from a follower or from
+     * the file. A live query's file may lack records too. */
+    const bool is_behind =
+        query->now_ns > position->time_ns && !query->live && !MUTANT("read-time-lags");
     struct run run = {
         .txn = txn,
         .position = position,
@@ -425,7 +429,7 @@ enum status query_run(struct store_txn *txn, const struct position *position, st
         .head = {.code = CODE_OK,
                  .seq = position->seq,
                  .term = position->term,
-                 .time_ns = position->time_ns,
+                 .time_ns = is_behind ? query->now_ns : position->time_ns,
                  .accounts_count = position->accounts_count,
                  .payments_count = position->payments_count,
                  .currencies_count = position->currencies_count,

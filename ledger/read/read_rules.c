@@ -223,7 +223,6 @@ enum status run_rule_list(struct run *run)
         run->head.code = CODE_CURSOR_INVALID;
         return STATUS_OK;
     }
-    run->head.time_ns = query->now_ns > run->head.time_ns ? query->now_ns : run->head.time_ns;
     if (query->kind == QUERY_RULE_LIST) {
         return id.size == 0 ? in_force_list(run, 0, NULL) : account_rules_list(run);
     }

@@ -78,3 +78,30 @@ async def a_paused_leader_of_three_serves_no_read(run):
 @case(90)
 async def a_paused_leader_of_five_serves_no_read(run):
     await replaced_leader(run, 5, pauses=True)
+
+
+@case(60)
+async def an_idle_follower_reports_the_time_of_its_barrier(run):
+    """The leader logs a later time, and the follower learns of that commit only at a heartbeat."""
+    cluster = await run.started()
+    leader = await run.client(cluster, await cluster.wait_leader())
+    follower = await run.client(cluster, await cluster.follower())
+    book = await Book.make(leader)
+    paid = payment(book.bank, await book.customer(leader), 1)
+    await leader.call("payment.create", paid)
+    reads = [("ledger.info", {}), ("account.get", {"id": book.bank}), ("currency.list", {}),
+             ("ledger.digest", {}), ("ledger.totals", {}),
+             ("period.get", {}), ("account.list", {}), ("rule.list", {}),
+             ("payment.list", {"account": book.bank}),
+             ("account.statement", {"id": book.bank}), ("event.list", {}), ("mandate.list", {}),
+             ("account.sum", {"currency": book.currency}), ("user.list", {}),
+             ("payment.simulate", {"mode": "atomic", "items": [paid]})]
+    old = []
+    for method, params in reads:
+        for client in follower, leader:
+            present = (await leader.call("ledger.info"))["time"]
+            if (await client.call(method, params))["time"] < present:
+                old.append((method, "follower" if client is follower else "leader"))
+    assert not old, f"these reads report a time before the one that the leader reported: {old}"
+    present = (await leader.call("ledger.info"))["time"]
+    assert (await follower.call("ledger.info"))["time"] > present

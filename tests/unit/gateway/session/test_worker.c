@@ -405,7 +405,8 @@ static void test_works_the_same_over_tls(void **state)
     peer_open_websocket(&peer, rig->port, rig->client_tls);
     for (uint32_t i = 0; i < 30; i++) {
         peer_message(&peer, payment);
-        peer_message(&peer, "{\"jsonrpc\":\"2.0\",\"id\":2,\"method\":\"ledger.totals\"}");
+        peer_message(&peer, "{\"jsonrpc\":\"2.0\",\"id\":2,\"method\":\"ledger.totals\","
+                            "\"params\":{\"stale\":true}}");
     }
     for (uint32_t i = 0; i < 30; i++) {
         check_reply(&peer, "\"id\":1,\"result\"");

@@ -204,6 +204,25 @@ static void a_follower_gets_the_seq_of_all_committed_entries(void **state)
     expect_done(write);
 }
 
+static void a_follower_reports_the_time_of_an_entry_that_it_lacks(void **state)
+{
+    (void)state;
+    ledger_thread_epoch_end(rig->node.ledger_thread);
+    rig->node.role = ROLE_FOLLOWER;
+    rig->node.leader = 2;
+    rig->node.epoch_runs = false;
+    struct call *call = submit(node_rig_read(rig));
+    const struct link_item answer = {
+        .ticket = sent(LINK_READ).ticket, .seq = 1, .time_ns = (int64_t)(rig->now_ns + 6000 * MS)};
+    forward_on_answer(&rig->node, 2, &answer);
+    settle();
+    struct answer_head head;
+    struct reader reader = reader_of(call->answer.data, call->answer.size);
+    check_ok(answer_head_read(&reader, &head));
+    assert_int_equal(head.time_ns, answer.time_ns);
+    expect_done(call);
+}
+
 static void five_voters_need_three(void **state)
 {
     (void)state;
@@ -333,6 +352,7 @@ int main(void)
         TEST(only_a_fresh_confirmation_of_a_voter_counts),
         TEST(a_new_process_has_other_tickets),
         TEST(a_follower_gets_the_seq_of_all_committed_entries),
+        TEST(a_follower_reports_the_time_of_an_entry_that_it_lacks),
         TEST(five_voters_need_three),
         TEST(a_node_confirms_its_present_term_while_it_takes_part),
         TEST(a_read_waits_for_the_first_entry_of_the_term),
