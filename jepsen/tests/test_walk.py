@@ -3,7 +3,9 @@
 import dataclasses
 import os
 import pathlib
+import random
 import struct
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -11,7 +13,7 @@ import uuid
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from jepsen.walk import batch, checks, files, plan  # noqa: E402
+from jepsen.walk import batch, checks, disk, files, plan  # noqa: E402
 from jepsen.walk.checks import Ack, Failure, Fault  # noqa: E402
 
 FIRST, SECOND, THIRD = (str(uuid.UUID(int=number << 100)) for number in (1, 2, 3))
@@ -80,10 +82,87 @@ class Waits(unittest.TestCase):
         self.assertFalse(checks.may_wait("no_agreement", 3, [], 0))
         self.assertFalse(checks.may_wait("no_agreement", 5, [stale], 0))
 
+    def test_a_sound_copy_that_rejoins_has_no_report(self):
+        self.assertTrue(checks.may_wait("vote_withheld", 5, [], 1))
 
-class Logs(unittest.TestCase):
+    def test_a_change_passes_through_every_set_of_voters(self):
+        self.assertEqual(checks.voter_sets({1}, {2, 3}), [{1}, {1, 2}, {1, 3}, {1, 2, 3}])
+        self.assertEqual(checks.voter_sets({1, 2, 3}, set()), [{1, 2, 3}])
+
+    def test_a_restricted_node_must_name_what_it_waits_for(self):
+        electing = {"summary": "Payments have stopped. The nodes are electing a leader."}
+        named = {"summary": "Payments have stopped. Node 2 must wait until node 1 returns"}
+        self.assertTrue(checks.is_silent(True, electing))
+        self.assertFalse(checks.is_silent(True, named))
+        self.assertFalse(checks.is_silent(False, electing))
+
+
+class OnDisk(unittest.TestCase):
     def setUp(self):
-        self.raft = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.data = top / "disk" / "data"
+        self.data.mkdir(parents=True)
+        self.disk = disk.Disk(top / "disk", top / "flushed")
+
+
+class PowerCuts(OnDisk):
+    HELPERS = """
+import os
+def write(name, text, flags=0):
+    os.pwrite(os.open(name, os.O_WRONLY | os.O_CREAT | flags), text, 0)
+def flush(name):
+    os.fsync(os.open(name, os.O_RDONLY))
+"""
+
+    def setUp(self):
+        super().setUp()
+        (self.data / "old").write_bytes(b"old")
+        (self.data / "sub").mkdir()
+        (self.data / "sub" / "inner").write_bytes(b"inner")
+        self.disk.flush(self.data)
+        self.before = self.contents()
+
+    def contents(self):
+        return {str(path.relative_to(self.data)): path.read_bytes()
+                for path in self.data.rglob("*") if path.is_file()}
+
+    def after(self, program):
+        """What a power cut leaves of the program's work, if it loses all that it can."""
+        subprocess.run([sys.executable, "-c", self.HELPERS + program], cwd=self.data, check=True,
+                       env=os.environ | self.disk.environment)
+        self.disk.lose_unflushed(self.data, random.Random(1))
+        return self.contents()
+
+    def test_unflushed_changes_are_lost(self):
+        for program in ("write('old', b'longer')", "write('new', b'new')", "os.unlink('old')",
+                        "os.rename('old', 'new')", "os.rename('sub', 'new')", "os.mkdir('new')",
+                        "os.unlink('sub/inner'); os.rmdir('sub')", "os.truncate('old', 0)"):
+            self.assertEqual(self.after(program), self.before, program)
+
+    def test_flushed_writes_stay(self):
+        self.assertEqual(self.after("write('old', b'one'); flush('old'); write('old', b'two')"),
+                         self.before | {"old": b"one"})
+        self.assertEqual(self.after("write('old', b'x', os.O_DSYNC)")["old"], b"xne")
+
+    def test_a_rename_needs_a_flush_of_the_directory(self):
+        inode = (self.data / "old").stat().st_ino
+        replace = "write('tmp', b'new'); flush('tmp'); os.rename('tmp', 'old')"
+        self.assertEqual(self.after(replace), self.before | {"tmp": b"new"})
+        self.assertEqual((self.data / "old").stat().st_ino, inode)
+        self.assertEqual(self.after(replace + "; flush('.')"), self.before | {"old": b"new"})
+
+    def test_a_flushed_name_does_not_save_the_content(self):
+        self.assertEqual(self.after("write('new', b'new'); flush('.')")["new"], b"")
+
+    def test_damage_outlasts_a_power_cut(self):
+        self.disk.damage(self.data / "old", 0, b"b")
+        self.assertEqual(self.after("")["old"], b"bld")
+
+
+class Logs(OnDisk):
+    def setUp(self):
+        super().setUp()
+        self.raft = self.data
         first, self.last = (struct.pack("<QQQII", 7, 1, 2, 1, 8) + text
                             for text in (b"payment1", b"payment2"))
         self.rest = struct.pack("<Q", 1) + first
@@ -94,18 +173,19 @@ class Logs(unittest.TestCase):
         return (self.raft / "open-9").read_bytes().rstrip(b"\0")
 
     def test_a_dropped_write_leaves_no_trace(self):
-        self.assertEqual(files.drop_writes(self.raft, 0), b"")
-        self.assertEqual(files.drop_writes(self.raft, 1), self.last)
+        self.assertEqual(files.drop_writes(self.disk, self.raft, 0), b"")
+        self.assertEqual(files.drop_writes(self.disk, self.raft, 1), self.last)
         self.assertEqual(self.written(), self.rest)
 
     def test_a_tear_keeps_every_complete_write(self):
-        files.tear(self.raft)
+        files.tear(self.disk, self.raft)
         self.assertTrue(self.written().startswith(self.rest + self.last + bytes(files.SECTOR)))
 
 
 class Seeds(unittest.TestCase):
     def test_the_fixed_seeds_have_each_setting_on_and_off(self):
-        settings = [(one.nodes == 5, one.confirm_results, one.old, one.round_trip_ms,
-                     one.leaves_at, one.peer_wait_s) for one in map(plan.draw, batch.fixed_seeds())]
+        settings = [(one.nodes == 1, one.nodes == 5, one.confirm_results, one.old,
+                     one.round_trip_ms, one.leaves_at, one.peer_wait_s)
+                    for one in map(plan.draw, batch.fixed_seeds())]
         for values in zip(*settings):
             self.assertEqual(set(map(bool, values)), {False, True})

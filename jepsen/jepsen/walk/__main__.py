@@ -13,6 +13,7 @@ from .checks import Failure
 from .ending import Ending
 from .events import Events
 from .payer import Payer
+from .runbooks import Operator
 from .world import World
 
 SCRATCH = Path("/run/walk")
@@ -23,16 +24,16 @@ async def walk(world: World) -> None:
     await asyncio.gather(*(node.require("format") for node in world.nodes))
     payer = Payer(world)
     payer.quiet = True
-    backups = Backups(world, payer)
+    backups, operator = Backups(world, payer), Operator(world)
 
     async def steps() -> None:
         await payer.open_accounts()
-        events = Events(world, payer, backups)
+        events = Events(world, payer, backups, operator)
         for _ in range(plan.STEPS):
             await events.step()
-        await Ending(world, payer, backups).run()
+        await Ending(world, payer, backups, operator).run()
     jobs = (world.watch(), world.watch_repairs(), world.join_new_disks(), payer.keep_paying(),
-            backups.serve(), steps())
+            backups.serve(), operator.watch(), steps())
     done, _ = await asyncio.wait([asyncio.create_task(job) for job in jobs],
                                  return_when=asyncio.FIRST_COMPLETED)
     for task in done:
@@ -51,10 +52,10 @@ def main(seed: str, programs: str, store: str) -> None:
     except Failure as failure:
         reason = str(failure)
         world.note(f"FAILED: {reason}")
-    for node in world.nodes:
+    for node in world.machines:
         node.kill()
-    for node in world.nodes:
-        node.reap()
+    for node in world.machines:
+        node.end_all()
     world.network.switch.close()
     if reason:
         subprocess.run(["cp", "-a", "--sparse=always", SCRATCH, world.store / "data"], check=False)

@@ -7,11 +7,10 @@ import shutil
 from pathlib import Path
 
 from .checks import Failure
-from .machine import Machine
+from .machine import TRY_AGAIN, Machine
 from .payer import Payer
 from .world import World
 
-TRY_AGAIN = 75
 UNREPLAYABLE = r"cannot be replayed.*--until-seq (\d+)"
 
 
@@ -67,9 +66,9 @@ class Backups:
             await self._restore(copy, node)
 
     async def _restore(self, copy: Copy, node: Machine) -> None:
-        config = self.world.scratch / "restored.conf"
-        config.write_text(node.config.read_text().replace("n{id}/data", "restored"))
-        shutil.rmtree(self.world.scratch / "restored", ignore_errors=True)
+        config, data = node.config.with_name("restored.conf"), self.world.scratch / "restored"
+        config.write_text(node.config.read_text().replace(str(node.data), str(data)))
+        shutil.rmtree(data, ignore_errors=True)
         status, output = await node.command("restore", "--from", copy.path, config=config)
         if copy.suspect and (advice := re.search(UNREPLAYABLE, output)):
             self.world.counts["restore up to a faulty record"] += 1

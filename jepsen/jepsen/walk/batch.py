@@ -16,7 +16,7 @@ from typing import Any
 from .. import paths, sandbox, tools
 from . import plan
 
-OLD_RELEASE = "c8ce1963"  # 0.3.0
+OLD_RELEASE = "4afd7926"  # 0.4.0
 WALK_S_MAX = 900
 
 
@@ -37,6 +37,7 @@ def _programs(build: str, seeds: list[int]) -> str:
         shutil.copy2(old, Path(directory, "payledgerd-old"))
     tools.program("jnet")
     tools.preload("clockshim")
+    tools.preload("flushed")
     return directory
 
 

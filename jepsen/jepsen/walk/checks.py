@@ -2,6 +2,7 @@
 
 import collections
 import dataclasses
+import itertools
 import math
 import uuid
 from typing import Any
@@ -81,13 +82,24 @@ def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
     return excused
 
 
-def may_wait(problem: str, nodes: int, faults: list[Fault], old_nodes: int) -> bool:
-    """Whether a quorum may wait for one absent node, given the faults that are not repaired."""
+def is_silent(is_restricted: bool, status: dict[str, Any]) -> bool:
+    """Whether a node withholds its vote, has no leader, and does not say what it waits for."""
+    return is_restricted and "electing a leader" in status.get("summary", "")
+
+
+def voter_sets(core: set[int], changing: set[int]) -> list[set[int]]:
+    """The voters that a cluster may have while some nodes are being added or removed."""
+    return [core | set(some) for count in range(len(changing) + 1)
+            for some in itertools.combinations(sorted(changing), count)]
+
+
+def may_wait(problem: str, nodes: int, faults: list[Fault], rejoining: int) -> bool:
+    """Whether a quorum may wait for one absent node, given the faults that are not repaired, and
+    the number of sound nodes that are giving up their logs."""
     quorum = nodes // 2 + 1
-    sound = nodes - 1 - len(faults)
+    sound = nodes - 1 - len(faults) - rejoining
     if problem == "no_agreement":
         return sound < quorum and any(fault.in_ledger or fault.kind == "corrupt-log"
                                       for fault in faults)
-    # An older release does not enter a new term on request, so its report may not count.
-    reports = nodes - 1 - sum(not fault.in_ledger for fault in faults) - old_nodes
+    reports = nodes - 1 - sum(not fault.in_ledger for fault in faults) - rejoining
     return problem == "vote_withheld" and reports < min(nodes, nodes - quorum + 2)

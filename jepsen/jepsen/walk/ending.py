@@ -9,32 +9,44 @@ from .checks import Failure
 from .machine import Json, Machine
 from .payer import Payer
 from .plan import SHORT_WAIT_S
+from .runbooks import Operator
 from .world import PATIENCE_S, World
 
 OPERATOR_S = SHORT_WAIT_S + 2  # a short wait expires before the operator ends it
+SILENT_S = 30  # a report of committed entries can delay an election by 20 s
 
 
 class Ending:
-    def __init__(self, world: World, payer: Payer, backups: Backups) -> None:
-        self.world, self.payer, self.backups = world, payer, backups
-        self.proceed_at = 0.0
+    def __init__(self, world: World, payer: Payer, backups: Backups, operator: Operator) -> None:
+        self.world, self.payer, self.backups, self.operator = world, payer, backups, operator
+        self.help_at = 0.0  # when the operator next looks at a cluster that does not pay
+        self.upgrade_at = 0.0
+        self.electing_since: dict[Machine, float] = {}
+
+    def _begin(self, text: str) -> None:
+        self.world.note(f"END: {text}")
+        self.help_at = self.world.now() + OPERATOR_S
+        self.upgrade_at = self.world.unstarved_s + SILENT_S / 2
+        self.electing_since = {}
 
     async def run(self) -> None:
         world = self.world
-        self.payer.quiet = True
-        if gone := world.gone:
-            world.note(f"END: a quorum must pay without {gone}")
-            world.end([one for one in world.disturbances if one.node is not gone])
-            self.proceed_at = world.now() + OPERATOR_S
+        self.payer.quiet = world.is_ending = True
+        world.end(world.passing())
+        if (gone := world.gone) and gone in world.nodes:
+            self._begin(f"a quorum must pay without {gone}")
             if not await world.until(lambda: self._quorum_pays(gone)):
-                raise await self._stuck("quorum-does-not-pay", f"without {gone}")
+                raise await self._stuck("quorum-does-not-pay", f"{PATIENCE_S} s without {gone}")
             # Beside a faulty node, a lost disk would be a second fault, so the old one returns.
-            if not world.unrepaired() and not world.abandoned() and world.plan.seed % 2:
+            if not world.unrepaired() and not world.abandoned() and world.plan.seed % 2 and \
+                    gone in world.nodes and gone not in world.moving and [gone] != world.core:
                 await world.replace(gone)
-        world.note("END: the cluster must heal")
-        world.end(list(world.disturbances))
+        self._begin("the cluster must heal")
+        world.end([one for one in world.disturbances if one.kind == "off"])
         if not await world.until(self._healed):
-            raise await self._stuck("no-healing", "with all nodes")
+            unfinished = "".join(f", and an unfinished {name}"
+                                 for name in self.operator.tasks.values())
+            raise await self._stuck("no-healing", f"{PATIENCE_S} s with all nodes{unfinished}")
         sound = [node for node in world.nodes if not world.has_bad_ledger(node)]
         witness = min(sound, key=lambda node: node in world.old())
         acks = list(self.payer.acks)
@@ -54,9 +66,36 @@ class Ending:
     async def _stuck(self, kind: str, how: str) -> Failure:
         statuses = await self._statuses()
         (self.world.store / "status.json").write_text(json.dumps(list(statuses.values()), indent=1))
-        return Failure(kind, f"after {PATIENCE_S} s {how}" + "".join(
+        return Failure(kind, f"after {how}" + "".join(
             f"\n    {node}: {status.get('summary') or node.last_line}"
             for node, status in statuses.items()))
+
+    async def _look(self) -> dict[Machine, Json]:
+        """What the operator does about a cluster that is not well. Returns the nodes' statuses."""
+        world = self.world
+        if world.now() < self.help_at:
+            return {}
+        self.help_at = world.now() + 1
+        statuses = await self._statuses()
+        self.electing_since = {
+            node: self.electing_since.get(node, world.unstarved_s)
+            for node, status in statuses.items() if checks.is_silent(node.is_restricted, status)}
+        for node, since in self.electing_since.items():
+            if world.unstarved_s - since > SILENT_S:
+                raise await self._stuck("silent-wait", f"{SILENT_S} s in which {node} withheld its "
+                                        "vote and named no node")
+        if any(status.get("payments_accepted") for status in statuses.values()):
+            return statuses
+        old = [node for node in world.old() if node in world.present()]
+        if copies := self.operator.unconfirmed():
+            self.operator.confirm_late(copies[0])
+            self.help_at = world.now() + OPERATOR_S
+        # Release 0.4.0 can withhold its vote for ever after a change of members.
+        elif world.changes and world.unstarved_s > self.upgrade_at and \
+                (silent := [node for node in old if node in self.electing_since]):
+            world.counts["upgrade to end a wait"] += 1
+            await world.upgrade(silent[0])
+        return statuses
 
     async def _quorum_pays(self, gone: Machine) -> bool:
         world = self.world
@@ -64,30 +103,26 @@ class Ending:
             return True
         faults = [fault for fault in world.unrepaired() if fault.node != gone.number]
         voteless = {fault.node for fault in faults if fault.lost_vote}
-        voteless |= {node.number for node in (gone, *world.stranded)}
-        if world.plan.nodes - len(voteless) < world.plan.quorum:
-            world.note(f"no quorum is left without the nodes {sorted(voteless)}")
+        voteless |= {node.number for node in (gone, *world.stranded, *world.rejoining)}
+        core = {node.number for node in world.core}
+        possible = checks.voter_sets(core, {node.number for node in world.nodes} - core)
+        statuses = await self._look()
+        if (statuses or not world.running()) and \
+                any(len(voters - voteless) <= len(voters) // 2 for voters in possible):
+            world.note(f"no quorum may be left without the nodes {sorted(voteless)}")
             world.counts["no quorum left"] += 1
             return True
-        if world.now() < self.proceed_at:
-            return False
-        self.proceed_at = world.now() + 1
-        old = [node for node in world.old() if node is not gone]
-        if old and faults:  # the previous release may need every peer to repair a node
-            world.counts["upgrade to end a wait"] += 1
-            await world.upgrade(old[0])
-            return False
-        for node, status in (await self._statuses()).items():
-            if node not in world.old() and any(
-                    not problem.get("over") and f"--without {gone.number}" in problem["text"] and
-                    problem["node"] in (0, node.number) and
-                    checks.may_wait(problem["code"], world.plan.nodes, faults, len(old))
-                    for problem in status.get("problems", ())):
+        for node, status in statuses.items():
+            if any(not problem.get("over") and f"--without {gone.number}" in problem["text"] and
+                   problem["node"] in (0, node.number) and
+                   checks.may_wait(problem["code"], len(voters), faults,
+                                   len(world.rejoining - {gone}))
+                   for problem in status.get("problems", ()) for voters in possible):
                 world.counts["proceed"] += 1
                 outcome = await node.command("proceed", "--without", gone.number)
                 world.note(f"proceed on {node}: {outcome}")
                 if outcome[0] == 0:
-                    self.proceed_at = world.now() + OPERATOR_S
+                    self.help_at = world.now() + OPERATOR_S
                     break
         return False
 
@@ -95,11 +130,12 @@ class Ending:
         world = self.world
         ack = await self.payer.pay()
         if not ack:
+            await self._look()
             return False
         while world.stranded:
             await world.replace(world.stranded.pop())
-        spare = world.plan.nodes - world.plan.quorum
-        if (await world.leader().result("cluster.status")).get("spare") != spare:
+        status, size = await world.leader().result("cluster.status"), len(world.nodes)
+        if self.operator.tasks or (status.get("members"), status.get("spare")) != (size, size // 2):
             return False
         replies = await asyncio.gather(*(node.result("ledger.digest", {"at": ack.seq})
                                          for node in world.nodes))
@@ -114,7 +150,7 @@ class Ending:
                 (self.world.store / "history.json").write_text(json.dumps(events))
                 return events
             params["cursor"] = page["cursor"]
-        raise await self._stuck("no-healing", f"of asking {node} for its events")
+        raise await self._stuck("no-healing", f"{PATIENCE_S} s of asking {node} for its events")
 
     async def _check(self, node: Machine, sound: bool) -> None:
         await self.world.halt(node, clean=True)

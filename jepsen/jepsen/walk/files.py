@@ -5,7 +5,8 @@ import struct
 from collections.abc import Iterator
 from pathlib import Path
 
-SECTOR = 512
+from .disk import SECTOR, Disk
+
 SEGMENT_BYTES = 8 << 20
 USED_BYTES_MAX = 1 << 20  # of a segment; a whole walk writes less
 VERSION_BYTES = 8
@@ -18,12 +19,6 @@ META_MAIN_ROOT, META_TRANSACTION, TABLE_ROOT = 128, 144, 40
 
 def _number(form: str, data: bytes, at: int) -> int:
     return int(struct.unpack_from("<" + form, data, at)[0])
-
-
-def _write(path: Path, at: int, data: bytes) -> None:
-    with path.open("r+b") as file:
-        file.seek(at)
-        file.write(data)
 
 
 def _segment(path: Path) -> tuple[bytes, list[int]]:
@@ -46,26 +41,27 @@ def _written_segment(raft: Path) -> Path | None:
     return used[-1] if used else paths[0] if paths else None
 
 
-def tear(raft: Path) -> bool:
+def tear(disk: Disk, raft: Path) -> bool:
     """Adds an unacknowledged write of which only a later sector reached the disk."""
     path = _written_segment(raft)
     if path:
-        _write(path, (_segment(path)[1][-1] // SECTOR + 2) * SECTOR, b"torn" * (SECTOR // 4))
+        at = (_segment(path)[1][-1] // SECTOR + 2) * SECTOR
+        disk.damage(path, at, b"torn" * (SECTOR // 4))
     return path is not None
 
 
-def drop_writes(raft: Path, count: int) -> bytes:
+def drop_writes(disk: Disk, raft: Path, count: int) -> bytes:
     """Undoes the last writes without a trace, and returns them."""
     path = _written_segment(raft)
     if not path:
         return b""
     data, bounds = _segment(path)
     begin = bounds[max(0, len(bounds) - 1 - count)]
-    _write(path, begin, bytes(bounds[-1] - begin))
+    disk.damage(path, begin, bytes(bounds[-1] - begin))
     return data[begin:bounds[-1]]
 
 
-def corrupt_log(raft: Path, rng: random.Random) -> tuple[str, bytes, bytes] | None:
+def corrupt_log(disk: Disk, raft: Path, rng: random.Random) -> tuple[str, bytes, bytes] | None:
     """Flips a bit. Returns where, the writes that may now pass for a torn tail, and all writes
     from there on."""
     sizes = {path: _segment(path)[1][-1] for path in raft.glob("open-*")}
@@ -77,7 +73,7 @@ def corrupt_log(raft: Path, rng: random.Random) -> tuple[str, bytes, bytes] | No
                       [path for path in paths if "snapshot" not in path.name] or paths)
     at = rng.randrange(sizes[path])
     data, bounds = (path.read_bytes(), [0]) if "snapshot" in path.name else _segment(path)
-    _write(path, at, bytes([data[at] ^ 1 << rng.randrange(8)]))
+    disk.damage(path, at, bytes([data[at] ^ 1 << rng.randrange(8)]))
     tail = data[max(bound for bound in bounds if bound <= at):bounds[-1]]
     torn = tail if "open" in path.name else b""
     segments = sorted(raft.glob("0*")) + sorted(raft.glob("open-*"),
@@ -123,18 +119,18 @@ def has_record(data: bytes, seq: int) -> bool:
     return any(struct.pack("<Q", seq) in keys for _, _, keys in _leaves(data, "payments"))
 
 
-def lose_page_writes(ledger: Path, table: str, before: bytes) -> int:
+def lose_page_writes(disk: Disk, ledger: Path, table: str, before: bytes) -> int:
     """Gives the table's changed leaves their content from `before`. Returns how many."""
     old = {content: keys for _, content, keys in _leaves(before, table)}
     changed = [(page, keys) for page, content, keys in _leaves(ledger.read_bytes(), table)
                if old and content not in old]
     for page, keys in changed:
-        _write(ledger, page * PAGE + PAGE_NUMBER_BYTES,
-               max(old, key=lambda content: len(old[content] & keys)))
+        disk.damage(ledger, page * PAGE + PAGE_NUMBER_BYTES,
+                    max(old, key=lambda content: len(old[content] & keys)))
     return len(changed)
 
 
-def corrupt_page(ledger: Path, rng: random.Random) -> str | None:
+def corrupt_page(disk: Disk, ledger: Path, rng: random.Random) -> str | None:
     """Zeroes a leaf that is in use, or flips a bit in its rows. Returns what it did."""
     data = ledger.read_bytes()
     pages = [(table, page) for table, leaves in _tables(data).items() for page in leaves]
@@ -142,8 +138,8 @@ def corrupt_page(ledger: Path, rng: random.Random) -> str | None:
         return None
     table, page = rng.choice(pages)
     if rng.random() < 0.25:
-        _write(ledger, page * PAGE, bytes(PAGE))
+        disk.damage(ledger, page * PAGE, bytes(PAGE))
         return f"page {page} of {table} is zeroed"
     at = page * PAGE + rng.randrange(_number("H", data, page * PAGE + PAGE_UPPER), PAGE)
-    _write(ledger, at, bytes([data[at] ^ 1 << rng.randrange(8)]))
+    disk.damage(ledger, at, bytes([data[at] ^ 1 << rng.randrange(8)]))
     return f"a bit of byte {at} in {table} is flipped"

@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import json
 import os
+import random
 import signal
 import subprocess
 import time
@@ -13,17 +14,20 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Any
 
-from .. import net
+from .. import net, tools
 from ..clock import Clock
 from .checks import Failure
+from .disk import Disk
 
 PEER_PORT, CLIENT_PORT = 7100, 7200
 DISK_BYTES = 512 << 20
+BAD_DATA, TRY_AGAIN = 65, 75
 CALL_S = 2.0
 COMMAND_S = 120
 POLL_S = 0.05
 FREEZE_POLL_S = 0.002
 CLONE_NEWNS, MS_REMOUNT, MS_BIND = 0x20000, 32, 4096
+MUTANT_PRELOADS = os.environ.get("JEPSEN_PRELOADS", "").split()  # names in jepsen/tools
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 Json = dict[str, Any]
@@ -35,14 +39,24 @@ def _checked(result: int) -> None:
 
 
 class Machine:
-    def __init__(self, number: int, store: Path, program: Path, config: Path, clock: bool) -> None:
-        self.number, self.program, self.config = number, program, config
-        self.disk = config.parent / f"n{number}"
-        self.data = self.disk / "data"
+    def __init__(self, number: int, store: Path, scratch: Path, program: Path, clock: bool) -> None:
+        self.number, self.program = number, program
+        self.peer_port, self.client_port = PEER_PORT, CLIENT_PORT
+        home = scratch / f"n{number}"
+        self.config, self.boot_id = home / "cluster.conf", home / "boot_id"
+        self.data = home / "disk" / "data"
+        self.other_data = self.data.with_name("other")  # the other disk of a move
         self.raft = self.data / "raft"
         self.ledger = self.data / "ledger" / "data.mdb"
-        self.boot_id = config.parent / f"boot{number}"
-        self.clock = Clock(config.parent / f"clock{number}") if clock else None
+        self.data.parent.mkdir(parents=True)
+        self._mount(0, DISK_BYTES)
+        self.disk = Disk(self.data.parent, home / "flushed")
+        self.clock = Clock(home / "clock") if clock else None
+        self.commands: list[subprocess.Popen[bytes]] = []
+        # What the process has logged:
+        self.is_restricted = False  # it votes only for a log that reaches a safe end
+        self.is_removed = False
+        self.needs_restart = False  # to apply its configuration
         self.process: subprocess.Popen[bytes] | None = None
         self.stopping = False
         self.paused = False
@@ -51,25 +65,47 @@ class Machine:
         self._reader = (store / f"n{number}.log").open("rb", buffering=0)
         self._unread = b""
         self.last_line = ""
-        self.disk.mkdir()
-        self._mount(0, DISK_BYTES)
-        self.reboot()
+        self._boot()
 
     def __repr__(self) -> str:
         return f"n{self.number}"
 
     def _mount(self, flags: int, size: int) -> None:
-        _checked(LIBC.mount(b"tmpfs", bytes(self.disk), b"tmpfs", flags, b"size=%d" % size))
+        _checked(LIBC.mount(b"tmpfs", bytes(self.data.parent), b"tmpfs", flags,
+                            b"size=%d" % size))
 
     def limit_disk(self, free: int | None) -> None:
         """Leaves so many bytes free, or plenty."""
         with self.frozen():
-            disk = os.statvfs(self.disk)
+            disk = os.statvfs(self.disk.root)
             used = (disk.f_blocks - disk.f_bfree) * disk.f_frsize
             self._mount(MS_REMOUNT, DISK_BYTES if free is None else used + free)
 
-    def reboot(self) -> None:
+    def _boot(self) -> None:
         self.boot_id.write_text(f"{uuid.uuid4()}\n")
+
+    def end_all(self) -> None:
+        """Kills the node, the commands that run beside it, and their children."""
+        for process in filter(None, (self.process, *self.commands)):
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+        self.process, self.commands = None, []
+
+    def cut_power(self, rng: random.Random) -> list[str]:
+        """Returns what the disk has lost."""
+        self.end_all()
+        self._boot()
+        disk = os.statvfs(self.disk.root)
+        self._mount(MS_REMOUNT, DISK_BYTES)
+        lost = self.disk.lose_unflushed(self.data, rng)
+        if disk.f_blocks * disk.f_frsize != DISK_BYTES:
+            self.limit_disk(disk.f_bfree * disk.f_frsize)
+        return lost
+
+    def change_ports(self) -> None:
+        self.peer_port += 1
+        self.client_port += 1
 
     def _enter(self) -> None:
         _checked(LIBC.setns(os.open(f"/run/netns/{self}", os.O_RDONLY), net.CLONE_NEWNET))
@@ -78,10 +114,13 @@ class Machine:
                             MS_BIND, None))
 
     def _spawn(self, output: IO[bytes] | int, *arguments: object) -> "subprocess.Popen[bytes]":
-        environment = dict(os.environ)
+        environment = os.environ | self.disk.environment
+        preloads = [*map(tools.preload, MUTANT_PRELOADS), environment["LD_PRELOAD"]]
         if self.clock:
             preload, variables = self.clock.environment()
-            environment.update(variables, LD_PRELOAD=preload)
+            environment |= variables
+            preloads.append(preload)
+        environment["LD_PRELOAD"] = " ".join(preloads)
         return subprocess.Popen([self.program, *map(str, arguments), "--node", str(self.number)],
                                 stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
                                 env=environment, preexec_fn=self._enter, start_new_session=True)
@@ -89,14 +128,21 @@ class Machine:
     def start(self) -> None:
         self.process = self._spawn(self.log, "start", "--config", self.config)
         self.stopping = self.paused = False
+        self.is_restricted = self.is_removed = self.needs_restart = False
 
     async def command(self, verb: str, *more: object,
                       config: Path | None = None) -> tuple[int, str]:
-        """Runs payledgerd beside the node. Returns its exit status and output."""
+        """Runs payledgerd beside the node. Returns its exit status and output.
+
+        After a power cut, the status is the one that asks for another attempt."""
         process = self._spawn(subprocess.PIPE, verb, "--config", config or self.config, *more)
+        self.commands.append(process)
         for _ in range(int(COMMAND_S / POLL_S)):
             await asyncio.sleep(POLL_S)
+            if process not in self.commands:
+                return TRY_AGAIN, "the machine was switched off"
             if process.poll() is not None:
+                self.commands.remove(process)
                 return process.returncode, process.communicate()[0].decode(errors="replace").strip()
         process.kill()
         raise Failure("hung-command", f"{verb} on {self} did not end within {COMMAND_S} s")
@@ -121,6 +167,10 @@ class Machine:
         if self.process and not self.stopping:
             self.stopping = True
             self.process.terminate()
+
+    def reload(self) -> None:
+        if self.process:
+            self.process.send_signal(signal.SIGHUP)
 
     def pause(self, paused: bool) -> None:
         if self.process and paused != self.paused:
@@ -150,12 +200,12 @@ class Machine:
     async def call(self, method: str, params: Json | None = None, seconds: float = CALL_S) -> Json:
         """The JSON-RPC response, or {} if none came."""
         body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params or {}})
-        host = net.address(self.number)
+        host, port = net.address(self.number), self.client_port
         try:
             async with asyncio.timeout(seconds):
-                reader, writer = await asyncio.open_connection(host, CLIENT_PORT)
+                reader, writer = await asyncio.open_connection(host, port)
                 with contextlib.closing(writer):
-                    writer.write(f"POST /v1 HTTP/1.1\r\nHost: {host}:{CLIENT_PORT}\r\n"
+                    writer.write(f"POST /v1 HTTP/1.1\r\nHost: {host}:{port}\r\n"
                                  "Connection: close\r\nContent-Type: application/json\r\n"
                                  f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
                     return dict(json.loads((await reader.read()).partition(b"\r\n\r\n")[2]))

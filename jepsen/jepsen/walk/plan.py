@@ -4,6 +4,7 @@ import dataclasses
 import random
 
 STEPS = 14
+MACHINES = 5
 SHORT_WAIT_S = 3
 ENDLESS_WAIT = 0  # so that a needless wait is a failure
 
@@ -11,7 +12,7 @@ ENDLESS_WAIT = 0  # so that a needless wait is a failure
 @dataclasses.dataclass
 class Plan:
     seed: int
-    nodes: int
+    nodes: int  # at the start
     confirm_results: bool
     old: list[int]  # nodes that begin on the previous release
     round_trip_ms: int
@@ -19,21 +20,18 @@ class Plan:
     peer_wait_s: int
     snapshot_s: int
     trailing: int
-    wrong_clocks: list[int]  # the minority whose clocks may be moved
-
-    @property
-    def quorum(self) -> int:
-        return self.nodes // 2 + 1
+    wrong_clocks: list[int]  # the nodes whose clocks may be moved
 
 
 def draw(seed: int) -> Plan:
     rng = random.Random(seed)
-    nodes = rng.choice((3, 3, 5))
-    numbers = range(1, nodes + 1)
+    nodes = rng.choice((1, 3, 3, 5))
+    numbers = range(1, max(nodes, 3) + 1)
+    is_mixed = rng.random() < 0.2 and nodes > 1
     return Plan(
         seed, nodes, confirm_results=rng.random() < 0.5,
-        old=sorted(rng.sample(numbers, rng.randrange(1, nodes))) if rng.random() < 0.2 else [],
+        old=sorted(rng.sample(numbers, rng.randrange(1, nodes))) if is_mixed else [],
         round_trip_ms=rng.choice((0, 0, 10, 40)),
         leaves_at=rng.randrange(STEPS // 2, STEPS) if rng.random() < 0.4 else None,
         peer_wait_s=rng.choice((SHORT_WAIT_S, ENDLESS_WAIT)), snapshot_s=rng.choice((1, 1, 2, 5)),
-        trailing=rng.choice((1, 4, 8)), wrong_clocks=rng.sample(numbers, nodes // 2))
+        trailing=rng.choice((1, 4, 8)), wrong_clocks=rng.sample(numbers, len(numbers) // 2))

@@ -5,19 +5,21 @@ import collections
 import dataclasses
 import itertools
 import math
+import random
 import re
 import shutil
 import signal
-import subprocess
 import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import TypeVar
 
 from .. import net
+from . import disk
 from .checks import Failure, Fault
-from .machine import CLIENT_PORT, PEER_PORT, Machine
-from .plan import Plan
+from .machine import BAD_DATA, Machine
+from .plan import MACHINES, Plan
+from .site import Site
 
 WATCH_S = 0.1
 STARVED_S = 0.05  # a timer that is later than this shows that the machine is overloaded
@@ -30,6 +32,7 @@ RESTARTED_STATUSES = (74, 75)
 KEEPS_LOST_PAYMENTS = 76
 RECOVERY_MARKERS = ("doubt", "needs-state", "replay", "damaged")
 ABSENCES = ("down", "off", "paused", "cut", "full")
+CHANGE_LINE = r"node (\d) (is being added|is receiving the log|has caught up|is being removed)"
 
 T = TypeVar("T")
 
@@ -50,6 +53,7 @@ class World:
         self.steps_log = (store / "steps.log").open("w", buffering=1)
         self.unstarved_s = 0.0  # the clock of all time limits
         self.step = 0
+        self.is_ending = False
         self.disturbances: list[Disturbance] = []
         self.disturbed_at: dict[int, float] = {}
         self.faults: list[Fault] = []
@@ -58,29 +62,21 @@ class World:
         self.unjoined: list[Machine] = []
         self.stranded: list[Machine] = []  # exited with entries that an expired wait gave up
         self.counts: collections.Counter[str] = collections.Counter()
-        self.network = net.Network(plan.nodes, plan.seed, plan.round_trip_ms)
-        subprocess.run([programs / "payledger", "pki", "init", "--dir", scratch / "pki", "--nodes",
-                        str(plan.nodes)], check=True, capture_output=True)
-        self.release = self._configure(programs / "payledgerd", "cluster.conf")
-        old = self._configure(programs / "payledgerd-old", "old.conf") if plan.old else self.release
-        self.nodes = [Machine(number, store, *(old if number in plan.old else self.release),
-                              number in plan.wrong_clocks) for number in range(1, plan.nodes + 1)]
-
-    def _configure(self, program: Path, name: str) -> tuple[Path, Path]:
-        plan = self.plan
-        knows_wait = b"peer_wait_seconds" in program.read_bytes()
-        (self.scratch / name).write_text("\n".join([
-            'cluster = "walk"', 'data = "n{id}/data"', "workers = 1", "map_mb = 64",
-            "insecure_open = true", "request_timeout_ms = 1500", "disk_reserve_mb = 16",
-            "log_requests = 0", f"confirm_results = {str(plan.confirm_results).lower()}",
-            *(f'node {number} {{ peer = "{net.address(number)}:{PEER_PORT}"  '
-              f'client = "{net.address(number)}:{CLIENT_PORT}" }}'
-              for number in range(1, plan.nodes + 1)),
-            'tls { ca = "pki/ca.pem"  cert = "pki/node{id}.pem"  key = "pki/node{id}.key" }',
-            "raft {", "heartbeat_ms = 60", "election_timeout_ms = 500",
-            f"snapshot_seconds = {plan.snapshot_s}", f"snapshot_trailing = {plan.trailing}",
-            f"peer_wait_seconds = {plan.peer_wait_s}" if knows_wait else "", "}\n"]))
-        return program, self.scratch / name
+        self.network = net.Network(MACHINES, plan.seed, plan.round_trip_ms)
+        self.release = programs / "payledgerd"
+        self.machines = [
+            Machine(number, store, scratch,
+                    programs / "payledgerd-old" if number in plan.old else self.release,
+                    number in plan.wrong_clocks) for number in range(1, MACHINES + 1)]
+        self.nodes = self.machines[:plan.nodes]  # with those that are being added or removed
+        self.core = list(self.nodes)  # without them
+        self.leaving: set[Machine] = set()  # were named in `cluster.remove`
+        self.removed: list[Machine] = []  # still run, until they learn of their removal
+        self.moving: list[Machine] = []  # the operator works on their data
+        self.copies: dict[Machine, bool] = {}  # without `moved`: whether its log has asked for that
+        self.rejoining: set[Machine] = set()  # copies that have given up their vote
+        self.changes: list[tuple[Machine, Machine, str]] = []  # as logged: leader, subject, change
+        self.site = Site(plan, scratch / "pki", programs / "payledger", self.nodes)
 
     def now(self) -> float:
         return time.monotonic() - self.begin
@@ -101,18 +97,32 @@ class World:
     def has(self, node: Machine, *kinds: str) -> bool:
         return any(one.node is node and one.kind in kinds for one in self.disturbances)
 
+    def passing(self) -> list[Disturbance]:
+        """The disturbances that a step will end."""
+        return [one for one in self.disturbances if one.until != math.inf]
+
     def running(self) -> list[Machine]:
         return [node for node in self.nodes if node.process and not node.stopping]
 
     def present(self) -> list[Machine]:
         return [node for node in self.running() if not self.has(node, *ABSENCES)]
 
+    def spare(self) -> int:
+        """How many more nodes may be absent. During a change of members this is an estimate."""
+        voters = self.core if len(self.core) > 1 else self.nodes
+        return sum(node in voters and node not in self.copies and node not in self.rejoining
+                   or len(voters) == 1 for node in self.present()) - len(voters) // 2 - 1
+
     def old(self) -> list[Machine]:
-        return [node for node in self.nodes if node.program != self.release[0]]
+        return [node for node in self.nodes if node.program != self.release]
 
     def leader(self) -> Machine:
         """The last known one."""
-        return self.nodes[self.leaders[max(self.leaders)] - 1 if self.leaders else 0]
+        node = self.machines[self.leaders[max(self.leaders)] - 1 if self.leaders else 0]
+        return node if node in self.nodes else self.core[0]
+
+    def is_faulty(self, node: Machine) -> bool:
+        return any(fault.node == node.number for fault in self.unrepaired())
 
     def unrepaired(self) -> list[Fault]:
         return [fault for fault in self.faults if fault.end == math.inf]
@@ -168,7 +178,7 @@ class World:
             off = {one.node.number for one in self.disturbances if one.kind == "off"}
             self.network.set_cuts(
                 {link for one in self.disturbances if one.kind == "cut" for link in one.links} |
-                {link for link in itertools.permutations(range(1, self.plan.nodes + 1), 2)
+                {link for link in itertools.permutations(range(1, MACHINES + 1), 2)
                  if off & set(link)})
 
     async def halt(self, node: Machine, clean: bool) -> Disturbance:
@@ -190,7 +200,7 @@ class World:
 
     async def upgrade(self, node: Machine) -> None:
         held = await self.halt(node, clean=True)
-        node.program, node.config = self.release
+        node.program = self.release
         self.end([held])
 
     async def replace(self, node: Machine) -> None:
@@ -198,31 +208,94 @@ class World:
         if node in self.unjoined:
             return
         held = await self.halt(node, clean=False)
-        self.end([one for one in self.disturbances if one.node is node and one.kind == "full"])
         self.add_fault(node, "lost-disk", "replaced with join")
-        shutil.move(node.data, node.disk / f"lost-{len(self.faults)}")
-        node.reboot()
+        self._discard_data(node)
         self.unjoined.append(node)
         self.end([held])
+
+    def _discard_data(self, node: Machine) -> None:
+        node.end_all()
+        self._free_disk(node)
+        self.copies.pop(node, None)
+        self.rejoining.discard(node)
+        if node.data.exists():
+            shutil.move(node.data, self.scratch / f"{node}-until-{self.now():.3f}")
+        shutil.rmtree(node.other_data, ignore_errors=True)
+        node.cut_power(random.Random(0))
+
+    def _free_disk(self, node: Machine) -> None:
+        self.disturbances = [one for one in self.disturbances
+                             if one.node is not node or one.kind != "full"]
+        node.limit_disk(None)
+
+    def copy_data(self, node: Machine, is_over: bool) -> None:
+        """Puts a copy in the place of a stopped node's data, and keeps the original."""
+        target = node.other_data
+        node.end_all()
+        self._free_disk(node)
+        had_bad_ledger = node.ledger.exists() and self.has_bad_ledger(node)
+        if not is_over:
+            shutil.rmtree(target, ignore_errors=True)
+        disk.copy_over(node.data, target)
+        original = node.data.rename(target.with_name("original"))
+        target.rename(node.data)
+        original.rename(target)
+        node.disk.flush(node.data)  # as unmounting the new disk does
+        for fault in self.unrepaired():
+            if fault.node == node.number and had_bad_ledger:
+                fault.inode = node.ledger.stat().st_ino
+        self.copies[node] = False
+
+    def retire(self, node: Machine, may_run: bool) -> None:
+        """The node is no member any more. If it has not noticed that, it may keep running."""
+        if node not in self.nodes:
+            return
+        self.nodes.remove(node)
+        self.removed.append(node)
+        self.copies.pop(node, None)
+        self.rejoining.discard(node)
+        if not may_run or self.is_faulty(node) or node in self.unjoined + self.stranded:
+            self.switch_off(node)
+
+    def switch_off(self, node: Machine) -> None:
+        """Takes a machine that is no member out of service."""
+        self.note(f"{node} is out of service")
+        self._discard_data(node)
+        node.new_lines()
+        node.program = self.release
+        for nodes in (self.removed, self.unjoined, self.stranded):
+            if node in nodes:
+                nodes.remove(node)
+        for fault in self.unrepaired():
+            if fault.node == node.number:
+                fault.end = self.now()
 
     async def join_new_disks(self) -> None:
         """`join` needs a peer and disk space, so it may take several attempts."""
         while True:
+            await asyncio.sleep(WATCH_S)
+            for node in list(self.unjoined):
+                if node in self.unjoined and not self.has(node, *ABSENCES):
+                    await self._join(node)
+
+    async def _join(self, node: Machine) -> None:
+        shutil.rmtree(node.data, ignore_errors=True)
+        self.site.install(node)
+        status, output = await node.command("join")
+        self.note(f"join on {node}: status {status}")
+        if status == 0:
+            self.unjoined.remove(node)
+        elif status in RESTARTED_STATUSES:
             await asyncio.sleep(ASK_S)
-            for node in [node for node in self.unjoined if not self.has(node, *ABSENCES)]:
-                status, output = await node.command("join")
-                self.note(f"join on {node}: status {status}")
-                if status == 0:
-                    self.unjoined.remove(node)
-                elif status not in RESTARTED_STATUSES:
-                    raise Failure("join-failed", f"on {node}, with status {status}: {output}")
+        else:
+            raise Failure("join-failed", f"on {node}, with status {status}: {output}")
 
     def supervise(self) -> None:
         """Reads the logs, judges each exit, and starts the nodes that should run."""
-        for node in self.nodes:
+        for node in self.machines:
             if not node.process or self.has(node, *ABSENCES, "slow"):
                 self.disturbed_at[node.number] = self.unstarved_s
-        for node in self.nodes:
+        for node in self.nodes + self.removed:
             status = node.process.poll() if node.process else None
             for line in node.new_lines():
                 self._read(node, line)
@@ -230,6 +303,7 @@ class World:
                 node.reap()
                 self._exited(node, status)
             if not node.process and not self.has(node, "down", "off", "paused") \
+                    and node in self.nodes + self.removed \
                     and node not in self.stranded + self.unjoined and self.now() >= node.start_at:
                 self.note(f"{node} starts")
                 node.start()
@@ -237,8 +311,18 @@ class World:
     def _read(self, node: Machine, line: str) -> None:
         own = [fault for fault in self.unrepaired() if fault.node == node.number]
         bad_ledger = any(fault.in_ledger for fault in own)
+        if node in self.copies and "`payledgerd moved`" in line:
+            self.copies[node] = True
         if found := re.search(r"term=(\d+) leader=([1-9])", line):
             self.leaders[int(found[1])] = int(found[2])
+        elif found := re.search(CHANGE_LINE, line):
+            self.changes.append((node, self.machines[int(found[1]) - 1], found[2]))
+        elif "votes only for a" in line or "votes normally again" in line:
+            node.is_restricted = "only" in line
+        elif "this node was removed" in line:
+            node.is_removed = True
+        elif "needs a restart" in line:
+            node.needs_restart = True
         elif "Assertion" in line and not (bad_ledger and "mdb.c" in line):
             raise Failure("assertion", f"{node}: {line}")
         elif "differs from the majority's" in line or "ledger's file is corrupt" in line:
@@ -253,6 +337,8 @@ class World:
         elif "rejoins as a new member" in line:
             for fault in own:
                 fault.lost_vote |= not fault.in_ledger
+            if self.copies.pop(node, None) is not None:
+                self.rejoining.add(node)
         elif found := re.search(r"going on without node (\d+)", line):
             self.counts["ended wait"] += 1
             absent = {number for number, at in self.disturbed_at.items()
@@ -268,9 +354,14 @@ class World:
         self.note(f"{node} exited with status {status}")
         if node.stopping and status in (0, -signal.SIGTERM):
             return
-        if status == KEEPS_LOST_PAYMENTS and node.number in self.abandoned():
+        if status in (0, BAD_DATA) and node in self.leaving and node.is_removed:
+            self.retire(node, may_run=True)
+            self.switch_off(node)
+        elif status == KEEPS_LOST_PAYMENTS and node.number in self.abandoned():
             self.stranded.append(node)
-        elif status in RESTARTED_STATUSES or status < 0 and self.has_bad_ledger(node):
+        # A process that has only just begun has no handler for the signal to reload.
+        elif status in (*RESTARTED_STATUSES, -signal.SIGHUP) or \
+                status < 0 and self.has_bad_ledger(node):
             node.start_at = self.now() + RESTART_S
         else:
             raise Failure("node-exited", f"{node}, with status {status}: {node.last_line}")
@@ -287,8 +378,13 @@ class World:
         """A node is repaired once it has a sound ledger, votes, and then applies a new record."""
         while True:
             await asyncio.sleep(ASK_S)
+            for node in self.rejoining & set(self.present()):
+                status = await node.result("cluster.status")
+                if status.get("ready") and any(row["id"] == node.number and row["votes"]
+                                               for row in status["nodes"]):
+                    self.rejoining.discard(node)
             for fault in self.unrepaired():
-                node = self.nodes[fault.node - 1]
+                node = self.machines[fault.node - 1]
                 recovering = self.has_bad_ledger(node) or node not in self.present() or \
                     any((node.data / name).exists() for name in RECOVERY_MARKERS)
                 status = {} if recovering else await node.result("cluster.status")

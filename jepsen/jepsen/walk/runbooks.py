@@ -1,0 +1,203 @@
+"""The runbooks of docs/operations/members.md. Each runs in the background, beside the faults."""
+
+import asyncio
+import math
+import random
+from collections.abc import Coroutine
+
+from . import disk
+from .checks import Failure
+from .machine import BAD_DATA, TRY_AGAIN, Machine
+from .world import WATCH_S, Disturbance, World
+
+STEPS_UNTIL_DISTRIBUTED = (0, 0, 1, 2, 5)
+SECONDS_UNTIL_ABANDONED = (0.1, 0.2, 0.3, 0.5, 1)
+
+
+class Operator:
+    """Each runbook changes the world's lists at once, and returns the steps that take time."""
+
+    def __init__(self, world: World) -> None:
+        self.world = world
+        self.rng = random.Random(f"operator {world.plan.seed}")
+        self.tasks: dict[asyncio.Task[None], str] = {}
+        self.change: asyncio.Task[None] | None = None  # of members or addresses: one at a time
+
+    def _begin(self, name: str, steps: Coroutine[None, None, None]) -> asyncio.Task[None]:
+        self.world.counts[name] += 1
+        task = asyncio.create_task(steps)
+        self.tasks[task] = name
+        return task
+
+    async def watch(self) -> None:
+        """Passes a runbook's failure on, and restarts the nodes that ask for it after a reload."""
+        while True:
+            await asyncio.sleep(WATCH_S)
+            for task in [task for task in self.tasks if task.done()]:
+                del self.tasks[task]
+                task.result()
+            if nodes := [node for node in self.world.present() if node.needs_restart]:
+                self.world.counts["restart after a reload"] += 1
+                self.world.end([await self.world.halt(nodes[0], clean=True)])
+
+    def is_changing(self) -> bool:
+        return self.change in self.tasks
+
+    def unused(self) -> list[Machine]:
+        world = self.world
+        return [node for node in world.machines
+                if node not in world.nodes + world.moving and node is not world.gone]
+
+    def grow(self, abandons: bool) -> None:
+        world = self.world
+        new = self.unused()[:2]
+        world.note(f"the operator adds {new}{', and will abandon that' if abandons else ''}")
+        for node in new:
+            world.switch_off(node)
+        world.site.certify(new)
+        world.site.listed += new
+        world.leaving.difference_update(new)
+        world.nodes += new
+        world.unjoined += new
+        size = len(world.core)
+        self.change = self._begin(f"{'abandon' if abandons else 'grow'} {size} to {size + 2}",
+                                  self._grow(new, abandons))
+
+    async def _grow(self, new: list[Machine], abandons: bool) -> None:
+        world = self.world
+        if self.rng.random() < 0.3:  # the runbook needs the new sections only on the new machines
+            await self._distribute()
+        while any(node in world.unjoined for node in new):
+            await asyncio.sleep(WATCH_S)
+        if abandons:
+            while await self._ask("cluster.add", new) is None:
+                await asyncio.sleep(WATCH_S)
+            await asyncio.sleep(self.rng.choice(SECONDS_UNTIL_ABANDONED))
+            await self._shrink(new)
+            return
+        await self._order("cluster.add", new)
+        world.core = list(world.nodes)
+        await self._distribute_later()
+
+    def shrink(self, leaving: list[Machine]) -> None:
+        world = self.world
+        world.note(f"the operator removes {leaving}")
+        world.core = [node for node in world.nodes if node not in leaving]
+        self.change = self._begin(f"shrink {len(world.nodes)} to {len(world.core)}",
+                                  self._shrink(leaving))
+
+    async def _shrink(self, leaving: list[Machine]) -> None:
+        world = self.world
+        world.leaving.update(leaving)
+        await self._order("cluster.remove", leaving)
+        for node in leaving:
+            world.retire(node, may_run=self.rng.random() < 0.7)
+        world.site.listed = list(world.core)
+        await self._distribute_later()
+        if self.rng.random() < 0.5:
+            world.counts["revoke"] += 1
+            world.site.revoke(leaving)
+            await self._distribute()
+
+    def change_address(self, node: Machine) -> None:
+        self.world.note(f"the operator changes the address of {node}")
+        self.change = self._begin("change of address", self._change_address(node))
+
+    async def _change_address(self, node: Machine) -> None:
+        world = self.world
+        held = await world.halt(node, clean=True)
+        node.change_ports()
+        world.site.install(node)
+        world.end([held])
+
+        async def is_reachable() -> bool:
+            status = await world.leader().result("cluster.status")
+            return any(row["id"] == node.number and row["reachable"] and node in world.present()
+                       for row in status.get("nodes", ()))
+        if self.rng.random() < 0.5:
+            await world.until(is_reachable, 10)
+        await self._distribute_later()
+
+    async def _ask(self, method: str, nodes: list[Machine]) -> bool | None:
+        """Whether the change is complete, or None if the request failed."""
+        node = self.rng.choice(self.world.present() or self.world.nodes)
+        result = await node.result(method, {"nodes": [one.number for one in nodes]})
+        return not result["changed"] if result else None
+
+    async def _order(self, method: str, nodes: list[Machine]) -> None:
+        self.world.note(f"{method} {nodes} begins")
+        while not await self._ask(method, nodes):
+            await asyncio.sleep(WATCH_S)
+        self.world.note(f"{method} {nodes} is complete")
+
+    async def _wait_steps(self, count: int) -> None:
+        until = self.world.step + count
+        while self.world.step < until and not self.world.is_ending:
+            await asyncio.sleep(WATCH_S)
+
+    async def _distribute_later(self) -> None:
+        await self._wait_steps(self.rng.choice(STEPS_UNTIL_DISTRIBUTED))
+        await self._distribute()
+
+    async def _distribute(self) -> None:
+        """A machine that is off gets the files after its node has started with the old ones."""
+        world, waiting = self.world, list(self.world.nodes)
+        while waiting:
+            await asyncio.sleep(WATCH_S)
+            for node in [node for node in waiting if not world.has(node, "off")][:1]:
+                world.note(f"{node} gets the configuration")
+                waiting.remove(node)
+                world.site.install(node)
+                node.reload()
+
+    def move(self, node: Machine, confirms: bool) -> None:
+        world = self.world
+        world.note(f"the operator moves the data of {node}")
+        world.moving.append(node)
+        # After an earlier move, the earlier copy is the original.
+        is_over = self.rng.random() < 0.5
+        if is_over and not node.other_data.exists() and not world.has(node, "full"):
+            with node.frozen():
+                disk.copy_over(node.data, node.other_data)
+        self._begin(f"move {'with' if confirms else 'without'} moved",
+                    self._move(node, world.disturb("down", node, math.inf), is_over, confirms))
+
+    async def _move(self, node: Machine, held: Disturbance, is_over: bool, confirms: bool) -> None:
+        world = self.world
+        world.end([await world.halt(node, clean=True)])
+        await self._wait_steps(self.rng.choice((0, 0, 0, 1)))
+        while world.has(node, "off"):
+            await asyncio.sleep(WATCH_S)
+        if node in world.nodes:
+            world.note(f"{node} is copied {'over an earlier copy' if is_over else 'anew'}")
+            world.copy_data(node, is_over)
+            if confirms:
+                await self._confirm(node)
+        world.moving.remove(node)
+        world.end([held])
+
+    async def _confirm(self, node: Machine) -> None:
+        world = self.world
+        status, output = await node.command("moved")
+        world.note(f"moved on {node}: status {status}: {output}")
+        if status == 0:
+            world.copies.pop(node, None)
+        elif status != TRY_AGAIN and node in world.nodes and not world.has(node, "full") and \
+                not (status == BAD_DATA and world.is_faulty(node)):
+            raise Failure("moved-failed", f"on {node}, with status {status}: {output}")
+
+    def unconfirmed(self) -> list[Machine]:
+        """The copies that wait for `payledgerd moved`, and have said so."""
+        return [node for node, is_named in self.world.copies.items()
+                if is_named and node in self.world.present() and node not in self.world.moving]
+
+    def confirm_late(self, node: Machine) -> None:
+        self.world.moving.append(node)
+        self._begin("moved on request", self._confirm_late(node))
+
+    async def _confirm_late(self, node: Machine) -> None:
+        held = await self.world.halt(node, clean=True)
+        if node in self.world.copies:
+            await self._confirm(node)
+        self.world.moving.remove(node)
+        self.world.end([held])
