@@ -10,6 +10,7 @@
 #include "node/datadir/barrier_lock.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
+#include "node/state/errand.h"
 
 struct backup_service {
     struct call call;
@@ -19,6 +20,8 @@ struct backup_service {
     bool awaits_agreement; /* `passed` is not published yet */
     uint64_t look_at_ns;   /* 0: nothing is published yet */
     uint64_t record_at_ns; /* the next read of the record of backups */
+    struct errand errand;  /* reads it */
+    struct backup_record record;
 };
 
 void backup_service_open(struct node *node)
@@ -59,17 +62,21 @@ static void barrier_end(struct backup_service *service)
     service->in_flight = false;
 }
 
+static void record_fetch(struct node *node)
+{
+    backup_record_read(datadir_fd(node->dir), &node->backup_service->record);
+}
+
 /* The metrics carry the record to the other nodes, and to status. */
 static void record_publish(struct node *node)
 {
-    struct backup_record record;
-    backup_record_read(datadir_fd(node->dir), &record);
+    const struct backup_record *record = &node->backup_service->record;
     const uint64_t now_s = (uint64_t)clock_wall_ns(node->clock) / 1000000000;
     const struct backup_place *newest = NULL;
     const char *vanished = NULL;
     uint64_t vanished_count = 0;
-    for (uint32_t i = 0; i < record.count; i++) {
-        const struct backup_place *place = &record.places[i];
+    for (uint32_t i = 0; i < record->count; i++) {
+        const struct backup_place *place = &record->places[i];
         if (now_s < place->lost_until_s && vanished_count++ == 0) {
             vanished = place->path;
         }
@@ -91,9 +98,9 @@ static void record_publish(struct node *node)
 void backup_service_tick(struct node *node, uint64_t now_ns)
 {
     struct backup_service *service = node->backup_service;
-    if (now_ns >= service->record_at_ns) {
+    if (now_ns >= service->record_at_ns && !service->errand.is_busy) {
         service->record_at_ns = now_ns + BACKUP_RECORD_MS * UINT64_C(1000000);
-        record_publish(node);
+        errand_start(node, &service->errand, record_fetch, record_publish);
     }
     if (service->look_at_ns == 0) {
         barrier_lock_publish(datadir_fd(node->dir), &service->passed);

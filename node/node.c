@@ -293,6 +293,7 @@ static void loop_start(struct node *node)
     if (failed != 0) {
         fail_stop(EXIT_DISK, PART, "cannot create the event loop");
     }
+    node->has_loop = true;
     const sigset_t held = signals_held();
     (void)pthread_sigmask(SIG_UNBLOCK, &held, NULL);
 }

@@ -301,13 +301,12 @@ static void snapshot_look(struct node *node, uint64_t now_ns)
     metric_set(&node->metrics, METRIC_SNAPSHOT_WAIT, waits ? waited_ns / 1000000000 : 0);
     atomic_store(&node->admission.unagreed,
                  waits && consensus_log_bytes(node->consensus) >= node->config->copy_hold_bytes);
-    if (waits) {
+    if (waits || !agreed_store_soon(node, &state)) {
         return;
     }
     assert(state.index >= core->snapshot_index);
     const struct consensus_manifest manifest = {
         .index = core->snapshot_index, .seq = state.seq, .digest = state.digest};
-    agreed_store(node, &state);
     core->snapshot_index = core->snapshot_state.index = 0;
     metric_add(&node->metrics, METRIC_SNAPSHOTS_TAKEN, 1);
     consensus_snapshot_ready(node->consensus, &manifest);

@@ -10,6 +10,7 @@
 #include "node/datadir/fault.h"
 #include "node/policy/pace.h"
 #include "node/policy/preferred.h"
+#include "node/state/errand.h"
 
 #include <sys/statvfs.h>
 
@@ -27,7 +28,16 @@ enum {
     HEIR_ENTRIES_MAX = RAFT_SNAPSHOT_TRAILING /* an heir is at most so far behind */
 };
 
+struct measure {
+    uint64_t map_room;
+    bool has_disk; /* before the errand: it is wanted */
+    struct statvfs disk;
+};
+
 struct handover {
+    struct errand errand; /* fills in `measure` */
+    struct measure measure;
+    bool is_measured, map_short;
     uint64_t disk_at_ns;     /* the next look at the free space */
     uint64_t handed_over_ns; /* the last attempt to transfer leadership; 0: none */
     uint32_t stop_transfers; /* attempts since the node began to stop */
@@ -54,30 +64,31 @@ bool handover_is_stalled(const struct node *node)
     return pace_is_short(&node->handover->pace);
 }
 
-static bool map_is_short(struct node *node)
+/* Both calls may wait for the disk. */
+static void storage_measure(struct node *node)
 {
+    struct measure *measure = &node->handover->measure;
     fault_suspect(true);
-    const uint64_t found = ledger_room(node->ledger);
+    measure->map_room = ledger_room(node->ledger);
     fault_suspect(false);
-    /* LMDB maps the whole file, also one that is larger than map_mb. */
-    const uint64_t room = found < node->config->map_bytes ? found : node->config->map_bytes;
-    metric_set(&node->metrics, METRIC_LEDGER_MAP_BYTES, node->config->map_bytes);
-    metric_set(&node->metrics, METRIC_LEDGER_BYTES, node->config->map_bytes - room);
-    return problems_map_is_short(node->config->map_bytes, room);
+    measure->has_disk = measure->has_disk && statvfs(datadir_path(node->dir), &measure->disk) == 0;
 }
 
-static bool disk_is_short(struct node *node, uint64_t now_ns)
+static void storage_publish(struct node *node)
 {
-    if (now_ns >= node->handover->disk_at_ns) {
-        node->handover->disk_at_ns = now_ns + (uint64_t)DISK_PERIOD_MS * 1000000;
-        struct statvfs disk;
-        if (statvfs(datadir_path(node->dir), &disk) == 0) {
-            uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize;
-            metric_set(&node->metrics, METRIC_DISK_FREE, available);
-            node->storage.disk_short = available < node->config->disk_reserve_bytes;
-        }
+    const struct measure *measure = &node->handover->measure;
+    const uint64_t map_bytes = node->config->map_bytes;
+    /* LMDB maps the whole file, also one that is larger than map_mb. */
+    const uint64_t room = measure->map_room < map_bytes ? measure->map_room : map_bytes;
+    metric_set(&node->metrics, METRIC_LEDGER_MAP_BYTES, map_bytes);
+    metric_set(&node->metrics, METRIC_LEDGER_BYTES, map_bytes - room);
+    node->handover->map_short = problems_map_is_short(map_bytes, room);
+    if (measure->has_disk) {
+        const uint64_t available = (uint64_t)measure->disk.f_bavail * measure->disk.f_frsize;
+        metric_set(&node->metrics, METRIC_DISK_FREE, available);
+        node->storage.disk_short = available < node->config->disk_reserve_bytes;
     }
-    return node->storage.disk_short;
+    node->handover->is_measured = true;
 }
 
 bool handover_peer_is_low(const struct node *node, const struct peer_state *peer)
@@ -236,8 +247,8 @@ static void hand_over(struct node *node, uint64_t now_ns, uint32_t heir, const c
 
 static void room_look(struct node *node, uint64_t now_ns)
 {
-    const bool map_short = map_is_short(node);
-    const bool is_short = disk_is_short(node, now_ns) || map_short;
+    const bool map_short = node->handover->map_short;
+    const bool is_short = node->storage.disk_short || map_short;
     const bool leads = node->role == ROLE_LEADER;
     const enum node_room before = node->storage.room;
     const bool was_short = node->storage.low;
@@ -266,6 +277,29 @@ static void room_look(struct node *node, uint64_t now_ns)
     } else if (node->storage.room == ROOM_ENOUGH &&
                (was_short || (leads && before == ROOM_REFUSES))) {
         log_info(PART, "storage space is sufficient again");
+    }
+}
+
+static void storage_measured(struct node *node)
+{
+    storage_publish(node);
+    if (node->stop == STOP_NO) {
+        room_look(node, clock_monotonic_ns(node->clock));
+    }
+}
+
+/* While a measurement is late, the last one stands. */
+static void storage_look(struct node *node, uint64_t now_ns)
+{
+    struct handover *handover = node->handover;
+    if (!handover->errand.is_busy) {
+        handover->measure.has_disk = now_ns >= handover->disk_at_ns;
+        if (handover->measure.has_disk) {
+            handover->disk_at_ns = now_ns + (uint64_t)DISK_PERIOD_MS * 1000000;
+        }
+        errand_start(node, &handover->errand, storage_measure, storage_measured);
+    } else if (handover->is_measured) {
+        room_look(node, now_ns);
     }
 }
 
@@ -322,7 +356,7 @@ void handover_prefer(struct node *node, const struct cluster_status *status, uin
 void handover_look(struct node *node, uint64_t now_ns)
 {
     if (node->stop == STOP_NO) {
-        room_look(node, now_ns);
+        storage_look(node, now_ns);
         slow_look(node, now_ns);
         stuck_look(node, now_ns);
     }

@@ -6,11 +6,13 @@
  */
 #include "node/recovery/recovery.h"
 
+#include "base/mutant.h"
 #include "base/system/log.h"
 #include "ledger/archive/chain.h"
 #include "ledger/model/level.h"
 #include "node/datadir/agreed_marker.h"
 #include "node/datadir/fault.h"
+#include "node/state/errand.h"
 
 #include <errno.h>
 #include <string.h>
@@ -31,6 +33,10 @@ struct agreement {
     bool is_known;  /* false for the data of an earlier release, until the first agreement */
     bool is_stored; /* the marker file is whole */
     uint64_t store_at_ns;
+    struct errand errand; /* writes the marker file, and has the next three meanwhile */
+    struct agreed_marker writing;
+    bool is_required;                /* a failure of this write stops the node */
+    int error;                       /* its errno; 0: it is durable */
     struct voucher peers[NODES_MAX]; /* in the places of node->peers */
 };
 
@@ -92,26 +98,65 @@ static void stored_adopt(struct node *node, const struct position *durable)
     }
 }
 
-static bool store(struct node *node, const struct position *base)
+static void store_run(struct node *node)
 {
     struct agreement *agreed = node->agreed;
-    assert(agreed->is_known);
-    const struct agreed_marker marker = {.base = *base, .newest = agreed->newest};
-    if (agreed_marker_write(datadir_fd(node->dir), &marker) != STATUS_OK) {
-        log_warn(PART, "cannot write the marker file `agreed`: %s", strerror(errno));
-        return false;
+    errno = EIO;
+    const enum status status = agreed_marker_write(datadir_fd(node->dir), &agreed->writing);
+    agreed->error = status == STATUS_OK ? 0 : errno;
+}
+
+static void store_done(struct node *node)
+{
+    struct agreement *agreed = node->agreed;
+    if (agreed->error == 0) {
+        agreed->stored = agreed->writing;
+        agreed->is_stored = true;
+        return;
     }
-    agreed->stored = marker;
-    agreed->is_stored = true;
-    return true;
+    log_warn(PART, "cannot write the marker file `agreed`: %s", strerror(agreed->error));
+    if (agreed->is_required) {
+        fail_stop(EXIT_DISK, PART, "cannot record the agreed position: check the disk");
+    }
+}
+
+static void store_prepare(struct agreement *agreed, const struct position *base, bool is_required)
+{
+    assert(agreed->is_known);
+    agreed->writing = (struct agreed_marker){.base = *base, .newest = agreed->newest};
+    agreed->is_required = is_required;
+}
+
+void agreed_cancel(struct node *node)
+{
+    errand_cancel(&node->agreed->errand);
 }
 
 void agreed_store(struct node *node, const struct position *position)
 {
+    agreed_cancel(node);
     newest_raise(node->agreed, position);
-    if (!store(node, position)) {
-        fail_stop(EXIT_DISK, PART, "cannot record the agreed position: check the disk");
+    store_prepare(node->agreed, position, true);
+    store_run(node);
+    store_done(node);
+}
+
+static bool is_base(const struct agreement *agreed, const struct position *position)
+{
+    const struct position *base = &agreed->stored.base;
+    return agreed->is_stored && base->index == position->index &&
+           digest_equal(&base->digest, &position->digest);
+}
+
+bool agreed_store_soon(struct node *node, const struct position *position)
+{
+    struct agreement *agreed = node->agreed;
+    newest_raise(agreed, position);
+    if (!agreed->errand.is_busy && !is_base(agreed, position)) {
+        store_prepare(agreed, position, true);
+        errand_start(node, &agreed->errand, store_run, store_done);
     }
+    return is_base(agreed, position) || MUTANT("snapshot-before-marker");
 }
 
 /* After a rollback, an earlier release has taken snapshots without updating the marker file. */
@@ -195,16 +240,20 @@ void agreed_on_digest(struct node *node, const struct ledger_event *event)
     }
 }
 
-/* Safety does not depend on this write. It spares a wait after a log repair. */
-static void newest_store(struct node *node)
+/*
+ * Prepares a write of the newest position; false if there is none to store. Safety does not depend
+ * on this write. It spares a wait after a log repair.
+ */
+static bool newest_prepare(struct node *node)
 {
     struct agreement *agreed = node->agreed;
-    if (!agreed->is_stored && agreed->newest.index > 0) {
-        (void)store(node, &agreed->newest);
-    } else if (node->peers_count > 0 && agreed->newest.seq > agreed->stored.newest.seq &&
-               agreed->newest.index > agreed->stored.newest.index) {
-        (void)store(node, &agreed->stored.base);
+    const bool is_first = !agreed->is_stored && agreed->newest.index > 0;
+    const bool is_newer = node->peers_count > 0 && agreed->newest.seq > agreed->stored.newest.seq &&
+                          agreed->newest.index > agreed->stored.newest.index;
+    if (is_first || is_newer) {
+        store_prepare(agreed, is_first ? &agreed->newest : &agreed->stored.base, false);
     }
+    return is_first || is_newer;
 }
 
 void agreed_tick(struct node *node, uint64_t now_ns)
@@ -220,19 +269,23 @@ void agreed_tick(struct node *node, uint64_t now_ns)
         newest_raise(agreed, agreed_covers(node, own.seq) ? &own : &agreed->candidate);
         agreed->candidate = own;
     }
-    /* The flushes would hold up payments, so they wait for a pause. */
+    /* The flushes would compete with those of payments, so they wait for a pause. */
     const bool has_moved = was_known && agreed->newest.seq != seq_before;
     const bool is_due =
         was_known != agreed->is_known || (!has_moved && now_ns >= agreed->store_at_ns);
     if (has_moved || is_due) {
         agreed->store_at_ns = now_ns + AGREED_STORE_QUIET_MS * UINT64_C(1000000);
     }
-    if (is_due) {
-        newest_store(node);
+    if (is_due && !agreed->errand.is_busy && newest_prepare(node)) {
+        errand_start(node, &agreed->errand, store_run, store_done);
     }
 }
 
 void agreed_close(struct node *node)
 {
-    newest_store(node);
+    agreed_cancel(node);
+    if (newest_prepare(node)) {
+        store_run(node);
+        store_done(node);
+    }
 }

@@ -6,6 +6,7 @@
 #include "node/recovery/recovery.h"
 
 #include "base/system/log.h"
+#include "node/state/errand.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -25,12 +26,15 @@ static const struct {
              {"/ledger/lock.mdb", false}};
 
 struct watched_file {
-    uint64_t device, inode; /* inode 0: not seen yet */
+    uint64_t device, inode; /* inode 0: it is absent, or not seen yet */
 };
 
 struct watched_files {
     struct watched_file seen[ARRAY_COUNT(FILES)];
     uint64_t look_at_ns;
+    struct errand errand; /* fills in `found` */
+    struct watched_file found[ARRAY_COUNT(FILES)];
+    bool has_failed[ARRAY_COUNT(FILES)]; /* a failing disk is reported by the next write */
 };
 
 void files_open(struct node *node)
@@ -38,26 +42,40 @@ void files_open(struct node *node)
     node->files = node_state_new(node, sizeof(*node->files));
 }
 
-void files_tick(struct node *node, uint64_t now_ns)
+static void files_look(struct node *node)
 {
-    if (now_ns < node->files->look_at_ns) {
-        return;
-    }
-    node->files->look_at_ns = now_ns + (uint64_t)FILES_WATCH_MS * 1000000;
     for (size_t i = 0; i < ARRAY_COUNT(FILES); i++) {
         char path[PATH_BYTES_MAX + sizeof("/ledger/data.mdb")];
         (void)snprintf(path, sizeof(path), "%s%s", datadir_path(node->dir), FILES[i].name);
         struct stat file = {0};
-        if (stat(path, &file) != 0 && errno != ENOENT && errno != ENOTDIR) {
-            continue; /* a failing disk is reported by the next write */
-        }
+        node->files->has_failed[i] = stat(path, &file) != 0 && errno != ENOENT && errno != ENOTDIR;
+        node->files->found[i] = (struct watched_file){.device = file.st_dev, .inode = file.st_ino};
+    }
+}
+
+static void files_compare(struct node *node)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(FILES); i++) {
+        const struct watched_file *found = &node->files->found[i];
         struct watched_file *seen = &node->files->seen[i];
+        if (node->files->has_failed[i]) {
+            continue;
+        }
         if (seen->inode == 0) {
-            *seen = (struct watched_file){.device = file.st_dev, .inode = file.st_ino};
+            *seen = *found;
         }
-        if (seen->inode != file.st_ino || seen->device != file.st_dev ||
-            (file.st_ino == 0 && !FILES[i].may_be_absent)) {
-            fail_stop(EXIT_DISK, "files", "%s " FILE_GONE_TEXT, path);
+        if (seen->inode != found->inode || seen->device != found->device ||
+            (found->inode == 0 && !FILES[i].may_be_absent)) {
+            fail_stop(EXIT_DISK, "files", "%s%s " FILE_GONE_TEXT, datadir_path(node->dir),
+                      FILES[i].name);
         }
+    }
+}
+
+void files_tick(struct node *node, uint64_t now_ns)
+{
+    if (now_ns >= node->files->look_at_ns && !node->files->errand.is_busy) {
+        node->files->look_at_ns = now_ns + (uint64_t)FILES_WATCH_MS * 1000000;
+        errand_start(node, &node->files->errand, files_look, files_compare);
     }
 }

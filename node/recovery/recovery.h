@@ -94,8 +94,13 @@ void agreed_on_format(void *data, uint32_t format);
 /* Has a quorum of voters reported this ledger's history up to `seq`, which is applied here? */
 bool agreed_covers(const struct node *node, uint64_t seq);
 uint64_t agreed_index(const struct node *node);
-/* Durably records a position of this ledger as agreed, and as the one that the log continues. */
+/* Durably records a position of this ledger as agreed, and as the one that the log continues. It
+ * waits for the disk, so it is for a start or an operator's command. */
 void agreed_store(struct node *node, const struct position *position);
+/* The same on another thread. Call it again until it returns true: then the record is durable. */
+bool agreed_store_soon(struct node *node, const struct position *position);
+/* Ends that thread's write, before another module writes the marker file. */
+void agreed_cancel(struct node *node);
 /*
  * Finds the newest agreed position up to `durable`, which is committed in the ledger. `theirs` is
  * NULL, or a position that a peer knows to be agreed. False: the data comes from an earlier

@@ -106,6 +106,7 @@ struct node {
     /* The parts of the process. */
     struct datadir *dir;
     uv_loop_t loop;
+    bool has_loop; /* false in the simulator */
     uv_timer_t tick;
     uv_signal_t terminate, interrupt, hangup;
     const struct clock *clock;

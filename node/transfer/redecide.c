@@ -76,6 +76,7 @@ void transfer_redecide(struct node *node)
 {
     ledger_thread_stored(node->ledger_thread, consensus_last_stored(node->consensus));
     ledger_thread_stop(node->ledger_thread);
+    agreed_cancel(node);
     const struct position durable = ledger_written(node->ledger);
     struct position target;
     struct download download;

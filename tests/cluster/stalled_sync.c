@@ -1,6 +1,7 @@
 /*
  * Preloaded into a program: its main thread prints "stalled" and never returns from a flush of a
  * file whose path contains PAYLEDGER_TEST_STALL. It stands for a step that takes minutes.
+ * With PAYLEDGER_TEST_WHILE, any thread stalls, but only while the file of that name exists.
  */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
@@ -18,11 +19,12 @@ static int stalled(long call, int fd)
     char link[32];
     char path[PATH_MAX] = "";
     (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-    if (part != NULL && gettid() == getpid() && readlink(link, path, sizeof(path) - 1) > 0 &&
-        strstr(path, part) != NULL) {
+    const char *gate = getenv("PAYLEDGER_TEST_WHILE");
+    if (part != NULL && (gate != NULL ? access(gate, F_OK) == 0 : gettid() == getpid()) &&
+        readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, part) != NULL) {
         (void)fputs("stalled\n", stderr);
-        for (;;) {
-            (void)pause();
+        while (gate == NULL || access(gate, F_OK) == 0) {
+            (void)usleep(10000);
         }
     }
     return (int)syscall(call, fd);
