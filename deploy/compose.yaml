@@ -33,17 +33,20 @@ services:
     <<: *node
     command: [start, --config, /etc/payledger/cluster.conf, --node, "1"]
     ports: ["127.0.0.1:2346:2346"]
-    volumes: &volumes1 [data1:/var/lib/payledger, pki:/etc/payledger/pki:ro, backup:/backup]
+    volumes: &volumes1 [data1:/var/lib/payledger, pki:/etc/payledger/pki:ro, backup:/backup,
+                        tmp:/tmp]
   node2:
     <<: *node
     command: [start, --config, /etc/payledger/cluster.conf, --node, "2"]
     ports: ["127.0.0.1:2347:2346"]
-    volumes: &volumes2 [data2:/var/lib/payledger, pki:/etc/payledger/pki:ro, backup:/backup]
+    volumes: &volumes2 [data2:/var/lib/payledger, pki:/etc/payledger/pki:ro, backup:/backup,
+                        tmp:/tmp]
   node3:
     <<: *node
     command: [start, --config, /etc/payledger/cluster.conf, --node, "3"]
     ports: ["127.0.0.1:2348:2346"]
-    volumes: &volumes3 [data3:/var/lib/payledger, pki:/etc/payledger/pki:ro, backup:/backup]
+    volumes: &volumes3 [data3:/var/lib/payledger, pki:/etc/payledger/pki:ro, backup:/backup,
+                        tmp:/tmp]
 
   # The image has no shell, so each step of init is a service. The first step fails if certificates
   # exist. A second init therefore formats nothing, even if data volumes are missing.
@@ -74,4 +77,4 @@ services:
 configs:
   cluster: {file: compose.conf}
 
-volumes: {data1: {}, data2: {}, data3: {}, pki: {}, backup: {}}
+volumes: {data1: {}, data2: {}, data3: {}, pki: {}, backup: {}, tmp: {}}

@@ -13,6 +13,7 @@
 #include "node/config/credentials.h"
 #include "node/config/descriptors.h"
 #include "node/datadir/fault.h"
+#include "node/datadir/run_marker.h"
 #include "node/dev.h"
 #include "node/recovery/recovery.h"
 #include "node/request/confirm.h"
@@ -459,6 +460,9 @@ enum exit_status node_run(struct config *config, char **argv)
         fail_stop(EXIT_DISK, PART, "cannot remove the marker file standby");
     }
     expiry_set(&node.expiry, &ends, &node.metrics);
+    if (config->dev == NULL) {
+        run_marker_check();
+    }
     enum exit_status exit_status = node_start_and_run(&node);
     if (exit_status != EXIT_DONE || !process.closed) {
         /* A half-started node: raft may have begun; nothing more is written. */

@@ -95,7 +95,9 @@ spec:
         - {name: data, mountPath: /var/lib/payledger}
         - {name: backup, mountPath: /backup}
         - {name: config, mountPath: /etc/payledger, readOnly: true}
+        - {name: tmp, mountPath: /tmp}  # payledgerd missing works there
       volumes:
+      - {name: tmp, emptyDir: {}}
       - name: config
         projected:
           defaultMode: 0440

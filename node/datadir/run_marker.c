@@ -2,6 +2,7 @@
 #include "node/datadir/run_marker.h"
 
 #include "base/limits.h"
+#include "base/system/log.h"
 #include "base/system/process.h"
 #include "node/datadir/note.h"
 
@@ -25,6 +26,17 @@ enum last_stop run_marker_read(int dir_fd)
     }
     buffer_deinit(&bytes);
     return stop;
+}
+
+void run_marker_check(void)
+{
+    uint8_t boot_id[BOOT_ID_BYTES];
+    if (!process_boot_id(boot_id)) {
+        log_warn("node",
+                 "cannot read the boot id in /proc/sys/kernel/random/boot_id: after a crash "
+                 "of this process, payments may wait for an absent node as after a power "
+                 "cut. Make the file readable; in a systemd unit, remove ProcSubset=pid");
+    }
 }
 
 enum status run_marker_write(int dir_fd, enum last_stop stop)

@@ -15,6 +15,9 @@ enum last_stop {
  */
 enum last_stop run_marker_read(int dir_fd);
 
+/* Logs a warning if the boot id is unreadable: no stop is then a LAST_STOP_PROCESS. */
+void run_marker_check(void);
+
 /* Stores the least that the next start has to assume. The errors are those of note_write. */
 enum status MUST_CHECK run_marker_write(int dir_fd, enum last_stop stop);
 

@@ -55,6 +55,20 @@ static bool data_fits(const struct config *config, char *text, size_t size)
     return place != IDENTITY_COPIED;
 }
 
+static bool has_file(const struct config *config, const char *name)
+{
+    char path[PATH_BYTES_MAX + sizeof("/raft/owner")];
+    (void)snprintf(path, sizeof(path), "%s/%s", config->data, name);
+    return access(path, F_OK) == 0;
+}
+
+/* Only a running node writes these files. Releases before 0.4.0 lack the first. */
+static bool has_run(const struct config *config)
+{
+    return !has_file(config, DATADIR_STANDBY) &&
+           (has_file(config, "run") || has_file(config, "raft/owner") || has_file(config, "peers"));
+}
+
 /* Leaves *megabytes alone unless the ledger needs converting. A node repairs one that does not
  * open. */
 static bool conversion_fits(const struct config *config, uint64_t *megabytes)
@@ -99,6 +113,9 @@ enum exit_status preflight_run(const struct config *config)
                  "%s\n",
                  config->path, config_self(config)->id, config->cluster, config->tls_cert, end,
                  text);
+    if (!has_run(config)) { /* payledger-upgrade looks for this line */
+        (void)printf("the node has never run on this data\n");
+    }
     if (megabytes > 0) {
         (void)printf("the ledger will take about %llu MB in store format %u\n",
                      (unsigned long long)megabytes, ledger_store_format());

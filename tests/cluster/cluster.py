@@ -96,6 +96,7 @@ class Cluster:
         self.config = os.path.join(self.dir, "cluster.conf")
         self.pki = os.path.join(self.dir, "pki")
         self.key = None  # that its own questions log in with, once it is closed
+        self.surroundings = None  # starts the nodes instead (surroundings.py)
         self._ssl = None
         self._pki_made = False
         _clusters.append(self)
@@ -184,12 +185,15 @@ class Cluster:
             with open(node.log_path, "a", encoding="utf-8") as log:
                 log.write(f"--- start of node {number}\n")
                 log.flush()
-                node.process = subprocess.Popen(
-                    ["setpriv", "--pdeathsig", "KILL", *prefix,
-                     os.path.join(build or self.build, "payledgerd"), "start", "--config",
-                     config or self.config, "--node", str(number)],
-                    stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, cwd=self.dir,
-                    start_new_session=True, env={**os.environ, **(env or {})})
+                words = [*prefix, os.path.join(build or self.build, "payledgerd"), "start",
+                         "--config", config or self.config, "--node", str(number)]
+                if self.surroundings is not None:
+                    node.process = self.surroundings.launch(node, words, env or {})
+                else:
+                    node.process = subprocess.Popen(
+                        ["setpriv", "--pdeathsig", "KILL", *words], stdin=subprocess.DEVNULL,
+                        stdout=log, stderr=subprocess.STDOUT, cwd=self.dir, start_new_session=True,
+                        env={**os.environ, **(env or {})})
             node.expected_end = False
             node.paused = False
 
@@ -304,6 +308,9 @@ class Cluster:
                 with contextlib.suppress(ProcessLookupError):
                     os.killpg(node.process.pid, signal.SIGKILL)
                 node.process.wait()
+        if self.surroundings is not None:
+            self.surroundings.close()
+            self.surroundings = None
         if os.environ.get("PAYLEDGER_TEST_KEEP"):
             print(f"    kept: {self.dir}")
         else:

@@ -20,7 +20,9 @@ import traceback
 from client import Client
 from cluster import Cluster, slow, stop_everything
 from jobs import ALONE, run_jobs
+from machines import Unavailable
 from sanitizers import is_sanitized, report_directory, take_reports
+from surroundings import SURROUNDINGS
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.dirname(os.path.dirname(HERE))
@@ -93,6 +95,7 @@ class Run:
         self.is_sanitized = is_sanitized(options.build)
         self.long = options.long
         self.nodes = options.nodes
+        self.surroundings = SURROUNDINGS.get(options.under)
         self.notes = []
         self.clusters = []
         self.shared = shared
@@ -115,6 +118,7 @@ class Run:
         cluster = Cluster(self.build, **options)
         self.clusters.append(cluster)
         self.used.append(cluster)
+        cluster.surroundings = self.surroundings and self.surroundings(cluster)
         return cluster
 
     async def started(self, **options):
@@ -133,6 +137,7 @@ class Run:
             options.setdefault("nodes", self.nodes)
             cluster = Cluster(self.build, **options)
             self.shared.clusters[key] = cluster
+            cluster.surroundings = self.surroundings and self.surroundings(cluster)
             cluster.format()
             cluster.start()
         self.used.append(cluster)
@@ -200,7 +205,7 @@ def judge(case_, run):
     try:
         asyncio.run(execute(case_, run))
         return "ok", ""
-    except Skip as reason:
+    except (Skip, Unavailable) as reason:
         return "skipped", str(reason)
     except (asyncio.TimeoutError, TimeoutError) as error:
         over = time.monotonic() - begin >= slow(case_.limit_s)
@@ -272,6 +277,8 @@ def parse(arguments):
                         help="topics that run at the same time")
     parser.add_argument("--long", action="store_true", help="more rounds, and the long tests")
     parser.add_argument("--quick", action="store_true", help="leave out the slow tests")
+    parser.add_argument("--under", choices=SURROUNDINGS,
+                        help="start the nodes with the restrictions of the unit or the manifest")
     parser.add_argument("--record", metavar="REPORT",
                         help="update seconds.json from the saved output of a run, and stop")
     parser.add_argument("--list", action="store_true", help="print the names and stop")

@@ -14,6 +14,7 @@ class Jobs:
     def __init__(self, options):
         self.command = [sys.executable, sys.argv[0], "--build", options.build,
                         "--nodes", str(options.nodes)] + (["--long"] if options.long else [])
+        self.command += ["--under", options.under] if options.under else []
         self.lock = threading.Lock()
         self.queue = []
         self.running = {}

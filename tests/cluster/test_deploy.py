@@ -89,6 +89,7 @@ async def compose_pays_and_replaces_a_volume(run):
         config = ("--config", "/etc/payledger/cluster.conf", "--node")
         assert "has all up to" in compose.inside(2, "payledgerd", "backup", *config, "2", "--to",
                                                  "/backup")
+        compose.inside(2, "mktemp", "--directory")  # as payledgerd missing does
 
         await compose.stop(3)
         shutil.rmtree(compose.dir / "data3")
@@ -213,6 +214,7 @@ async def kubernetes_pays_moves_and_replaces_a_volume(run):
         forwarded("access", "close")
         first_payment(forwarded)
         backups = [re.search(r"has all up to seq (\d+)", kube.backup(number)) for number in NODES]
+        kube.exec(1, kube.pod(1), "mktemp", "--directory")  # as payledgerd missing does
 
         # Pod 2 gets a new address, and pod 3 the one that pod 2 had.
         former = kube.networks[2]

@@ -10,67 +10,14 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-from cluster import slow, wait_until
-from harness import HERE, TREE, Skip, case
+from cluster import slow
+from harness import TREE, case
+from machines import Machine
 from subprocesses import output
 
-NAMESPACES = ["--mount", "--pid", "--net", "--ipc", "--uts", "--cgroup"]
 AS_USER = "runuser -u payledger --"
 NODE = "--config /etc/payledger/cluster.conf --node"
 PAY = "payledger --timeout 30000"
-
-
-class Machine:
-    def __init__(self, outer):
-        self.outer = outer
-
-    def sh(self, script):
-        first = output("pgrep", "-P", str(self.outer.pid), "-x", "systemd")
-        return output("nsenter", "-t", first, *NAMESPACES, "env", "-i", "PATH=/usr/sbin:/usr/bin",
-                      "sh", "-ec", script)
-
-    async def until(self, script):
-        async def done():
-            self.sh(script)
-            return True
-        await wait_until(script, 30, done)
-
-    def unit(self, name):
-        return self.sh(f"systemctl show payledger --value -p {name}")
-
-
-def new_cgroup():
-    """Below this process's own: systemd manages all that it finds in it."""
-    try:
-        output("unshare", *NAMESPACES, "test", "-x", "/usr/lib/systemd/systemd")
-        top = output("findmnt", "-nf", "-t", "cgroup2", "-o", "TARGET")
-        own = output("sed", "-n", "s/^0:://p", "/proc/self/cgroup")
-        path = tempfile.mkdtemp(prefix="payledger-", dir=top + own)
-    except (AssertionError, OSError) as error:
-        raise Skip(f"it needs root, systemd, namespaces and a cgroup: {error}") from error
-    os.chmod(path, 0o755)
-    return path
-
-
-@contextlib.asynccontextmanager
-async def booted(folder):
-    cgroup = new_cgroup()
-    outer = subprocess.Popen(
-        ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', cgroup, "setpriv", "--pdeathsig",
-         "KILL", "unshare", *NAMESPACES, "--kill-child", os.path.join(HERE, "machine"), folder],
-        stdin=subprocess.DEVNULL, start_new_session=True)
-
-    async def removed():
-        output("find", cgroup, "-type", "d", "-delete")
-        return True
-    try:
-        machine = Machine(outer)
-        await machine.until("systemctl is-active systemd-journald")
-        yield machine
-    finally:
-        outer.kill()
-        outer.wait()
-        await wait_until("the machine's end", 30, removed)
 
 
 async def install(machine):
@@ -154,7 +101,7 @@ async def it_is_installed_updated_and_removed_without_loss(run):
             output("env", "DPKG_DEB_COMPRESSOR_LEVEL=0", os.path.join(TREE, "scripts", "package"),
                    "--build", run.build, "--revision", revision,
                    "--to", os.path.join(folder, "mnt"))
-        async with booted(folder) as machine:
+        with contextlib.closing(Machine(folder)) as machine:
             await install(machine)
             await pay(machine, 1)
             use_python_library(machine)

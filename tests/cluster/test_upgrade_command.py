@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import os
 import re
+import shutil
 import signal
 import subprocess
 from pathlib import Path
@@ -10,7 +11,10 @@ from pathlib import Path
 from book import Book, Stream, check_stream
 from cluster import free_ports, wait_until
 from harness import HERE, TREE, case
-from releases import CONFIG, FOURTH, THIRD, TRY_AGAIN, release_build
+from releases import CONFIG, FOURTH, THIRD, TRY_AGAIN, daemon, release_build
+from surroundings import UNIT
+
+FINAL_STATUSES = re.search(r"^RestartPreventExitStatus=(.*)", UNIT.read_text(), re.MULTILINE)[1]
 
 
 class Command:
@@ -58,7 +62,9 @@ class Machines:
             (self.top / "bin" / Path(path).name.removeprefix("fake_")).symlink_to(path)
         for number, node in cluster.nodes.items():
             (self.top / f"unit{number}").mkdir()
-            self.set(number, LoadState="loaded", User="", MainPID=node.process.pid,
+            self.set(number, LoadState="loaded", User="", ExecMainStatus=0,
+                     RestartPreventExitStatus=FINAL_STATUSES,
+                     MainPID=node.process.pid if node.process else 0,
                      ActiveState="active" if node.alive() else "failed")
         self.tasks = [asyncio.create_task(self.serve(number)) for number in cluster.nodes]
 
@@ -192,3 +198,48 @@ async def an_earlier_release_is_left_to_the_manual_procedure(run):
     with contextlib.closing(Machines(run, await old_cluster(run, THIRD, nodes=1))) as machines:
         await machines.upgrade(1).ends(CONFIG, "by hand")
         assert not machines.jobs
+
+
+@case(120, slow=True, sanitized=False)
+async def a_node_that_has_never_run_is_not_started(run):
+    """A warm standby would become a second cluster."""
+    cluster = await old_cluster(run, nodes=1)
+    await Book.make(await run.client(cluster))
+    daemon(cluster, "backup", "--to", "backup")
+    await cluster.terminate(1, 20)
+    shutil.move(cluster.data_dir(1), f"{cluster.dir}/survivor")
+    with contextlib.closing(Machines(run, cluster)) as machines:
+        machines.set(1, ActiveState="inactive")
+        await machines.upgrade(1).ends(CONFIG, "has never run")
+        for cluster.build in release_build(FOURTH), run.build:
+            for command in (["format"], ["restore", "--from", "survivor", "--accept-loss"],
+                            ["restore", "--from", "backup"]):
+                shutil.rmtree(cluster.data_dir(1), ignore_errors=True)
+                daemon(cluster, *command)
+                await machines.upgrade(1).ends(CONFIG, "has never run")
+                await machines.upgrade(1, "--alone").ends(CONFIG, "has never run")
+        assert not machines.jobs
+        daemon(cluster, "restore", "--from", "backup", "--continue")
+
+        cluster.start(1)
+        await cluster.wait_leader()
+        await cluster.terminate(1, 20)
+        await machines.upgrade(1).ends()
+
+
+@case(120, slow=True, sanitized=False)
+async def a_node_whose_exit_status_forbids_a_restart_is_not_started(run):
+    cluster = await old_cluster(run, nodes=1)
+    cluster.kill(1)
+    with contextlib.closing(Machines(run, cluster)) as machines:
+        machines.set(1, RestartPreventExitStatus=f"{FINAL_STATUSES} 99")
+        for status in [*FINAL_STATUSES.split(), 99]:
+            machines.set(1, ExecMainStatus=status)
+            await machines.upgrade(1).ends(1, f"exited with status {status}")
+        machines.set(1, RestartPreventExitStatus="")  # a unit of the operator's own
+        for status in FINAL_STATUSES.split():
+            machines.set(1, ExecMainStatus=status)
+            await machines.upgrade(1).ends(1, f"exited with status {status}")
+        assert not machines.jobs
+        machines.set(1, ExecMainStatus=6)  # SIGABRT, and a part of 64
+        await machines.upgrade(1).ends()
